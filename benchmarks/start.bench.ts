@@ -2,7 +2,7 @@
  * How long a person waits from the command to three Ready servers, on a new data folder.
  *
  * - `start`: what `npm start` runs, `node tools/start.mjs`, until it says that the cluster runs, which it does when it has seen three
- *   servers of the quick-start fleet Ready. Started once before it is measured: the bundles and Node's cache of compiled code are
+ *   servers of the quick-start fleet Ready. Started once before it is measured: the bundles and their bytecode are
  *   there, as they are for a person from the second start on.
  * - `start-with-npm`: the same through `npm start`, npm's own start included.
  * - `start-first`: the very first start of an installed tree, which bundles the sources and compiles them.

@@ -9,4 +9,9 @@ modules.enableCompileCache(`${root}node_modules/.cache/stadion`);
 // A program by itself, with flags of its own: no cluster has to run for it. It sees by what name it was called.
 const name = process.argv[2] === "sdk-server" ? "sdk-server" : "stadion";
 if (name === "sdk-server") process.argv.splice(1, 2, "stadion sdk-server");
-await import(isBundled() ? `${root}dist/${name}.mjs` : `${root}src/bin/${name}.ts`);
+if (!isBundled()) await import(`${root}src/bin/${name}.ts`);
+else if (name === "sdk-server") await import(`${root}dist/sdk-server.mjs`);
+else
+  await modules
+    .createRequire(import.meta.url)(`${root}dist/stadion.cjs`)
+    .launch();

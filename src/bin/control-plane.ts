@@ -19,7 +19,6 @@ import { createLogger } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
 import { type ApiDoors, openDoors } from "./wiring/api-doors.ts";
 import { wireClusterServices } from "./wiring/cluster-services.ts";
-import { keepCompiledCode } from "./wiring/compiled-code.ts";
 import { wireControllers } from "./wiring/controllers.ts";
 import { type EmbeddedApi, openEmbeddedApi, openStore } from "./wiring/embedded-api.ts";
 import { followLivingServers } from "./wiring/living-servers.ts";
@@ -37,7 +36,6 @@ async function main(config: Config<typeof CONTROL_PLANE.options>): Promise<void>
   const { dataDir, apiPort } = config;
   const log = createLogger({ source: "control-plane", level: config.logLevel });
   const gates = parseFeatureGates(config.featureGates);
-  keepCompiledCode(clock);
   const stop = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "disconnect"] as const) process.once(signal, () => stop.abort());
 

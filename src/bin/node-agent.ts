@@ -20,7 +20,6 @@ import { createLogger } from "#runtime/logger.ts";
 import { type Runnable, runGroups } from "#runtime/runnable.ts";
 import { informerSource, trimGameServer } from "#sdkserver/game-server-source.ts";
 import { createSdkServers } from "#sdkserver/shared-server.ts";
-import { keepCompiledCode } from "./wiring/compiled-code.ts";
 import { followDevelopmentServers } from "./wiring/development-servers.ts";
 import { clusterImages } from "./wiring/image-resolver.ts";
 import { findInstallation } from "./wiring/installation.ts";
@@ -35,7 +34,6 @@ const INHERITED = ["PATH", "HOME", "USER", "LANG", "TZ", "TMPDIR"];
 async function main(config: Config<typeof NODE_AGENT.options>): Promise<void> {
   const dataDir = resolve(config.dataDir);
   const log = createLogger({ source: "node-agent", level: config.logLevel });
-  keepCompiledCode(clock);
   const stop = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.once(signal, () => stop.abort());
 

@@ -1,12 +1,9 @@
 /** `stadion`: the command line, and the supervisor behind `npm start`. */
 import { enableCompileCache } from "node:module";
-import { systemClock } from "#runtime/clock.ts";
-import { keepCompiledCode } from "./wiring/compiled-code.ts";
 import { findInstallation } from "./wiring/installation.ts";
 
 const installation = findInstallation();
 enableCompileCache(installation.compileCache);
-keepCompiledCode(systemClock);
 
 // With it came sockets that are bound before they listen.
 const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);

@@ -9,13 +9,15 @@ import {
   readFileSync,
   rmSync,
   symlinkSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { httpTransport } from "#kube/transport-http.ts";
-import { bundle, onUse, PROGRAMS, SOURCES_FILE } from "./bundle.ts";
+import { bundle, COMPILED, onUse, PROGRAMS, SOURCES_FILE } from "./bundle.ts";
+import { headOf, scriptOf } from "./launcher.cjs";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 /** Away from the repository: a bundle that reached for a package would not find it. */
@@ -40,8 +42,10 @@ afterAll(async () => {
   rmSync(home, { recursive: true, force: true });
 });
 
+const entryOf = (program: string): string => join(dist, `${program}.${COMPILED.includes(program) ? "cjs" : "mjs"}`);
+
 async function run(program: string, ...args: readonly string[]): Promise<{ code: number; output: string }> {
-  const child = spawn(process.execPath, [join(dist, `${program}.mjs`), ...args]);
+  const child = spawn(process.execPath, [entryOf(program), ...args]);
   running.push(child);
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.setEncoding("utf8").on("data", (text) => (output += text));
@@ -83,6 +87,39 @@ test("a bundle that would lack a file is refused", async () => {
 
 const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
 
+test.each(COMPILED)(
+  "the bytecode of %s is taken by a new process, and holds more than a first compilation makes",
+  (program) => {
+    const probe = `const { scriptOf } = require("./${program}.cjs");
+    const [bundle, bytecode] = ["mjs", "bytecode"].map((extension) => fs.readFileSync("${program}." + extension));
+    const lazy = scriptOf("lazy", bundle).createCachedData();
+    JSON.stringify([scriptOf("eager", bundle, bytecode).cachedDataRejected, bytecode.length / lazy.length])`;
+    const [rejected, growth] = JSON.parse(
+      String(spawnSync(process.execPath, ["--print", probe], { cwd: dist }).stdout),
+    );
+    expect(rejected).toBe(false);
+    expect(growth).toBeGreaterThan(2);
+  },
+);
+
+test("the bytecode of another build is not run, though its source was as long", async () => {
+  const source = (build: number) => Buffer.from(`// build ${build}\nreturn ${build};\n`);
+  const stale = Buffer.concat([headOf(source(1)), scriptOf("one", source(1)).createCachedData()]);
+  expect(await scriptOf("two", source(2), stale).runInThisContext()()).toBe(2);
+});
+
+test.each<[string, (file: string) => void]>([
+  ["missing", (file) => rmSync(file)],
+  ["empty", (file) => truncateSync(file)],
+  ["cut short", (file) => truncateSync(file, 10_000)],
+])("a program runs when its bytecode is %s", async (_how, spoil) => {
+  const file = join(dist, "node-agent.bytecode");
+  const whole = readFileSync(file);
+  onTestFinished(() => writeFileSync(file, whole));
+  spoil(file);
+  expect(await run("node-agent", "--version")).toEqual({ code: 0, output: `${version}\n` });
+});
+
 test("a module that is a function cannot be loaded on use", () => {
   expect(() => onUse("node:assert", "")).toThrow(expect.objectContaining({ code: "IncompleteBundle" }));
 });
@@ -105,7 +142,7 @@ test.each([
   const wanted = JSON.stringify(modules.split(" ").map((name) => `NativeModule ${name}`));
   const tell = `process.on("exit", () => console.log(process.moduleLoadList.filter((name) => ${wanted}.includes(name))))`;
   const hook = `data:text/javascript,${encodeURIComponent(tell)}`;
-  const { stdout } = spawnSync(process.execPath, ["--import", hook, join(dist, `${program}.mjs`), "--version"]);
+  const { stdout } = spawnSync(process.execPath, ["--import", hook, entryOf(program), "--version"]);
   expect(String(stdout)).toBe(`${version}\n[]\n`);
 });
 
@@ -128,7 +165,7 @@ test("the control plane serves from its bundle, with the store's thread and the 
   const data = join(home, "data");
   mkdirSync(data);
   writeFileSync(join(data, "token"), "secret");
-  const child = spawn(process.execPath, [join(dist, "control-plane.mjs"), `--data-dir=${data}`, "--api-port=0"], {
+  const child = spawn(process.execPath, [entryOf("control-plane"), `--data-dir=${data}`, "--api-port=0"], {
     stdio: ["ignore", "ignore", "inherit", "ipc"],
   });
   running.push(child);

@@ -2,8 +2,9 @@
 import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { builtinModules, createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
-import { type BuildOptions, build, type Plugin, stop } from "esbuild";
+import { type BuildOptions, build, type OutputFile, type Plugin, stop } from "esbuild";
 import { parse } from "yaml";
+import { bytecodeOf } from "./bytecode.ts";
 
 /** What is built: the name of a bundle and the file it starts with. */
 export const PROGRAMS: Readonly<Record<string, string>> = {
@@ -16,15 +17,31 @@ export const PROGRAMS: Readonly<Record<string, string>> = {
   "sdk-server": "src/bin/sdk-server.ts",
   "wasm-worker": "src/controllers/fleetautoscaler/wasm-worker.ts",
   "sqlite-worker": "src/cluster/store/sqlite-worker.ts",
-  "spawn-helper": "src/cluster/node/spawn-helper.ts",
   "simple-game-server": "examples/simple-game-server/server.ts",
 };
+
+/** The programs of a cluster on one machine, with their threads: each gets its bytecode, and a launcher `NAME.cjs` that runs it. */
+export const COMPILED: readonly string[] = [
+  "stadion",
+  "control-plane",
+  "node-agent",
+  "sqlite-worker",
+  "wasm-worker",
+  "simple-game-server",
+];
+const LAUNCHER = "tools/build/launcher.cjs";
 
 /** Manifests that programs read, in JSON: it needs no parser that is loaded for it. */
 const MANIFESTS: readonly string[] = ["examples/simple-game-server/fleet.yaml"];
 
 /** What decides about the bundles without being part of one. */
-const SETTINGS: readonly string[] = ["package-lock.json", "tsconfig.json", "tools/build/bundle.ts"];
+const SETTINGS: readonly string[] = [
+  "package-lock.json",
+  "tsconfig.json",
+  "tools/build/bundle.ts",
+  "tools/build/bytecode.ts",
+  LAUNCHER,
+];
 
 /** Inputs by path, each with its size and time of change; the last file to be written, so that it speaks of a whole build. */
 export const SOURCES_FILE = "sources.json";
@@ -45,12 +62,14 @@ export async function bundle(root: string, folder: string): Promise<ReadonlyMap<
     absWorkingDir: root,
     entryPoints: { ...PROGRAMS },
     outdir: folder,
+    // A launcher runs a bundle as a script, which has no `import.meta`.
+    define: { "import.meta": "importMeta" },
     metafile: true,
     write: false,
     // Else its process would stay as long as the cluster that is started next.
   }).finally(stop);
   const sources = Object.keys(metafile.inputs).filter((path) => !/(^|\/)node_modules\/|^(builtin|on-use):/.test(path));
-  const files = new Map<string, Uint8Array>(outputFiles.map(({ path, contents }) => [basename(path), contents]));
+  const files = new Map(outputFiles.flatMap((output) => programFiles(root, output)));
   const copied = sources.flatMap((source) => dataFiles(root, source));
   for (const file of copied) files.set(basename(file), readFileSync(join(root, file)));
   for (const file of MANIFESTS) {
@@ -74,10 +93,23 @@ export async function bundle(root: string, folder: string): Promise<ReadonlyMap<
   files.set(SOURCES_FILE, Buffer.from(JSON.stringify(Object.fromEntries(inputs))));
   for (const [name, content] of files) {
     const draft = join(folder, `.${name}.${process.pid}`);
-    writeFileSync(draft, content);
+    // V8 trusts bytecode: what a cut of power left of it must not get its name.
+    writeFileSync(draft, content, { flush: name.endsWith(".bytecode") });
     renameSync(draft, join(folder, name));
   }
   return new Map([...files].map(([name, { byteLength }]) => [name, byteLength]));
+}
+
+/** A bundle and what starts it, by file name. */
+function programFiles(root: string, { path, contents, hash }: OutputFile): (readonly [string, Uint8Array])[] {
+  const name = basename(path, ".mjs");
+  const bundle = Buffer.concat([Buffer.from(`const importMeta = import.meta; // build ${hash}\n`), contents]);
+  if (!COMPILED.includes(name)) return [[`${name}.mjs`, bundle]];
+  return [
+    [`${name}.mjs`, bundle],
+    [`${name}.bytecode`, bytecodeOf(path, bundle)],
+    [`${name}.cjs`, readFileSync(join(root, LAUNCHER))],
+  ];
 }
 
 /** What every bundle is made with. */

@@ -9,17 +9,17 @@ import { version } from "./version.ts";
  */
 export function findInstallation(): Installation & { readonly simpleGameServer: string } {
   const here = import.meta.dirname;
-  const bundled = import.meta.filename.endsWith(".mjs");
+  const bundled = !import.meta.filename.endsWith(".ts");
   const root = bundled ? join(here, "..") : join(here, "..", "..", "..");
   const example = bundled ? here : join(root, "examples", "simple-game-server");
-  const nodeAgent = bundled ? join(here, "node-agent.mjs") : join(root, "src", "bin", "node-agent.ts");
+  const nodeAgent = bundled ? join(here, "node-agent.cjs") : join(root, "src", "bin", "node-agent.ts");
   return {
     version,
-    controlPlane: bundled ? join(here, "control-plane.mjs") : join(root, "src", "bin", "control-plane.ts"),
+    controlPlane: bundled ? join(here, "control-plane.cjs") : join(root, "src", "bin", "control-plane.ts"),
     nodeAgent,
     agentBuild: buildOf(nodeAgent),
     sdkServer: bundled ? join(here, "sdk-server.mjs") : join(root, "src", "bin", "sdk-server.ts"),
-    simpleGameServer: join(example, bundled ? "simple-game-server.mjs" : "server.ts"),
+    simpleGameServer: join(example, bundled ? "simple-game-server.cjs" : "server.ts"),
     quickStart: join(example, bundled ? "fleet.json" : "fleet.yaml"),
     compileCache: join(root, "node_modules", ".cache", "stadion"),
   };

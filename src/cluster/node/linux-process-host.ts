@@ -8,7 +8,6 @@
  * of a run carry its run file in the environment variable `STADION_RUN`; by that they are found again, and no pid is trusted.
  */
 import { readFile, stat } from "node:fs/promises";
-import { constants } from "node:os";
 import type { Clock } from "#runtime/clock.ts";
 import { commandLineOf, firstChild, isAlive, processesWith, readStat } from "./proc-files.ts";
 import {
@@ -23,7 +22,6 @@ import {
 } from "./process-host.ts";
 import { ProcessStarter } from "./process-starter.ts";
 import { Rounds } from "./rounds.ts";
-import type { StartedProcess, StartRequest } from "./start-process.ts";
 
 const RUN_VARIABLE = "STADION_RUN";
 const KEEPER_NAME = "stadion-keeper";
@@ -46,8 +44,6 @@ const ADOPTED_POLL_MS = 500;
 const BEGIN_LOOK_MS = 10;
 const STRAY_SWEEP_MS = 5000;
 const SWEEP_RETRY_MS = 500;
-/** A small helper costs 8 MB and 40 ms of processor time: what makes few processes goes without. */
-const OWN_STARTS = 8;
 
 export interface LinuxProcessHostOptions {
   readonly clock: Clock;
@@ -55,8 +51,6 @@ export interface LinuxProcessHostOptions {
   readonly shell?: string;
   /** How soon after the end of a run what escaped from its group is looked for. Default 5 s. */
   readonly straySweepMs?: number;
-  /** How many processes the agent starts by itself before a helper process starts them. Default 8. */
-  readonly ownStarts?: number;
 }
 
 export function createLinuxProcessHost(options: LinuxProcessHostOptions): ProcessHost {
@@ -72,11 +66,10 @@ class LinuxProcessHost implements ProcessHost {
   readonly #toSweep = new Set<string>();
   readonly #sweeps = new Rounds(() => this.#killStrays());
   #polling = false;
-  readonly #starter: ProcessStarter;
+  readonly #starter = new ProcessStarter();
 
   constructor(options: LinuxProcessHostOptions) {
-    const { clock, shell = "/bin/sh", straySweepMs = STRAY_SWEEP_MS, ownStarts = OWN_STARTS } = options;
-    this.#starter = new ProcessStarter(ownStarts);
+    const { clock, shell = "/bin/sh", straySweepMs = STRAY_SWEEP_MS } = options;
     this.#clock = clock;
     this.#shell = shell;
     this.#straySweepMs = straySweepMs;
@@ -86,29 +79,19 @@ class LinuxProcessHost implements ProcessHost {
     const odd = Object.entries(environment).filter(([name]) => !plainName.test(name));
     const words = odd.length === 0 ? command : ["/usr/bin/env", ...odd.map(([k, v]) => `${k}=${v}`), ...command];
     const plain = Object.fromEntries(Object.entries(environment).filter(([name]) => plainName.test(name)));
-    const { identity, exited } = await this.#start(
+    const { identity, exited } = await this.#starter.start(
       {
         command: [this.#shell, "-c", KEEPER, KEEPER_NAME, ...words],
         environment: { ...plain, [RUN_VARIABLE]: runFile },
         workingDirectory,
-        logFile: logFileOf(runFile),
       },
-      runFile,
+      logFileOf(runFile),
     );
-    const ended = exited.then(async (exit) => {
-      if (!exit) return this.#adopt(runFile, identity).ended;
-      const { code, signal } = exit;
-      const waited = { exitCode: code ?? 128 + constants.signals[signal ?? "SIGKILL"], finishedAt: this.#clock.now() };
+    const ended = exited.then(async (exitCode) => {
+      const waited = { exitCode, finishedAt: this.#clock.now() };
       return (await this.#afterEnd(runFile)) ?? waited;
     });
     return new RunProcess(runFile, identity, ended, this.#clock);
-  }
-
-  async #start(request: StartRequest, runFile: string): Promise<StartedProcess> {
-    const started = await this.#starter.start(request);
-    if (started) return started;
-    await this.#sweep(runFile);
-    return this.#starter.startAlone(request);
   }
 
   async recover(folder: string): Promise<ReadonlyMap<string, HostProcess>> {

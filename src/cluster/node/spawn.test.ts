@@ -1,0 +1,101 @@
+import { spawnSync } from "node:child_process";
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { openPosixSpawn } from "./posix-spawn.ts";
+import { forkSpawn, type Invocation, type Spawn } from "./spawn.ts";
+
+const onLinux = describe.skipIf(process.platform !== "linux");
+let workingDirectory: string;
+let output: number;
+
+beforeEach(() => {
+  workingDirectory = realpathSync(mkdtempSync(join(tmpdir(), "stadion-spawn-ü-")));
+  output = openSync(join(workingDirectory, "log"), "a");
+});
+afterEach(() => {
+  closeSync(output);
+  rmSync(workingDirectory, { recursive: true });
+});
+
+const shell = (script: string, ...args: string[]): string[] => ["/bin/sh", "-c", script, "sh", ...args];
+
+onLinux.each([
+  ["fork", forkSpawn],
+  ["posix_spawn", openPosixSpawn() as Spawn],
+])("a child of %s", (_name, spawn) => {
+  const start = (command: string[], rest: Partial<Invocation> = {}, by = spawn) =>
+    by({ command, environment: {}, workingDirectory, ...rest }, output);
+  const outputOf = async (command: string[], rest?: Partial<Invocation>): Promise<string> => {
+    expect(await (await start(command, rest)).exited).toBe(0);
+    return readFileSync(join(workingDirectory, "log"), "utf8");
+  };
+
+  test("gets its arguments and its folder, no input, and one file for both outputs", async () => {
+    const command = shell('printf "<%s>" "$@"; cat; pwd >&2', "", "a b", "ü😀");
+    expect(await outputOf(command)).toBe(`<><a b><ü😀>${workingDirectory}\n`);
+  });
+
+  test("gets its environment and no other", async () => {
+    expect(await outputOf(["/usr/bin/env"], { environment: { A: "ü=😀", B: "" } })).toBe("A=ü=😀\nB=\n");
+  });
+
+  test("leads a session and a group", async () => {
+    const [pid, , , , group, session] = (await outputOf(["/bin/cat", "/proc/self/stat"])).split(" ");
+    expect([group, session]).toEqual([pid, pid]);
+  });
+
+  test("blocks no signal, and ignores none of the standard ones", async () => {
+    expect(await outputOf(["/bin/cat", "/proc/self/status"])).toMatch(/SigBlk:\t0+\nSigIgn:\t\w+[08]0{7}\n/);
+  });
+
+  test("has no file that its parent has opened, but as its outputs", async () => {
+    const files = await outputOf(shell("ls -l /proc/$$/fd; :"));
+    expect(files.match(/\d+(?= -> .*stadion-spawn)/g)).toEqual(["1", "2"]);
+  });
+
+  test.each([
+    ["exit 255", 255],
+    ["kill -KILL $$", 137],
+    ["kill -PIPE $$", 141],
+  ])("that does %j ends with %i", async (script, exitCode) => {
+    expect(await (await start(shell(script))).exited).toBe(exitCode);
+  });
+
+  test("tells its own end among many at once, Node's own children too, and nothing is left of it", async () => {
+    const codes = Array.from({ length: 100 }, (_, code) => code);
+    const children = await Promise.all(
+      codes.map((code) => start(shell(`exit ${code}`), {}, code % 10 ? spawn : forkSpawn)),
+    );
+    expect(await Promise.all(children.map(({ exited }) => exited))).toEqual(codes);
+    expect(children.filter(({ pid }) => existsSync(`/proc/${pid}`))).toEqual([]);
+  });
+
+  test.each<[string, Partial<Invocation>, string]>([
+    ["no program", { command: ["/no/such"] }, "spawn /no/such ENOENT"],
+    ["no executable", { command: ["/etc/passwd"] }, "EACCES"],
+    ["no folder", { workingDirectory: "/no/such" }, "ENOENT"],
+    ["too long an argument", { command: shell(":", "x".repeat(4_000_000)) }, "E2BIG"],
+    ["a null byte in an argument", { command: shell(":\0rest") }, "null bytes"],
+    ["a null byte in a variable", { environment: { A: "a\0b" } }, "null bytes"],
+    ["a null byte in its folder", { workingDirectory: "/\0rest" }, "null bytes"],
+  ])("is not started with %s, and the next one is", async (_what, wrong, why) => {
+    await expect(start(shell("echo wrong"), wrong)).rejects.toThrow(why);
+    expect(await outputOf(shell("echo next"))).toBe("next\n");
+  });
+});
+
+onLinux("posix_spawn", () => {
+  test.each([
+    [[], "function"],
+    [["--no-experimental-ffi"], "undefined"],
+  ])("in a Node with the flags %j is %s, without a word", (flags, type) => {
+    const module = JSON.stringify(join(import.meta.dirname, "posix-spawn.ts"));
+    const args = [...flags, "--print", `typeof require(${module}).openPosixSpawn()`];
+    expect(spawnSync(process.execPath, args, { encoding: "utf8", env: {} })).toMatchObject({
+      stdout: `${type}\n`,
+      stderr: "",
+    });
+  });
+});
