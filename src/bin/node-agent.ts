@@ -75,7 +75,7 @@ async function main(config: Config<typeof NODE_AGENT.options>): Promise<void> {
     baseEnvironment: Object.fromEntries(
       INHERITED.flatMap((name) => (process.env[name] ? [[name, process.env[name]]] : [])),
     ),
-    environmentFor: portEnvironment(gameServers.lister),
+    environmentFor: portEnvironment(gameServers.lister, client),
     prepared: () => Promise.all([gameServers.ready(), images.runnable.ready()]),
     onStop: () => stop.abort(),
   });

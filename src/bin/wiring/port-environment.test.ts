@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { notFound } from "#api/meta/status.ts";
 import { portEnvironment } from "./port-environment.ts";
 
 const server: GameServer = {
@@ -24,23 +25,52 @@ const podOf = (uid: string): Pod =>
     metadata: {
       name: "a",
       namespace: "default",
+      labels: { "agones.dev/role": "gameserver" },
       ownerReferences: [{ apiVersion: "agones.dev/v1", kind: "GameServer", name: "a", uid, controller: true }],
     },
     spec: { containers: [] },
   }) as Pod;
-const lister = { get: (key: string) => (key === "default/a" ? server : undefined) } as Parameters<
-  typeof portEnvironment
->[0];
-const environment = portEnvironment(lister);
+const game = { name: "game", image: "i" };
+const AWAY = new Error("the API is away");
 
-test("each container learns its own ports by their names, those without a host port not", () => {
-  expect(environment(podOf("1"), { name: "game", image: "i" })).toEqual({ STADION_PORT_GAME_UDP: "7001" });
-  expect(environment(podOf("1"), { name: "side", image: "i" })).toEqual({ STADION_PORT_ADMIN: "7002" });
-  expect(environment(podOf("1"), { name: "else", image: "i" })).toEqual({});
+/** With what the cache holds, and what the API answers. */
+const environmentWith = (cached: GameServer | undefined, stored: GameServer | Error = AWAY) =>
+  portEnvironment(
+    { get: (key) => (key === "default/a" ? cached : undefined) },
+    { get: () => (stored instanceof Error ? Promise.reject(stored) : Promise.resolve(stored as never)) },
+  );
+const withPorts = (...ports: NonNullable<GameServer["spec"]["ports"]>): GameServer => ({
+  ...server,
+  spec: { ...server.spec, ports },
 });
 
-test("a pod that is not the server's learns nothing", () => {
-  expect(environment(podOf("2"), { name: "game", image: "i" })).toEqual({});
+test("each container learns its own ports by their names, those without a host port not", async () => {
+  const environment = environmentWith(server);
+  expect(await environment(podOf("1"), game)).toEqual({ STADION_PORT_GAME_UDP: "7001" });
+  expect(await environment(podOf("1"), { name: "side", image: "i" })).toEqual({ STADION_PORT_ADMIN: "7002" });
+  expect(await environment(podOf("1"), { name: "else", image: "i" })).toEqual({});
+});
+
+test("a pod that is not the server's learns nothing", async () => {
+  expect(await environmentWith(server, server)(podOf("2"), game)).toEqual({});
+  expect(await environmentWith(undefined, notFound("agones.dev", "gameservers", "a"))(podOf("1"), game)).toEqual({});
   const plain = { ...podOf("1"), metadata: { name: "b", namespace: "default" } };
-  expect(environment(plain, { name: "game", image: "i" })).toEqual({});
+  expect(await environmentWith(server)(plain, game)).toEqual({});
+});
+
+test.each<[string, GameServer | undefined]>([
+  ["nothing yet", undefined],
+  ["the server before it had ports", { ...withPorts({ name: "game-udp" }), status: { state: "PortAllocation" } }],
+  ["an earlier server of that name", { ...withPorts(), metadata: { ...server.metadata, uid: "0" } }],
+])("where the cache shows %s, a game learns its ports from the API or does not start", async (_what, cached) => {
+  expect(await environmentWith(cached, server)(podOf("1"), game)).toEqual({ STADION_PORT_GAME_UDP: "7001" });
+  await expect(environmentWith(cached)(podOf("1"), game)).rejects.toBe(AWAY);
+});
+
+test("a Static port of both protocols is two, also before the server says so", async () => {
+  const early = withPorts({ name: "game", portPolicy: "Static", protocol: "TCPUDP", hostPort: 7001 });
+  expect(await environmentWith(early)(podOf("1"), game)).toEqual({
+    STADION_PORT_GAME_TCP: "7001",
+    STADION_PORT_GAME_UDP: "7001",
+  });
 });
