@@ -40,11 +40,12 @@ export function createControllerInformers(client: Client, options: CacheOptions)
 }
 
 function addIndexes({ gameServers, gameServerSets }: ControllerInformers): void {
-  const owner = (object: GameServer | GameServerSet) => controllerOf(object)?.uid ?? [];
-  gameServers.addIndex(BY_OWNER, (server) =>
-    server.metadata.labels?.[GAMESERVERSET_LABEL] ? [owner(server)].flat() : [],
-  );
-  gameServerSets.addIndex(BY_OWNER, (set) => (set.metadata.labels?.[FLEET_LABEL] ? [owner(set)].flat() : []));
+  const ownerWith = (label: string) => (object: KubeObject) => {
+    const owner = object.metadata.labels?.[label] && controllerOf(object);
+    return owner ? [owner.uid] : [];
+  };
+  gameServers.addIndex(BY_OWNER, ownerWith(GAMESERVERSET_LABEL));
+  gameServerSets.addIndex(BY_OWNER, ownerWith(FLEET_LABEL));
 }
 
 /** Keeps of a Pod what the controllers decide on; a cache of 10,000 Pods stays small. Its message says why it failed. */

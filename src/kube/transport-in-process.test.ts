@@ -7,7 +7,7 @@ import { inProcessTransport } from "./transport-in-process.ts";
 const user = { username: "controller", groups: ["system:masters"] };
 const frame = (name: string): WatchFrame => ({
   event: { type: "ADDED", object: { metadata: { name } } },
-  encoded: () => new Uint8Array(),
+  parts: () => [],
 });
 const never = new Promise<never>(() => {});
 

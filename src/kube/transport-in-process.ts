@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import type { ApiHandler, ApiResponse, UserInfo, WatchResponse } from "#api/meta/exchange.ts";
 import { parseJson } from "#api/meta/json.ts";
 import type { WatchEvent } from "#api/meta/object.ts";
@@ -12,8 +13,10 @@ import { wireValue } from "./wire-value.ts";
  * Aborting a request rejects with the signal's reason at once, whatever the handler does; aborting a watch ends it quietly.
  */
 export function inProcessTransport(handler: ApiHandler, user: UserInfo): Transport {
+  const never = new AbortController().signal;
+  setMaxListeners(0, never);
   const answer = async (request: TransportRequest, accept: string): Promise<ApiResponse> => {
-    const signal = request.signal ?? new AbortController().signal;
+    const signal = request.signal ?? never;
     signal.throwIfAborted();
     const answered = call(handler, request, accept, user, signal);
     const response = await (request.signal ? unlessAborted(answered, request.signal) : answered);

@@ -11,10 +11,9 @@ export function deepEqual(a: Member, b: Member): boolean {
   if (typeof a === "bigint" || typeof b === "bigint") return sameInteger(a, b);
   if (Array.isArray(a)) return Array.isArray(b) && sameItems(a, b, deepEqual);
   if (!isJsonObject(a) || !isJsonObject(b)) return false;
-  return (
-    Object.keys(a).every((name) => deepEqual(own(a, name), own(b, name))) &&
-    Object.keys(b).every((name) => b[name] === undefined || own(a, name) !== undefined)
-  );
+  for (const name in a) if (!deepEqual(a[name], own(b, name))) return false;
+  for (const name in b) if (b[name] !== undefined && !Object.hasOwn(a, name)) return false;
+  return true;
 }
 
 function sameInteger(a: Member, b: Member): boolean {

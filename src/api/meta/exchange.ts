@@ -52,8 +52,8 @@ export interface WatchResponse {
 
 export interface WatchFrame {
   readonly event: WatchEvent;
-  /** The event as one line of JSON with its newline; made once, shared by all watchers of the object. */
-  readonly encoded: () => Uint8Array;
+  /** The event as one line of JSON with its newline, in parts: the text of its object is shared by all watchers. */
+  readonly parts: () => readonly Uint8Array[];
 }
 
 /** Plain bytes: logs, health answers, documents that are kept encoded. */

@@ -27,6 +27,14 @@ describe("a number in JSON", () => {
     expect(() => parseJson(text)).toThrow(/^no number is as large as [-\d.eE+]{1,24}$/);
   });
 
+  test("is looked for at any depth", () => {
+    expect(parseJson(`${"[".repeat(100_000)}1${"]".repeat(100_000)}`)).toHaveLength(1);
+    expect(parseJson('[null,{"a":{},"b":[{"c":-9007199254740992}]}]')).toEqual([
+      null,
+      { a: {}, b: [{ c: -(2n ** 53n) }] },
+    ]);
+  });
+
   test("in a text, however long, is none", () => {
     const value = { a: "1e400", b: "12345678901234567890" };
     expect(parseJson(JSON.stringify(value))).toEqual(value);

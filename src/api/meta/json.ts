@@ -20,13 +20,10 @@ declare global {
   }
 }
 
-/** A text without 16 digits in a row, and without three in a number's exponent, holds no number that a double cannot carry. */
-const mayHoldOddNumber = /\d{16}|(?:^|[:,[\s])-?\d+(?:\.\d+)?[eE]\+?\d{3}/;
 /** No integer of 64 bits has more digits. Longer ones would cost time to read, and are none of the wire's integers. */
 const integer = /^-?\d{1,19}$/;
 /** Escapes of text, those of a character in two halves as one. A half alone, which UTF-8 cannot write, is captured. */
 const escapes = /\\(?:u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|(u[dD][89a-fA-F][\da-fA-F]{2})|[\s\S])/g;
-const mayHoldHalf = /\\u[dD][89a-fA-F]/;
 
 /**
  * Parses JSON text (RFC 8259). As it is to Kubernetes, an integer beyond 64 bits is the nearest double, and half of a character
@@ -34,13 +31,30 @@ const mayHoldHalf = /\\u[dD][89a-fA-F]/;
  * Throws `SyntaxError` on malformed text, and for a number beyond all doubles.
  */
 export function parseJson(json: string): JsonValue {
-  const text = mayHoldHalf.test(json) ? json.replace(escapes, (all, half) => (half ? "\\ufffd" : all)) : json;
-  if (!mayHoldOddNumber.test(text)) return JSON.parse(text) as JsonValue;
+  const text = json.includes("\\u") ? json.replace(escapes, (all, half) => (half ? "\\ufffd" : all)) : json;
+  const parsed = JSON.parse(text) as JsonValue;
+  if (!holdsLargeNumber(parsed)) return parsed;
   return JSON.parse(text, (_key, value, { source }) => {
     if (typeof value !== "number" || Number.isSafeInteger(value) || source === undefined) return value;
     if (!Number.isFinite(value)) throw new SyntaxError(`no number is as large as ${source.slice(0, 24)}`);
     return integer.test(source) ? exactly(source) : value;
   }) as JsonValue;
+}
+
+/** Whether a number in it is beyond the integers that a double tells apart. Without recursion: the text decides how deep it is. */
+function holdsLargeNumber(root: JsonValue): boolean {
+  const open: (JsonArray | JsonObject)[] = [];
+  const isLarge = (value: JsonValue | undefined): boolean => {
+    if (typeof value === "object" && value !== null) open.push(value);
+    return typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER;
+  };
+  if (isLarge(root)) return true;
+  for (let next = open.pop(); next; next = open.pop()) {
+    if (isJsonObject(next)) {
+      for (const name in next) if (isLarge(next[name])) return true;
+    } else if (next.some(isLarge)) return true;
+  }
+  return false;
 }
 
 /** The integer with all its digits, or the nearest double where 64 bits do not hold it. */

@@ -9,6 +9,7 @@ const whole = (pattern: string): RegExp => new RegExp(`^${pattern}$`);
 const label = whole(LABEL);
 const subdomain = whole(SUBDOMAIN);
 const qualified = whole(QUALIFIED);
+const prefixed = whole(`(${SUBDOMAIN}/)?${QUALIFIED}`);
 const labelValue = whole(LABEL_VALUE);
 const ascii = /^[ -~]*$/;
 
@@ -67,6 +68,7 @@ export function isDns1123Subdomain(value: string): readonly string[] {
 
 /** A label or annotation key: a name of at most 63 characters, with an optional DNS subdomain and `/` before it. */
 export function isQualifiedName(value: string): readonly string[] {
+  if (value.length <= 63 && prefixed.test(value)) return [];
   const parts = value.split("/");
   if (parts.length > 2)
     return [

@@ -19,7 +19,6 @@ import { StoreError } from "../store/store.ts";
 import { makeDefinitions, makeSystemObjects } from "./builtins/system-objects.ts";
 import { builtinResources } from "./builtins.ts";
 import { CustomResources } from "./custom-resources/custom-resources.ts";
-import { FrameCache } from "./read/frames.ts";
 import { Snapshots } from "./read/snapshots.ts";
 import { decodeBody } from "./request/body.ts";
 import { parsePath, type ResourcePath } from "./request/path.ts";
@@ -32,6 +31,7 @@ import { pathNotFound, type ResourceRequest, type ServerContext, statusAnswer } 
 import { serveSubresource } from "./serve/subresource.ts";
 import type { PodLogs } from "./subresources/log.ts";
 import { AdmissionChain } from "./write/admission.ts";
+import type { MaybePromise } from "./write/transact.ts";
 
 export interface ApiServerOptions {
   readonly objects: Objects;
@@ -68,7 +68,6 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     uid,
     registry,
     snapshots: new Snapshots(clock, uid),
-    frames: new FrameCache(),
     podLogs: options.podLogs,
   };
   const documents = new NonResourcePaths(registry, options.groups, options.version);
@@ -95,12 +94,12 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   };
 }
 
-async function route(
+function route(
   context: ServerContext,
   documents: NonResourcePaths,
   groups: readonly ApiGroup[],
   request: ApiRequest,
-): Promise<ApiResponse> {
+): MaybePromise<ApiResponse> {
   const parsed = parsePath(request.path);
   if (!parsed) throw pathNotFound();
   const path = parsed.resource;
@@ -135,7 +134,7 @@ function unknownResource({ group }: ResourcePath): ApiResponse {
   return pageNotFound;
 }
 
-async function serveTarget(context: ServerContext, target: ResourceRequest): Promise<ApiResponse> {
+function serveTarget(context: ServerContext, target: ResourceRequest): MaybePromise<ApiResponse> {
   const { path, resource } = target;
   if (path.name === undefined) return serveCollection(context, target);
   if (resource.definition.namespaced && path.namespace === undefined) return unknownResource(path);

@@ -138,16 +138,16 @@ it("moves a quiet watch forward by bookmarks, never past what it was told", asyn
   expect(bookmarks).toEqual([start, now]);
 });
 
-it("shares one frame among all watchers of a change", async () => {
+it("shares the stored text of an object among all watchers of a change", async () => {
   const server = await startTestServer();
   const watches = await Promise.all(
     [EVERYWHERE, MAPS].map((path) => server.watch(`${path}?watch=true&resourceVersion=0`)),
   );
   const made = await make(server, "a");
   const [first, second] = await Promise.all(watches.map((watch) => watch.nextFrame()));
-  expect(second).toBe(first);
-  expect(first?.encoded()).toBe(second?.encoded());
-  expect(new TextDecoder().decode(first?.encoded())).toBe(`${JSON.stringify({ type: "ADDED", object: made })}\n`);
+  const text = server.objects.get("/configmaps", "default/a")?.encoded();
+  for (const frame of [first, second]) expect(frame?.parts()).toContain(text);
+  expect(Buffer.concat(first?.parts() ?? []).toString()).toBe(`${JSON.stringify({ type: "ADDED", object: made })}\n`);
   expect(first?.event.object).toBe(server.objects.get("/configmaps", "default/a")?.object);
 });
 

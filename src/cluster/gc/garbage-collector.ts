@@ -104,8 +104,8 @@ class GarbageCollector implements Runnable {
       this.#wake?.();
     }
     if (now && (now.deleting || !sameOwners(now.owners, before?.owners ?? []))) this.#queue.enqueue(now.uid);
-    const owned = this.#graph.dependents(node.uid);
-    if (!now || waitsForDependents(now)) for (const { uid } of owned) this.#queue.enqueue(uid);
+    if (!now || waitsForDependents(now))
+      for (const { uid } of this.#graph.dependents(node.uid)) this.#queue.enqueue(uid);
     // Whom this one no longer holds up.
     for (const { uid } of before?.owners ?? []) {
       const owner = this.#graph.get(uid);

@@ -35,6 +35,7 @@ export class PodPublisher {
   #closed = false;
   #failures = 0;
   #heldUntil: number | undefined;
+  #cancelHold = () => {};
   #last: { readonly sent: PodStatus; readonly stored: PodStatus | undefined } | undefined;
 
   constructor(pod: Pod, options: PodPublisherOptions) {
@@ -75,19 +76,22 @@ export class PodPublisher {
    */
   publish(status: () => PodStatus, hold: boolean): void {
     const { clock, changed, writer } = this.#options;
-    if (this.#busy || this.#closed || this.#forgotten || this.#isShown(status())) return;
+    if (this.#busy || this.#closed || this.#forgotten) return;
     if (hold) {
       if (this.#heldUntil === undefined) {
         this.#heldUntil = clock.now() + HOLD_MS;
-        clock.after(HOLD_MS, changed);
+        this.#cancelHold = clock.after(HOLD_MS, changed);
       }
       if (clock.now() < this.#heldUntil) return;
     }
     this.#heldUntil = undefined;
+    this.#cancelHold();
+    if (this.#isShown(status())) return;
     this.#write(async () => {
       const sent = status();
       if (this.#closed || this.#forgotten || this.#isShown(sent)) return;
-      const stored = await writer.updateStatus(PODS, { ...this.#pod, status: sent });
+      // Of a write of the status, the API would read the spec only to drop it.
+      const stored = await writer.updateStatus(PODS, { ...this.#pod, spec: { containers: [] }, status: sent });
       this.#last = { sent, stored: stored.status };
       this.observe(stored);
     });

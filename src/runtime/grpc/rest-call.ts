@@ -13,13 +13,16 @@ export class CallScope implements CallContext {
   readonly #response: ServerResponse;
   readonly #clock: Clock;
   #cancelDeadline: (() => void) | undefined;
+  #isAnswered = false;
   #release = (): void => {};
 
   constructor(response: ServerResponse, clock: Clock, memory: MessageMemory) {
     this.memory = memory;
     this.#response = response;
     this.#clock = clock;
-    response.once("close", () => this.#end(canceled()));
+    response.once("close", () => {
+      if (!this.#isAnswered) this.#end(canceled());
+    });
   }
 
   /** `Grpc-Timeout` of the request sets the deadline; without it there is none. Throws `InvalidArgument` for what is no timeout. */
@@ -37,8 +40,11 @@ export class CallScope implements CallContext {
   /** The answer, unless the deadline passes or the caller leaves first. */
   bounded<T>(answer: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.signal.addEventListener("abort", () => reject(this.signal.reason), { once: true });
-      answer.then(resolve, reject);
+      this.#release = () => reject(this.signal.reason);
+      answer.then((value) => {
+        this.#isAnswered = true;
+        resolve(value);
+      }, reject);
     });
   }
 

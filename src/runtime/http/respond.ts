@@ -14,7 +14,7 @@ export const pageNotFound: BytesResponse = {
 };
 
 const JSON_TYPE = "application/json";
-/** Parts of a long list are gathered to this size before they go to the socket and others have their turn. */
+/** Parts of a long list, or of many events, are gathered to this size before they go to the socket and others have their turn. */
 const CHUNK_BYTES = 256 * 1024;
 
 /** Sends an answer to its end, or until the client goes away. */
@@ -38,18 +38,23 @@ async function respondJson(response: ServerResponse, answer: JsonResponse): Prom
     return;
   }
   response.writeHead(answer.status, headers);
+  if (await sendParts(response, answer.parts())) response.end();
+}
+
+/** False when the client is gone. */
+async function sendParts(response: ServerResponse, parts: Iterable<Uint8Array>): Promise<boolean> {
   let gathered: Uint8Array[] = [];
   let size = 0;
-  for (const part of answer.parts()) {
+  for (const part of parts) {
     gathered.push(part);
     size += part.length;
     if (size < CHUNK_BYTES) continue;
-    if (!(await send(response, Buffer.concat(gathered, size)))) return;
+    if (!(await send(response, Buffer.concat(gathered, size)))) return false;
     gathered = [];
     size = 0;
     await new Promise<void>((resolve) => setImmediate(resolve));
   }
-  response.end(Buffer.concat(gathered, size));
+  return send(response, Buffer.concat(gathered, size));
 }
 
 async function respondBytes(response: ServerResponse, answer: BytesResponse): Promise<void> {
@@ -70,10 +75,8 @@ async function respondWatch(response: ServerResponse, answer: WatchResponse): Pr
   response.writeHead(answer.status, { "content-type": JSON_TYPE, "cache-control": "no-cache, private" });
   response.flushHeaders();
   for await (const frames of answer.events) {
-    response.cork();
-    const accepted = frames.map(({ encoded }) => response.write(encoded())).every(Boolean);
-    response.uncork();
-    if (!accepted && !(await drained(response))) return;
+    const parts = frames.flatMap((frame) => frame.parts());
+    if (!(await sendParts(response, parts))) return;
   }
   response.end();
 }

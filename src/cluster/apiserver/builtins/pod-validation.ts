@@ -24,7 +24,7 @@ const portName = /^(?=.*[a-z])(?!.*--)[a-z0-9]([-a-z0-9]{0,13}[a-z0-9])?$/;
 
 export function podFaults(pod: JsonObject, old: JsonObject | undefined): FieldError[] {
   const spec = objectAt(pod, "spec");
-  if (old) return updateFaults(spec, objectAt(old, "spec"));
+  if (old) return spec === old.spec ? [] : updateFaults(spec, objectAt(old, "spec"));
   const { hostname } = spec;
   return [
     ...containersFaults(spec),

@@ -30,10 +30,9 @@ export class CustomResources {
       revision: (collection) => objects.revision(collection),
       watch: (collection, options) => objects.watch(collection, options),
       collections: () => objects.collections(),
-      write: async (collection, key, change) => {
-        const result = await objects.write(collection, key, change);
-        if (collection === DEFINITIONS) this.#sync(key);
-        return result;
+      write: (collection, key, change) => {
+        const written = objects.write(collection, key, change);
+        return collection === DEFINITIONS ? written.finally(() => this.#sync(key)) : written;
       },
     };
   }

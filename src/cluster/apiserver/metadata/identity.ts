@@ -3,7 +3,7 @@ import { invalid } from "#api/meta/field.ts";
 import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import { badRequest, invalidObject } from "#api/meta/status.ts";
 import type { ResourceDefinition } from "../resource-definition.ts";
-import { asText } from "../resources/object-fields.ts";
+import { asText, withMember } from "../resources/object-fields.ts";
 import { apiVersionOf } from "../resources/served-resource.ts";
 import { shapedMetadata } from "./shape.ts";
 
@@ -38,9 +38,10 @@ export function identified(definition: Described, body: JsonObject, address: Add
   }
   if (body.metadata !== undefined && body.metadata !== null && !isJsonObject(body.metadata))
     throw badRequest("the object provided is unrecognized: metadata must be an object");
-  const metadata = shapedMetadata(definition, (body.metadata ?? {}) as JsonObject);
-  const { apiVersion: _version, kind: _kind, metadata: _metadata, ...rest } = body;
-  return { apiVersion, kind, metadata: withAddress(definition, metadata, address), ...rest };
+  const metadata = withAddress(definition, shapedMetadata(definition, (body.metadata ?? {}) as JsonObject), address);
+  const head = { apiVersion, kind, metadata };
+  // These three come first, wherever the body has them.
+  return { ...head, ...body, ...head };
 }
 
 /** Nothing else says of what kind a custom resource is. */
@@ -54,7 +55,7 @@ function checkNamed(body: JsonObject, kind: string, expected: string): void {
 }
 
 function withAddress(definition: Described, metadata: JsonObject, address: Address): JsonObject {
-  const { managedFields: _managed, selfLink: _link, ...kept } = metadata;
+  const kept = withMember(withMember(metadata, "managedFields", undefined), "selfLink", undefined);
   const namespace = definition.namespaced ? address.namespace : undefined;
   if (kept.namespace && kept.namespace !== namespace)
     throw badRequest("the namespace of the provided object does not match the namespace sent on the request");
@@ -62,10 +63,5 @@ function withAddress(definition: Described, metadata: JsonObject, address: Addre
     throw badRequest(
       `the name of the object (${asText(kept.name)}) does not match the name on the URL (${address.name})`,
     );
-  const { namespace: _namespace, ...unplaced } = kept;
-  return {
-    ...unplaced,
-    ...(address.name !== undefined && { name: address.name }),
-    ...(namespace && { namespace }),
-  };
+  return withMember(withMember(kept, "name", address.name ?? kept.name), "namespace", namespace || undefined);
 }

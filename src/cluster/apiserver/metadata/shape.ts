@@ -49,9 +49,9 @@ const members: Readonly<Record<string, Check>> = {
 };
 
 function firstFault(object: JsonObject, checks: Readonly<Record<string, Check>>): string | undefined {
-  for (const [name, check] of Object.entries(checks)) {
+  for (const name in checks) {
     const value = object[name];
-    const fault = value === undefined || value === null ? undefined : check(value);
+    const fault = value === undefined || value === null ? undefined : checks[name]?.(value);
     if (fault) return `${name} ${fault}`;
   }
   return undefined;
@@ -65,13 +65,12 @@ export function shapedMetadata(
   const fault = firstFault(metadata, members);
   if (fault)
     throw badRequest(`${kind} in version ${JSON.stringify(version)} cannot be handled as a ${kind}: metadata.${fault}`);
-  const entries = Object.entries(metadata);
-  return entries.some(([, value]) => isEmpty(value))
-    ? Object.fromEntries(entries.filter(([, value]) => !isEmpty(value)))
+  return Object.values(metadata).some(isEmpty)
+    ? Object.fromEntries(Object.entries(metadata).filter(([, value]) => !isEmpty(value)))
     : metadata;
 }
 
 function isEmpty(value: JsonValue | undefined): boolean {
   if (value === null || value === "") return true;
-  return typeof value === "object" && Object.keys(value).length === 0;
+  return typeof value === "object" && (Array.isArray(value) ? value : Object.keys(value)).length === 0;
 }

@@ -10,17 +10,22 @@ import type { ResourceRules } from "../resources/served-resource.ts";
 /** All keys and values of the annotations together. */
 const ANNOTATIONS_MAX_BYTES = 256 * 1024;
 
+/** What an update shares with `old`, the stored object, was found valid when that was written. */
 export function metadataFaults(
   { namespaced }: ResourceDefinition,
   { nameFaults }: Pick<ResourceRules, "nameFaults">,
   object: JsonObject,
+  old: JsonObject = {},
 ): FieldError[] {
   const meta = metaOf(object);
+  const before = metaOf(old);
+  if (meta === before) return [];
+  const { labels, annotations, ownerReferences: owners, finalizers } = meta;
   const faults = nameAndPlaceFaults(meta, namespaced, nameFaults);
-  if (meta.labels) faults.push(...labelFaults("metadata.labels", meta.labels));
-  if (meta.annotations) faults.push(...annotationFaults(meta.annotations));
-  if (meta.ownerReferences) faults.push(...ownerFaults(meta.ownerReferences));
-  if (meta.finalizers) faults.push(...finalizerFaults(meta.finalizers));
+  if (labels && labels !== before.labels) faults.push(...labelFaults("metadata.labels", labels));
+  if (annotations && annotations !== before.annotations) faults.push(...annotationFaults(annotations));
+  if (owners && owners !== before.ownerReferences) faults.push(...ownerFaults(owners));
+  if (finalizers && finalizers !== before.finalizers) faults.push(...finalizerFaults(finalizers));
   return faults;
 }
 

@@ -1,4 +1,4 @@
-/** Watch events as frames: made once for all watchers that see a change the same way. */
+/** Watch events as frames: an object is encoded once, for the disk and for all who watch it. */
 import type { WatchFrame } from "#api/meta/exchange.ts";
 import { type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import type { WatchEvent, WatchEventType } from "#api/meta/object.ts";
@@ -6,40 +6,20 @@ import type { Change, StoredObject } from "../../store/objects.ts";
 import { withMeta } from "../resources/object-fields.ts";
 import type { Selection } from "./selection.ts";
 
-const encoder = new TextEncoder();
+const LINE_END = new TextEncoder().encode("}\n");
 
 /** A frame for one watcher alone. */
 export function ownFrame(event: WatchEvent): WatchFrame {
-  return { event, encoded: () => encoder.encode(`${stringifyJson(event)}\n`) };
+  return { event, parts: () => [Buffer.from(`${stringifyJson(event)}\n`)] };
 }
 
 /** A frame of a stored version; its line is put together from the version's kept text. */
-function storedFrame(type: WatchEventType, stored: StoredObject): WatchFrame {
-  let line: Uint8Array | undefined;
+export function storedFrame(type: WatchEventType, stored: StoredObject): WatchFrame {
   return {
     event: { type, object: stored.object },
-    encoded: () => {
-      line ??= Buffer.concat([encoder.encode(`{"type":"${type}","object":`), stored.encoded(), encoder.encode("}\n")]);
-      return line;
-    },
+    parts: () => [Buffer.from(`{"type":"${type}","object":`), stored.encoded(), LINE_END],
   };
 }
-
-/** The frames of changes, kept as long as somebody keeps the change (the store's history does). */
-export class FrameCache {
-  readonly #frames = new WeakMap<Change, WatchFrame>();
-
-  frameOf(change: Change): WatchFrame {
-    let frame = this.#frames.get(change);
-    if (!frame) {
-      frame = storedFrame(change.type, change.stored);
-      this.#frames.set(change, frame);
-    }
-    return frame;
-  }
-}
-
-export const addedFrame = (stored: StoredObject): WatchFrame => storedFrame("ADDED", stored);
 
 /**
  * What a change is to a watcher with a selection: an object that moves in is ADDED, one that moves out is DELETED

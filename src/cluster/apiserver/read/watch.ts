@@ -8,7 +8,7 @@ import type { Clock } from "#runtime/clock.ts";
 import { type Change, type Objects, RevisionExpired, type StoredObject } from "../../store/objects.ts";
 import { booleanParameter, integerParameter } from "../request/options.ts";
 import { keyOf, type ServedResource } from "../resources/served-resource.ts";
-import { addedFrame, type FrameCache, ownFrame, selectedEvent } from "./frames.ts";
+import { ownFrame, selectedEvent, storedFrame } from "./frames.ts";
 import { selectStored } from "./list.ts";
 import { type Selection, selectionOf } from "./selection.ts";
 import { expired, wantedVersion } from "./versions.ts";
@@ -24,12 +24,11 @@ export interface Watching {
   readonly objects: Objects;
   readonly clock: Clock;
   readonly random: () => number;
-  readonly frames: FrameCache;
 }
 
 /** How a watcher wants events: `event` for one that is already decided, `bookmark` for a version alone. */
 export interface EventForm {
-  /** Objects go out as they are stored, so frames can be shared. */
+  /** Objects go out as they are stored, so their text can be shared. */
   readonly plain: boolean;
   readonly read: (stored: JsonObject) => JsonObject;
   readonly event: (event: WatchEvent) => WatchEvent;
@@ -73,7 +72,7 @@ export function openWatch(
     state: fromState ? selectStored(objects, resource, namespace, selection) : [],
     endBookmark: initial === true ? form.bookmark(revision, true) : undefined,
     revision: fromState ? revision : (wanted?.revision ?? revision),
-    toFrame: frameMaker(watching.frames, selection, form),
+    toFrame: frameMaker(selection, form),
     form,
     inbox: {
       source,
@@ -100,16 +99,18 @@ function wantsInitial(query: URLSearchParams, bookmarks: boolean): boolean | und
   return initial;
 }
 
-function frameMaker(frames: FrameCache, { matches }: Selection, form: EventForm) {
+function frameMaker({ matches }: Selection, form: EventForm) {
   const { plain, read, event } = form;
   return {
     ofState: (stored: StoredObject): WatchFrame =>
-      plain ? addedFrame(stored) : ownFrame(event({ type: "ADDED", object: read(stored.object) })),
+      plain ? storedFrame("ADDED", stored) : ownFrame(event({ type: "ADDED", object: read(stored.object) })),
     ofChange: (change: Change): WatchFrame | undefined => {
-      if (plain && !matches) return frames.frameOf(change);
+      if (plain && !matches) return storedFrame(change.type, change.stored);
       const seen = selectedEvent(change, matches ?? (() => true), read);
       if (!seen) return undefined;
-      return plain && seen.type === change.type ? frames.frameOf(change) : ownFrame(event(seen));
+      return plain && seen.object === change.stored.object
+        ? storedFrame(seen.type, change.stored)
+        : ownFrame(event(seen));
     },
   };
 }
@@ -140,7 +141,7 @@ async function* framesOf(stream: Stream): AsyncGenerator<readonly WatchFrame[]> 
         continue;
       }
       seen = item.changes.at(-1)?.stored.revision ?? seen;
-      const frames = item.changes.flatMap((change) => toFrame.ofChange(change) ?? []);
+      const frames = item.changes.map(toFrame.ofChange).filter((frame) => frame !== undefined);
       if (frames.length > 0) yield frames;
     }
   } catch (error) {

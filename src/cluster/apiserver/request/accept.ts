@@ -18,7 +18,7 @@ const jsonTypes = new Set(["application/json", "application/*", "*/*"]);
 
 /** The first clause that can be answered, in the order of the client. Throws NotAcceptable when there is none. */
 export function representationOf(accept: string | undefined): Representation {
-  if (!accept) return "json";
+  if (!accept || jsonTypes.has(accept)) return "json";
   for (const { type, parameters } of clausesOf(accept)) {
     if (!jsonTypes.has(type)) continue;
     if (parameters.as === undefined) return "json";

@@ -1,33 +1,38 @@
 /** Typed looks into objects of any kind, and copies with one part changed. */
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
+import { type MutableObject, setMember } from "../schema/members.ts";
 
 /** The metadata of an object whose shape has been checked. */
 export const metaOf = (object: JsonObject): ObjectMeta => (object.metadata ?? {}) as ObjectMeta;
 
-/** A copy with some members of metadata replaced; `undefined` removes one. */
+/** A copy with some members of metadata replaced; `undefined` removes one. The same object when none changes. */
 export function withMeta(
   object: JsonObject,
   changes: Partial<ObjectMeta> & Readonly<Record<string, unknown>>,
 ): JsonObject {
-  const metadata = { ...(object.metadata as JsonObject | undefined), ...(changes as JsonObject) };
-  return { ...object, metadata: withoutUndefined(metadata) };
+  let metadata = objectAt(object, "metadata");
+  for (const name in changes) metadata = withMember(metadata, name, changes[name] as JsonValue | undefined);
+  return metadata === object.metadata ? object : { ...object, metadata };
 }
 
 /** A copy with a member replaced; `undefined` removes it. */
 export function withMember(object: JsonObject, name: string, value: JsonValue | undefined): JsonObject {
   if (object[name] === value) return object;
-  return value === undefined ? withoutUndefined({ ...object, [name]: undefined }) : { ...object, [name]: value };
-}
-
-function withoutUndefined(object: JsonObject): JsonObject {
-  return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined));
+  if (value !== undefined) return { ...object, [name]: value };
+  const { [name]: _removed, ...rest } = object;
+  return rest;
 }
 
 /** Fills members that are absent (not those that are null); the same object when none was. */
 export function withDefaults(object: JsonObject, defaults: JsonObject): JsonObject {
-  const missing = Object.entries(defaults).filter(([name, value]) => value !== undefined && object[name] === undefined);
-  return missing.length === 0 ? object : { ...object, ...Object.fromEntries(missing) };
+  let filled: MutableObject | undefined;
+  for (const name in defaults) {
+    if (defaults[name] === undefined || object[name] !== undefined) continue;
+    filled ??= { ...object };
+    setMember(filled, name, defaults[name]);
+  }
+  return filled ?? object;
 }
 
 /** The member as an object; an empty one when it is anything else. */

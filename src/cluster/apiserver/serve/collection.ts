@@ -13,6 +13,7 @@ import { metaOf } from "../resources/object-fields.ts";
 import { shown } from "../resources/served-resource.ts";
 import { createObject } from "../write/create.ts";
 import { deleteObject, deleteRequestOf } from "../write/delete.ts";
+import type { MaybePromise } from "../write/transact.ts";
 import {
   methodNotAllowed,
   type ResourceRequest,
@@ -25,7 +26,7 @@ import {
 /** As many objects of a collection are deleted before other requests have their turn. */
 const DELETION_SLICE = 20;
 
-export async function serveCollection(context: ServerContext, target: ResourceRequest): Promise<ApiResponse> {
+export function serveCollection(context: ServerContext, target: ResourceRequest): MaybePromise<ApiResponse> {
   const { request, path, resource } = target;
   switch (request.method) {
     case "GET":

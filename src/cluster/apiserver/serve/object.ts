@@ -10,6 +10,7 @@ import type { ResourcePath } from "../request/path.ts";
 import { keyOf, type ServedResource, shown } from "../resources/served-resource.ts";
 import { deleteObject, deleteRequestOf } from "../write/delete.ts";
 import { readPatch } from "../write/patch.ts";
+import type { MaybePromise } from "../write/transact.ts";
 import { type Half, updateObject } from "../write/update.ts";
 import {
   methodNotAllowed,
@@ -20,7 +21,7 @@ import {
   writeAnswer,
 } from "./server-context.ts";
 
-export async function serveObject(context: ServerContext, target: ResourceRequest): Promise<ApiResponse> {
+export function serveObject(context: ServerContext, target: ResourceRequest): MaybePromise<ApiResponse> {
   switch (target.request.method) {
     case "GET":
       return getObject(context, target);

@@ -16,6 +16,7 @@ import { podLog } from "../subresources/log.ts";
 import { scaledTo, scaleOf } from "../subresources/scale.ts";
 import { deleteObject, deleteRequestOf } from "../write/delete.ts";
 import { readPatch } from "../write/patch.ts";
+import type { MaybePromise } from "../write/transact.ts";
 import { updateObject } from "../write/update.ts";
 import { getObject, patchHalf, replaceHalf, storedAt } from "./object.ts";
 import {
@@ -27,7 +28,7 @@ import {
   statusAnswer,
 } from "./server-context.ts";
 
-export async function serveSubresource(context: ServerContext, target: ResourceRequest): Promise<ApiResponse> {
+export function serveSubresource(context: ServerContext, target: ResourceRequest): MaybePromise<ApiResponse> {
   const { path, resource } = target;
   const { group, plural, subresources } = resource.definition;
   if (path.subresource === "status" && subresources.status) return serveStatus(context, target);
@@ -47,7 +48,7 @@ export async function serveSubresource(context: ServerContext, target: ResourceR
   }
 }
 
-async function serveStatus(context: ServerContext, target: ResourceRequest): Promise<ApiResponse> {
+function serveStatus(context: ServerContext, target: ResourceRequest): MaybePromise<ApiResponse> {
   switch (target.request.method) {
     case "GET":
       return getObject(context, target);

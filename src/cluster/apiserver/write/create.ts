@@ -7,7 +7,7 @@ import { identified } from "../metadata/identity.ts";
 import { bornObject } from "../metadata/lifecycle.ts";
 import { metadataFaults } from "../metadata/validate.ts";
 import type { WriteOptions } from "../request/options.ts";
-import { metaOf, textAt } from "../resources/object-fields.ts";
+import { metaOf, textAt, withMeta } from "../resources/object-fields.ts";
 import { keyOf, type ServedResource } from "../resources/served-resource.ts";
 import type { AdmissionSubject } from "./admission.ts";
 import type { Requester, Writing, Written } from "./context.ts";
@@ -112,7 +112,7 @@ function born(writing: Writing, resource: ServedResource, object: JsonObject, na
     now,
     hasGeneration: rules.hasGeneration,
   });
-  const placed = namespace ? { ...made, metadata: { ...(made.metadata as JsonObject), namespace } } : made;
+  const placed = namespace ? withMeta(made, { namespace }) : made;
   return rules.prepareCreate ? rules.prepareCreate(placed, now) : placed;
 }
 

@@ -108,7 +108,7 @@ function checkVersion(update: Update, meta: ReturnType<typeof metaOf>, old: Json
 
 /** The proposed object with the half that the request may not touch put back. */
 function half(resource: ServedResource, which: Half, proposed: JsonObject, old: JsonObject): JsonObject {
-  if (which === "status") return withMember({ ...old }, "status", proposed.status);
+  if (which === "status") return withMember(old, "status", proposed.status);
   if (which === "finalize") {
     const finalizers = (proposed.spec as JsonObject | undefined)?.finalizers;
     return { ...old, spec: withMember((old.spec ?? {}) as JsonObject, "finalizers", finalizers) };
@@ -132,7 +132,7 @@ function finish(
   if (deepEqual(prepared, old)) return undefined;
   const wrong = schemaFaults(definition, which, prepared, old);
   const faults = [
-    ...metadataFaults(definition, rules, prepared),
+    ...metadataFaults(definition, rules, prepared, old),
     ...metadataUpdateFaults(prepared, old),
     ...wrong,
     ...(rules.validate?.(prepared, old) ?? []),
@@ -166,8 +166,9 @@ export function mayGo({ rules }: ServedResource, object: JsonObject): boolean {
 
 /** True when something outside metadata (and outside status, where that is a subresource) differs. */
 function contentDiffers({ definition }: ServedResource, a: JsonObject, b: JsonObject): boolean {
-  const members = new Set([...Object.keys(a), ...Object.keys(b)]);
-  members.delete("metadata");
-  if (definition.subresources.status) members.delete("status");
-  return [...members].some((member) => !deepEqual(a[member], b[member]));
+  const differs = (member: string): boolean =>
+    member !== "metadata" &&
+    !(member === "status" && definition.subresources.status) &&
+    !deepEqual(a[member], b[member]);
+  return Object.keys(a).some(differs) || Object.keys(b).some(differs);
 }
