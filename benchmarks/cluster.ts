@@ -129,6 +129,14 @@ export function privateMemory(pid: number): number {
   return Number(kilobytes) / 1024;
 }
 
+/** Processor time of a process so far (proc(5), `stat`; a tick is 10 ms). Linux only. */
+export function processorMs(pid: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8")
+    .replace(/^.*\) /, "")
+    .split(" ");
+  return (Number(fields[11]) + Number(fields[12])) * 10;
+}
+
 function commandOf(pid: string): readonly string[] {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");

@@ -13,10 +13,9 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { inFolder, privateMemory, ROOT } from "./cluster.ts";
+import { inFolder, privateMemory, processorMs, ROOT } from "./cluster.ts";
 import type { Benchmark, Figure } from "./figure.ts";
 import { SimulatedCluster, type WriteCounts } from "./simulated-cluster.ts";
 
@@ -114,14 +113,6 @@ async function writesOf(port: number): Promise<number> {
   const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
   const counts = [...metrics.matchAll(/^agones_k8s_client_http_request_total\{verb="(?!GET)\w+",.*\} (\d+)$/gm)];
   return counts.reduce((total, [, count]) => total + Number(count), 0);
-}
-
-/** Processor time of a process so far (proc(5), `stat`; a tick is 10 ms). Linux only. */
-function processorMs(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8")
-    .replace(/^.*\) /, "")
-    .split(" ");
-  return (Number(fields[11]) + Number(fields[12])) * 10;
 }
 
 /** Memory of a process that lists the same objects, trims Pods as the controller does, and keeps them. */

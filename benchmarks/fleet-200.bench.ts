@@ -4,6 +4,8 @@
  * - `fleet-200`: from the request that creates the fleet until the API shows 200 Ready servers (looked at every 20 ms). The cluster runs
  *   and has made such a fleet once before. Yardstick: a bare loop in a Node process of its own that starts the same program 200 times,
  *   each with a log file, until each has told that process that it is ready. Medians; they take turns.
+ * - `control-plane-processor-200`, `node-agent-processor-200`: the processor time that each of the two takes meanwhile, in all its
+ *   threads and without the games. The same yardstick.
  * - `control-plane-memory-…`, `node-agent-memory-…`: what each of the two processes has written to (Private_Dirty), on a new cluster with
  *   0 servers, then with 200. Yardstick: a bare Node process with a timer.
  *
@@ -15,7 +17,7 @@ import { mkdirSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { IMAGE_MAP_NAME, IMAGE_MAP_NAMESPACE, imageMapData } from "#api/stadion/image-map.ts";
-import { inFolder, privateMemory, RunningCluster, START, until } from "./cluster.ts";
+import { inFolder, privateMemory, processorMs, RunningCluster, START, until } from "./cluster.ts";
 import { type Benchmark, BenchmarkSkipped, type Figure, median } from "./figure.ts";
 
 const COUNT = 200;
@@ -42,12 +44,20 @@ export const benchmark: Benchmark = (tell) =>
       data: imageMapData({ echo: { command: [program] } }),
     });
     const bareMemory = await bareNodeMemory();
-    const empty = memory(cluster);
-    const times = { fleet: [] as number[], bare: [] as number[] };
-    let full: ReturnType<typeof memory> | undefined;
+    const empty = ofBoth(cluster, privateMemory);
+    const times = {
+      fleet: [] as number[],
+      bare: [] as number[],
+      controlPlane: [] as number[],
+      nodeAgent: [] as number[],
+    };
+    let full: ReturnType<typeof ofBoth> | undefined;
     for (let round = 0; round <= ROUNDS; round++) {
+      const before = ofBoth(cluster, processorMs);
+      let after = before;
       const fleet = await timeFleet(cluster, `fleet-${round}`, () => {
-        full ??= memory(cluster);
+        after = ofBoth(cluster, processorMs);
+        full ??= ofBoth(cluster, privateMemory);
       });
       const bare = await timeBareLoop(program, mkdtempSync(join(folder, "logs-")));
       tell(
@@ -56,6 +66,7 @@ export const benchmark: Benchmark = (tell) =>
       if (round === 0) continue;
       times.fleet.push(fleet);
       times.bare.push(bare);
+      for (const part of ["controlPlane", "nodeAgent"] as const) times[part].push(after[part] - before[part]);
     }
     const figure = (name: string, value: number): Figure => ({
       name,
@@ -64,8 +75,17 @@ export const benchmark: Benchmark = (tell) =>
       against: bareMemory,
       target: null,
     });
+    const time = (name: string, values: readonly number[], target: number | null = null): Figure => ({
+      name,
+      value: median(values),
+      unit: "ms",
+      against: median(times.bare),
+      target,
+    });
     return [
-      { name: "fleet-200", value: median(times.fleet), unit: "ms", against: median(times.bare), target: TARGET },
+      time("fleet-200", times.fleet, TARGET),
+      time("control-plane-processor-200", times.controlPlane),
+      time("node-agent-processor-200", times.nodeAgent),
       figure("control-plane-memory-0", empty.controlPlane),
       figure("node-agent-memory-0", empty.nodeAgent),
       figure("control-plane-memory-200", full?.controlPlane ?? 0),
@@ -124,9 +144,9 @@ async function timeBareLoop(program: string, logs: string): Promise<number> {
   return Number(answer);
 }
 
-const memory = (cluster: RunningCluster): { readonly controlPlane: number; readonly nodeAgent: number } => ({
-  controlPlane: privateMemory(cluster.pid("control-plane")),
-  nodeAgent: privateMemory(cluster.pid("node-agent")),
+const ofBoth = (cluster: RunningCluster, measure: (pid: number) => number) => ({
+  controlPlane: measure(cluster.pid("control-plane")),
+  nodeAgent: measure(cluster.pid("node-agent")),
 });
 
 async function bareNodeMemory(): Promise<number> {
