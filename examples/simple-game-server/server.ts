@@ -52,7 +52,7 @@ async function main(): Promise<void> {
     await sdk.ready();
     log("Ready");
   }
-  // Where NODE_COMPILE_CACHE names a folder, the next game servers start from compiled code: half the time.
+  // Where NODE_COMPILE_CACHE names a folder, the next game servers that run from these sources start in half the time.
   process.getBuiltinModule("node:module").flushCompileCache();
 }
 

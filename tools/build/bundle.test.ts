@@ -17,7 +17,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { httpTransport } from "#kube/transport-http.ts";
 import { bundle, COMPILED, onUse, PROGRAMS, SOURCES_FILE } from "./bundle.ts";
-import { headOf, scriptOf } from "./launcher.cjs";
+import { bytecodeOf } from "./bytecode.ts";
+import { scriptOf } from "./launcher.cjs";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 /** Away from the repository: a bundle that reached for a package would not find it. */
@@ -104,13 +105,14 @@ test.each(COMPILED)(
 
 test("the bytecode of another build is not run, though its source was as long", async () => {
   const source = (build: number) => Buffer.from(`// build ${build}\nreturn ${build};\n`);
-  const stale = Buffer.concat([headOf(source(1)), scriptOf("one", source(1)).createCachedData()]);
+  const stale = bytecodeOf("one", source(1));
   expect(await scriptOf("two", source(2), stale).runInThisContext()()).toBe(2);
 });
 
 test.each<[string, (file: string) => void]>([
   ["missing", (file) => rmSync(file)],
   ["empty", (file) => truncateSync(file)],
+  ["damaged", (file) => writeFileSync(file, readFileSync(file).fill(0, 12_288, 100_000))],
   ["cut short", (file) => truncateSync(file, 10_000)],
 ])("a program runs when its bytecode is %s", async (_how, spoil) => {
   const file = join(dist, "node-agent.bytecode");
@@ -142,7 +144,7 @@ test.each([
   const wanted = JSON.stringify(modules.split(" ").map((name) => `NativeModule ${name}`));
   const tell = `process.on("exit", () => console.log(process.moduleLoadList.filter((name) => ${wanted}.includes(name))))`;
   const hook = `data:text/javascript,${encodeURIComponent(tell)}`;
-  const { stdout } = spawnSync(process.execPath, ["--import", hook, entryOf(program), "--version"]);
+  const { stdout } = spawnSync(process.execPath, ["--import", hook, join(dist, `${program}.mjs`), "--version"]);
   expect(String(stdout)).toBe(`${version}\n[]\n`);
 });
 

@@ -93,17 +93,16 @@ export async function bundle(root: string, folder: string): Promise<ReadonlyMap<
   files.set(SOURCES_FILE, Buffer.from(JSON.stringify(Object.fromEntries(inputs))));
   for (const [name, content] of files) {
     const draft = join(folder, `.${name}.${process.pid}`);
-    // V8 trusts bytecode: what a cut of power left of it must not get its name.
-    writeFileSync(draft, content, { flush: name.endsWith(".bytecode") });
+    writeFileSync(draft, content);
     renameSync(draft, join(folder, name));
   }
   return new Map([...files].map(([name, { byteLength }]) => [name, byteLength]));
 }
 
 /** A bundle and what starts it, by file name. */
-function programFiles(root: string, { path, contents, hash }: OutputFile): (readonly [string, Uint8Array])[] {
+function programFiles(root: string, { path, contents }: OutputFile): (readonly [string, Uint8Array])[] {
   const name = basename(path, ".mjs");
-  const bundle = Buffer.concat([Buffer.from(`const importMeta = import.meta; // build ${hash}\n`), contents]);
+  const bundle = Buffer.concat([Buffer.from("const importMeta = import.meta;\n"), contents]);
   if (!COMPILED.includes(name)) return [[`${name}.mjs`, bundle]];
   return [
     [`${name}.mjs`, bundle],

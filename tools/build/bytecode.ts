@@ -1,5 +1,5 @@
 import { setFlagsFromString } from "node:v8";
-import { headOf, scriptOf } from "./launcher.cjs";
+import { checksumOf, scriptOf } from "./launcher.cjs";
 
 /**
  * Every function of the bundle at `filename`, compiled for this very Node, as `launcher.cjs` reads it. Node's own compile cache is made
@@ -8,7 +8,8 @@ import { headOf, scriptOf } from "./launcher.cjs";
 export function bytecodeOf(filename: string, bundle: Buffer): Buffer {
   const script = eagerly(() => scriptOf(filename, bundle));
   // With the flags as they were: V8 notes them in the bytecode, and refuses it under any others.
-  return Buffer.concat([headOf(bundle), script.createCachedData()]);
+  const code = script.createCachedData();
+  return Buffer.concat([code, checksumOf(bundle, code)]);
 }
 
 function eagerly<T>(compile: () => T): T {

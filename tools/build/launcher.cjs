@@ -1,21 +1,27 @@
 /**
  * Runs a bundle from its bytecode. The build puts this file beside `NAME.mjs` and `NAME.bytecode`, as `NAME.cjs`. Bytecode that is
- * missing, of another build or of another Node is passed over: the bundle is compiled as it runs then.
+ * missing, damaged, of another build or of another Node is passed over: the bundle is compiled as it runs then.
  */
 const { readFileSync } = require("node:fs");
 const { pathToFileURL } = require("node:url");
 const { Script } = require("node:vm");
+const { crc32 } = require("node:zlib");
 
-/** The first line of a bundle: it declares `importMeta`, and names the build. Its bytecode begins with the same. */
-const headOf = (bytes) => bytes.subarray(0, bytes.indexOf("\n") + 1);
+const CHECKSUM_BYTES = 4;
 
-/** A bundle as a script whose value is a function of `importMeta`. Lines keep their numbers. */
+/** Of the bytecode and its source together. V8 would take the bytecode of any source of the same length, and crashes on a damaged one. */
+function checksumOf(bundle, code) {
+  const checksum = Buffer.alloc(CHECKSUM_BYTES);
+  checksum.writeUInt32LE(crc32(code, crc32(bundle)));
+  return checksum;
+}
+
+/** A bundle as a script whose value is a function of `importMeta`, in place of the first line, which declares that. */
 function scriptOf(filename, bundle, bytecode = Buffer.alloc(0)) {
-  const head = headOf(bundle);
-  const source = `(async function (importMeta) { "use strict";\n${bundle.toString("utf8", head.length)}})`;
-  // V8 would take the bytecode of any source of the same length.
-  const cachedData = headOf(bytecode).equals(head) ? bytecode.subarray(head.length) : undefined;
-  return new Script(source, { filename, cachedData });
+  const source = `(async function (importMeta) { "use strict";${bundle.toString("utf8", bundle.indexOf("\n"))}})`;
+  const code = bytecode.subarray(0, -CHECKSUM_BYTES);
+  const isWhole = checksumOf(bundle, code).equals(bytecode.subarray(code.length));
+  return new Script(source, { filename, cachedData: isWhole ? code : undefined });
 }
 
 function launch() {
@@ -30,5 +36,5 @@ function launch() {
   return program({ url: pathToFileURL(__filename).href, filename: __filename, dirname: __dirname });
 }
 
-module.exports = { headOf, scriptOf, launch };
+module.exports = { checksumOf, scriptOf, launch };
 if (require.main === module) launch();

@@ -12,11 +12,12 @@ export interface StartedProcess extends Pick<Spawned, "exited"> {
 }
 
 const openFile = promisify(open);
-/** A start holds the event loop: after so many, everything else has its turn. */
+/** A start holds the event loop: after so many, everything else has its turn. After a fork it has at once. */
 const STARTS_A_TURN = 8;
 
 export class ProcessStarter {
   readonly #spawn = openPosixSpawn() ?? forkSpawn;
+  readonly #startsATurn = this.#spawn === forkSpawn ? 1 : STARTS_A_TURN;
   #turn: Promise<unknown> = Promise.resolve();
   #starts = 0;
 
@@ -26,7 +27,7 @@ export class ProcessStarter {
       throw new SpawnError(`cannot open the log file: ${messageOf(cause)}`, { cause });
     });
     try {
-      if (++this.#starts % STARTS_A_TURN === 0) this.#turn = this.#turn.then(() => nextTurn());
+      if (++this.#starts % this.#startsATurn === 0) this.#turn = this.#turn.then(() => nextTurn());
       await this.#turn;
       const { pid, exited } = await this.#spawn(invocation, log);
       return { identity: { pid, startTime: startTimeOf(pid) }, exited };
