@@ -1,6 +1,15 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
@@ -167,6 +176,23 @@ describe.skipIf(process.platform !== "linux")("a later agent", () => {
     expect(isAlive(game.identity)).toBe(true);
     expect(isAlive({ ...game.identity, startTime: String(Number(game.identity.startTime) - 1) })).toBe(false);
     expect(isAlive({ pid: 2 ** 22 + 1, startTime: "1" })).toBe(false);
+  });
+
+  test("finds what runs in a folder that was moved, not in a copy of it, and leaves nothing of it at its end", async () => {
+    const [first, moved, copy] = [join(folder, "first"), join(folder, "moved"), join(folder, "copy")];
+    mkdirSync(first);
+    const command = [sh, "-c", "echo up; exec sleep 100"];
+    const game = await host.spawn({ runFile: join(first, "0"), command, environment: {}, workingDirectory: first });
+    await running(game, "up");
+    cpSync(first, copy, { recursive: true });
+    renameSync(first, moved);
+    const recover = (place: string) => createLinuxProcessHost({ clock: systemClock }).recover(place);
+    expect((await recover(copy)).size).toBe(0);
+    const found = (await recover(moved)).get(join(moved, "0"));
+    expect(found?.identity).toEqual(game.identity);
+    found?.signal("SIGTERM");
+    await found?.ended;
+    await gone();
   });
 
   test("hears nothing of processes of another folder", async () => {

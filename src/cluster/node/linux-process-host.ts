@@ -8,8 +8,9 @@
  * of a run carry its run file in the environment variable `STADION_RUN`; by that they are found again, and no pid is trusted.
  */
 import { readFile, stat } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import type { Clock } from "#runtime/clock.ts";
-import { commandLineOf, firstChild, isAlive, processesWith, readStat } from "./proc-files.ts";
+import { commandLineOf, firstChild, isAlive, outputOf, processesWith, readStat } from "./proc-files.ts";
 import {
   exitFileOf,
   type HostCapabilities,
@@ -45,6 +46,9 @@ const BEGIN_LOOK_MS = 10;
 const STRAY_SWEEP_MS = 5000;
 const SWEEP_RETRY_MS = 500;
 
+/** Processes, each with its run file. */
+type Members = Awaited<ReturnType<typeof processesWith>>;
+
 export interface LinuxProcessHostOptions {
   readonly clock: Clock;
   /** Any POSIX shell. Default `/bin/sh`. */
@@ -63,6 +67,8 @@ class LinuxProcessHost implements ProcessHost {
   readonly #straySweepMs: number;
   #sweepDue = false;
   readonly #adopted = new Map<RunProcess, () => void>();
+  /** The present run files of runs whose folder was moved, by those that their processes carry. Their keepers can write no exit file. */
+  readonly #moved = new Map<string, string>();
   readonly #toSweep = new Set<string>();
   readonly #sweeps = new Rounds(() => this.#killStrays());
   #polling = false;
@@ -96,7 +102,16 @@ class LinuxProcessHost implements ProcessHost {
 
   async recover(folder: string): Promise<ReadonlyMap<string, HostProcess>> {
     const below = `${folder}/`;
-    const members = (await processesWith(RUN_VARIABLE)).filter(({ value }) => value.startsWith(below));
+    const all = await processesWith(RUN_VARIABLE);
+    for (const { pid, value } of all) {
+      if (value.startsWith(below)) continue;
+      // An open log goes with a folder that is moved, and not with a copy, whose agent has no claim to these processes.
+      const log = outputOf(pid);
+      if (!log?.startsWith(below)) continue;
+      const runFile = join(dirname(log), basename(value));
+      if (logFileOf(runFile) === log) this.#moved.set(value, runFile);
+    }
+    const members = this.#whereTheyAre(all).filter(({ value }) => value.startsWith(below));
     const found = new Map<string, HostProcess>();
     for (const { pid, value } of members) {
       const keeper = commandLineOf(pid)[3] === KEEPER_NAME ? readStat(pid) : undefined;
@@ -105,6 +120,10 @@ class LinuxProcessHost implements ProcessHost {
     }
     for (const { pid, value } of members) if (!found.has(value)) kill(pid, "SIGKILL");
     return found;
+  }
+
+  #whereTheyAre(members: Members): Members {
+    return members.map(({ pid, value }) => ({ pid, value: this.#moved.get(value) ?? value }));
   }
 
   #adopt(runFile: string, identity: ProcessIdentity): HostProcess {
@@ -165,10 +184,10 @@ class LinuxProcessHost implements ProcessHost {
   }
 
   /** Whoever sweeps relies on it that nothing is left: where the system cannot be looked over now, it is tried until it can. */
-  async #allRuns(): Promise<Awaited<ReturnType<typeof processesWith>>> {
+  async #allRuns(): Promise<Members> {
     for (;;) {
       try {
-        return await processesWith(RUN_VARIABLE);
+        return this.#whereTheyAre(await processesWith(RUN_VARIABLE));
       } catch {
         await this.#clock.sleep(SWEEP_RETRY_MS);
       }

@@ -2,7 +2,7 @@
  * What Linux tells about processes under `/proc`. All reads are small and answered from memory. When the system or this process has no room for
  * one, such as with too many files open, that is thrown: nothing is known then, least of all that a process has ended.
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, readlinkSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import type { ProcessIdentity } from "./process-host.ts";
 
@@ -62,6 +62,15 @@ export function commandLineOf(pid: number): readonly string[] {
     return readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
   } catch (error) {
     return unread(error) ?? [];
+  }
+}
+
+/** Where the file that a process has as its standard output is now, also when it was moved since it was opened. */
+export function outputOf(pid: number): string | undefined {
+  try {
+    return readlinkSync(`/proc/${pid}/fd/1`);
+  } catch (error) {
+    return unread(error);
   }
 }
 

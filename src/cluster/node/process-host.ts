@@ -55,7 +55,7 @@ export interface ProcessHost {
    */
   spawn(request: SpawnRequest): Promise<HostProcess>;
   /**
-   * Every living run below `folder`, whoever started it, by run file. Call once, before the first `spawn`.
+   * Every living run below `folder`, whoever started it and wherever the folder was then, by run file. Call once, before the first `spawn`.
    * Processes whose run has lost its main process are killed.
    */
   recover(folder: string): Promise<ReadonlyMap<string, HostProcess>>;
