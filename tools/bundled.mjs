@@ -6,7 +6,7 @@ export const root = fileURLToPath(new URL("..", import.meta.url));
 
 let known = false;
 
-/** True when no file that went into the bundles has changed since, as far as sizes and times tell; in one run, that is found out once. */
+/** True when no file that went into the bundles or came of them has changed since, as far as sizes and times tell; in one run, that is found out once. */
 export function isBundled() {
   known ||= isUpToDate();
   return known;
@@ -17,7 +17,7 @@ function isUpToDate() {
     const sources = JSON.parse(readFileSync(`${root}dist/sources.json`, "utf8"));
     return Object.entries(sources).every(([path, [size, mtimeMs]]) => {
       const file = statSync(root + path);
-      return file.size === size && file.mtimeMs === mtimeMs;
+      return file.size === size && (mtimeMs === undefined || file.mtimeMs === mtimeMs);
     });
   } catch {
     return false;

@@ -75,12 +75,34 @@ test("what decides about a build is listed, with size and time", () => {
   expect(Object.keys(sources).filter((path) => path.includes("node_modules"))).toEqual([]);
 });
 
-test("a bundle that would lack a file is refused", async () => {
-  const root = join(home, "broken");
+function copyOfSources(name: string): string {
+  const root = join(home, name);
   mkdirSync(root);
   for (const part of ["src", "examples", "tools", "package.json", "package-lock.json", "tsconfig.json"])
     cpSync(join(ROOT, part), join(root, part), { recursive: true });
   symlinkSync(join(ROOT, "node_modules"), join(root, "node_modules"));
+  return root;
+}
+
+test("a build of which a file is cut short or gone is not up to date", async () => {
+  const root = copyOfSources("spoilt");
+  const isBundled = () =>
+    JSON.parse(
+      String(
+        spawnSync(process.execPath, ["--print", 'String(require("./tools/bundled.mjs").isBundled())'], { cwd: root })
+          .stdout,
+      ),
+    );
+  await bundle(root, join(root, "dist"));
+  expect(isBundled()).toBe(true);
+  for (const spoil of [truncateSync, rmSync]) {
+    spoil(join(root, "dist", "node-agent.cjs"));
+    expect(isBundled()).toBe(false);
+  }
+});
+
+test("a bundle that would lack a file is refused", async () => {
+  const root = copyOfSources("broken");
   appendFileSync(join(root, "src/bin/wiring/version.ts"), 'console.log(new URL("./gone.json", import.meta.url));\n');
   await expect(bundle(root, join(root, "dist"))).rejects.toMatchObject({ code: "IncompleteBundle" });
   expect(existsSync(join(root, "dist"))).toBe(false);

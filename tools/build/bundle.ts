@@ -1,7 +1,7 @@
 /** Bundles the programs into single files of plain JavaScript, which start several times faster than the sources. */
 import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { builtinModules, createRequire } from "node:module";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { type BuildOptions, build, type OutputFile, type Plugin, stop } from "esbuild";
 import { parse } from "yaml";
 import { bytecodeOf } from "./bytecode.ts";
@@ -43,7 +43,7 @@ const SETTINGS: readonly string[] = [
   LAUNCHER,
 ];
 
-/** Inputs by path, each with its size and time of change; the last file to be written, so that it speaks of a whole build. */
+/** Inputs by path, each with its size and time of change, and outputs with their size; the last file to be written, so that it speaks of a whole build. */
 export const SOURCES_FILE = "sources.json";
 
 /** A bundle would not run: it asks for a file or a package that is not there, or for one that would not be what it was. */
@@ -90,7 +90,11 @@ export async function bundle(root: string, folder: string): Promise<ReadonlyMap<
     const { size, mtimeMs } = statSync(join(root, path));
     return [path, [size, mtimeMs]];
   });
-  files.set(SOURCES_FILE, Buffer.from(JSON.stringify(Object.fromEntries(inputs))));
+  // Programs run without bytecode, and two builds need not make the same.
+  const outputs = [...files]
+    .filter(([name]) => !name.endsWith(".bytecode"))
+    .map(([name, { byteLength }]) => [relative(root, join(folder, name)), [byteLength]]);
+  files.set(SOURCES_FILE, Buffer.from(JSON.stringify(Object.fromEntries([...inputs, ...outputs]))));
   for (const [name, content] of files) {
     const draft = join(folder, `.${name}.${process.pid}`);
     writeFileSync(draft, content);
