@@ -1,5 +1,5 @@
 import { CONFIG_MAPS } from "#api/core/resources.ts";
-import { isAlreadyExists, isConflict, isNotFound } from "#api/meta/status.ts";
+import { isAlreadyExists, isConflict, unlessGone } from "#api/meta/status.ts";
 import {
   IMAGE_MAP_NAME,
   IMAGE_MAP_NAMESPACE,
@@ -34,8 +34,5 @@ export async function changeImages(client: Client, change: (map: ImageMap) => Im
 }
 
 async function storedMap(client: Client) {
-  return client.get(CONFIG_MAPS, IMAGE_MAP_NAMESPACE, IMAGE_MAP_NAME).catch((error: unknown) => {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  });
+  return unlessGone(client.get(CONFIG_MAPS, IMAGE_MAP_NAMESPACE, IMAGE_MAP_NAME));
 }

@@ -1,6 +1,6 @@
 import type { Lease } from "#api/core/lease.ts";
 import { LEASES } from "#api/core/resources.ts";
-import { isAlreadyExists, isConflict, isNotFound } from "#api/meta/status.ts";
+import { isAlreadyExists, isConflict, unlessGone } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
@@ -117,10 +117,7 @@ class LeaderElector implements Runnable {
   async #attempt(): Promise<Attempt> {
     const { namespace, name, identity, log } = this.#options;
     try {
-      const found = await this.#client.get(LEASES, namespace, name).catch((error: unknown) => {
-        if (isNotFound(error)) return undefined;
-        throw error;
-      });
+      const found = await unlessGone(this.#client.get(LEASES, namespace, name));
       if (!found) {
         this.#observe(await this.#client.create(LEASES, this.#claim(undefined)));
         return "held";

@@ -64,6 +64,7 @@ export async function bundle(root: string, folder: string): Promise<ReadonlyMap<
     outdir: folder,
     // A launcher runs a bundle as a script, which has no `import.meta`.
     define: { "import.meta": "importMeta" },
+    banner: { js: "const importMeta = import.meta;" },
     metafile: true,
     write: false,
     // Else its process would stay as long as the cluster that is started next.
@@ -106,7 +107,7 @@ export async function bundle(root: string, folder: string): Promise<ReadonlyMap<
 /** A bundle and what starts it, by file name. */
 function programFiles(root: string, { path, contents }: OutputFile): (readonly [string, Uint8Array])[] {
   const name = basename(path, ".mjs");
-  const bundle = Buffer.concat([Buffer.from("const importMeta = import.meta;\n"), contents]);
+  const bundle = Buffer.from(contents);
   if (!COMPILED.includes(name)) return [[`${name}.mjs`, bundle]];
   return [
     [`${name}.mjs`, bundle],

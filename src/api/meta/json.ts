@@ -24,6 +24,7 @@ declare global {
 const integer = /^-?\d{1,19}$/;
 /** Escapes of text, those of a character in two halves as one. A half alone, which UTF-8 cannot write, is captured. */
 const escapes = /\\(?:u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|(u[dD][89a-fA-F][\da-fA-F]{2})|[\s\S])/g;
+const mayHoldHalf = /\\u[dD][89a-fA-F]/;
 
 /**
  * Parses JSON text (RFC 8259). As it is to Kubernetes, an integer beyond 64 bits is the nearest double, and half of a character
@@ -31,7 +32,7 @@ const escapes = /\\(?:u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|(u[
  * Throws `SyntaxError` on malformed text, and for a number beyond all doubles.
  */
 export function parseJson(json: string): JsonValue {
-  const text = json.includes("\\u") ? json.replace(escapes, (all, half) => (half ? "\\ufffd" : all)) : json;
+  const text = mayHoldHalf.test(json) ? json.replace(escapes, (all, half) => (half ? "\\ufffd" : all)) : json;
   const parsed = JSON.parse(text) as JsonValue;
   if (!holdsLargeNumber(parsed)) return parsed;
   return JSON.parse(text, (_key, value, { source }) => {

@@ -165,3 +165,10 @@ export const isUnavailable = hasReason("ServiceUnavailable");
 /** A definite no: nothing was written, nor will be. After any other error nobody knows what became of the write. */
 export const isRefusal = (error: unknown): error is StatusError =>
   error instanceof StatusError && error.status.code < 500;
+
+/** The answer to a request, or `undefined` where the API says NotFound. Every other failure is passed on. */
+export const unlessGone = <T>(request: Promise<T>): Promise<T | undefined> =>
+  request.catch((error: unknown) => {
+    if (isNotFound(error)) return undefined;
+    throw error;
+  });

@@ -5,7 +5,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Container, Pod } from "#api/core/pod.ts";
 import { portVariable } from "#api/core/port-variable.ts";
 import { isControlledBy, objectKey } from "#api/meta/object.ts";
-import { isNotFound } from "#api/meta/status.ts";
+import { unlessGone } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import type { Lister } from "#kube/informer.ts";
 
@@ -19,10 +19,7 @@ export function portEnvironment(servers: Pick<Lister<GameServer>, "get">, reader
     if (cached && isControlledBy(pod, cached) && cached.status?.state !== "PortAllocation") return cached;
     if (!isGameServerPod(pod)) return undefined;
     const { namespace = "", name = "" } = pod.metadata;
-    return reader.get(GAMESERVERS, namespace, name).catch((error: unknown) => {
-      if (isNotFound(error)) return undefined;
-      throw error;
-    });
+    return unlessGone(reader.get(GAMESERVERS, namespace, name));
   };
   return async (pod: Pod, { name }: Container): Promise<Readonly<Record<string, string>>> => {
     const server = await serverOf(pod);

@@ -2,7 +2,7 @@ import { basename } from "node:path";
 import { type Command, Option } from "commander";
 import type { Fleet } from "#api/agones/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
-import { isNotFound } from "#api/meta/status.ts";
+import { unlessGone } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { applyManifest } from "../apply.ts";
@@ -114,10 +114,7 @@ async function run(session: Session, command: readonly string[], options: RunOpt
 
 /** The fleet that an earlier run made. Throws `CliError` when one of this name is somebody else's. */
 async function fleetBefore(client: Client, namespace: string, name: string): Promise<Fleet | undefined> {
-  const fleet = await client.get(FLEETS, namespace, name).catch((error: unknown) => {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  });
+  const fleet = await unlessGone(client.get(FLEETS, namespace, name));
   const images = fleet ? imagesOf(fleet) : [];
   if (!images.every((image) => isRunImage(image, name)))
     throw new CliError(

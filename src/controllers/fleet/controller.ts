@@ -5,7 +5,7 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { controllerOf, isControlledBy, objectKey } from "#api/meta/object.ts";
-import { isAlreadyExists, isForbidden, isInvalid, isNotFound, isRefusal, type StatusError } from "#api/meta/status.ts";
+import { isAlreadyExists, isForbidden, isInvalid, isRefusal, type StatusError, unlessGone } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { type Controller, createController, ExpectedRetry, type Outcome } from "#kube/controller.ts";
 import type { EventRecorder } from "#kube/event-recorder.ts";
@@ -183,10 +183,7 @@ class FleetReconciler {
   }
 
   async #look(namespace: string, name: string): Promise<GameServerSet | undefined> {
-    return this.#options.client.get(GAMESERVERSETS, namespace, name).catch((error: unknown) => {
-      if (isNotFound(error)) return undefined;
-      throw error;
-    });
+    return unlessGone(this.#options.client.get(GAMESERVERSETS, namespace, name));
   }
 
   /** Asks what became of a write: the sets of a fleet are weighed against one another, so each must be known. */

@@ -9,7 +9,7 @@ import type { Pod } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
 import { isControlledBy, objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/resource-version.ts";
-import { isAlreadyExists, isForbidden, isInvalid, isNotFound } from "#api/meta/status.ts";
+import { isAlreadyExists, isForbidden, isInvalid, isNotFound, unlessGone } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { ExpectedRetry } from "#kube/controller.ts";
 import type { EventRecorder } from "#kube/event-recorder.ts";
@@ -219,10 +219,3 @@ export class GameServerReconciler {
 
 const newest = (written: Pod | undefined, cached: Pod | undefined): Pod | undefined =>
   written && (!cached || isNewerVersion(written, cached)) ? written : cached;
-
-/** What is gone already needs no write: the cache will show it. */
-const unlessGone = <T>(request: Promise<T>): Promise<T | undefined> =>
-  request.catch((error: unknown) => {
-    if (isNotFound(error)) return undefined;
-    throw error;
-  });

@@ -5,7 +5,7 @@ import { isBeingDeleted } from "#api/agones/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { generatedName, randomSuffix } from "#api/meta/names.ts";
 import { isControlledBy } from "#api/meta/object.ts";
-import { isAlreadyExists, isNotFound, isRefusal } from "#api/meta/status.ts";
+import { isAlreadyExists, isNotFound, isRefusal, unlessGone } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/event-recorder.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -80,9 +80,6 @@ export class ServerRequests {
   }
 
   async #look(set: GameServerSet, name: string): Promise<GameServer | undefined> {
-    return this.#options.client.get(GAMESERVERS, set.metadata.namespace ?? "", name).catch((error: unknown) => {
-      if (isNotFound(error)) return undefined;
-      throw error;
-    });
+    return unlessGone(this.#options.client.get(GAMESERVERS, set.metadata.namespace ?? "", name));
   }
 }

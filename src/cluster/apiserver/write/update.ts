@@ -170,5 +170,5 @@ function contentDiffers({ definition }: ServedResource, a: JsonObject, b: JsonOb
     member !== "metadata" &&
     !(member === "status" && definition.subresources.status) &&
     !deepEqual(a[member], b[member]);
-  return Object.keys(a).some(differs) || Object.keys(b).some(differs);
+  return Object.keys({ ...a, ...b }).some(differs);
 }
