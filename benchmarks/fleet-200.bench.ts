@@ -3,7 +3,8 @@
  *
  * - `fleet-200`: from the request that creates the fleet until the API shows 200 Ready servers (looked at every 20 ms). The cluster runs
  *   and has made such a fleet once before. Yardstick: a bare loop in a Node process of its own that starts the same program 200 times,
- *   each with a log file, until each has told that process that it is ready. Medians; they take turns.
+ *   each with a log file, until each has told that process that it is ready. Medians; they take turns, and the cluster comes to rest
+ *   before the bare loop begins.
  * - `control-plane-processor-200`, `node-agent-processor-200`: the processor time that each of the two takes meanwhile, in all its
  *   threads and without the games. The same yardstick.
  * - `control-plane-memory-…`, `node-agent-memory-…`: what each of the two processes has written to (Private_Dirty), on a new cluster with
@@ -24,6 +25,8 @@ const COUNT = 200;
 const ROUNDS = 5;
 const TARGET = 1.5;
 const PATIENCE_MS = 120_000;
+/** At rest: no more processor time than this for so long, which is longer than Events are held back. */
+const REST = { processorMs: 30, ms: 1500 };
 /** Away from the default ports: another cluster may run on this machine. */
 const GAME_PORTS = "21000-21999";
 const BARE_FIRST_PORT = 22_000;
@@ -59,6 +62,7 @@ export const benchmark: Benchmark = (tell) =>
         after = ofBoth(cluster, processorMs);
         full ??= ofBoth(cluster, privateMemory);
       });
+      await rest(cluster);
       const bare = await timeBareLoop(program, mkdtempSync(join(folder, "logs-")));
       tell(
         `${round === 0 ? "warm-up" : `round ${round} of ${ROUNDS}`}: ${fleet.toFixed(0)} ms, ${bare.toFixed(0)} ms bare`,
@@ -131,6 +135,19 @@ async function timeFleet(cluster: RunningCluster, name: string, whenReady: () =>
     (await cluster.get<{ items: readonly unknown[] }>(PODS)).items.length === 0;
   await until(gone, PATIENCE_MS);
   return elapsed;
+}
+
+/** A fleet that has gone leaves work behind, such as its Events. Done beside the bare loop, it would make the yardstick longer. */
+async function rest(cluster: RunningCluster): Promise<void> {
+  const used = (): number => {
+    const { controlPlane, nodeAgent } = ofBoth(cluster, processorMs);
+    return controlPlane + nodeAgent;
+  };
+  await until(async () => {
+    const before = used();
+    await sleep(REST.ms);
+    return used() - before <= REST.processorMs;
+  }, PATIENCE_MS);
 }
 
 async function timeBareLoop(program: string, logs: string): Promise<number> {
