@@ -10,6 +10,7 @@ import { createNodeAgent } from "#cluster/node/agent.ts";
 import { createLinuxProcessHost } from "#cluster/node/linux-process-host.ts";
 import { machineCapacity } from "#cluster/node/node-registration.ts";
 import { createClient } from "#kube/api-client.ts";
+import { batchedTransport } from "#kube/batched-transport.ts";
 import { createEventRecorder } from "#kube/event-recorder.ts";
 import { heldTransport } from "#kube/held-transport.ts";
 import { createInformer } from "#kube/shared-informer.ts";
@@ -40,7 +41,8 @@ async function main(config: Config<typeof NODE_AGENT.options>): Promise<void> {
   const apiSocket = join(dataDir, "api.sock");
   const transport = httpTransport({ socketPath: apiSocket });
   // The agent outlives its cluster: what it asks while that is away is done once the next one is there.
-  const client = createClient(heldTransport(transport, { socketPath: apiSocket, clock, until: stop.signal }));
+  const held = heldTransport(transport, { socketPath: apiSocket, clock, until: stop.signal });
+  const client = createClient(batchedTransport(held));
   const gameServers = createInformer(client, GAMESERVERS, { clock, log, transform: trimGameServer });
   const recorder = createEventRecorder(client, { component: "gameserver-sidecar", clock, log });
   const sdkServers = createSdkServers({ source: informerSource(gameServers), client, recorder, clock, log });

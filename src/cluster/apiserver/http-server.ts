@@ -6,6 +6,7 @@ import { type ApiDoor, createApiDoor } from "#runtime/http/api-door.ts";
 import { holdSocket, listen, listenOnSocket } from "#runtime/http/listen.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { KeyAndCertificate } from "#runtime/self-signed.ts";
+import { withBatches } from "./http/batches.ts";
 import { type HeaderGuard, hostNames, socketGuard, tokenGuard } from "./http/guard.ts";
 
 export interface HttpServerOptions {
@@ -39,8 +40,8 @@ export function createHttpServer(handler: ApiHandler, options: HttpServerOptions
   const doors: ApiDoor[] = [];
   let letGo = (): void => {};
   const { user = ADMINISTRATOR, clock = systemClock, log } = options;
-  const open = (guard: HeaderGuard, tls?: KeyAndCertificate): ApiDoor["server"] => {
-    const door = createApiDoor(handler, {
+  const open = (served: ApiHandler, guard: HeaderGuard, tls?: KeyAndCertificate): ApiDoor["server"] => {
+    const door = createApiDoor(served, {
       guard: ({ headers }) => guard(headers) ?? user,
       ...(tls && { tls: { key: tls.key, cert: tls.certificate } }),
       clock,
@@ -52,12 +53,12 @@ export function createHttpServer(handler: ApiHandler, options: HttpServerOptions
   return {
     listenTcp: async ({ host, port, tls }) => {
       const hosts = hostNames(host, ...(options.hosts ?? []));
-      const server = open(tokenGuard({ token: await options.token, hosts }), tls);
+      const server = open(handler, tokenGuard({ token: await options.token, hosts }), tls);
       await listen(server, typeof port === "number" ? { host, port } : { handle: port });
       return (server.address() as AddressInfo).port;
     },
     listenSocket: async (path) => {
-      const server = open(socketGuard);
+      const server = open(withBatches(handler), socketGuard);
       await listenOnSocket(server, path);
       letGo = holdSocket(server, path, clock);
     },

@@ -1,0 +1,34 @@
+/**
+ * Several writes in one request to the unix socket of the embedded API server (docs/adr/0011). Kubernetes has nothing like it.
+ *
+ *     POST /batch  [write, …]  ─►  200  { "answers": [answer, …] }
+ *
+ * It is no transaction: each write is judged and answered as if it had come alone. A batch that is refused as a whole has had no effect.
+ */
+import type { JsonValue } from "./json.ts";
+
+export const BATCH_PATH = "/batch";
+
+/** The server works through a batch in one turn of its event loop. */
+export const MOST_BATCHED_WRITES = 64;
+
+export const WRITE_METHODS = ["POST", "PUT", "PATCH", "DELETE"] as const;
+
+export type BatchedWrite = {
+  readonly method: (typeof WRITE_METHODS)[number];
+  /** Percent-encoded, and without a query. */
+  readonly path: string;
+  /** Default `application/json`. */
+  readonly contentType?: string;
+  readonly body?: JsonValue;
+};
+
+export type BatchedAnswer = {
+  /** The HTTP status. */
+  readonly code: number;
+  /** `null` where the answer is no JSON. */
+  readonly body: JsonValue;
+};
+
+export const isWriteMethod = (method: unknown): method is BatchedWrite["method"] =>
+  WRITE_METHODS.some((each) => each === method);

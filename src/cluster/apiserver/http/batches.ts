@@ -1,0 +1,57 @@
+import { BATCH_PATH, type BatchedWrite, isWriteMethod, MOST_BATCHED_WRITES, WRITE_METHODS } from "#api/meta/batch.ts";
+import type { ApiHandler, ApiRequest, ApiResponse } from "#api/meta/exchange.ts";
+import { isJsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
+import { badRequest, StatusError } from "#api/meta/status.ts";
+import { statusAnswer } from "#runtime/http/api-door.ts";
+import { decodeJson, JSON_TYPE } from "#runtime/http/body-text.ts";
+
+/** The handler, taking batches too (`api/meta/batch.ts`). Their writes run side by side; the query of a batch holds for each. */
+export function withBatches(handler: ApiHandler): ApiHandler {
+  return (request) =>
+    request.path === BATCH_PATH && request.method === "POST" ? serveBatch(handler, request) : handler(request);
+}
+
+async function serveBatch(handler: ApiHandler, { body, query, user, signal }: ApiRequest): Promise<ApiResponse> {
+  let writes: readonly BatchedWrite[];
+  try {
+    writes = writesOf(body instanceof Uint8Array ? decodeJson(body, { findDuplicates: false }).value : body);
+  } catch (error) {
+    if (error instanceof StatusError) return statusAnswer(error.status);
+    throw error;
+  }
+  const answers = await Promise.all(
+    writes.map(({ method, path, contentType = JSON_TYPE, body }) =>
+      handler({ method, path, query, headers: { "content-type": contentType }, body, user, signal }),
+    ),
+  );
+  return { type: "bytes", status: 200, contentType: JSON_TYPE, body: encoded(answers) };
+}
+
+/** Throws BadRequest. */
+function writesOf(batch: JsonValue | undefined): readonly BatchedWrite[] {
+  if (!Array.isArray(batch)) throw badRequest("a batch must be a list of writes");
+  if (batch.length > MOST_BATCHED_WRITES)
+    throw badRequest(`a batch may hold ${MOST_BATCHED_WRITES} writes, not ${batch.length}`);
+  for (const [position, write] of batch.entries()) {
+    const wrong = (field: string, rule: string, value: unknown) =>
+      badRequest(`[${position}]${field} must be ${rule}, not ${stringifyJson(value ?? null)}`);
+    if (!isJsonObject(write)) throw wrong("", "an object", write);
+    const { method, path, contentType = JSON_TYPE } = write;
+    if (!isWriteMethod(method)) throw wrong(".method", `one of ${WRITE_METHODS.join(", ")}`, method);
+    if (typeof path !== "string" || !/^\/[^?]*$/.test(path)) throw wrong(".path", "a path without a query", path);
+    if (typeof contentType !== "string") throw wrong(".contentType", "a string", contentType);
+  }
+  return batch;
+}
+
+/** Objects go out in the text that the store has of them. */
+function encoded(answers: readonly ApiResponse[]): Uint8Array {
+  const parts = answers.flatMap((answer, position) => [
+    `${position === 0 ? "" : ","}{"code":${answer.status},"body":`,
+    answer.type === "json" ? (answer.encoded?.() ?? stringifyJson(answer.value)) : "null",
+    "}",
+  ]);
+  return Buffer.concat(
+    ['{"answers":[', ...parts, "]}"].map((part) => (typeof part === "string" ? Buffer.from(part) : part)),
+  );
+}
