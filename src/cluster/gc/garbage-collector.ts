@@ -3,7 +3,7 @@
  * Whom to look at comes from caches; that an owner is gone, and what is deleted, is asked of the API server each time.
  */
 import type { KubeObject, OwnerReference } from "#api/meta/object.ts";
-import { isNotFound } from "#api/meta/status.ts";
+import { isNotFound, unlessGone } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { type Controller, createController, ExpectedRetry, type Outcome } from "#kube/controller.ts";
 import { fastThenSlow } from "#kube/rate-limiter.ts";
@@ -133,12 +133,12 @@ class GarbageCollector implements Runnable {
     const { type, namespace, name, uid } = node;
     if (verdict.action === "delete") {
       this.#log.debug({ kind: type.kind, namespace, name, propagation: verdict.propagation }, "collecting");
-      await this.#client
-        .delete(type, namespace, name, {
+      await unlessGone(
+        this.#client.delete(type, namespace, name, {
           propagationPolicy: verdict.propagation,
           preconditions: { uid, resourceVersion },
-        })
-        .catch(unlessGone);
+        }),
+      );
     } else if (verdict.action === "release") await this.#release(node, latest, verdict.owners);
     // An owner that only the server knows of may go unseen before its cache is filled.
     else if (owners.some((owner) => !this.#graph.get(owner.uid))) return { requeueAfterMs: RECHECK_MS };
@@ -189,7 +189,7 @@ class GarbageCollector implements Runnable {
 
   /** The object as it is now; `undefined` when it is gone, whoever has its name now. */
   async #latest({ type, namespace, name, uid }: GraphNode): Promise<KubeObject | undefined> {
-    const latest = await this.#client.get(type, namespace, name).catch(unlessGone);
+    const latest = await unlessGone(this.#client.get(type, namespace, name));
     return latest?.metadata.uid === uid ? latest : undefined;
   }
 
@@ -209,7 +209,7 @@ class GarbageCollector implements Runnable {
   /** Guarded by the version; a conflict is tried again from the start. */
   async #patchMetadata({ type, namespace, name }: GraphNode, metadata: object): Promise<void> {
     const patch = { metadata: metadata as Readonly<Record<string, never>> };
-    await this.#client.patch(type, namespace, name, { type: "merge", patch }).catch(unlessGone);
+    await unlessGone(this.#client.patch(type, namespace, name, { type: "merge", patch }));
   }
 }
 
@@ -217,9 +217,4 @@ function sameOwners(a: readonly OwnerReference[], b: readonly OwnerReference[]):
   const same = ({ uid, blockOwnerDeletion }: OwnerReference, at: number) =>
     uid === b[at]?.uid && blockOwnerDeletion === b[at]?.blockOwnerDeletion;
   return a.length === b.length && a.every(same);
-}
-
-function unlessGone(error: unknown): undefined {
-  if (!isNotFound(error)) throw error;
-  return undefined;
 }

@@ -8,6 +8,7 @@ import { PODS } from "#api/core/resources.ts";
 import type { Client } from "#kube/client.ts";
 import { createEventRecorder } from "#kube/event-recorder.ts";
 import { createInformer } from "#kube/shared-informer.ts";
+import { Turnstile } from "#kube/turnstile.ts";
 import { type Clock, rfc3339 } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
@@ -28,7 +29,6 @@ import { attemptProbe } from "./probe-attempt.ts";
 import { type HostProcess, logFileOf, type ProcessHost } from "./process-host.ts";
 import { createProcessRuntime } from "./process-runtime.ts";
 import { openStateFolder, type StateFolder } from "./state-folder.ts";
-import { WriteTurns } from "./write-turns.ts";
 
 export interface NodeAgentOptions {
   readonly client: Client;
@@ -168,7 +168,7 @@ class ProcessNodeAgent implements NodeAgent {
     );
     const each: PodWorkerOptions = {
       writer: client,
-      turns: new WriteTurns(WRITES_AT_ONCE),
+      turns: new Turnstile(WRITES_AT_ONCE),
       store: folder,
       addresses: this.#node,
       runtime,

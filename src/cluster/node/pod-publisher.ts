@@ -5,16 +5,16 @@ import { deepEqual } from "#api/meta/equality.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { isConflict, isNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
+import type { Turnstile } from "#kube/turnstile.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import type { WriteTurns } from "./write-turns.ts";
 
 export type PodWriter = Pick<Client, "get" | "updateStatus" | "delete">;
 
 export interface PodPublisherOptions {
   readonly writer: PodWriter;
   /** Shared by all pods of a node. */
-  readonly turns: WriteTurns;
+  readonly turns: Turnstile;
   readonly clock: Clock;
   readonly log: Logger;
   /** Called after each write, well or not, when it is time to look again. */
@@ -122,7 +122,7 @@ export class PodPublisher {
       this.#busy = false;
       if (!this.#closed) this.#options.changed();
     };
-    this.#options.turns.take(write).then(
+    this.#options.turns.pass(write).then(
       () => {
         this.#failures = 0;
         done();

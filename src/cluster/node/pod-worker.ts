@@ -7,6 +7,7 @@
  * Level-triggered: every poke decides anew from all that is known, so nothing depends on which event came, or how often.
  */
 import type { Pod } from "#api/core/pod.ts";
+import type { Turnstile } from "#kube/turnstile.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { decidePod, isComplete, type PodAction, type PodMode, type PodSnapshot } from "./decide-pod.ts";
@@ -16,11 +17,10 @@ import { PodPublisher, type PodWriter } from "./pod-publisher.ts";
 import { podStatus } from "./pod-status.ts";
 import { recordOf, recoverViews } from "./recover-pod.ts";
 import type { PodRecord, PodStore } from "./state-folder.ts";
-import type { WriteTurns } from "./write-turns.ts";
 
 export interface PodWorkerOptions extends Omit<PodContainersOptions, "pod" | "changed" | "save"> {
   readonly writer: PodWriter;
-  readonly turns: WriteTurns;
+  readonly turns: Turnstile;
   readonly store: PodStore;
   readonly clock: Clock;
   readonly log: Logger;

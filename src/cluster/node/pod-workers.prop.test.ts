@@ -8,6 +8,7 @@ import { PODS } from "#api/core/resources.ts";
 import { type Fault, withFaults } from "#kube/fault-injection.ts";
 import { createInformer } from "#kube/shared-informer.ts";
 import { TransportError } from "#kube/transport.ts";
+import { Turnstile } from "#kube/turnstile.ts";
 import { FakeClock } from "#runtime/clock.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import type { ContainerRuntime } from "./container-runtime.ts";
@@ -20,7 +21,6 @@ import type { PodRecord, PodStore } from "./state-folder.ts";
 import { FakeCluster } from "./testing/fake-cluster.ts";
 import { MemoryPodStore } from "./testing/memory-pod-store.ts";
 import { container, podOf } from "./testing/worker-harness.ts";
-import { WriteTurns } from "./write-turns.ts";
 
 const names = ["a", "b"];
 const agent = <T extends string>(...what: readonly T[]) => fc.record({ do: fc.constantFrom(...what) });
@@ -134,7 +134,7 @@ class Machine {
     const writer = withFaults(cluster, () => this.#fault(dead));
     const options = {
       writer,
-      turns: new WriteTurns(2),
+      turns: new Turnstile(2),
       store,
       addresses: { hostIP: "10.0.0.7", podIPs: ["10.0.0.7"] },
       runtime,

@@ -9,6 +9,7 @@ import type { Container, Pod, ResourceList } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/shared-informer.ts";
+import { Turnstile } from "#kube/turnstile.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { type Runnable, runGroups } from "#runtime/runnable.ts";
@@ -17,7 +18,6 @@ import { createPodEvents } from "../pod-events.ts";
 import { PodWorker, type PodWorkerOptions } from "../pod-worker.ts";
 import { PodWorkers } from "../pod-workers.ts";
 import type { PodStore } from "../state-folder.ts";
-import { WriteTurns } from "../write-turns.ts";
 import { SimulatedContainers } from "./simulated-containers.ts";
 
 export interface SimulatedNodeOptions {
@@ -60,7 +60,7 @@ export function createSimulatedNode(options: SimulatedNodeOptions): SimulatedNod
   const address = addresses.find(({ type }) => type === "InternalIP")?.address ?? "";
   const each: PodWorkerOptions = {
     writer: client,
-    turns: new WriteTurns(maxWrites),
+    turns: new Turnstile(maxWrites),
     store: forgetfulStore(containers),
     addresses: { hostIP: address, podIPs: [address] },
     runtime: containers,

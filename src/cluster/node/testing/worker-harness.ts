@@ -3,6 +3,7 @@ import type { Container, Pod, PodSpec } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
 import { FakeEventRecorder } from "#kube/fake-event-recorder.ts";
 import { createInformer } from "#kube/shared-informer.ts";
+import { Turnstile } from "#kube/turnstile.ts";
 import { FakeClock } from "#runtime/clock.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import type { ContainerRuntime } from "../container-runtime.ts";
@@ -10,7 +11,6 @@ import { createPodEvents } from "../pod-events.ts";
 import { PodWorker, type PodWorkerOptions } from "../pod-worker.ts";
 import { PodWorkers } from "../pod-workers.ts";
 import { SimulatedContainers, type SimulatedContainersOptions } from "../simulated/simulated-containers.ts";
-import { WriteTurns } from "../write-turns.ts";
 import { FakeCluster } from "./fake-cluster.ts";
 import { MemoryPodStore } from "./memory-pod-store.ts";
 
@@ -36,7 +36,7 @@ export class WorkerHarness {
     const { clock, cluster, store, recorder } = this;
     const options: PodWorkerOptions = {
       writer: cluster,
-      turns: new WriteTurns(8),
+      turns: new Turnstile(8),
       store,
       addresses: { hostIP: "10.0.0.7", podIPs: ["10.0.0.7"] },
       runtime,
