@@ -10,7 +10,7 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["src/**/*.test.ts", "examples/**/*.test.ts", "tools/**/*.test.ts"],
-          setupFiles: ["tools/tests/property-seed.ts"],
+          setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
           // No module holds state, so test files may share a worker and load each module once.
           isolate: false,
           testTimeout: 20_000,
@@ -26,6 +26,7 @@ export default defineConfig({
           // Of configurations of their own: they need more than npm brings.
           exclude: ["tests/kubernetes/**", "tests/conformance/**"],
           globalSetup: ["tests/harness/run-folder.ts"],
+          setupFiles: ["tools/tests/no-bare-patterns.ts"],
           testTimeout: 120_000,
           hookTimeout: 60_000,
         },

@@ -7,6 +7,7 @@ export default defineConfig({
     root: `${import.meta.dirname}/../..`,
     include: ["tests/conformance/**/*.test.ts"],
     globalSetup: ["tests/harness/run-folder.ts"],
+    setupFiles: ["tools/tests/no-bare-patterns.ts"],
     testTimeout: 120_000,
     hookTimeout: 60_000,
     fileParallelism: false,

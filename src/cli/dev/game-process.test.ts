@@ -91,6 +91,6 @@ test("a program that cannot be started is told", async () => {
   };
   await expect(runGame(options)).rejects.toMatchObject({
     code: "Usage",
-    message: /^\/nowhere\/game cannot be started: /,
+    message: expect.stringMatching(/^\/nowhere\/game cannot be started: /),
   });
 });
