@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
 import type { Clock } from "#runtime/clock.ts";
+import { missingInterpreter } from "#runtime/missing-interpreter.ts";
 import { CliError } from "../errors.ts";
 
 export interface GameProcessOptions {
@@ -55,7 +56,8 @@ export async function runGame(options: GameProcessOptions): Promise<number> {
     if (code !== null) return code;
     return told ? 0 : 128 + constants.signals[signal ?? "SIGKILL"];
   } catch (cause) {
-    throw new CliError("Usage", `${file} cannot be started: ${(cause as Error).message}`, { cause });
+    const why = (await missingInterpreter(file)) ?? `${file} cannot be started: ${(cause as Error).message}`;
+    throw new CliError("Usage", why, { cause });
   } finally {
     giveBack();
   }

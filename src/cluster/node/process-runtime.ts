@@ -5,6 +5,7 @@ import { expandVariables } from "#api/core/expand-variables.ts";
 import type { Container, Pod } from "#api/core/pod.ts";
 import type { Reader } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { missingInterpreter } from "#runtime/missing-interpreter.ts";
 import { containerEnvironment, type Environment, portEnvironment } from "./container-environment.ts";
 import { logTail } from "./container-log.ts";
 import {
@@ -41,6 +42,7 @@ export interface ProcessRuntimeOptions {
 
 /** What the shell answers for a command it cannot run (POSIX, "Command Search and Execution"). */
 const CANNOT_EXECUTE = 126;
+const NOT_FOUND = 127;
 const START_ERROR = 128;
 
 export function createProcessRuntime(options: ProcessRuntimeOptions): ContainerRuntime {
@@ -81,7 +83,7 @@ class ProcessRuntime implements ContainerRuntime {
     const [program = "", ...rest] = commandOf(container, image, variables);
     const command = [await findExecutable(program, workingDirectory, variables.PATH ?? ""), ...rest];
     const process = await host.spawn({ runFile, command, environment: variables, workingDirectory });
-    return { kind: "running", container: this.#live(process, idOf(uid, container.name, run)) };
+    return { kind: "running", container: this.#live(process, idOf(uid, container.name, run), command[0]) };
   }
 
   async #environmentOf(
@@ -102,7 +104,7 @@ class ProcessRuntime implements ContainerRuntime {
   }
 
   async recover(uid: string, container: string, run: number): Promise<RecoveredRun> {
-    const { host, folder, recovered, clock } = this.#options;
+    const { host, folder, recovered } = this.#options;
     const runFile = folder.runFile(uid, container, run);
     const process = recovered.get(runFile);
     if (process) {
@@ -110,23 +112,26 @@ class ProcessRuntime implements ContainerRuntime {
       return { kind: "running", container: this.#live(process, idOf(uid, container, run)) };
     }
     if (!folder.mayHold(uid) || !(await host.wasSpawned(runFile))) return { kind: "never" };
-    return { kind: "ended", end: await this.#endOf(runFile, await host.endOf(runFile), clock.now()) };
+    return { kind: "ended", end: await this.#endOf(runFile, await host.endOf(runFile)) };
   }
 
-  #live(process: HostProcess, id: string): LiveContainer {
+  /** `program` is known of what this agent started. */
+  #live(process: HostProcess, id: string, program?: string): LiveContainer {
     return {
       id,
-      ended: process.ended.then((end) => this.#endOf(process.runFile, end, this.#options.clock.now())),
+      ended: process.ended.then((end) => this.#endOf(process.runFile, end, program)),
       stop: () => process.signal("SIGTERM"),
       kill: () => process.signal("SIGKILL"),
       pid: () => process.mainProcess(),
     };
   }
 
-  async #endOf(runFile: string, end: ProcessEnd | undefined, now: number): Promise<ContainerEnd> {
-    if (!end) return unknownEnd(now);
+  async #endOf(runFile: string, end: ProcessEnd | undefined, program?: string): Promise<ContainerEnd> {
+    if (!end) return unknownEnd(this.#options.clock.now());
     const { exitCode, finishedAt } = end;
     if (exitCode === 0) return { exitCode, reason: "Completed", finishedAt };
+    const missing = exitCode === NOT_FOUND && program && (await missingInterpreter(program));
+    if (missing) return { exitCode, reason: "StartError", message: missing, finishedAt };
     const message = await logTail(logFileOf(runFile));
     const reason = exitCode === CANNOT_EXECUTE ? "StartError" : "Error";
     return { exitCode, reason, ...(message && { message }), finishedAt };

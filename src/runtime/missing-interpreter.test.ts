@@ -1,0 +1,29 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { missingInterpreter } from "./missing-interpreter.ts";
+
+test.each([
+  ["#!/bin/sh\r\necho\r\n", "has the line ends of Windows (CRLF): save it with LF"],
+  ["#!/usr/bin/env node\r\n", "has the line ends of Windows (CRLF): save it with LF"],
+  ["#! /nowhere/bash -e\n", "begins with #!/nowhere/bash, which does not exist"],
+  [
+    "\x7fELF\0\0/nowhere/ld-linux.so.2\0",
+    "needs the loader /nowhere/ld-linux.so.2, which does not exist: it was built for 32 bits, or for another C library",
+  ],
+  ["#!/bin/sh\nno-such-command\r\n", undefined],
+  ["text\0/nowhere/ld-linux.so.2\0", undefined],
+  ["", undefined],
+])("%j: %s", async (content, why) => {
+  const folder = mkdtempSync(join(tmpdir(), "stadion-program-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const program = join(folder, "game");
+  writeFileSync(program, content);
+  expect(await missingInterpreter(program)).toBe(why && `${program} ${why}`);
+});
+
+test("nothing is said of a program that runs, nor of what cannot be read", async () => {
+  for (const path of [process.execPath, "/nowhere/game", tmpdir()])
+    expect(await missingInterpreter(path)).toBeUndefined();
+});
