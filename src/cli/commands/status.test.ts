@@ -58,6 +58,21 @@ test("tells what runs", async () => {
   });
 });
 
+test("says what holds a fleet up", async () => {
+  const { run, client, server } = await openCommandLine();
+  await server.make(FLEETS, fleetManifest("well", 0));
+  const fleet = await server.make(FLEETS, fleetManifest("arena", 3));
+  const message = "0/1 nodes are available: 1 Insufficient cpu";
+  const conditions = [
+    { type: "Progressing", status: "False", reason: "Stalled", message, lastTransitionTime: "2030-01-01T00:00:00Z" },
+  ];
+  await client.raw("PUT", `${FLEETS}/arena/status`, { ...fleet, status: { conditions } });
+  expect((await run("status")).out.match(/^Fleet .*/gm)).toEqual([`Fleet default/arena: ${message}`]);
+  expect(parseJson((await run("status -o json")).out)).toMatchObject({
+    fleets: [{ progress: message }, { progress: "" }],
+  });
+});
+
 test("tells of the game servers that outlived their cluster, and of their processes", async () => {
   const agent = new FakeAgent();
   const status = () => startCommand(["--data-dir", folder, "status"], agent).ended;
@@ -76,26 +91,34 @@ test("tells of the game servers that outlived their cluster, and of their proces
   );
 });
 
-test.skipIf(!existsSync("/proc/self"))("tells of game servers whose node agent is gone, too", async () => {
-  const { run, dataDir } = await openCommandLine();
-  for (const home of [folder, dataDir]) mkdirSync(join(home, "node"));
-  const start = (home: string) => {
-    const env = { STADION_RUN: join(realpathSync(home), "node/pods/u/game.0") };
-    const script = "console.log(); setInterval(() => {}, 1000)";
-    const game = spawn(process.execPath, ["-e", script], { env, stdio: ["ignore", "pipe", "ignore"] });
-    onTestFinished(() => void game.kill("SIGKILL"));
-    return once(game.stdout, "data").then(() => game.pid);
-  };
-  const [left, other] = [await start(folder), await start(dataDir)];
-  const { code, err } = await startCommand(["--data-dir", folder, "status"]).ended;
-  expect(code).toBe(3);
-  expect(err).toContain(
-    `No node agent runs; nobody looks after 1 game server (process ${left}).\nThe next start finds`,
-  );
-  expect((await run("status")).err).toBe(
-    `error: the node agent is not running: no game server is started or watched, nor 1 game server (process ${other}) that runs on`,
-  );
-});
+test.skipIf(!existsSync("/proc/self"))(
+  "tells of game servers whose node agent is gone, or has not heard of them",
+  async () => {
+    const { run, dataDir } = await openCommandLine();
+    for (const home of [folder, dataDir]) mkdirSync(join(home, "node"));
+    const start = (home: string) => {
+      const env = { STADION_RUN: join(realpathSync(home), "node/pods/u/game.0") };
+      const script = "console.log(); setInterval(() => {}, 1000)";
+      const game = spawn(process.execPath, ["-e", script], { env, stdio: ["ignore", "pipe", "ignore"] });
+      onTestFinished(() => void game.kill("SIGKILL"));
+      return once(game.stdout, "data").then(() => game.pid);
+    };
+    const [left, other] = [await start(folder), await start(dataDir)];
+    const { code, err } = await startCommand(["--data-dir", folder, "status"]).ended;
+    expect(code).toBe(3);
+    expect(err).toContain(
+      `No node agent runs; nobody looks after 1 game server (process ${left}).\nThe next start finds`,
+    );
+    expect((await run("status")).err).toBe(
+      `error: the node agent is not running: no game server is started or watched, nor 1 game server (process ${other}) that runs on`,
+    );
+    const uninformed = new FakeAgent();
+    uninformed.running = { pid: 42, version: "1", ready: false };
+    expect((await startCommand(["--data-dir", folder, "status"], uninformed).ended).err).toContain(
+      `(process 42), and 1 game server (process ${left}).`,
+    );
+  },
+);
 
 test("fails when the agent is gone or a node is silent, after telling all", async () => {
   const { run, client, agent } = await openCommandLine();

@@ -2,6 +2,7 @@ import type { Command } from "commander";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
+import { conditionOf } from "#api/meta/conditions.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
 import type { ResourceType } from "#api/meta/resource-type.ts";
@@ -39,7 +40,9 @@ async function status(session: Session, output: OutputFormat): Promise<void> {
 /** Game servers outlive their cluster when they were kept, and when everything else was killed. */
 async function tellLeftServers({ agent, terminal, dataDir }: Session): Promise<void> {
   const { agent: running, hangs } = await asked(agent);
-  const pids = running ? (await agent.containers()).flatMap(({ pid }) => pid ?? []) : await leftGames(dataDir);
+  // An agent that began while the control plane was away does not know its games yet.
+  const known = running ? (await agent.containers()).flatMap(({ pid }) => pid ?? []) : [];
+  const pids = known.length > 0 ? known : await leftGames(dataDir);
   if (hangs) terminal.err(`The node agent does not answer; it has ${games(pids)}.`);
   else if (running) terminal.err(`The node agent runs on (process ${running.pid}), and ${games(pids)}.`);
   else if (pids.length > 0) terminal.err(`No node agent runs; nobody looks after ${games(pids)}.`);
@@ -104,6 +107,7 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
       desired: spec.replicas ?? 0,
       ready: status?.readyReplicas ?? 0,
       allocated: status?.allocatedReplicas ?? 0,
+      progress: conditionOf(status?.conditions, "Progressing")?.message ?? "",
     })),
     gameServers: countByState(servers),
   };
@@ -151,9 +155,13 @@ function printReport({ terminal }: Session, report: Report): void {
   terminal.out(
     textTable(
       ["NAMESPACE", "FLEET", "DESIRED", "READY", "ALLOCATED"],
-      fleets.map(({ namespace, name, ...counts }) => [namespace, name, ...Object.values(counts).map(String)]),
+      fleets.map(({ namespace, name, desired, ready, allocated }) =>
+        [namespace, name, desired, ready, allocated].map(String),
+      ),
     ),
   );
+  for (const { namespace, name, progress } of fleets)
+    if (progress) terminal.out(`\nFleet ${namespace}/${name}: ${progress}`);
 }
 
 /** A size as people read it. */
@@ -178,6 +186,8 @@ interface Report {
     readonly desired: number;
     readonly ready: number;
     readonly allocated: number;
+    /** How far it is, and what holds it up; empty when it is as wanted. */
+    readonly progress: string;
   }[];
   readonly gameServers: Readonly<Record<string, number>>;
 }
