@@ -33,7 +33,7 @@ const tell = (message: ControlPlaneMessage): void =>
   void (process.connected && process.send?.(message, undefined, undefined, () => {}));
 
 async function main(config: Config<typeof CONTROL_PLANE.options>): Promise<void> {
-  const { dataDir, apiPort } = config;
+  const { dataDir, apiPort, quickStart } = config;
   const log = createLogger({ source: "control-plane", level: config.logLevel });
   const gates = parseFeatureGates(config.featureGates);
   const stop = new AbortController();
@@ -92,7 +92,7 @@ async function main(config: Config<typeof CONTROL_PLANE.options>): Promise<void>
       await aborted(signal);
     },
   };
-  const report = createStartReport({ transport, client, quickStart: config.quickStart, living, tell, clock, log });
+  const report = createStartReport({ dataDir, transport, client, quickStart, living, tell, clock, log });
   try {
     await bound(doors, apiPort);
     await runGroups(

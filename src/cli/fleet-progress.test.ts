@@ -68,6 +68,7 @@ function wait(
 ) {
   return waitForFleet({
     client: options.client ?? client,
+    dataDir: "/my games",
     namespace: "default",
     fleet: "arena",
     ...(options.onlyNew && { isCurrent: ({ spec }) => spec.container === "new" }),
@@ -221,6 +222,7 @@ test("of warnings that say the same the fullest is told, its lines below it", as
   shown.servers = [server("arena-1", "Starting")];
   shown.warnings = [
     ["arena-1", "Issue with Gameserver pod: game ended: no map"],
+    ["arena-1", "Game ended: no map"],
     ["arena-1", "game ended: no map\n  at line 7"],
   ];
   const waiting = wait({ timeoutMs: 10_000 });
@@ -246,7 +248,9 @@ test("says where to look when it takes long, once", async () => {
   const waiting = wait();
   waiting.catch(() => {});
   await clock.advance(30_000);
-  expect(said.filter((line) => line.includes("npx stadion get events -n default"))).toHaveLength(1);
+  expect(said.filter((line) => line.includes("npx stadion --data-dir '/my games' get events -n default"))).toHaveLength(
+    1,
+  );
 });
 
 test("Ctrl-C ends the wait with its reason", async () => {
@@ -301,7 +305,16 @@ test("a fleet that is not there is no fleet to wait for", async () => {
   const terminal = { out: () => {}, err: () => {} };
   const signal = new AbortController().signal;
   await expect(
-    waitForFleet({ client: gone, namespace: "default", fleet: "arena", terminal, clock, signal, timeoutMs: 1 }),
+    waitForFleet({
+      dataDir: "",
+      client: gone,
+      namespace: "default",
+      fleet: "arena",
+      terminal,
+      clock,
+      signal,
+      timeoutMs: 1,
+    }),
   ).rejects.toMatchObject({ code: "NotFound" });
 });
 

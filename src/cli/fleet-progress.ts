@@ -10,6 +10,7 @@ import { byName } from "#api/meta/object-order.ts";
 import type { Client } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { CliError } from "./errors.ts";
+import { stadionAt } from "./hints.ts";
 import { Outage } from "./outage.ts";
 import type { Terminal } from "./output.ts";
 
@@ -32,6 +33,8 @@ const MUST_SPEAK = [
 
 export interface WaitOptions {
   readonly client: Client;
+  /** Of the cluster, for hints. */
+  readonly dataDir: string;
   readonly namespace: string;
   readonly fleet: string;
   /** Which servers are of the version that is waited for; all by default. Of others only those count that somebody plays on. */
@@ -97,7 +100,7 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
       // Where the cluster does not answer, the next look tells.
       for (const warning of await about.warnings().catch(() => [])) {
         // "made in 2 s" and "made in 4 s" are one warning.
-        const kind = warning.replace(/\d+/g, "0");
+        const kind = coreOf(warning).replace(/\d+/g, "0");
         if (!warned.has(kind)) terminal.err(`  Warning: ${warning.replaceAll("\n", "\n    ")}`);
         warned.add(kind);
       }
@@ -114,7 +117,10 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
       );
     if (waited > SLOW_MS && !helped) {
       helped = true;
-      terminal.err(`  This takes long. Look at: npx stadion get events -n ${namespace}   and: npx stadion logs NAME`);
+      const stadion = stadionAt(options.dataDir);
+      terminal.err(
+        `  This takes long. Look at: ${stadion} get events -n ${namespace}   and: ${stadion} logs NAME -n ${namespace}`,
+      );
     }
     await changed;
     signal.throwIfAborted();
@@ -239,17 +245,19 @@ class Subjects {
     const told = events.items.filter(
       (event) => subjects.has(event.involvedObject.name ?? "") && timesOf(event).some((time) => this.#isSince(time)),
     );
-    const texts = [...new Set(told.flatMap(({ message }) => (message ? [message] : [])))];
-    return texts.filter((text) => {
-      const core = text.replace(/^Issue with Gameserver pod: /, "");
-      return !texts.some((other) => other !== text && other.includes(core));
-    });
+    const texts = told.flatMap(({ message }) => (message ? [message] : []));
+    const byCore = new Map(texts.map((text) => [coreOf(text), text]));
+    const isPart = (core: string) => byCore.keys().some((other) => other !== core && other.includes(core));
+    return [...byCore].flatMap(([core, text]) => (isPart(core) ? [] : [text]));
   }
 
   #isSince(time: string | null | undefined): boolean {
     return typeof time === "string" && Math.floor(Date.parse(time) / 1000) >= this.#since;
   }
 }
+
+/** What is left of a warning whether the node says it, the server or its set. */
+const coreOf = (warning: string): string => warning.replace(/^Issue with Gameserver pod: /, "").toLowerCase();
 
 const timesOf = ({ lastTimestamp, eventTime, series, metadata }: Event) => [
   lastTimestamp,

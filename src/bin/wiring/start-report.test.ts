@@ -22,7 +22,7 @@ async function report(quickStart?: string) {
   const start = () => {
     const living = { told: () => agent.promise };
     const tell = (message: ControlPlaneMessage) => told.push(message);
-    const running = createStartReport({ transport, client, quickStart, living, tell, clock, log });
+    const running = createStartReport({ dataDir, transport, client, quickStart, living, tell, clock, log });
     const done = running.run(stop.signal);
     onTestFinished(async () => {
       stop.abort();

@@ -10,6 +10,7 @@ import { aborted, type Runnable } from "#runtime/runnable.ts";
 import type { LivingServers } from "./living-servers.ts";
 
 export interface StartReportOptions {
+  readonly dataDir: string;
   readonly transport: Transport;
   readonly client: Client;
   /** The file with the fleet of a new cluster, which is made first; none, where the cluster is to stay as it is. */

@@ -3,6 +3,7 @@ import { delimiter, resolve } from "node:path";
 import type { Command } from "commander";
 import { imageName, readableBy } from "../arguments.ts";
 import { CliError } from "../errors.ts";
+import { stadionAt } from "../hints.ts";
 import { changeImages, loadImages } from "../images.ts";
 import { formatted, type OutputFormat, textTable } from "../output.ts";
 import { imagesInUse } from "../run-images.ts";
@@ -59,7 +60,10 @@ Write -- before the command, and quote $(PORT) so that the shell leaves it alone
     .action(async (name: string) => {
       await using connection = session.connect();
       if (!Object.hasOwn(await loadImages(connection.client), name))
-        throw new CliError("Refused", `no image ${name} is mapped: "npx stadion images list" shows those that are`);
+        throw new CliError(
+          "Refused",
+          `no image ${name} is mapped: "${stadionAt(session.dataDir)} images list" shows those that are`,
+        );
       await changeImages(connection.client, (map) =>
         Object.fromEntries(Object.entries(map).filter(([each]) => each !== name)),
       );

@@ -3,12 +3,12 @@ import { isDevelopment } from "#api/agones/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { isNotFound, isUnavailable, type StatusError } from "#api/meta/status.ts";
-import type { Client } from "#kube/client.ts";
 import { pathOf } from "#kube/resource.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { GAME_SERVER_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
 import type { Connection } from "../connection.ts";
 import { CliError } from "../errors.ts";
+import { stadionAt } from "../hints.ts";
 import { oneByOne } from "../one-by-one.ts";
 import { Outage } from "../outage.ts";
 import type { Session } from "../session.ts";
@@ -84,7 +84,7 @@ interface LogCopy {
  * A node agent that does not answer yet is waited for. A log that is followed is opened again when its connection breaks; what was
  * written meanwhile is passed over.
  */
-async function copyLog({ transport, client }: Connection, copy: LogCopy): Promise<void> {
+async function copyLog(connection: Connection, copy: LogCopy): Promise<void> {
   const { name, options, signal, outage, tell, print } = copy;
   const query = {
     container: options.container,
@@ -95,14 +95,14 @@ async function copyLog({ transport, client }: Connection, copy: LogCopy): Promis
   let tailLines = options.tail === undefined ? undefined : String(options.tail);
   for (let opened = false; ; ) {
     try {
-      const chunks = await transport.text({ method: "GET", path, query: { ...query, tailLines }, signal });
+      const chunks = await connection.transport.text({ method: "GET", path, query: { ...query, tailLines }, signal });
       if (opened) tell(`The log of ${name} goes on; what was written meanwhile is not shown.`);
       opened = true;
       outage.over();
       await printLines(chunks, print);
       return;
     } catch (error) {
-      if (isNotFound(error)) throw await withoutProcess(client, options.namespace, name, error);
+      if (isNotFound(error)) throw await withoutProcess(connection, options.namespace, name, error);
       const broke = opened && options.follow;
       if (!broke && !isUnavailable(error)) throw error;
       await outage.ride(error);
@@ -127,7 +127,12 @@ async function printLines(chunks: AsyncIterable<Uint8Array>, print: (line: strin
 }
 
 /** Why there is no log. */
-async function withoutProcess(client: Client, namespace: string, name: string, cause: StatusError): Promise<unknown> {
+async function withoutProcess(
+  { client, dataDir }: Connection,
+  namespace: string,
+  name: string,
+  cause: StatusError,
+): Promise<unknown> {
   try {
     const server = await client.get(GAMESERVERS, namespace, name);
     if (isDevelopment(server))
@@ -139,14 +144,14 @@ async function withoutProcess(client: Client, namespace: string, name: string, c
     const { status } = server;
     return new CliError(
       "Refused",
-      `game server ${name} has no process (state ${status?.state ?? "none yet"}): "npx stadion get events" says why`,
+      `game server ${name} has no process (state ${status?.state ?? "none yet"}): "${stadionAt(dataDir)} get events -n ${namespace}" says why`,
       { cause },
     );
   } catch (error) {
     if (!isNotFound(error)) return error;
     return new CliError(
       "Refused",
-      `there is no game server ${name} in namespace ${namespace}, and its log went with it: "npx stadion get gameservers" lists those that are there`,
+      `there is no game server ${name} in namespace ${namespace}, and its log went with it: "${stadionAt(dataDir)} get gameservers -n ${namespace}" lists those that are there`,
       { cause },
     );
   }

@@ -91,6 +91,7 @@ async function run(session: Session, command: readonly string[], options: RunOpt
   }
   const servers = await waitForFleet({
     client,
+    dataDir: session.dataDir,
     namespace: options.namespace,
     fleet,
     isCurrent: ({ spec }) => spec.template.spec?.containers?.some((container) => container.image === image) === true,

@@ -148,12 +148,12 @@ describe("logs", () => {
   });
 
   test("says of a server without a process why, and of one that is gone that it is", async () => {
-    const { run, client } = await openCommandLine();
+    const { dataDir, run, client } = await openCommandLine();
     await client.create(GAMESERVERS, gameServer("a"));
     expect(await run("logs a")).toEqual({
       code: 1,
       out: "",
-      err: 'error: game server a has no process (state PortAllocation): "npx stadion get events" says why',
+      err: `error: game server a has no process (state PortAllocation): "npx stadion --data-dir ${dataDir} get events -n default" says why`,
     });
     const byHand = gameServer("b");
     const annotations = { "agones.dev/dev-address": "127.0.0.1" };
@@ -167,14 +167,14 @@ describe("logs", () => {
       'error: the game of b was started by hand, as "npx stadion dev" does: what it writes is in the terminal where it runs',
     );
     expect((await run("logs nope -n other")).err).toBe(
-      'error: there is no game server nope in namespace other, and its log went with it: "npx stadion get gameservers" lists those that are there',
+      `error: there is no game server nope in namespace other, and its log went with it: "npx stadion --data-dir ${dataDir} get gameservers -n other" lists those that are there`,
     );
   });
 });
 
 describe("images", () => {
   test("are added, listed and removed", async () => {
-    const { run } = await openCommandLine();
+    const { dataDir, run } = await openCommandLine();
     expect((await run("images list")).err).toContain("No images are mapped");
     expect(await run(["images", "add", "game:1", "--", "/bin/cat", "server.js", "$(PORT)"])).toMatchObject({
       code: 0,
@@ -193,7 +193,7 @@ describe("images", () => {
     expect(await run("images remove game:1")).toEqual({
       code: 1,
       out: "",
-      err: 'error: no image game:1 is mapped: "npx stadion images list" shows those that are',
+      err: `error: no image game:1 is mapped: "npx stadion --data-dir ${dataDir} images list" shows those that are`,
     });
   });
 

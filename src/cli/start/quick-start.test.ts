@@ -5,14 +5,14 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { httpTransport } from "#kube/transport-http.ts";
-import { systemClock as clock } from "#runtime/clock.ts";
+import { FakeClock, systemClock } from "#runtime/clock.ts";
 import { gameServerSpec, openCommandLine } from "#tests/command-line/command-line.ts";
 import { apiSocket } from "../connection.ts";
 import { QUICK_START_FLEET } from "./example-fleet.ts";
 import { quickStart } from "./quick-start.ts";
 
 /** A real API without controllers, and a manifest: a fleet of no servers has all of them. */
-async function cluster(replicas = 0) {
+async function cluster(replicas = 0, clock = systemClock) {
   const { client, dataDir } = await openCommandLine();
   const folder = mkdtempSync(join(tmpdir(), "stadion-quick-"));
   const transport = httpTransport({ socketPath: apiSocket(dataDir) });
@@ -29,7 +29,7 @@ async function cluster(replicas = 0) {
   const terminal = { out: () => {}, err: (line: string) => said.push(line) };
   const { signal } = new AbortController();
   let made = 0;
-  const make = () => quickStart({ manifest, transport, client, made: () => made++, terminal, clock, signal });
+  const make = () => quickStart({ manifest, dataDir, transport, client, made: () => made++, terminal, clock, signal });
   return { client, said, make, made: () => made };
 }
 
@@ -50,6 +50,18 @@ test("leaves a fleet that is there already as it is", async () => {
   await make();
   expect(await client.get(FLEETS, "default", QUICK_START_FLEET)).toEqual(stored);
   expect(made()).toBe(1);
+});
+
+test("a fleet that does not become Ready is no failed start, which would end all matches", async () => {
+  const clock = new FakeClock();
+  const { make, said } = await cluster(3, clock);
+  const making = make();
+  await expect.poll(() => said).toHaveLength(1);
+  await clock.advance(120_000);
+  await expect
+    .poll(() => clock.advance(500).then(() => said.at(-1)))
+    .toMatch(/^Warning: .* 0 of 3 servers Ready after 12\d s; the cluster goes on/);
+  await making;
 });
 
 test("is over when somebody deletes the fleet meanwhile", async () => {

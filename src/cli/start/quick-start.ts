@@ -3,6 +3,7 @@ import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { applyManifest } from "../apply.ts";
+import { CliError } from "../errors.ts";
 import { waitForFleet } from "../fleet-progress.ts";
 import { readManifests } from "../manifests.ts";
 import type { Terminal } from "../output.ts";
@@ -15,6 +16,7 @@ const TIMEOUT_MS = 120_000;
 export interface QuickStartOptions {
   /** The file that holds the fleet. */
   readonly manifest: string;
+  readonly dataDir: string;
   readonly transport: Transport;
   readonly client: Client;
   /** Called once the fleet is there. */
@@ -26,21 +28,20 @@ export interface QuickStartOptions {
 
 /**
  * Makes the fleet of a new cluster, for a first look, and resolves when it is Ready, or somebody has deleted it. One that is there already
- * is left as it is. Rejects with `CliError` when it takes too long.
+ * is left as it is. After two minutes it warns and resolves: people may be playing on the cluster by then, and a failed start ends it.
  */
 export async function quickStart(options: QuickStartOptions): Promise<void> {
-  const { manifest, transport, made } = options;
+  const { manifest, transport, made, terminal } = options;
   const resources = new Resources(transport);
   for (const object of await readManifests(manifest))
-    await applyManifest(transport, object, NAMESPACE, resources, { onlyNew: true }).catch(unless(isAlreadyExists));
+    await applyManifest(transport, object, NAMESPACE, resources, { onlyNew: true }).catch((error: unknown) => {
+      if (!isAlreadyExists(error)) throw error;
+    });
   made();
   const waiting = waitForFleet({ ...options, namespace: NAMESPACE, fleet: QUICK_START_FLEET, timeoutMs: TIMEOUT_MS });
-  await waiting.catch(unless(isNotFound));
+  await waiting.catch((error: unknown) => {
+    if (error instanceof CliError && error.code === "TimedOut")
+      terminal.err(`Warning: ${error.message}; the cluster goes on.`);
+    else if (!isNotFound(error)) throw error;
+  });
 }
-
-/** Passes all errors on but those that `is` knows. */
-const unless =
-  (is: (error: unknown) => boolean) =>
-  (error: unknown): void => {
-    if (!is(error)) throw error;
-  };

@@ -1,10 +1,7 @@
 /** What a person reads once the cluster runs. */
-import { resolve } from "node:path";
+import { shellWord, stadionAt } from "../hints.ts";
 import type { DataFolder } from "./data-folder.ts";
 import type { ExampleFleet } from "./example-fleet.ts";
-
-/** Where other commands look without being told. */
-const DEFAULT_DATA_DIR = ".stadion";
 
 /** What to do next: nothing is allocated of a fleet that shall have no servers. */
 export function nextCommands(stadion: string, fleet: ExampleFleet | undefined): readonly string[] {
@@ -19,19 +16,14 @@ export function welcome(
   address: string,
   fleet: ExampleFleet | undefined,
 ): string {
-  const stadion = path === resolve(DEFAULT_DATA_DIR) ? "npx stadion" : `npx stadion --data-dir ${shellWord(path)}`;
   return `
 Stadion is running.
   API         ${address}
   kubeconfig  ${kubeconfig}
 
 Next, in another shell:
-  ${nextCommands(stadion, fleet).join("\n  ")}
+  ${nextCommands(stadionAt(path), fleet).join("\n  ")}
   kubectl --kubeconfig ${shellWord(kubeconfig)} get fleets,gameservers
 
 Ctrl-C stops it.`;
 }
-
-/** Quoted when a shell would read it as anything but one word. */
-const shellWord = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
