@@ -138,6 +138,9 @@ test("a game that falls silent is Unhealthy, counted from the kubelet's first pr
   await using program = sidecar("silent");
   const { healthPort } = await program.ports();
   expect(await ask(healthPort, "/healthz")).toEqual({ status: 200, body: "ok" });
+  await expect(fetch(`http://127.0.0.2:${healthPort}/healthz`)).rejects.toMatchObject({
+    cause: { code: "ECONNREFUSED" },
+  });
   expect(await ask(healthPort, "/elsewhere")).toMatchObject({ status: 404 });
   await eventually(async () => expect(await ask(healthPort, "/gshealthz")).toEqual({ status: 500, body: "" }));
   await hasState("silent", "Unhealthy");

@@ -132,7 +132,8 @@ describe("flags of start", () => {
   it("publish an address for players, and bound the machine's share and the ports", async () => {
     const size = ["--node-cpu", "1500m", "--node-memory", "1Gi"];
     await cluster.start("--no-quick-start", "--node-address", "192.0.2.7", "--game-ports", "7100-7101", ...size);
-    await cluster.stadion("apply -f -", { input: fleet("arena", { replicas: 3 }) });
+    const env = [{ name: "LISTEN_ADDRESS", value: "127.0.0.1" }];
+    await cluster.stadion("apply -f -", { input: fleet("arena", { replicas: 3, env }) });
     const servers = await eventually(async () => {
       const servers = await cluster.gameServers("arena");
       const states = servers.map(({ status }) => status?.state).sort();

@@ -5,10 +5,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-static struct sockaddr_in at(const char *variable, unsigned address) {
+static struct sockaddr_in at(const char *variable) {
   const char *port = getenv(variable);
   struct sockaddr_in result = {.sin_family = AF_INET, .sin_port = htons(port ? atoi(port) : 0)};
-  result.sin_addr.s_addr = htonl(address);
+  result.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   return result;
 }
 
@@ -17,7 +17,7 @@ static int tell_ready(void) {
       "POST /ready HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
       "Content-Length: 2\r\nConnection: close\r\n\r\n{}";
   char answer[4096] = {0};
-  struct sockaddr_in sdk = at("AGONES_SDK_HTTP_PORT", INADDR_LOOPBACK);
+  struct sockaddr_in sdk = at("AGONES_SDK_HTTP_PORT");
   int server = socket(AF_INET, SOCK_STREAM, 0);
   if (connect(server, (struct sockaddr *)&sdk, sizeof sdk) != 0) return 1;
   if (write(server, request, sizeof request - 1) != sizeof request - 1) return 1;
@@ -28,7 +28,7 @@ static int tell_ready(void) {
 
 int main(void) {
   char datagram[2048];
-  struct sockaddr_in own = at("PORT", INADDR_ANY), sender;
+  struct sockaddr_in own = at("PORT"), sender;
   int game = socket(AF_INET, SOCK_DGRAM, 0);
   if (bind(game, (struct sockaddr *)&own, sizeof own) != 0) return 1;
   if (tell_ready() != 0) return 2;

@@ -1,5 +1,6 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { afterEach, describe, expect, it } from "vitest";
 import { freePort } from "#tests/harness/free-port.ts";
@@ -8,6 +9,16 @@ import { play, ready, sayTcp, sayUdp, start } from "./game.fixture.ts";
 const ends: (() => unknown)[] = [];
 afterEach(async () => {
   for (const end of ends.splice(0).reverse()) await end();
+});
+
+it.skipIf(!existsSync("/proc/net/udp")).each([
+  ["on loopback alone", "", "0100007F"],
+  ["where it is told to", "127.0.0.2", "0200007F"],
+])("listens %s", async (_where, address, inProc) => {
+  const { port, state } = await play(["--tcp"], { LISTEN_ADDRESS: address });
+  await expect.poll(state, ready).toBe("RequestReady");
+  const local = `: ${inProc}:${port.toString(16).toUpperCase().padStart(4, "0")} `;
+  for (const protocol of ["udp", "tcp"]) expect(readFileSync(`/proc/net/${protocol}`, "utf8")).toContain(local);
 });
 
 describe("over UDP", () => {
@@ -131,7 +142,7 @@ describe("settings", () => {
     const socket = createSocket("udp4");
     ends.push(() => socket.close());
     // The port is free.
-    socket.bind(port);
+    socket.bind(port, "127.0.0.1");
     await once(socket, "listening");
   });
 

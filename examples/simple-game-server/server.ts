@@ -44,8 +44,8 @@ async function main(): Promise<void> {
     exit: (code) => process.exit(code),
   };
   const port = settings.passthrough ? await passthroughPort(sdk) : settings.port;
-  if (settings.tcp) await listenTcp(port, context);
-  if (settings.udp) await listenUdp(port, context);
+  if (settings.tcp) await listenTcp(settings.address, port, context);
+  if (settings.udp) await listenUdp(settings.address, port, context);
   if (settings.shutdownDelay > 0) followAllocations(settings, sdk);
   if (settings.ready) {
     await pause(settings.readyDelay);
@@ -65,7 +65,7 @@ async function passthroughPort(sdk: SdkClient): Promise<number> {
   }
 }
 
-async function listenUdp(port: number, context: CommandContext): Promise<void> {
+async function listenUdp(address: string, port: number, context: CommandContext): Promise<void> {
   const socket = createSocket("udp4", async (datagram, sender) => {
     // Port 0 is forged: nobody can be answered there.
     if (sender.port === 0) return;
@@ -74,12 +74,12 @@ async function listenUdp(port: number, context: CommandContext): Promise<void> {
     socket.send(format(reply, "ACK"), sender.port, sender.address, () => {});
     if (text === "EXIT") context.sdk.shutdown().catch(fail);
   });
-  socket.bind(port);
+  socket.bind(port, address);
   await once(socket, "listening");
   log(`Listening on UDP port ${port}`);
 }
 
-async function listenTcp(port: number, context: CommandContext): Promise<void> {
+async function listenTcp(address: string, port: number, context: CommandContext): Promise<void> {
   const server = createServer(async (socket) => {
     let rest = "";
     socket.setEncoding("utf8").on("error", () => socket.destroy());
@@ -97,7 +97,7 @@ async function listenTcp(port: number, context: CommandContext): Promise<void> {
       socket.destroy();
     }
   });
-  server.listen(port, "0.0.0.0");
+  server.listen(port, address);
   await once(server, "listening");
   log(`Listening on TCP port ${port}`);
 }

@@ -1,6 +1,8 @@
 /** Flags (`-x=1`, `--x 1`) and variables of the simple game server; a variable wins over its flag. */
 
 export interface Settings {
+  /** The IPv4 address to listen at: loopback by default, for whoever reaches this server can end it. */
+  readonly address: string;
   readonly port: number;
   /** Listen on the first port of the game server's status instead. */
   readonly passthrough: boolean;
@@ -56,6 +58,7 @@ export function readSettings(args: readonly string[], environment: NodeJS.Proces
   if (readyIterations > 0 && shutdownDelay <= 0)
     throw new SettingsError("readyIterations needs automaticShutdownDelaySec");
   return {
+    address: environment.LISTEN_ADDRESS || "127.0.0.1",
     port: environment.PORT ? whole("PORT", environment.PORT) : number("port", 7654),
     passthrough: on("passthrough", false),
     ready: on("ready", true),

@@ -48,7 +48,13 @@ async function main(config: Config<typeof NODE_AGENT.options>): Promise<void> {
   const sdkServers = createSdkServers({ source: informerSource(gameServers), client, recorder, clock, log });
   const developmentServers = followDevelopmentServers({ gameServers, client, dataDir, clock, log });
   const installation = findInstallation();
-  const images = clusterImages({ client, simpleGameServer: installation.simpleGameServer, clock, log });
+  const images = clusterImages({
+    client,
+    simpleGameServer: installation.simpleGameServer,
+    isPublic: Boolean(config.nodeAddress),
+    clock,
+    log,
+  });
 
   const loopback: NodeAddress = { type: "InternalIP", address: "127.0.0.1" };
   const agent = createNodeAgent({

@@ -123,8 +123,10 @@ async function open(session: GameServerSession, options: SidecarOptions): Promis
     const { status, body } = answerProbe(session, (request.url ?? "").replace(/\?.*/s, ""));
     response.writeHead(status, { "content-type": "text/plain; charset=utf-8" }).end(body);
   });
+  // The kubelet asks from outside, but at no port that the system chose: that one is not opened to others.
+  const place = { port: healthPort, ...(healthPort === 0 && host && { host }) };
   // Without it the kubelet ends us after a while; the game is better off with us until then.
-  await listen(health, { port: healthPort }).catch((error: unknown) =>
+  await listen(health, place).catch((error: unknown) =>
     log.error({ error, healthPort }, "the health port cannot be bound"),
   );
   log.info({ grpcPort: pair.grpcPort, httpPort: pair.httpPort, healthPort: portOf(health) }, "SDK server serves");

@@ -40,4 +40,4 @@ sdk.watchGameServer(
   (error) => console.error(error.message),
 );
 setInterval(() => sdk.health((error) => console.error(error.message)), 1_000);
-socket.bind(Number(process.env.PORT ?? 7654), () => sdk.ready());
+socket.bind(Number(process.env.PORT ?? 7654), "127.0.0.1", () => sdk.ready());

@@ -8,7 +8,7 @@ const call = (path) =>
   fetch("http://localhost:" + process.env.AGONES_SDK_HTTP_PORT + path, { method: "POST", body: "{}" });
 const socket = createSocket("udp4");
 socket.on("message", (_, { port, address }) => socket.send(process.argv.slice(2).join(" "), port, address));
-socket.bind(Number(process.env.PORT), async () => {
+socket.bind(Number(process.env.PORT), "127.0.0.1", async () => {
   await call("/ready");
   setInterval(() => call("/health").catch(() => {}), 500);
   console.log("my game listens on " + process.env.PORT);

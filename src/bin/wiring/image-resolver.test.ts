@@ -15,11 +15,11 @@ const mapOf = (map: ImageMap) => ({
   data: imageMapData(map),
 });
 
-async function open(map: ImageMap) {
+async function open(map: ImageMap, isPublic = false) {
   const server = await startTestServer();
   const client = createClient(inProcessTransport(server.handler, { username: "a", groups: ["system:masters"] }));
   await client.create(CONFIG_MAPS, mapOf(map));
-  const images = clusterImages({ client, simpleGameServer: "/stadion/server.ts", clock, log });
+  const images = clusterImages({ client, simpleGameServer: "/stadion/server.ts", isPublic, clock, log });
   const stop = new AbortController();
   const running = images.runnable.run(stop.signal);
   onTestFinished(async () => {
@@ -51,6 +51,14 @@ test("the simple game server is built in, under each of its names and tags, unle
     expect(await commandOf(images, image)).toEqual([process.execPath, "/stadion/server.ts"]);
   expect(await commandOf(images, `${name}:9`)).toEqual(["mine"]);
   expect(await commandOf(images, `${name}-else:1`)).toBeUndefined();
+});
+
+test.each([
+  [false, undefined],
+  [true, { LISTEN_ADDRESS: "0.0.0.0" }],
+])("the simple game server of a public node (%s) gets %j", async (isPublic, env) => {
+  const { images } = await open({}, isPublic);
+  expect((await images.resolve("gcr.io/agones-images/simple-game-server"))?.env).toEqual(env);
 });
 
 test("a change of the map is told and seen at once, its deletion too", async () => {

@@ -22,10 +22,12 @@ export function clusterImages(options: {
   client: Client;
   /** Entry file of the simple game server that comes with Stadion. */
   simpleGameServer: string;
+  /** Players come from other machines: only then does the simple game server listen beyond loopback. */
+  isPublic: boolean;
   clock: Clock;
   log: Logger;
 }): ImageResolver & { readonly runnable: Required<Runnable> } {
-  const { client, simpleGameServer, clock, log } = options;
+  const { client, simpleGameServer, isPublic, clock, log } = options;
   const listeners = new Set<() => void>();
   let map: ImageMap = {};
   const informer = createInformer(client, CONFIG_MAPS, {
@@ -43,7 +45,10 @@ export function clusterImages(options: {
     update: (configMap) => see(readImageMap(configMap)),
     delete: () => see({}),
   });
-  const builtIn: ImageCommand = { command: [process.execPath, simpleGameServer] };
+  const builtIn: ImageCommand = {
+    command: [process.execPath, simpleGameServer],
+    ...(isPublic && { env: { LISTEN_ADDRESS: "0.0.0.0" } }),
+  };
   const mapped = (image: string): ImageCommand | undefined => (Object.hasOwn(map, image) ? map[image] : undefined);
 
   return {

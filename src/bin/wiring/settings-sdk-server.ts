@@ -25,7 +25,10 @@ export const SDK_SERVER = {
       default: undefined,
       help: "the same, as Agones' controllers spell it; --request-rate-limit wins when both are given",
     }),
-    "health-port": port({ default: 8080, help: "where /healthz and /gshealthz are answered; in a cluster" }),
+    "health-port": port({
+      default: 8080,
+      help: "where /healthz and /gshealthz are answered, on all interfaces; 0 chooses one at --address; in a cluster",
+    }),
     "state-file": text({
       default: "",
       help: "keeps what waits to be written for the next start, such as a file on an emptyDir; by default nothing is kept",
