@@ -119,7 +119,7 @@ describe("the write queue", () => {
   });
 
   it("drops what the API refuses, alone, and goes on with the rest", async () => {
-    const { api, clock, session, state } = startSession();
+    const { events, api, clock, session, state } = startSession();
     api.faults.push(
       invalidObject("agones.dev", "GameServer", NAME, [
         { field: "metadata.annotations", reason: "FieldValueTooLong", body: "Too long" } as never,
@@ -132,6 +132,7 @@ describe("the write queue", () => {
     expect(state()).toBe("RequestReady");
     expect(api.stored?.metadata.labels).toEqual({ "agones.dev/sdk-good": "y" });
     expect(Object.keys(api.stored?.metadata.annotations ?? {})).toEqual([SDK_WRITE_ANNOTATION]);
+    expect(events()[0]).toMatch(/^Warning SDKChangeDropped: .*metadata.annotations: Too long/);
     await clock.advance(60_000);
     expect(api.patches).toHaveLength(2);
   });

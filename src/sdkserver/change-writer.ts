@@ -7,10 +7,11 @@ import { RpcError } from "#runtime/grpc/rpc-error.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { ChangeJournal } from "./change-journal.ts";
 import { applyCounts, isCountsChange } from "./decide-counts.ts";
+import { lackOfRoom } from "./decide-room.ts";
 import { type Change, decideWrite, SDK_WRITE_ANNOTATION, type Write } from "./decide-write.ts";
 import type { KeptChanges } from "./kept-changes.ts";
 import type { NewestGameServer } from "./newest-game-server.ts";
-import { type NotedChange, type NotedState, PendingChanges } from "./pending-changes.ts";
+import { type NotedChange, type NotedState, PendingChanges, placeOf } from "./pending-changes.ts";
 import { judgeFailure, type Verdict } from "./write-failure.ts";
 import { type WriteOutcome, WriteQueue } from "./write-queue.ts";
 
@@ -32,13 +33,12 @@ export interface ChangeWriterOptions {
   readonly endless?: boolean;
   /** A write took effect; an `undefined` one, of a state, was of an earlier life. `superseded`: another state was asked for since. */
   readonly onWritten: (write: Write | undefined, superseded: boolean) => void;
+  /** The API will never take a change whose call was answered. */
+  readonly onRefused: (why: string) => void;
 }
 
 /** A write that goes out at once is usually answered by then; what takes longer is put on file. */
 const ANSWER_MS = 50;
-
-/** More would never be written: what Kubernetes lets the annotations of one object take, and the object as a whole. */
-const MOST_WAITING_BYTES = { metadata: 256 * 1024, values: 1536 * 1024 } as const;
 
 export class ChangeWriter {
   readonly #options: ChangeWriterOptions;
@@ -85,22 +85,15 @@ export class ChangeWriter {
 
   /**
    * A change to write with all others that wait; of each state, label and annotation the newest counts. Resolves once it needs this
-   * process no more. Rejects with `ResourceExhausted`, and takes nothing, when more would wait than the object can hold.
+   * process no more. Rejects with `ResourceExhausted`, and takes nothing, when the object could not hold it.
    */
   async note(change: Change): Promise<void> {
-    if (this.#options.newest.gone) return;
-    const noted = this.#pending.merged({ ...change, serial: this.#serial + 1 });
-    this.#checkRoom(noted);
-    this.#serial++;
-    this.#pending.put(noted);
+    const { newest, kept } = this.#options;
+    if (newest.gone) return;
+    const lack = lackOfRoom(newest.current, this.#pending.all, change, `${kept.id}.${this.#serial + 1}`);
+    if (lack) throw new RpcError("ResourceExhausted", lack);
+    this.#pending.put(this.#pending.merged({ ...change, serial: ++this.#serial }));
     await this.#journal.kept(this.#serial, this.#queue.request() ? ANSWER_MS : 0);
-  }
-
-  #checkRoom(change: NotedChange): void {
-    const { room, bytes } = this.#pending.roomWith(change);
-    if (bytes <= MOST_WAITING_BYTES[room]) return;
-    const what = room === "metadata" ? "labels and annotations" : "values of lists and players";
-    throw new RpcError("ResourceExhausted", `${what} beyond ${MOST_WAITING_BYTES[room]} bytes cannot be written`);
   }
 
   /** Writes what waits, for at most `budgetMs`, and keeps the rest; nothing is written after that. */
@@ -222,8 +215,9 @@ export class ChangeWriter {
         log.trace({ error }, "GameServer was changed by another, writing again");
         return newest.current === base ? this.#late("stale") : "again";
       case "refused":
-        log.error({ error, dropped: verdict.dropped }, "change of GameServer was refused and is dropped");
+        log.error({ error, dropped: verdict.dropped.map(placeOf) }, "change of GameServer was refused and is dropped");
         this.#pending.drop(verdict.dropped);
+        this.#options.onRefused((error as Error).message);
         return "again";
       case "unsure":
         log.warn({ error }, "write of GameServer had no answer, trying again");

@@ -74,7 +74,7 @@ export function decideWrite(
   const reservedUntil = state?.reservedForMs === undefined ? undefined : now + state.reservedForMs;
   const annotations = {
     ...entries(changes, "annotation"),
-    ...(state?.state === "Allocated" && { [LAST_ALLOCATED_ANNOTATION]: new Date(state.at).toISOString() }),
+    ...allocationStamp(state),
   };
   const { metadata, status } = gameServer;
   const counts = changes.filter(isCountsChange);
@@ -109,6 +109,10 @@ export function decideWrite(
     ...(reservedUntil !== undefined && { reservedUntil }),
   };
 }
+
+/** The annotation that goes with the state Allocated; none for another. */
+export const allocationStamp = (change: StateChange | undefined): Entries =>
+  change?.state === "Allocated" ? { [LAST_ALLOCATED_ANNOTATION]: new Date(change.at).toISOString() } : {};
 
 /** When a server was last allocated, in milliseconds since 1970; `undefined` when it never was. */
 export function lastAllocated({ metadata }: GameServer): number | undefined {
@@ -153,7 +157,8 @@ type Entries = Readonly<Record<string, string>>;
 const merged = (stored: Entries | undefined, changes: Entries): Entries | undefined =>
   Object.keys(changes).length ? { ...stored, ...changes } : stored;
 
-const entries = (changes: readonly Change[], type: EntryChange["type"]): Entries =>
+/** The labels, or the annotations, that changes set. */
+export const entries = (changes: readonly Change[], type: EntryChange["type"]): Entries =>
   Object.fromEntries(changes.flatMap((change) => (change.type === type ? [[change.key, change.value]] : [])));
 
 const difference = (from: GameServer, to: GameServer): JsonPatchOperation[] =>

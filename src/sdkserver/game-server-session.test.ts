@@ -184,7 +184,10 @@ describe("health", () => {
     await clock.advance(5000);
     expect(state()).toBe("Unhealthy");
     await clock.advance(60_000);
-    expect(events()).toHaveLength(1);
+    expect(events()).toEqual([
+      "Warning SDKChangeDropped: The API refused a change: not now",
+      "Warning Unhealthy: Health check failure",
+    ]);
     api.write({ status: { state: "Ready" } });
     await clock.advance(5000);
     expect(state()).toBe("Unhealthy");

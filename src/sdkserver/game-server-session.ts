@@ -87,6 +87,7 @@ export class GameServerSession {
     this.#changes = new ChangeWriter({
       ...options,
       newest: this.#newest,
+      onRefused: (why) => this.#event("Warning", "SDKChangeDropped", `The API refused a change: ${why}`),
       onWritten: (write, superseded) => {
         const { events = [], countsEvents = [], reservedUntil } = write ?? {};
         for (const { type, reason, message } of events) this.#event(type, reason, message);

@@ -263,9 +263,12 @@ describe("values that wait", () => {
     await begin("addListValue", value("small"));
     api.faults.length = 0;
     await clock.advance(60_000);
+    // Stored, they take the same room.
+    await expect(begin("addListValue", value(big))).rejects.toMatchObject({ code: "ResourceExhausted" });
+    await begin("removeListValue", value(`${big}0`));
     await begin("addListValue", value(big));
     await clock.advance(500);
-    expect(status()?.lists?.players?.values).toHaveLength(5);
+    expect(status()?.lists?.players?.values?.map(({ length }) => length)).toEqual([400_001, 400_001, 5, 400_000]);
   });
 
   it("are dropped alone when the API refuses them by their name", async () => {

@@ -8,19 +8,14 @@ type Noted<T> = T & { readonly serial: number };
 export type NotedChange = Noted<Change>;
 export type NotedState = Extract<NotedChange, { readonly type: "state" }>;
 
-/** Of what an object can hold only so much. */
-type Room = "metadata" | "values";
-
 export class PendingChanges {
   readonly #newest = new Map<string, NotedChange>();
   /** Counters, lists and players as they stand in a write that may be under way: what comes later is not mixed with them. */
   #sealed: readonly Noted<CountsChange>[];
-  readonly #bytes = { metadata: 0, values: 0 };
 
   /** Of the changes of an earlier life nobody knows which of them stand in a write that is under way. */
   constructor(changes: readonly NotedChange[]) {
     this.#sealed = changes.filter(isCountsChange);
-    for (const change of this.#sealed) this.#count(change, 1);
     for (const change of changes) if (!isCountsChange(change)) this.put(change);
   }
 
@@ -49,19 +44,12 @@ export class PendingChanges {
     return older && isCountsChange(older) && isCountsChange(change) ? mergeCounts(older, change) : change;
   }
 
-  /** How many bytes would wait together with this change, in place of an older one. */
-  roomWith(change: NotedChange): { readonly room: Room; readonly bytes: number } {
-    const room = roomOf(change);
-    const older = this.#newest.get(placeOf(change));
-    return { room, bytes: this.#bytes[room] + bytesOf(change) - (older ? bytesOf(older) : 0) };
-  }
-
   /** Takes the place of an older change of the same kind and key. */
   put(change: NotedChange): void {
     const place = placeOf(change);
-    this.#remove(place);
+    // So that it comes last.
+    this.#newest.delete(place);
     this.#newest.set(place, change);
-    this.#count(change, 1);
   }
 
   /** A write takes what waits. */
@@ -76,7 +64,6 @@ export class PendingChanges {
     const sealed = this.#sealed;
     this.#sealed = [];
     for (const change of sealed.toReversed()) {
-      this.#count(change, -1);
       const newer = this.#newest.get(placeOf(change));
       this.put(newer && isCountsChange(newer) ? mergeCounts<Noted<CountsChange>>(change, newer) : change);
     }
@@ -90,39 +77,11 @@ export class PendingChanges {
   /** Forgets these very changes, not newer ones that took their places. */
   drop(changes: readonly Change[]): void {
     const dropped: ReadonlySet<Change> = new Set(changes);
-    for (const change of this.#sealed) if (dropped.has(change)) this.#count(change, -1);
     this.#sealed = this.#sealed.filter((change) => !dropped.has(change));
-    for (const [place, change] of this.#newest) if (dropped.has(change)) this.#remove(place);
-  }
-
-  #remove(place: string): void {
-    const change = this.#newest.get(place);
-    if (!change) return;
-    this.#count(change, -1);
-    // So that what takes its place comes last.
-    this.#newest.delete(place);
-  }
-
-  #count(change: NotedChange, sign: 1 | -1): void {
-    this.#bytes[roomOf(change)] += sign * bytesOf(change);
+    for (const [place, change] of this.#newest) if (dropped.has(change)) this.#newest.delete(place);
   }
 }
 
-const placeOf = (change: Change): string =>
+/** The kind and key of a change. */
+export const placeOf = (change: Change): string =>
   change.type === "state" || change.type === "players" ? change.type : `${change.type} ${change.key}`;
-
-const roomOf = ({ type }: Change): Room => (type === "label" || type === "annotation" ? "metadata" : "values");
-
-function bytesOf(change: Change): number {
-  switch (change.type) {
-    case "label":
-    case "annotation":
-      return Buffer.byteLength(change.key) + Buffer.byteLength(change.value);
-    case "list":
-    case "players":
-      return change.add.reduce((sum, value) => sum + Buffer.byteLength(value), 0);
-    case "state":
-    case "counter":
-      return 0;
-  }
-}

@@ -1,5 +1,6 @@
 /** What a failed write of a GameServer means for what waited to be written. */
 import { StatusError } from "#api/meta/status.ts";
+import { takesRoom } from "./decide-room.ts";
 import type { Change } from "./decide-write.ts";
 
 export type Verdict =
@@ -68,8 +69,6 @@ function writtenAt(change: Change): readonly string[] {
       return ["status.players"];
   }
 }
-
-const takesRoom = ({ type }: Change): boolean => type !== "state" && type !== "counter";
 
 const isWithin = (field: string, path: string): boolean =>
   field === path || field.startsWith(`${path}[`) || field.startsWith(`${path}.`);

@@ -1,4 +1,5 @@
 /** Validation of metadata's content (apimachinery `ValidateObjectMeta`), with Kubernetes' paths and texts. */
+import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/entries-size.ts";
 import { child, type FieldError, forbidden, invalid, required } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { isLabelValue, isQualifiedName } from "#api/meta/names.ts";
@@ -8,7 +9,6 @@ import { metaOf } from "../resources/object-fields.ts";
 import type { ResourceRules } from "../resources/served-resource.ts";
 
 /** All keys and values of the annotations together. */
-const ANNOTATIONS_MAX_BYTES = 256 * 1024;
 
 /** What an update shares with `old`, the stored object, was found valid when that was written. */
 export function metadataFaults(
@@ -58,11 +58,7 @@ function annotationFaults(annotations: Readonly<Record<string, string>>): FieldE
   const faults = Object.keys(annotations).flatMap((name) =>
     isQualifiedName(name.toLowerCase()).map((why) => invalid("metadata.annotations", name, why)),
   );
-  const size = Object.entries(annotations).reduce(
-    (sum, [name, value]) => sum + Buffer.byteLength(name) + Buffer.byteLength(value),
-    0,
-  );
-  if (size > ANNOTATIONS_MAX_BYTES)
+  if (entriesBytes(annotations) > ANNOTATIONS_MAX_BYTES)
     faults.push({
       field: "metadata.annotations",
       reason: "FieldValueTooLong",

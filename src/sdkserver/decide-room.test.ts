@@ -1,0 +1,46 @@
+import { expect, it } from "vitest";
+import { startSession } from "./session-fixture.ts";
+
+const FULL = { code: "ResourceExhausted" };
+
+it("refuses the annotation that does not fit beside those that are stored, and no other", async () => {
+  const { api, clock, session } = startSession();
+  await session.setAnnotation("x", "x".repeat(150_000));
+  await clock.advance(0);
+  await expect(session.setAnnotation("y", "y".repeat(150_000))).rejects.toMatchObject({
+    ...FULL,
+    message: "the labels and annotations of the GameServer would take 300059 bytes, and may take 258048",
+  });
+  await session.setAnnotation("small", "1");
+  await session.setAnnotation("x", "z".repeat(200_000));
+  await clock.advance(500);
+  expect(api.stored?.metadata.annotations).toEqual({
+    "agones.dev/sdk-x": "z".repeat(200_000),
+    "agones.dev/sdk-small": "1",
+    "stadion.dev/sdk-write": "life.3",
+  });
+});
+
+it("lets a game that has filled its share to the last byte be allocated", async () => {
+  const { clock, session, state } = startSession();
+  await expect(session.setAnnotation("x", "x".repeat(258_006))).rejects.toMatchObject(FULL);
+  await session.setAnnotation("x", "x".repeat(258_005));
+  await session.allocate();
+  await clock.advance(0);
+  expect(state()).toBe("Allocated");
+});
+
+it("tells a game that it is not allocated where others left no room for the stamp, and lets it make room", async () => {
+  const { api, clock, session, state } = startSession();
+  api.write({ metadata: { annotations: { other: "o".repeat(262_000), "agones.dev/sdk-x": "x".repeat(90) } } });
+  await expect(session.allocate()).rejects.toMatchObject(FULL);
+  await session.setAnnotation("x", "");
+  await session.allocate();
+  await clock.advance(0);
+  expect(state()).toBe("Allocated");
+});
+
+it("counts what a text takes as JSON", async () => {
+  const { session } = startSession();
+  await expect(session.setAnnotation("x", "\u0001".repeat(250_000))).rejects.toMatchObject(FULL);
+});
