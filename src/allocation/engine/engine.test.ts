@@ -163,6 +163,20 @@ describe("a write that fails", () => {
     expect(nameOf(await engine.allocate("default", requestOf()))).toBe("a");
   });
 
+  test("for want of room takes the next server, and leaves that one to requests that fit", async () => {
+    const world = await openAllocationWorld();
+    const a = serverOf("a");
+    await world.make({ ...a, metadata: { ...a.metadata, annotations: { own: "x".repeat(200_000) } } }, serverOf("b"));
+    const engine = await world.engine();
+    const large = requestOf({ metadata: { annotations: { match: "x".repeat(100_000) } } });
+    expect(nameOf(await engine.allocate("default", large))).toBe("b");
+    await expect(engine.allocate("default", large)).rejects.toMatchObject({
+      code: "AllocationFailed",
+      cause: { code: "Invalid" },
+    });
+    expect(nameOf(await engine.allocate("default", requestOf()))).toBe("a");
+  });
+
   test("whose answer was lost leaves the server taken: nobody else gets it", async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"));

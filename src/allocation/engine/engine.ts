@@ -4,7 +4,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { applyAllocation } from "#api/allocation/apply.ts";
 import type { GameServerAllocation, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { selectorMatcher } from "#api/allocation/match.ts";
-import { isConflict, isNotFound } from "#api/meta/status.ts";
+import { isConflict, isNotFound, StatusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/event-recorder.ts";
 import type { Informer } from "#kube/informer.ts";
@@ -26,6 +26,11 @@ export class AllocationFailed extends Error {
   override readonly name = "AllocationFailed";
   readonly code = "AllocationFailed";
 }
+
+const notUpdated = (cause: unknown) => new AllocationFailed("could not update the selected GameServer", { cause });
+
+const isUnfit = (error: unknown): error is StatusError =>
+  error instanceof StatusError && (error.code === "Invalid" || error.code === "RequestEntityTooLarge");
 
 /** Which servers run, where the objects alone may be out of date. */
 export interface Living {
@@ -87,9 +92,11 @@ export class AllocationEngine {
     if (!gameServers.synced) await gameServers.ready();
     await living?.heard();
     const { gates, nodeCounts, random = Math.random, clock } = this.#options;
+    /** By name: servers that cannot take what this request writes, such as for annotations that are full. Another may. */
+    const unfit = new Map<string | undefined, StatusError>();
     const matcher = (selector: GameServerSelector): Matcher => {
       const matches = selectorMatcher(selector, gates);
-      return living ? (server) => living.isLiving(server) && matches(server) : matches;
+      return (server) => living?.isLiving(server) !== false && matches(server) && !unfit.has(server.metadata.name);
     };
     const spec = allocation.spec ?? {};
     const wish: Wish = {
@@ -99,11 +106,12 @@ export class AllocationEngine {
       priorities: gates.CountsAndLists ? (spec.priorities ?? []) : [],
       byPlayers: gates.PlayerAllocationFilter,
     };
-    for (let lost = 0; lost < MOST_RACES; ) {
+    let lost = 0;
+    while (lost < MOST_RACES) {
       signal?.throwIfAborted();
       const { index } = this.#cache;
       const picked = select(wish, { index, pending: this.#cache.pending(namespace), nodes: nodeCounts.counts, random });
-      if (!picked) return { state: lost === 0 ? "UnAllocated" : "Contention" };
+      if (!picked) break;
       if (picked === "wait") {
         await this.#cache.nextRelease(namespace);
         continue;
@@ -111,17 +119,20 @@ export class AllocationEngine {
       const { gameServer, errors } = applyAllocation(picked, spec, clock.now(), gates);
       if (dryRun) return { state: "Allocated", gameServer };
       const committed = await this.#commit(picked, gameServer);
-      if (committed) {
+      if (committed instanceof StatusError) unfit.set(picked.metadata.name, committed);
+      else if (committed) {
         this.#announce(committed, errors);
         return { state: "Allocated", gameServer: committed };
       }
       lost++;
     }
-    return { state: "Contention" };
+    const [cause] = unfit.values();
+    if (cause) throw notUpdated(cause);
+    return { state: lost === 0 ? "UnAllocated" : "Contention" };
   }
 
-  /** Undefined when somebody changed or removed the server first. */
-  async #commit(picked: GameServer, wanted: GameServer): Promise<GameServer | undefined> {
+  /** Undefined when somebody changed or removed the server first; the refusal when it cannot take what is wanted. */
+  async #commit(picked: GameServer, wanted: GameServer): Promise<GameServer | StatusError | undefined> {
     const { client, nodeCounts } = this.#options;
     this.#cache.claim(picked, wanted);
     nodeCounts.anticipate(wanted);
@@ -130,11 +141,15 @@ export class AllocationEngine {
       there = await client.update(GAMESERVERS, wanted);
       return there;
     } catch (error) {
+      if (isUnfit(error)) {
+        there = picked;
+        return error;
+      }
       // What it has become is known at once, so that who waits for this server finds it, or knows better than to wait.
       if (isConflict(error)) there = await this.#look(picked).catch(() => undefined);
       if (!there && !isNotFound(error)) this.#recheck(picked);
       if (isConflict(error) || isNotFound(error)) return undefined;
-      throw new AllocationFailed("could not update the selected GameServer", { cause: error });
+      throw notUpdated(error);
     } finally {
       this.#cache.release(picked, there);
       nodeCounts.anticipate(there ?? picked);
