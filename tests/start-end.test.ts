@@ -43,6 +43,17 @@ describe("the end of a cluster", () => {
     expect(cluster.processes()).toEqual([]);
   });
 
+  it("comes also for the game servers of a node agent that hangs", async () => {
+    await startWithServers();
+    process.kill(cluster.part("node-agent").pid, "SIGSTOP");
+    cluster.supervisor.ctrlC();
+    expect(await cluster.supervisor.ended).toMatchObject({
+      code: 0,
+      err: expect.stringContaining("another takes its place"),
+    });
+    expect(cluster.processes()).toEqual([]);
+  });
+
   it("does not wait after a second Ctrl-C, and still ends the game servers", async () => {
     await startWithServers();
     // A control plane that does not hear keeps the first Ctrl-C waiting.

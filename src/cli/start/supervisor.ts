@@ -175,13 +175,21 @@ export class Supervisor {
 
   /** Game servers are ended by the agent, which learns from the control plane what they are: for that, both have to run. */
   async #readyToStop(): Promise<void> {
-    const { agent } = this.#options;
+    const { agent, terminal } = this.#options;
     this.#controlPlane.wake();
     try {
       if (!(await agent.identity())) this.#nodeAgent.wake();
     } catch (error) {
-      if (isSilent(error)) return;
-      throw error;
+      if (!isSilent(error)) throw error;
+      const pid = this.#nodeAgent.pid ?? this.#agentPid;
+      if (pid === undefined) return;
+      terminal.err(
+        `The node agent (process ${pid}) does not answer: another takes its place, to end the game servers.`,
+      );
+      this.#nodeAgent.abandon();
+      kill(pid);
+      await this.#until(async () => !isAlive(pid) && this.#nodeAgent.pid === undefined, AGENT_START_MS);
+      this.#nodeAgent.wake();
     }
     await this.#until(() => this.#isAgentReady(), AGENT_START_MS);
   }
