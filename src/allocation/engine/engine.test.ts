@@ -177,6 +177,19 @@ describe("a write that fails", () => {
     expect(nameOf(await engine.allocate("default", requestOf()))).toBe("a");
   });
 
+  test("as invalid on five servers is tried no more; after a lost race it is Contention", async () => {
+    const world = await openAllocationWorld();
+    await world.make(...names(8).map((name) => serverOf(name)));
+    const codes = [...Array<"Invalid">(5).fill("Invalid"), "Conflict" as const];
+    const engine = await world.engine((client) => ({
+      ...client,
+      update: () => Promise.reject(statusError(codes.shift() ?? "Invalid", "no")),
+    }));
+    await expect(engine.allocate("default", requestOf())).rejects.toMatchObject({ code: "AllocationFailed" });
+    expect(codes).toEqual(["Conflict"]);
+    expect(nameOf(await engine.allocate("default", requestOf()))).toBe("Contention");
+  });
+
   test("whose answer was lost leaves the server taken: nobody else gets it", async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"));

@@ -63,6 +63,8 @@ const RECHECK_MS = 1000;
 
 /** Races lost before a request gives up; each took one server out of the way, so this many rivals were faster. */
 const MOST_RACES = 50;
+/** Servers that could not take the write before the fault is taken for the request's; as many as Agones tries. */
+const MOST_UNFIT = 5;
 
 /**
  * Hands out game servers: picks from an index that is always in order, and commits by one guarded write.
@@ -107,7 +109,7 @@ export class AllocationEngine {
       byPlayers: gates.PlayerAllocationFilter,
     };
     let lost = 0;
-    while (lost < MOST_RACES) {
+    while (lost < MOST_RACES && unfit.size < MOST_UNFIT) {
       signal?.throwIfAborted();
       const { index } = this.#cache;
       const picked = select(wish, { index, pending: this.#cache.pending(namespace), nodes: nodeCounts.counts, random });
@@ -123,12 +125,12 @@ export class AllocationEngine {
       else if (committed) {
         this.#announce(committed, errors);
         return { state: "Allocated", gameServer: committed };
-      }
-      lost++;
+      } else lost++;
     }
+    if (lost > 0) return { state: "Contention" };
     const [cause] = unfit.values();
     if (cause) throw notUpdated(cause);
-    return { state: lost === 0 ? "UnAllocated" : "Contention" };
+    return { state: "UnAllocated" };
   }
 
   /** Undefined when somebody changed or removed the server first; the refusal when it cannot take what is wanted. */
