@@ -7,8 +7,8 @@ import { RpcError } from "#runtime/grpc/rpc-error.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { ChangeJournal } from "./change-journal.ts";
 import { applyCounts, isCountsChange } from "./decide-counts.ts";
-import { lackOfRoom } from "./decide-room.ts";
-import { type Change, decideWrite, SDK_WRITE_ANNOTATION, type Write } from "./decide-write.ts";
+import { decideRoom, jsonBytes, lackForStamp, type RoomSnapshot, takesRoom } from "./decide-room.ts";
+import { type Change, decideWrite, SDK_WRITE_ANNOTATION, type StateChange, type Write } from "./decide-write.ts";
 import type { KeptChanges } from "./kept-changes.ts";
 import type { NewestGameServer } from "./newest-game-server.ts";
 import { type NotedChange, type NotedState, PendingChanges, placeOf } from "./pending-changes.ts";
@@ -56,6 +56,8 @@ export class ChangeWriter {
    * as they were, and later ones only after them: so the mark tells which of them came.
    */
   #doubt: number | undefined;
+  /** Bytes that the game may add for certain. */
+  #roomLeft = 0;
 
   constructor(options: ChangeWriterOptions) {
     const { kept, keep, newest } = options;
@@ -88,12 +90,29 @@ export class ChangeWriter {
    * process no more. Rejects with `ResourceExhausted`, and takes nothing, when the object could not hold it.
    */
   async note(change: Change): Promise<void> {
-    const { newest, kept } = this.#options;
-    if (newest.gone) return;
-    const lack = lackOfRoom(newest.current, this.#pending.all, change, `${kept.id}.${this.#serial + 1}`);
-    if (lack) throw new RpcError("ResourceExhausted", lack);
+    if (this.#options.newest.gone) return;
+    if (takesRoom(change)) this.#takeRoom(change);
     this.#pending.put(this.#pending.merged({ ...change, serial: ++this.#serial }));
     await this.#journal.kept(this.#serial, this.#queue.request() ? ANSWER_MS : 0);
+  }
+
+  /** Throws `ResourceExhausted` for a state that could not be written: before anything is done on its account. */
+  checkState(change: StateChange): void {
+    const lack = lackForStamp(this.#roomSnapshot(), change);
+    if (lack) throw new RpcError("ResourceExhausted", lack);
+  }
+
+  /** The whole object is measured once for each of its versions, and when the room that was left then may be used up. */
+  #takeRoom(change: Change): void {
+    const left = this.#roomLeft - jsonBytes(change);
+    const room = left >= 0 ? { left } : decideRoom(this.#roomSnapshot(), change);
+    if ("lack" in room) throw new RpcError("ResourceExhausted", room.lack);
+    this.#roomLeft = room.left;
+  }
+
+  #roomSnapshot(): RoomSnapshot {
+    const { newest, kept } = this.#options;
+    return { stored: newest.current, waiting: this.#pending.all, mark: `${kept.id}.${this.#serial + 1}` };
   }
 
   /** Writes what waits, for at most `budgetMs`, and keeps the rest; nothing is written after that. */
@@ -104,6 +123,7 @@ export class ChangeWriter {
 
   #see(gameServer: GameServer | undefined): void {
     if (gameServer) {
+      this.#roomLeft = 0;
       this.#settleBy(gameServer);
       this.#queue.refresh();
     } else {

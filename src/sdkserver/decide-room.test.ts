@@ -40,6 +40,40 @@ it("tells a game that it is not allocated where others left no room for the stam
   expect(state()).toBe("Allocated");
 });
 
+it("lets a reservation end in its time when an Allocate was refused", async () => {
+  const { api, clock, session, state } = startSession();
+  await session.reserve(5n);
+  await clock.advance(0);
+  api.write({ metadata: { annotations: { other: "o".repeat(262_100) } } });
+  await expect(session.allocate()).rejects.toMatchObject(FULL);
+  await clock.advance(5000);
+  expect(state()).toBe("RequestReady");
+});
+
+it("refuses no state for an annotation that waits and fits no more, but counts what the other wrote", async () => {
+  const { api, session } = startSession();
+  await session.setAnnotation("x", "x".repeat(200_000));
+  api.write({ metadata: { annotations: { other: "o".repeat(100_000) } } });
+  await expect(session.setAnnotation("y", "1")).rejects.toMatchObject(FULL);
+  for (const call of ["ready", "allocate", "shutdown"] as const) await expect(session[call]()).resolves.toBeUndefined();
+});
+
+it("measures a version of the object once, not for each call", async () => {
+  const { api, session } = startSession();
+  let reads = 0;
+  api.write({
+    metadata: {
+      labels: {
+        get counted() {
+          return String(++reads);
+        },
+      },
+    },
+  });
+  for (let n = 0; n < 1000; n++) await session.setLabel(`k${n}`, "v");
+  expect(reads).toBe(1);
+});
+
 it("counts what a text takes as JSON", async () => {
   const { session } = startSession();
   await expect(session.setAnnotation("x", "\u0001".repeat(250_000))).rejects.toMatchObject(FULL);

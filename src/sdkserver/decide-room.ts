@@ -3,7 +3,7 @@ import type { GameServer } from "#api/agones/gameserver.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/entries-size.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { applyCounts, isCountsChange } from "./decide-counts.ts";
-import { allocationStamp, type Change, entries, SDK_WRITE_ANNOTATION } from "./decide-write.ts";
+import { allocationStamp, type Change, entries, SDK_WRITE_ANNOTATION, type StateChange } from "./decide-write.ts";
 
 /** The server as far as it is known, with changes. */
 function contentOf(stored: GameServer | undefined, changes: readonly Change[], mark: string) {
@@ -15,8 +15,11 @@ function contentOf(stored: GameServer | undefined, changes: readonly Change[], m
     ...allocationStamp(changes.findLast((change) => change.type === "state")),
     [SDK_WRITE_ANNOTATION]: mark,
   };
-  return { labels, annotations, lists, players };
+  return { labels, annotations, values: [...Object.values(lists ?? {}).map(({ values }) => values), players?.ids] };
 }
+
+/** Of a change: no less than it adds to any share. */
+export const jsonBytes = (value: object): number => Buffer.byteLength(stringifyJson(value));
 
 interface Share {
   readonly of: string;
@@ -35,29 +38,42 @@ const SHARES: readonly Share[] = [
     of: "labels, annotations, lists and players",
     // Of the 1.5 MiB of an object; the rest is left to its spec.
     mostBytes: 1280 * 1024,
-    bytes: (content) => Buffer.byteLength(stringifyJson(content)),
+    bytes: (content) => jsonBytes(content),
   },
 ];
 
 /** Whether a game decides how long a change is. */
 export const takesRoom = ({ type }: Change): boolean => type !== "state" && type !== "counter";
 
-/**
- * Why `change` does not fit beside what is stored and what waits, in a write named `mark`; `undefined` when it does. Where others have filled
- * the game's share, what adds nothing to it fits.
- */
-export function lackOfRoom(
-  stored: GameServer | undefined,
-  waiting: readonly Change[],
+export interface RoomSnapshot {
+  readonly stored: GameServer | undefined;
+  readonly waiting: readonly Change[];
+  /** Names the write that would take the change. */
+  readonly mark: string;
+}
+
+/** Why a change does not fit, or how many bytes are left after it in the fullest share. What adds nothing fits, whoever filled the share. */
+export function decideRoom(
+  { stored, waiting, mark }: RoomSnapshot,
   change: Change,
-  mark: string,
-): string | undefined {
+): { readonly lack: string } | { readonly left: number } {
   const after = contentOf(stored, [...waiting, change], mark);
-  for (const { of, mostBytes, bytes } of takesRoom(change) ? SHARES : []) {
+  let left = Number.POSITIVE_INFINITY;
+  for (const { of, mostBytes, bytes } of SHARES) {
     const size = bytes(after);
-    if (size > mostBytes && size > bytes(contentOf(stored, waiting, mark))) return tooMuch(of, size, mostBytes);
+    if (size > mostBytes && size > bytes(contentOf(stored, waiting, mark)))
+      return { lack: tooMuch(of, size, mostBytes) };
+    left = Math.min(left, mostBytes - size);
   }
-  const size = entriesBytes(after.annotations);
+  return { left };
+}
+
+/** Why the stamp of an allocation does not fit: neither with what waits, nor once the API has refused that. No other state is refused. */
+export function lackForStamp({ stored, waiting, mark }: RoomSnapshot, change: StateChange): string | undefined {
+  if (change.state !== "Allocated") return undefined;
+  const sizeWith = (changes: readonly Change[]) =>
+    entriesBytes(contentOf(stored, [...changes, change], mark).annotations);
+  const size = Math.min(sizeWith([]), sizeWith(waiting));
   return size > ANNOTATIONS_MAX_BYTES ? tooMuch("annotations", size, ANNOTATIONS_MAX_BYTES) : undefined;
 }
 

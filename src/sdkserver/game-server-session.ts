@@ -251,6 +251,7 @@ export class GameServerSession {
 
   /** A change of state that the game asked for. */
   async #ask(change: StateChange): Promise<void> {
+    this.#changes.checkState(change);
     this.#options.onAsked?.(change.state);
     this.#reserve.cancel();
     // Unhealthy, once said, is the last word.
