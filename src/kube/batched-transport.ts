@@ -1,3 +1,4 @@
+import { LEASES } from "#api/core/resources.ts";
 import {
   BATCH_PATH,
   type BatchedAnswer,
@@ -17,7 +18,7 @@ interface Waiting {
 }
 
 /** A batch is answered when all its writes are on disk, and a Lease must never wait for the disk. */
-const LEASES = "/apis/coordination.k8s.io/";
+const LEASES_PREFIX = `/apis/${LEASES.group}/`;
 /** In characters of JSON: a full batch of such bodies stays below the 3 MiB that a request may carry. */
 const LONGEST_BODY = 8 * 1024;
 
@@ -44,7 +45,7 @@ export function batchedTransport(transport: Transport): Transport {
 function mayBeBatched(request: TransportRequest): request is BatchedWrite {
   const { method, path, body = null, query, accept, signal, answered } = request;
   if (query || accept || signal || answered) return false;
-  return isWriteMethod(method) && !path.startsWith(LEASES) && stringifyJson(body).length <= LONGEST_BODY;
+  return isWriteMethod(method) && !path.startsWith(LEASES_PREFIX) && stringifyJson(body).length <= LONGEST_BODY;
 }
 
 async function send(transport: Transport, batch: readonly Waiting[]): Promise<void> {

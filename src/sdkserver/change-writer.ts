@@ -111,8 +111,7 @@ export class ChangeWriter {
   }
 
   #roomSnapshot(): RoomSnapshot {
-    const { newest, kept } = this.#options;
-    return { stored: newest.current, waiting: this.#pending.all, mark: `${kept.id}.${this.#serial + 1}` };
+    return { stored: this.#options.newest.current, waiting: this.#pending.all, mark: this.#mark(this.#serial + 1) };
   }
 
   /** Writes what waits, for at most `budgetMs`, and keeps the rest; nothing is written after that. */
@@ -134,14 +133,14 @@ export class ChangeWriter {
 
   /** One attempt with everything that waits, or with what stood in the write that may be under way. */
   async #write(): Promise<WriteOutcome> {
-    const { newest, writer, namespace, name, clock, kept, endless } = this.#options;
+    const { newest, writer, namespace, name, clock, endless } = this.#options;
     const base = newest.current;
     if (!base) return this.#late("stale");
     const inDoubt = this.#doubt !== undefined;
     const serial = (this.#pending.hasSealed ? this.#doubt : undefined) ?? this.#serial;
     const changes = this.#pending.all.filter((change) => change.serial <= serial);
     const unsure = inDoubt || this.#fileDisagrees(base);
-    const context = { mark: `${kept.id}.${serial}`, now: clock.now(), unsure, endless };
+    const context = { mark: this.#mark(serial), now: clock.now(), unsure, endless };
     const write = changes.length > 0 ? decideWrite(base, changes, context) : undefined;
     this.#tellWhatIsDropped(base, write, changes);
     if (!write) {
@@ -199,6 +198,11 @@ export class ChangeWriter {
   #settleBy(gameServer: GameServer): void {
     const serial = this.#markOf(gameServer);
     if (serial !== undefined) this.#written(serial);
+  }
+
+  /** Names the write that takes all changes up to a serial. */
+  #mark(serial: number): string {
+    return `${this.#options.kept.id}.${serial}`;
   }
 
   /** Up to where an object has our changes, as far as it says so. */

@@ -38,7 +38,7 @@ const SHARES: readonly Share[] = [
     of: "labels, annotations, lists and players",
     // Of the 1.5 MiB of an object; the rest is left to its spec.
     mostBytes: 1280 * 1024,
-    bytes: (content) => jsonBytes(content),
+    bytes: jsonBytes,
   },
 ];
 

@@ -8,8 +8,6 @@ import type { ResourceDefinition } from "../resource-definition.ts";
 import { metaOf } from "../resources/object-fields.ts";
 import type { ResourceRules } from "../resources/served-resource.ts";
 
-/** All keys and values of the annotations together. */
-
 /** What an update shares with `old`, the stored object, was found valid when that was written. */
 export function metadataFaults(
   { namespaced }: ResourceDefinition,
