@@ -5,14 +5,15 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet.ts";
 import { NODES } from "#api/core/resources.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/command-line/command-line.ts";
+import { freePort } from "#tests/harness/free-port.ts";
 import { portVariables } from "./development-server.ts";
-import { freePort, isFree } from "./free-port.ts";
+import { isFree } from "./free-port.ts";
 import { nodeAddress, numberedPorts } from "./placement.ts";
 
 const wishes = { protocol: "UDP", fleet: undefined, servers: [], mustBeFree: true } as const;
 
 async function takenUdp(): Promise<number> {
-  const socket = createSocket("udp4").bind(0);
+  const socket = createSocket("udp4").bind(0, "127.0.0.1");
   onTestFinished(() => void socket.close());
   await once(socket, "listening");
   return socket.address().port;
@@ -22,16 +23,16 @@ test("a port is free until somebody has it, for each protocol by itself", async 
   const udp = await takenUdp();
   expect(await isFree(udp, "UDP")).toBe(false);
   expect(await isFree(udp, "TCPUDP")).toBe(false);
-  const server = createServer().listen(0);
+  const server = createServer().listen(0, "127.0.0.1");
   onTestFinished(() => void server.close());
   await once(server, "listening");
   const { port: tcp } = server.address() as AddressInfo;
   expect(await isFree(tcp, "TCP")).toBe(false);
-  expect(await isFree(await freePort("TCPUDP"), "TCPUDP")).toBe(true);
+  expect(await isFree(await freePort(), "TCPUDP")).toBe(true);
 });
 
 test("a game gets the port that it asks for, else a free one", async () => {
-  const wanted = await freePort("UDP");
+  const wanted = await freePort();
   const [asked] = await numberedPorts({ ...wishes, port: wanted });
   expect(asked).toMatchObject({ name: "default", portPolicy: "Static", hostPort: wanted, containerPort: wanted });
   const [given] = await numberedPorts({ ...wishes, port: 0 });
@@ -58,7 +59,7 @@ test("the port that is asked for is the game's own, not that of another containe
   const { template } = manifest.spec;
   const ports = [{ name: "voice", container: "voice" }, { name: "game" }];
   const fleet = { ...manifest, spec: { template: { spec: { ...template.spec, ports } } } } as Fleet;
-  const port = await freePort("UDP");
+  const port = await freePort();
   const [voice, game] = await numberedPorts({ ...wishes, fleet, port });
   expect(game).toMatchObject({ name: "game", hostPort: port });
   expect(voice?.hostPort).not.toBe(port);

@@ -2,7 +2,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
 import { FakeClock } from "#runtime/clock.ts";
-import { freePort } from "./free-port.ts";
+import { freePort } from "#tests/harness/free-port.ts";
 import { allFree, connectionLeft, portsLeft } from "./port-watch.ts";
 import type { Connections } from "./sdk-connection.ts";
 
@@ -91,7 +91,7 @@ test("nobody need have seen it connected while it was; a former game and one tha
 });
 
 test("a game has its ports as long as it has one of them", async () => {
-  const [voice, socket] = [await freePort("TCP"), createSocket("udp4").bind(0)];
+  const [voice, socket] = [await freePort(), createSocket("udp4").bind(0, "127.0.0.1")];
   onTestFinished(() => void socket.close());
   await once(socket, "listening");
   const free = { name: "voice", hostPort: voice, protocol: "TCP" } as const;

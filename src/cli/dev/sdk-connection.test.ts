@@ -4,6 +4,10 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { connectionsTo } from "./sdk-connection.ts";
 
+/** A client's end, as Linux writes it. */
+const endOf = ({ localPort = 0 }: Socket): string =>
+  `0100007F:${localPort.toString(16).toUpperCase().padStart(4, "0")}`;
+
 test.skipIf(!existsSync("/proc/net/tcp"))(
   "a client is known as long as it is connected, and a while longer",
   async () => {
@@ -11,12 +15,20 @@ test.skipIf(!existsSync("/proc/net/tcp"))(
     onTestFinished(() => void server.close());
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
-    expect(await connectionsTo(port)).toEqual({ isOpen: false, clients: new Set() });
-    const client: Socket = connect(port, "127.0.0.1");
+    // The port may have been another server's within the last minute, whose clients are known too.
+    const before = await connectionsTo(port);
+    expect(before.isOpen).toBe(false);
+    expect(before.clients).not.toContain("00000000:0000");
+    const client = connect(port, "127.0.0.1");
     await once(client, "connect");
-    const during = await connectionsTo(port);
-    expect(during).toMatchObject({ isOpen: true, clients: { size: 1 } });
+    const end = endOf(client);
+    const look = async () => {
+      const { isOpen, clients } = await connectionsTo(port);
+      return { isOpen, isKnown: clients.has(end) };
+    };
+    await expect.poll(look).toEqual({ isOpen: true, isKnown: true });
     client.end();
-    await expect.poll(() => connectionsTo(port)).toEqual({ isOpen: false, clients: during.clients });
+    await once(client, "close");
+    await expect.poll(look).toEqual({ isOpen: false, isKnown: true });
   },
 );

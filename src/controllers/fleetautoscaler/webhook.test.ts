@@ -9,6 +9,7 @@ import type { UrlConfiguration } from "#api/autoscaling/policy.ts";
 import { reviewOf } from "#api/autoscaling/review.ts";
 import { FakeClock, systemClock } from "#runtime/clock.ts";
 import { createAuthority } from "#runtime/tls-authority.ts";
+import { freePort } from "#tests/harness/free-port.ts";
 import { buildFleet } from "../fixtures.ts";
 import { openWebhook } from "./webhook.ts";
 
@@ -80,10 +81,7 @@ describe("a webhook", () => {
   });
 
   test("that has no server, or whose URL is none, is an error that names it", async () => {
-    const { port, server } = await serve(answering(GOOD));
-    server.close();
-    await once(server, "close");
-    const url = `http://127.0.0.1:${port}/`;
+    const url = `http://127.0.0.1:${await freePort()}/`;
     await expect(ask({ url })).rejects.toThrow(`no answer from the server: ${url}: connect ECONNREFUSED`);
     await expect(ask({ url: "ftp://127.0.0.1/" })).rejects.toThrow("the URL is no http or https URL: ftp://127.0.0.1/");
     await expect(ask({ url: "oracle" })).rejects.toThrow("the URL is no http or https URL: oracle");
