@@ -1,16 +1,16 @@
 /** The simple game server as a process, with a real SDK server over an API with one object. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { onTestFinished } from "vitest";
+import { expect, onTestFinished } from "vitest";
 import type { GameServerStatus } from "#api/agones/gameserver.ts";
 import { FakeEventRecorder } from "#kube/fake-event-recorder.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeGameServerApi, gameServer } from "#sdkserver/fake-gameserver-api.ts";
 import { createSdkServers, type SdkServersOptions } from "#sdkserver/shared-server.ts";
+import { askUdp } from "#tests/harness/ask.ts";
 import { freePort } from "#tests/harness/free-port.ts";
 
 export interface Game {
@@ -26,7 +26,8 @@ export function start(args: readonly string[], environment: Readonly<Record<stri
   });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream?.setEncoding("utf8").on("data", (text) => (output += text));
-  const exit = once(child, "exit").then(([code]) => code as number | null);
+  // At "exit" some of its output may be unread.
+  const exit = once(child, "close").then(([code]) => code as number | null);
   onTestFinished(async () => {
     child.kill("SIGKILL");
     await exit;
@@ -66,21 +67,20 @@ export async function play(
   onTestFinished(() => sdk.stop());
   const port = await freePort();
   const game = start(args, { PORT: String(port), ...sdk.environment, ...environment });
-  return { api, sdk, port, game, state: () => api.stored?.status?.state, say: (text: string) => sayUdp(port, text) };
+  return {
+    api,
+    sdk,
+    port,
+    game,
+    state: () => api.stored?.status?.state,
+    say: (text: string) => sayUdp(game, port, text),
+  };
 }
 
-/** Says a command, and repeats it until answered: the game may not listen yet. */
-export async function sayUdp(port: number, text: string): Promise<string> {
-  const socket = createSocket("udp4");
-  const answer = once(socket, "message").then(([message]) => String(message));
-  const repeat = setInterval(() => socket.send(text, port, "127.0.0.1"), 1000);
-  socket.send(text, port, "127.0.0.1");
-  try {
-    return await answer;
-  } finally {
-    clearInterval(repeat);
-    socket.close();
-  }
+/** Says a command when the game listens, and once: one that counts would count again. */
+export async function sayUdp(game: Game, port: number, text: string): Promise<string> {
+  await expect.poll(game.output, ready).toContain(`Listening on UDP port ${port}`);
+  return askUdp({ address: "127.0.0.1", port }, text);
 }
 
 export async function sayTcp(port: number, text: string): Promise<string> {

@@ -18,7 +18,8 @@ it.skipIf(!existsSync("/proc/net/udp")).each([
   const { port, state } = await play(["--tcp"], { LISTEN_ADDRESS: address });
   await expect.poll(state, ready).toBe("RequestReady");
   const local = `: ${inProc}:${port.toString(16).toUpperCase().padStart(4, "0")} `;
-  for (const protocol of ["udp", "tcp"]) expect(readFileSync(`/proc/net/${protocol}`, "utf8")).toContain(local);
+  for (const protocol of ["udp", "tcp"])
+    await expect.poll(() => readFileSync(`/proc/net/${protocol}`, "utf8")).toContain(local);
 });
 
 describe("over UDP", () => {
@@ -107,14 +108,14 @@ describe("over UDP", () => {
 
 describe("over TCP", () => {
   it("answers each line, with one more line end", async () => {
-    const { port, state } = await play(["--tcp"]);
+    const { port, state, say } = await play(["--tcp"]);
     await expect.poll(state, ready).toBe("RequestReady");
     expect(await sayTcp(port, "Hello World !\n")).toBe("ACK TCP: Hello World !\n\n");
     expect(await sayTcp(port, "GAMESERVER\n")).toBe("NAME: simple\n\n");
     expect(await sayTcp(port, "RESERVE\n")).toBe("ERROR: Invalid RESERVE, should have 1 argument\n\n");
     expect(await sayTcp(port, "EXIT\n")).toBe("ACK TCP: EXIT\n\n");
     expect(state()).toBe("RequestReady");
-    expect(await sayUdp(port, "both")).toBe("ACK: both\n");
+    expect(await say("both")).toBe("ACK: both\n");
   });
 });
 
@@ -160,8 +161,7 @@ describe("settings", () => {
     const { api, game } = await play([], { PASSTHROUGH: "TRUE" });
     const port = await freePort();
     api.write({ status: { state: "Scheduled", ports: [{ name: "default", port }] } });
-    expect(await sayUdp(port, "here")).toBe("ACK: here\n");
-    expect(game.output()).toContain(`Listening on UDP port ${port}`);
+    expect(await sayUdp(game, port, "here")).toBe("ACK: here\n");
   });
 
   it.each([
