@@ -7,7 +7,7 @@ import { RpcError } from "#runtime/grpc/rpc-error.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { ChangeJournal } from "./change-journal.ts";
 import { applyCounts, isCountsChange } from "./decide-counts.ts";
-import { decideRoom, jsonBytes, lackForStamp, type RoomSnapshot, takesRoom } from "./decide-room.ts";
+import { decideRoom, jsonBytes, lackForStamp, makingRoom, type RoomSnapshot, takesRoom } from "./decide-room.ts";
 import { type Change, decideWrite, SDK_WRITE_ANNOTATION, type StateChange, type Write } from "./decide-write.ts";
 import type { KeptChanges } from "./kept-changes.ts";
 import type { NewestGameServer } from "./newest-game-server.ts";
@@ -138,7 +138,7 @@ export class ChangeWriter {
     if (!base) return this.#late("stale");
     const inDoubt = this.#doubt !== undefined;
     const serial = (this.#pending.hasSealed ? this.#doubt : undefined) ?? this.#serial;
-    const changes = this.#pending.all.filter((change) => change.serial <= serial);
+    const changes = this.#changesUpTo(serial, base);
     const unsure = inDoubt || this.#fileDisagrees(base);
     const context = { mark: this.#mark(serial), now: clock.now(), unsure, endless };
     const write = changes.length > 0 ? decideWrite(base, changes, context) : undefined;
@@ -163,6 +163,13 @@ export class ChangeWriter {
       if (!inDoubt && verdict.type !== "unsure") this.#endDoubt();
       return outcome;
     }
+  }
+
+  #changesUpTo(serial: number, stored: GameServer): readonly NotedChange[] {
+    const { waiting = [], later = [] } = Object.groupBy(this.#pending.all, (change) =>
+      change.serial <= serial ? "waiting" : "later",
+    );
+    return [...waiting, ...makingRoom({ stored, waiting, mark: this.#mark(serial) }, later)];
   }
 
   /**

@@ -78,3 +78,26 @@ it("counts what a text takes as JSON", async () => {
   const { session } = startSession();
   await expect(session.setAnnotation("x", "\u0001".repeat(250_000))).rejects.toMatchObject(FULL);
 });
+
+it("sends a write in doubt again with the room that was made for it, though that annotation has changed since", async () => {
+  const { api, clock, session } = startSession();
+  api.write({ status: { lists: { players: { capacity: 10n, values: [] } } } });
+  await session.setAnnotation("x", "x".repeat(200_000));
+  await clock.advance(0);
+  await session.setAnnotation("x", "");
+  await session.setAnnotation("y", "y".repeat(200_000));
+  const change = { type: "list", key: "players", add: ["a"], remove: [] } as const;
+  await session.count(new AbortController().signal, () => ({ change }));
+  api.faults.push("unreachable");
+  await clock.advance(500);
+  await session.setAnnotation("x", "1");
+  await clock.advance(60_000);
+  const lengths = api.effects.map(({ after }) =>
+    ["x", "y"].map((key) => after.metadata.annotations?.[`agones.dev/sdk-${key}`]?.length),
+  );
+  expect(lengths).toEqual([
+    [200_000, undefined],
+    [1, 200_000],
+  ]);
+  expect(api.stored?.status?.lists?.players?.values).toEqual(["a"]);
+});

@@ -77,5 +77,18 @@ export function lackForStamp({ stored, waiting, mark }: RoomSnapshot, change: St
   return size > ANNOTATIONS_MAX_BYTES ? tooMuch("annotations", size, ANNOTATIONS_MAX_BYTES) : undefined;
 }
 
+/**
+ * Later annotations that must go along with a write in doubt when it is sent again: one of them has taken the place of the change that
+ * made room for it. None when it fits without them.
+ */
+export function makingRoom<C extends Change>(
+  { stored, waiting, mark }: RoomSnapshot,
+  later: readonly C[],
+): readonly C[] {
+  const annotations = later.filter(({ type }) => type === "annotation");
+  if (annotations.length === 0) return [];
+  return entriesBytes(contentOf(stored, waiting, mark).annotations) > ANNOTATIONS_MAX_BYTES ? annotations : [];
+}
+
 const tooMuch = (what: string, bytes: number, most: number): string =>
   `the ${what} of the GameServer would take ${bytes} bytes, and may take ${most}`;
