@@ -70,7 +70,13 @@ async function idleController(cluster: SimulatedCluster, tell: (progress: string
   return inFolder(async (folder) => {
     const kubeconfig = join(folder, "kubeconfig");
     await cluster.listen(kubeconfig);
-    const flags = [`--kubeconfig=${kubeconfig}`, "--http-port=0", "--min-port=7000", "--max-port=8000"];
+    const flags = [
+      `--kubeconfig=${kubeconfig}`,
+      "--listen-address=127.0.0.1",
+      "--http-port=0",
+      "--min-port=7000",
+      "--max-port=8000",
+    ];
     const controller = spawn(process.execPath, [join(ROOT, "dist", "controller.mjs"), ...flags], {
       stdio: ["ignore", "pipe", "inherit"],
     });

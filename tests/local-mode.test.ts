@@ -238,7 +238,6 @@ const testing = (expected: string, ...flags: readonly string[]) =>
   new SdkServerProgram(["--grpc-port=0", "--http-port=0", "--feature-gates=PlayerTracking=true", ...flags], {
     TEST: expected,
     SDK_NAME: "node",
-    ADDRESS: "",
   });
 
 test("the published client passes the conformance sequence, and the exit code says so", async () => {

@@ -8,7 +8,11 @@ import { Program, run } from "./harness/program.ts";
 const PROGRAM = join(ROOT, "dist", "ping.mjs");
 
 async function start(flags: readonly string[], env: Readonly<Record<string, string>> = {}) {
-  const program = new Program(process.execPath, [PROGRAM, "--http-port=0", "--udp-port=0", ...flags], { env });
+  const program = new Program(
+    process.execPath,
+    [PROGRAM, "--listen-address=127.0.0.1", "--http-port=0", "--udp-port=0", ...flags],
+    { env },
+  );
   await program.prints(/ping serves/);
   const { httpPort, udpPort } = JSON.parse(program.out.split("\n").find((line) => line.includes("ping serves")) ?? "");
   return { program, url: `http://127.0.0.1:${httpPort}`, udp: { address: "127.0.0.1", port: udpPort } };
@@ -30,6 +34,14 @@ test("takes text and limit from its environment, and flags win over them", async
   await using _ = program;
   expect(await (await fetch(url)).text()).toBe("here");
   expect(await askUdp(udp, "hello")).toBe("hello");
+});
+
+test("listens at the address that it is told, and at no other", async () => {
+  const { program, url, udp } = await start([]);
+  await using _ = program;
+  const refused = { code: "ECONNREFUSED" };
+  await expect(fetch(url.replace("127.0.0.1", "127.0.0.2"))).rejects.toMatchObject({ cause: refused });
+  await expect(askUdp({ ...udp, address: "127.0.0.2" }, "hello")).rejects.toMatchObject(refused);
 });
 
 test.each([

@@ -60,6 +60,7 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
     }),
     certificate,
     frontProxy,
+    host: config.listenAddress,
     port: config.webhookPort,
     draining: told.signal,
     clock,

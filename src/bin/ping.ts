@@ -12,7 +12,7 @@ import { runProgram } from "./wiring/program.ts";
 import { PING } from "./wiring/settings-kubernetes.ts";
 
 async function main(config: Config<typeof PING.options>): Promise<void> {
-  const { httpPort, udpPort, httpResponse, udpRateLimit, featureGates, logLevel } = config;
+  const { listenAddress: host, httpPort, udpPort, httpResponse, udpRateLimit, featureGates, logLevel } = config;
   if (udpRateLimit < 0) throw new ConfigError(["UDP Rate limit must be greater that or equal to zero"]);
   const gates = parseFeatureGates(featureGates);
   const log = createLogger({ source: "ping", level: logLevel });
@@ -21,8 +21,8 @@ async function main(config: Config<typeof PING.options>): Promise<void> {
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => stop.abort());
 
   const health = createHealthChecks();
-  const udp = new UdpEcho({ port: udpPort, perSecond: udpRateLimit, clock, log });
-  const http = new HttpAnswer({ port: httpPort, response: httpResponse, health, clock });
+  const udp = new UdpEcho({ host, port: udpPort, perSecond: udpRateLimit, clock, log });
+  const http = new HttpAnswer({ host, port: httpPort, response: httpResponse, health, clock });
   health.addLiveness(udp.name, () => udp.check());
   const told: Runnable = {
     name: "start",

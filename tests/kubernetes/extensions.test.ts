@@ -26,7 +26,7 @@ async function start(...flags: readonly string[]) {
   };
   install(await issue("first"));
   const files = [`--cert-file=${join(folder, "server.crt")}`, `--key-file=${join(folder, "server.key")}`];
-  const ports = ["--http-port=0", "--webhook-port=0"];
+  const ports = ["--listen-address=127.0.0.1", "--http-port=0", "--webhook-port=0"];
   const kubeconfig = `--kubeconfig=${inject("kubernetesKubeconfig")}`;
   const program = new Program(process.execPath, [BIN, ...files, ...ports, kubeconfig, ...flags]);
   onTestFinished(() => program[Symbol.asyncDispose]());

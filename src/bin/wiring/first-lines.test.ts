@@ -17,7 +17,7 @@ test("a program begins with its log level, its version, all feature gates, and e
   const line = { time: expect.any(String), severity: "info", source: "controller" };
   const [level, start] = lines.map((text) => JSON.parse(text));
   expect(level).toEqual({ ...line, message: "Setting LogLevel configuration", logLevel: "debug" });
-  const told = Object.keys(CONTROLLER.options).filter((flag) => !/cpu-limit|memory/.test(flag));
+  const told = Object.keys(CONTROLLER.options).filter((flag) => !/cpu-limit|memory|listen-address/.test(flag));
   expect(start).toMatchObject({
     ...line,
     message: "starting gameServer operator...",

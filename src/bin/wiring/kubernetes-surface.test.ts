@@ -41,6 +41,7 @@ async function busyServer(): Promise<string> {
 
 test("a lease is renewed though every connection and every turn of the others is taken", async () => {
   const argv = [
+    "--listen-address=127.0.0.1",
     "--http-port=0",
     `--kubeconfig=${await busyServer()}`,
     "--api-server-qps=1",

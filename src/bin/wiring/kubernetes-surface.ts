@@ -54,7 +54,7 @@ export async function openKubernetesSurface(
   const measured = config.prometheusExporter ? await measure(health, clock) : undefined;
   const clientOver = (transport: Transport): Client => createClient(measured?.over(transport) ?? transport);
   const server = createServer(healthHandler(health, measured && metricsHandler(measured.registry)));
-  const listening = listen(server, { port: config.httpPort });
+  const listening = listen(server, { host: config.listenAddress, port: config.httpPort });
   listening.catch(() => {});
   const door: Runnable = {
     name: "health",

@@ -12,9 +12,17 @@ const cloudProduct = {
   }),
 };
 
+const listenAddress = {
+  "listen-address": text({
+    default: undefined,
+    help: "the address that its ports are opened at; all of them by default",
+  }),
+};
+
 /** Of every program that runs in a Kubernetes cluster. */
 export const kubernetesSettings = {
   "http-port": port({ default: 8080, help: "where /live, /ready and /metrics are answered" }),
+  ...listenAddress,
   kubeconfig: text({
     default: "",
     help: "how the cluster is reached, several files joined by colons; by default as the pod's service account",
@@ -132,6 +140,7 @@ export const PING = {
     }),
     "http-port": port({ default: 8080, help: "where HTTP is answered, /live too" }),
     "udp-port": port({ default: 8080, help: "where datagrams are answered" }),
+    ...listenAddress,
     ...commonSettings,
   },
 };

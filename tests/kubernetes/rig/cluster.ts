@@ -133,6 +133,7 @@ function startControllerProcess(name: string, kubeconfig: string, folder: string
     `--kubeconfig=${kubeconfig}`,
     "--leader-election",
     `--pod-namespace=${LEASE_NAMESPACE}`,
+    "--listen-address=127.0.0.1",
     "--http-port=0",
     "--min-port=7000",
     "--max-port=7999",

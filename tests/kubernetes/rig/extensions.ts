@@ -79,6 +79,7 @@ export async function startExtensions(
       `--cert-file=${join(folder, "certs", "server.crt")}`,
       `--key-file=${join(folder, "certs", "server.key")}`,
       "--webhook-port=0",
+      "--listen-address=127.0.0.1",
       "--http-port=0",
       ...flags,
     ],

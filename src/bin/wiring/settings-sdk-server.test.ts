@@ -1,0 +1,8 @@
+import { expect, test } from "vitest";
+import { readConfig } from "#runtime/config.ts";
+import { SDK_SERVER } from "./settings-sdk-server.ts";
+
+test("an empty ADDRESS, which stands for all interfaces, is not the same as none", () => {
+  const addressWith = (env: Record<string, string>) => readConfig(SDK_SERVER.options, { argv: [], env }).address;
+  expect([addressWith({ ADDRESS: "" }), addressWith({})]).toEqual(["", "localhost"]);
+});
