@@ -6,6 +6,7 @@ import { stringifyJson } from "#api/meta/json.ts";
 import { askTcp, askUdp, type GameAddress } from "./harness/ask.ts";
 import { type Cluster, useCluster } from "./harness/cluster.ts";
 import { eventually } from "./harness/eventually.ts";
+import { freePort } from "./harness/free-port.ts";
 import { hasKubectl } from "./harness/kubectl.ts";
 import { type GameOptions, gameServer, gameSpec } from "./harness/manifests.ts";
 import { readProcess } from "./harness/processes.ts";
@@ -42,7 +43,7 @@ async function sdkOf(cluster: Cluster, name: string) {
 }
 
 describe("a game server", () => {
-  const cluster = useCluster("--no-quick-start", "--game-ports", "23000-23999");
+  const cluster = useCluster("--no-quick-start");
 
   it("keeps the version it was made by, and is Unhealthy without signs of life unless it asked not to be checked", async () => {
     const health = { periodSeconds: 3, failureThreshold: 1, initialDelaySeconds: 1 };
@@ -96,10 +97,11 @@ describe("a game server", () => {
   });
 
   it("is reached at Static ports of both protocols, and at the port that is passed through", async () => {
+    const number = await freePort();
     const fixed: GameServerPort = {
       name: "play",
       portPolicy: "Static",
-      hostPort: 24_654,
+      hostPort: number,
       containerPort: 7654,
       protocol: "TCPUDP",
     };
@@ -110,8 +112,8 @@ describe("a game server", () => {
     );
     const server = await cluster.server("fixed");
     expect(server.spec.ports?.map(({ name, protocol, hostPort }) => `${name} ${protocol} ${hostPort}`)).toEqual([
-      "play-tcp TCP 24654",
-      "play-udp UDP 24654",
+      `play-tcp TCP ${number}`,
+      `play-udp UDP ${number}`,
     ]);
     expect(await askTcp(addressOf(server, 0), "hello")).toBe("ACK TCP: hello\n\n");
     expect(await askUdp(addressOf(server, 1), "hello")).toBe("ACK: hello\n");
@@ -192,13 +194,7 @@ describe("a game server", () => {
 });
 
 describe("a game server without sidecar containers", () => {
-  const cluster = useCluster(
-    "--no-quick-start",
-    "--game-ports",
-    "23000-23999",
-    "--feature-gates",
-    "SidecarContainers=false",
-  );
+  const cluster = useCluster("--no-quick-start", "--feature-gates", "SidecarContainers=false");
 
   it("is started again when it crashes before it is Ready, and lost when it crashes after", async () => {
     await apply(cluster, gameServer("restarted", { args: ["--ready=false"] }));
@@ -220,7 +216,9 @@ describe("a game server without sidecar containers", () => {
   });
 
   it("is Unhealthy when its Static port is taken on the only node", async () => {
-    const ports: GameServerPort[] = [{ name: "play", portPolicy: "Static", hostPort: 24_655, containerPort: 7654 }];
+    const ports: GameServerPort[] = [
+      { name: "play", portPolicy: "Static", hostPort: await freePort(), containerPort: 7654 },
+    ];
     await apply(cluster, withPorts("first", ports));
     await cluster.server("first");
     await apply(cluster, withPorts("second", ports));

@@ -131,7 +131,16 @@ describe("the end of a cluster", () => {
 describe("flags of start", () => {
   it("publish an address for players, and bound the machine's share and the ports", async () => {
     const size = ["--node-cpu", "1500m", "--node-memory", "1Gi"];
-    await cluster.start("--no-quick-start", "--node-address", "192.0.2.7", "--game-ports", "7100-7101", ...size);
+    await cluster.start(
+      "--no-quick-start",
+      "--node-address",
+      "192.0.2.7",
+      "--game-ports",
+      "7100-7101",
+      "--sdk-ports",
+      "7102-7105",
+      ...size,
+    );
     const env = [{ name: "LISTEN_ADDRESS", value: "127.0.0.1" }];
     await cluster.stadion("apply -f -", { input: fleet("arena", { replicas: 3, env }) });
     const servers = await eventually(async () => {
@@ -141,6 +150,12 @@ describe("flags of start", () => {
       return servers.filter(({ status }) => status?.state === "Ready");
     });
     expect(servers.map(({ status }) => status?.ports?.[0]?.port).sort()).toEqual([7100, 7101]);
+    const sdkPorts = cluster
+      .processes()
+      .flatMap(({ environment: { AGONES_SDK_GRPC_PORT: grpc, AGONES_SDK_HTTP_PORT: http } }) =>
+        grpc ? [grpc, http] : [],
+      );
+    expect(new Set(sdkPorts)).toEqual(new Set(["7102", "7103", "7104", "7105"]));
     expect(servers.map(({ status }) => status?.address)).toEqual(["192.0.2.7", "192.0.2.7"]);
     const { items } = await cluster.get<{ items: readonly [Node] }>("/api/v1/nodes");
     expect(items[0].status).toMatchObject({ capacity: { cpu: "1500m", memory: "1Gi" } });
@@ -182,6 +197,7 @@ describe("flags of start", () => {
     ["--node-cpu", "-2", /greater than zero/],
     ["--node-cpu", "0", /greater than zero/],
     ["--node-memory", "0", /greater than zero/],
+    ["--sdk-ports", "1024-30000", /must not overlap --game-ports/],
     ["--game-ports", "8000-7000", /first port must not be greater than the last/],
   ])("are refused when they make no sense: %s '%s'", async (flag, value, rule) => {
     const { code, err } = await cluster.launch(`${flag}=${value}`).ended;

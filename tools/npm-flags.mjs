@@ -8,6 +8,7 @@ const OPTIONS = [
   "node-cpu",
   "node-memory",
   "game-ports",
+  "sdk-ports",
   "feature-gates",
   "keep-servers",
   "quick-start",

@@ -16,7 +16,7 @@ import { heldTransport } from "#kube/held-transport.ts";
 import { createInformer } from "#kube/shared-informer.ts";
 import { httpTransport } from "#kube/transport-http.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
-import type { Config } from "#runtime/config.ts";
+import { type Config, ConfigError } from "#runtime/config.ts";
 import { createLogger } from "#runtime/logger.ts";
 import { type Runnable, runGroups } from "#runtime/runnable.ts";
 import { informerSource, trimGameServer } from "#sdkserver/game-server-source.ts";
@@ -33,6 +33,9 @@ import { version } from "./wiring/version.ts";
 const INHERITED = ["PATH", "HOME", "USER", "LANG", "TZ", "TMPDIR"];
 
 async function main(config: Config<typeof NODE_AGENT.options>): Promise<void> {
+  const portRange = { first: config.minSdkPort, last: config.maxSdkPort };
+  if (portRange.last <= portRange.first)
+    throw new ConfigError([`--max-sdk-port must be above --min-sdk-port ${portRange.first}, but is ${portRange.last}`]);
   const dataDir = resolve(config.dataDir);
   const log = createLogger({ source: "node-agent", level: config.logLevel });
   const stop = new AbortController();
@@ -45,7 +48,7 @@ async function main(config: Config<typeof NODE_AGENT.options>): Promise<void> {
   const client = createClient(batchedTransport(held));
   const gameServers = createInformer(client, GAMESERVERS, { clock, log, transform: trimGameServer });
   const recorder = createEventRecorder(client, { component: "gameserver-sidecar", clock, log });
-  const sdkServers = createSdkServers({ source: informerSource(gameServers), client, recorder, clock, log });
+  const sdkServers = createSdkServers({ source: informerSource(gameServers), client, recorder, portRange, clock, log });
   const developmentServers = followDevelopmentServers({ gameServers, client, dataDir, clock, log });
   const installation = findInstallation();
   const images = clusterImages({

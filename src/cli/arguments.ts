@@ -32,8 +32,14 @@ export const readableBy =
     return text;
   };
 
+/** Both ends included. */
+export interface PortRange {
+  readonly first: number;
+  readonly last: number;
+}
+
 /** `FIRST-LAST`. */
-export function portRange(text: string): { readonly first: number; readonly last: number } {
+export function portRange(text: string): PortRange {
   const [, first = Number.NaN, last = Number.NaN] = (/^(\d+)-(\d+)$/.exec(text) ?? []).map(Number);
   if (Number.isNaN(first + last)) throw new RangeError("It must be two ports, FIRST-LAST, such as 7000-8000.");
   if (first < 1 || Math.max(first, last) > 65535) throw new RangeError("Ports go from 1 to 65535.");

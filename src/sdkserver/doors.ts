@@ -40,8 +40,18 @@ type Open = (port: number) => Promise<Door>;
 
 const sizeOf = ({ first, last }: PortRange): number => last - first + 1;
 
-/** Attempts at a free port before the range counts as full. */
-const MOST_ATTEMPTS = 100;
+/** Every port of the range is taken. */
+class SdkPortsExhaustedError extends Error {
+  override readonly name = "SdkPortsExhaustedError";
+  readonly code = "SdkPortsExhausted";
+
+  constructor({ first, last }: PortRange) {
+    super(`no port of ${first}-${last} is free for an SDK server: widen --sdk-ports`);
+  }
+}
+
+/** Attempts at a free port anywhere in the range; after them each of its ports is tried in turn. */
+const JUMPS = 100;
 
 export class SdkDoors {
   readonly #host: string;
@@ -65,7 +75,7 @@ export class SdkDoors {
     this.#rest = new RestDoors(SDK_SERVICES, options.clock);
   }
 
-  /** Both doors of one game server, or none. Rejects with `PortInUseError` when ports were given and one is taken. */
+  /** Both doors of one game server, or none. Rejects with `PortInUseError` when ports were given and one is taken, with `SdkPortsExhaustedError` when none is free. */
   async open({
     session,
     gates,
@@ -102,8 +112,9 @@ export class SdkDoors {
       try {
         return await open(candidate);
       } catch (error) {
-        if (!(error instanceof PortInUseError) || attempt >= MOST_ATTEMPTS) throw error;
-        this.#next = this.#anywhere();
+        if (!(error instanceof PortInUseError)) throw error;
+        if (attempt >= JUMPS + size) throw new SdkPortsExhaustedError(this.#range);
+        if (attempt <= JUMPS) this.#next = this.#anywhere();
       }
     }
   }

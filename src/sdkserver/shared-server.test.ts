@@ -250,7 +250,10 @@ describe("a server", () => {
     const servers = serversAt({
       portRange: { first: taken, last: taken },
     });
-    await expect(servers.start(first)).rejects.toMatchObject({ code: "PortInUse", port: taken });
+    await expect(servers.start(first)).rejects.toMatchObject({
+      code: "SdkPortsExhausted",
+      message: `no port of ${taken}-${taken} is free for an SDK server: widen --sdk-ports`,
+    });
   });
 
   it("gives a port that came back to nobody else soon: the game that had it may still call", async () => {
@@ -267,7 +270,10 @@ describe("a server", () => {
     expect(given.size).toBe(20);
   });
 
-  it("finds a free port beyond many that somebody else has", async () => {
+  it.each([
+    ["by a jump", 0.9, 32_470],
+    ["in turn when no jump leads to one", 0, 32_350],
+  ])("finds a free port beyond many that somebody else has: %s", async (_how, jump, least) => {
     const others = Array.from({ length: 150 }, (_, at) => createServer().listen(32_200 + at, "127.0.0.1"));
     onTestFinished(async () => {
       await Promise.all(others.map((other) => new Promise((resolve) => other.close(resolve))));
@@ -276,11 +282,11 @@ describe("a server", () => {
     let drawn = 0;
     const servers = serversAt({
       portRange: { first: 32_200, last: 32_499 },
-      random: () => (drawn++ === 0 ? 0 : 0.9),
+      random: () => (drawn++ === 0 ? 0 : jump),
     });
     const server = await servers.start(first);
     await server.stop();
-    expect(Number(server.environment.AGONES_SDK_GRPC_PORT)).toBeGreaterThanOrEqual(32_350);
+    expect(Number(server.environment.AGONES_SDK_GRPC_PORT)).toBeGreaterThanOrEqual(least);
   });
 
   it.each([

@@ -2,10 +2,12 @@
  * One SDK server for all game servers of a machine: each has a gRPC and an HTTP port of its own, all share handlers,
  * routes, the watch and the client. The node agent runs it in place of the container `agones-gameserver-sidecar`.
  */
+
 import { GRPC_PORT_ENV, HTTP_PORT_ENV } from "#api/agones/constants.ts";
 import type { Pod } from "#api/core/pod.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { controllerOf } from "#api/meta/object.ts";
+import { SDK_PORTS } from "#api/stadion/sdk-ports.ts";
 import type { Writer } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/event-recorder.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -47,16 +49,10 @@ export interface SdkServersOptions {
   readonly log: Logger;
   /** Where the ports are bound. Default `127.0.0.1`: only games of this machine may call. */
   readonly host?: string;
-  /** Default `SDK_PORT_RANGE`. */
+  /** Default `SDK_PORTS`. */
   readonly portRange?: PortRange;
   readonly random?: () => number;
 }
-
-/**
- * Below the ports that systems give to outgoing connections: while an agent is down, no such connection, and above all
- * no game that tries to reach its SDK server again, can come to own a port that a game was told.
- */
-const SDK_PORT_RANGE: PortRange = { first: 20_000, last: 29_999 };
 
 /** How long a stop waits for what a game asked for last. */
 const STOP_BUDGET_MS = 1000;
@@ -76,7 +72,7 @@ export function createSdkServers(options: SdkServersOptions): {
   /** Loads what the first `start` would have to load, 50 ms of work and more: for an agent that waits anyway. */
   load(): Promise<void>;
 } {
-  const { host = "127.0.0.1", portRange = SDK_PORT_RANGE, random = Math.random, clock, log } = options;
+  const { host = "127.0.0.1", portRange = SDK_PORTS, random = Math.random, clock, log } = options;
   let doors: Promise<SdkDoors> | undefined;
   const loadDoors = async (): Promise<SdkDoors> => {
     const { SdkDoors } = await import("./doors.ts");

@@ -1,7 +1,7 @@
 /** A cluster on a data folder of its own, started and used as a person does. */
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, inject } from "vitest";
+import { afterAll, beforeAll, expect, inject } from "vitest";
 import type { Fleet } from "#api/agones/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { type ApiAnswer, type ApiRequest, askSocket, type Kubeconfig, readKubeconfig } from "./api.ts";
@@ -27,10 +27,12 @@ interface ContainerInfo {
 
 type Part = "control-plane" | "node-agent";
 
-/** A thousand ports of this test process alone: clusters of files that run side by side share the machine's. */
-function ownGamePorts(): string {
-  const first = 10_000 + 1000 * Number(process.env.VITEST_POOL_ID ?? 0);
-  return `${first}-${first + 999}`;
+/** Flags for ports of this test process alone, unless others are given: clusters of files that run side by side share the machine's. */
+function ownPorts(given: readonly string[]): readonly string[] {
+  return ["--game-ports", "--sdk-ports"].flatMap((flag, half) => {
+    const first = 10_000 + 500 * Number(process.env.VITEST_POOL_ID ?? 0) + 250 * half;
+    return given.includes(flag) ? [] : [flag, `${first}-${first + 249}`];
+  });
 }
 
 export class Cluster {
@@ -48,8 +50,7 @@ export class Cluster {
 
   /** Runs `stadion start` in the background, without waiting for anything. */
   launch(...flags: readonly string[]): Program {
-    const ports = flags.includes("--game-ports") ? [] : ["--game-ports", ownGamePorts()];
-    const args = [STADION, "--data-dir", this.dataDir, "start", "--api-port", "0", ...ports, ...flags];
+    const args = [STADION, "--data-dir", this.dataDir, "start", "--api-port", "0", ...ownPorts(flags), ...flags];
     this.#supervisor = new Program(process.execPath, args);
     return this.#supervisor;
   }
@@ -139,8 +140,8 @@ export class Cluster {
     return (await this.get<{ readonly items: readonly GameServer[] }>(path)).items;
   }
 
-  fleet(name: string): Promise<Fleet> {
-    return this.get(`/apis/agones.dev/v1/namespaces/default/fleets/${name}`);
+  fleet(name: string, namespace = "default"): Promise<Fleet> {
+    return this.get(`/apis/agones.dev/v1/namespaces/${namespace}/fleets/${name}`);
   }
 
   /** Waits until a fleet has exactly these many servers, all Ready unless told otherwise, and none that is on its way out. */
@@ -162,10 +163,11 @@ export class Cluster {
     });
   }
 
-  /** The processes of all pods, by pod; the node agent is asked. */
+  /** The processes of all pods, by pod; the node agent is asked once it knows them, which a new one does not at once. */
   async containers(): Promise<ReadonlyMap<string, ContainerInfo>> {
-    const { body } = await askSocket(join(this.dataDir, "agent.sock"), { path: "/containers" });
-    const all = body as readonly ContainerInfo[];
+    const ask = async (path: string) => (await askSocket(join(this.dataDir, "agent.sock"), { path })).body;
+    await eventually(async () => expect(await ask("/healthz")).toMatchObject({ ready: true }));
+    const all = (await ask("/containers")) as readonly ContainerInfo[];
     return new Map(all.filter(({ pid }) => pid !== undefined).map((container) => [container.pod, container]));
   }
 

@@ -1,4 +1,5 @@
 /** What the programs of a cluster on one machine are told. */
+import { SDK_PORTS } from "#api/stadion/sdk-ports.ts";
 import { integer, port, quantity, text } from "#runtime/config.ts";
 import { commonSettings } from "./settings-common.ts";
 
@@ -38,6 +39,8 @@ export const NODE_AGENT = {
       default: undefined,
       help: "how much memory pods may ask for, all of the machine's by default",
     }),
+    "min-sdk-port": port({ default: SDK_PORTS.first, help: "first port on loopback for SDK servers" }),
+    "max-sdk-port": port({ default: SDK_PORTS.last, help: "last port on loopback for SDK servers" }),
     ...commonSettings,
   },
 };

@@ -7,7 +7,7 @@ import { FakeAgent, startCommand } from "#tests/command-line/command-line.ts";
 /** One that is adopted. Its process id is beyond the largest of Linux: it has ended once it is told to. */
 function runningAgent(dataDir: string): FakeAgent {
   const agent = new FakeAgent();
-  const settings = [`--data-dir=${dataDir}`];
+  const settings = [`--data-dir=${dataDir}`, "--min-sdk-port=20000", "--max-sdk-port=29999"];
   agent.running = { pid: 4_194_305, version: "1.2.3", build: "1-0", settings, ready: true };
   return agent;
 }

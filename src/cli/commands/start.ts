@@ -2,6 +2,7 @@ import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import type { Command } from "commander";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
+import { SDK_PORTS } from "#api/stadion/sdk-ports.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { amount, hostAddress, port, portRange, readableBy } from "../arguments.ts";
@@ -9,6 +10,7 @@ import { CliError } from "../errors.ts";
 import type { Session } from "../session.ts";
 import { type DataFolder, openDataFolder, writeKubeconfig } from "../start/data-folder.ts";
 import type { Installation } from "../start/installation.ts";
+import { sdkPortsBeside } from "../start/sdk-ports.ts";
 import { Supervisor } from "../start/supervisor.ts";
 import { welcome } from "../start/welcome.ts";
 
@@ -18,6 +20,7 @@ interface StartOptions {
   readonly nodeCpu?: string;
   readonly nodeMemory?: string;
   readonly gamePorts: string;
+  readonly sdkPorts?: string;
   readonly featureGates?: string;
   readonly keepServers?: boolean;
   readonly quickStart: boolean;
@@ -54,6 +57,11 @@ export function addStart(program: Command, session: Session, installation: Insta
     )
     .option("--game-ports <first-last>", "host ports given to game servers", readableBy(portRange), DEFAULT_GAME_PORTS)
     .option(
+      "--sdk-ports <first-last>",
+      `ports on loopback for SDK servers, two a game server; ${SDK_PORTS.first}-${SDK_PORTS.last} by default, moved aside for the game ports`,
+      readableBy(portRange),
+    )
+    .option(
       "--feature-gates <query>",
       "such as 'PlayerTracking=true&CountsAndLists=false'",
       readableBy(parseFeatureGates),
@@ -73,7 +81,8 @@ Examples:
 
 async function start(session: Session, options: StartOptions, installation: Installation): Promise<void> {
   const { terminal, interrupted: signal } = session;
-  const { first: minPort, last: maxPort } = portRange(options.gamePorts);
+  const gamePorts = portRange(options.gamePorts);
+  const sdkPorts = sdkPortsBeside(gamePorts, options.sdkPorts ? portRange(options.sdkPorts) : undefined);
   if (options.nodeAddress !== undefined) await checkIsKnown(options.nodeAddress);
 
   const folder = await openDataFolder(session.dataDir);
@@ -107,8 +116,8 @@ async function start(session: Session, options: StartOptions, installation: Inst
         ...flags({
           "data-dir": folder.path,
           "api-port": apiPort,
-          "min-port": minPort,
-          "max-port": maxPort,
+          "min-port": gamePorts.first,
+          "max-port": gamePorts.last,
           "feature-gates": options.featureGates,
           // Told in any case: the control plane would look for a variable.
           "quick-start": quickStart ?? "",
@@ -122,6 +131,8 @@ async function start(session: Session, options: StartOptions, installation: Inst
         "node-address": options.nodeAddress,
         "node-cpu": options.nodeCpu,
         "node-memory": options.nodeMemory,
+        "min-sdk-port": sdkPorts.first,
+        "max-sdk-port": sdkPorts.last,
         "feature-gates": options.featureGates,
       }),
     ],
