@@ -45,9 +45,11 @@ const bufferOf = (bufferSize: number | string, more: object = {}) => ({
 
 const get = async <T>(what: string, namespace = "default"): Promise<T> =>
   JSON.parse(await kubectl(`get ${what} -n ${namespace} -o json`)) as T;
-const status = async () => (await get<FleetAutoscaler>("fas auto")).status;
+// What is waited for is asked of the API: ten kubectls a second would take a core.
+const AUTO = "/apis/autoscaling.agones.dev/v1/namespaces/default/fleetautoscalers/auto";
+const status = async () => (await cluster.get<FleetAutoscaler>(AUTO)).status;
 const sizeBecomes = (replicas: number, namespace?: string) =>
-  eventually(async () => expect((await get<Fleet>("fleet arena", namespace)).spec.replicas).toBe(replicas));
+  eventually(async () => expect((await cluster.fleet("arena", namespace)).spec.replicas).toBe(replicas));
 const statusBecomes = (expected: object) => eventually(async () => expect(await status()).toMatchObject(expected));
 /** After this many looks of the autoscaler nothing that it does is missing. */
 const lookedAgain = () => new Promise((resolve) => systemClock.after(3000, () => resolve(undefined)));
@@ -73,8 +75,7 @@ async function serve(answer: Answering, tls?: { readonly key: string; readonly c
 }
 
 afterEach(async () => {
-  await kubectl("delete fas auto --ignore-not-found");
-  await kubectl("delete fleet arena --ignore-not-found");
+  await kubectl("delete fas/auto fleet/arena --ignore-not-found");
   await eventually(async () => expect((await cluster.containers()).size).toBe(0));
 });
 

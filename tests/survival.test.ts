@@ -7,7 +7,7 @@ import { eventually } from "./harness/eventually.ts";
 import { fleet } from "./harness/manifests.ts";
 import { killAll } from "./harness/processes.ts";
 
-const cluster = useCluster("--no-quick-start", "--keep-servers");
+const cluster = useCluster("--no-quick-start");
 const stadion = cluster.stadion.bind(cluster);
 
 /** Names, states, ports, and processes of all servers, with how often each was started. */
@@ -80,9 +80,16 @@ describe("kill -9", () => {
   });
 
   it("of both parts in the middle of work: it is done once, not twice", async () => {
-    await stadion("scale fleet arena --replicas 9");
+    // Found before, and scaled without a command that has to end first: meanwhile the work might be done.
+    const parts = [cluster.part("control-plane"), cluster.part("node-agent")];
+    await cluster.ask({
+      method: "PATCH",
+      path: "/apis/agones.dev/v1/namespaces/default/fleets/arena",
+      headers: { "content-type": "application/merge-patch+json" },
+      body: JSON.stringify({ spec: { replicas: 9 } }),
+    });
     await eventually(async () => expect((await cluster.gameServers("arena")).length).toBeGreaterThan(3), { every: 5 });
-    killAll([cluster.part("control-plane"), cluster.part("node-agent")]);
+    killAll(parts);
     const servers = await cluster.servers("arena", 9, ["Ready", "Allocated"]);
     expect(new Set(servers.map(({ status }) => status?.ports?.[0]?.port)).size).toBe(9);
     const all = await everything();
