@@ -1,14 +1,18 @@
 import { defineConfig } from "vitest/config";
 
+/** Node loads the sources itself, as it does for a person; Vite's own modules make every call across files slower. */
+const experimental = { viteModuleRunner: false, nodeLoader: false };
+
 /** Unit and property tests sit beside the source; whole-system tests live in `tests/` and start real processes. */
 export default defineConfig({
   test: {
-    // Half of what a system test does is to wait; more than two files at once, and what is waited for comes late.
-    maxWorkers: 2,
+    // Half of what a system test does is to wait; three files at once keep two cores busy, and more gain nothing.
+    maxWorkers: 3,
     projects: [
       {
         test: {
           name: "unit",
+          experimental,
           include: ["src/**/*.test.ts", "examples/**/*.test.ts", "tools/**/*.test.ts"],
           setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
           // No module holds state, so test files may share a worker and load each module once.
@@ -22,6 +26,8 @@ export default defineConfig({
       {
         test: {
           name: "system",
+          experimental,
+          isolate: false,
           include: ["tests/**/*.test.ts"],
           // Of configurations of their own: they need more than npm brings.
           exclude: ["tests/kubernetes/**", "tests/conformance/**"],
