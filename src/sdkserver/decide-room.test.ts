@@ -1,4 +1,6 @@
 import { expect, it } from "vitest";
+import { makingRoom } from "./decide-room.ts";
+import { gameServer } from "./fake-gameserver-api.ts";
 import { startSession } from "./session-fixture.ts";
 
 const FULL = { code: "ResourceExhausted" };
@@ -100,4 +102,18 @@ it("sends a write in doubt again with the room that was made for it, though that
     [1, 200_000],
   ]);
   expect(api.stored?.status?.lists?.players?.values).toEqual(["a"]);
+});
+
+const annotation = (key: string, length: number) => ({ type: "annotation", key, value: "v".repeat(length) }) as const;
+
+it.each([
+  ["what makes room, and nothing else", { x: "x".repeat(100_000), z: "z" }, ["x"]],
+  ["what makes room in the whole object", { x: "\u0001".repeat(50_000) }, ["x"]],
+  ["nothing when it fits", { x: "xx" }, []],
+  ["nothing that would be refused with it", { x: "xx", other: "o".repeat(100_000) }, []],
+])("a write in doubt takes along %s", (_what, annotations, keys) => {
+  const lists = { all: { capacity: 1n, values: ["v".repeat(900_000)] } };
+  const stored = { ...gameServer({ lists }), metadata: { annotations } };
+  const snapshot = { stored, waiting: [annotation("y", 200_000)], mark: "life.1" };
+  expect(makingRoom(snapshot, [annotation("x", 1), annotation("z", 2)]).map(({ key }) => key)).toEqual(keys);
 });

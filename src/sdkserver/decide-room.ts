@@ -78,16 +78,24 @@ export function lackForStamp({ stored, waiting, mark }: RoomSnapshot, change: St
 }
 
 /**
- * Later annotations that must go along with a write in doubt when it is sent again: one of them has taken the place of the change that
- * made room for it. None when it fits without them.
+ * Later annotations that must go along with a write in doubt when it is sent again: they have taken the places of changes that made room
+ * for it. None when it fits without them, or when they would be refused with it.
  */
 export function makingRoom<C extends Change>(
   { stored, waiting, mark }: RoomSnapshot,
   later: readonly C[],
 ): readonly C[] {
-  const annotations = later.filter(({ type }) => type === "annotation");
+  const annotations = later.filter(
+    (change) => change.type === "annotation" && stored?.metadata.annotations?.[change.key],
+  );
   if (annotations.length === 0) return [];
-  return entriesBytes(contentOf(stored, waiting, mark).annotations) > ANNOTATIONS_MAX_BYTES ? annotations : [];
+  const contentWith = (more: readonly Change[]) => contentOf(stored, [...waiting, ...more], mark);
+  const without = contentWith([]);
+  const overfull = SHARES.filter(({ bytes, mostBytes }) => bytes(without) > mostBytes);
+  const shrinking = annotations.filter((change) =>
+    overfull.some(({ bytes }) => bytes(contentWith([change])) < bytes(without)),
+  );
+  return entriesBytes(contentWith(shrinking).annotations) > ANNOTATIONS_MAX_BYTES ? [] : shrinking;
 }
 
 const tooMuch = (what: string, bytes: number, most: number): string =>
