@@ -1,6 +1,6 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
+import { createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet.ts";
 import { NODES } from "#api/core/resources.ts";
@@ -23,12 +23,12 @@ test("a port is free until somebody has it, for each protocol by itself", async 
   const udp = await takenUdp();
   expect(await isFree(udp, "UDP")).toBe(false);
   expect(await isFree(udp, "TCPUDP")).toBe(false);
-  const server = createServer().listen(0, "127.0.0.1");
+  const tcp = await freePort();
+  const server = createServer().listen(tcp, "127.0.0.1");
   onTestFinished(() => void server.close());
   await once(server, "listening");
-  const { port: tcp } = server.address() as AddressInfo;
+  expect(await isFree(tcp, "UDP")).toBe(true);
   expect(await isFree(tcp, "TCP")).toBe(false);
-  expect(await isFree(await freePort(), "TCPUDP")).toBe(true);
 });
 
 test("a game gets the port that it asks for, else a free one", async () => {

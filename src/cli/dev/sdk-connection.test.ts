@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
+import { freePort } from "#tests/harness/free-port.ts";
 import { connectionsTo } from "./sdk-connection.ts";
 
 /** A client's end, as Linux writes it. */
@@ -11,10 +12,11 @@ const endOf = ({ localPort = 0 }: Socket): string =>
 test.skipIf(!existsSync("/proc/net/tcp"))(
   "a client is known as long as it is connected, and a while longer",
   async () => {
-    const server = createServer((client) => client.resume()).listen(0, "127.0.0.1");
+    // No connection of anybody else begins at this port.
+    const port = await freePort();
+    const server = createServer((client) => client.resume()).listen(port, "127.0.0.1");
     onTestFinished(() => void server.close());
     await once(server, "listening");
-    const { port } = server.address() as AddressInfo;
     // The port may have been another server's within the last minute, whose clients are known too.
     const before = await connectionsTo(port);
     expect(before.isOpen).toBe(false);
@@ -24,11 +26,15 @@ test.skipIf(!existsSync("/proc/net/tcp"))(
     const end = endOf(client);
     const look = async () => {
       const { isOpen, clients } = await connectionsTo(port);
-      return { isOpen, isKnown: clients.has(end) };
+      return {
+        isOpen,
+        isKnown: clients.has(end),
+        others: [...clients.difference(before.clients)].filter((other) => other !== end),
+      };
     };
-    await expect.poll(look).toEqual({ isOpen: true, isKnown: true });
+    await expect.poll(look).toEqual({ isOpen: true, isKnown: true, others: [] });
     client.end();
     await once(client, "close");
-    await expect.poll(look).toEqual({ isOpen: false, isKnown: true });
+    await expect.poll(look).toEqual({ isOpen: false, isKnown: true, others: [] });
   },
 );
