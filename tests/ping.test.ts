@@ -47,6 +47,7 @@ test("listens at the address that it is told, and at no other", async () => {
 test.each([
   ["--udp-rate-limit=-1", "UDP Rate limit must be greater that or equal to zero"],
   ["--udp-rate-limit=fast", '--udp-rate-limit must be a number, but is "fast"'],
+  ["--listen-address=127.0.0.1:80", '--listen-address must be an IP address, but is "127.0.0.1:80"'],
   ["--feature-gates=Nonsense=true", "Nonsense"],
 ])("does not start with %s", async (flag, message) => {
   const { code, err } = await run(process.execPath, [PROGRAM, flag]);

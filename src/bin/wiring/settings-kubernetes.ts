@@ -1,4 +1,5 @@
 /** What the programs of a Kubernetes cluster are told. */
+import { isIP } from "node:net";
 import { boolean, duration, integer, number, oneOf, port, quantity, text } from "#runtime/config.ts";
 import { commonSettings } from "./settings-common.ts";
 import { SIDECAR_IMAGE } from "./sidecar-image.ts";
@@ -13,10 +14,11 @@ const cloudProduct = {
 };
 
 const listenAddress = {
-  "listen-address": text({
-    default: undefined,
-    help: "the address that its ports are opened at; all of them by default",
-  }),
+  "listen-address": {
+    ...text({ default: undefined, help: "the address that its ports are opened at; all of them by default" }),
+    kind: "an IP address",
+    parse: (value: string) => (isIP(value) ? value : undefined),
+  },
 };
 
 /** Of every program that runs in a Kubernetes cluster. */
