@@ -32,6 +32,7 @@ async function serve(name: string): Promise<number> {
     environment: { GAMESERVER_NAME: name, POD_NAMESPACE: "default", REQUESTS_RATE_LIMIT: "500ms" },
     args: [],
     saved: undefined,
+    allSaved: () => [],
     save: async () => {},
   });
   return Number(environment.AGONES_SDK_GRPC_PORT);

@@ -61,6 +61,7 @@ export async function play(
     },
     args: [],
     saved: undefined,
+    allSaved: () => [],
     save: async () => {},
   };
   const sdk = await servers.start(context);

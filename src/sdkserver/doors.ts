@@ -3,6 +3,7 @@
  * loads it with its first game server, not at its start.
  */
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import { Turnstile } from "#kube/turnstile.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { type Door, PortInUseError } from "#runtime/grpc/door.ts";
 import type { BoundMethods } from "#runtime/grpc/handlers.ts";
@@ -28,6 +29,8 @@ export interface OpenOptions {
   readonly gates: FeatureGates;
   /** The ports of an earlier life; these or none. */
   readonly ports?: { readonly grpcPort: number; readonly httpPort: number };
+  /** Not chosen, though nobody may listen there just now: other games were told of them. */
+  readonly reserved?: ReadonlySet<number>;
   /** Puts something around the methods of both doors. */
   readonly around?: (methods: BoundMethods) => BoundMethods;
   /** Told of each connection that is refused since too many are open. */
@@ -63,6 +66,8 @@ export class SdkDoors {
    * a port, as another agent that goes round, it goes on elsewhere.
    */
   #next: number;
+  /** One pair after the other: else two servers take one each of the last two ports, and neither starts. */
+  readonly #turns = new Turnstile(1);
   readonly #grpc: GrpcDoors;
   readonly #rest: RestDoors;
 
@@ -76,19 +81,24 @@ export class SdkDoors {
   }
 
   /** Both doors of one game server, or none. Rejects with `PortInUseError` when ports were given and one is taken, with `SdkPortsExhaustedError` when none is free. */
-  async open({
+  open(options: OpenOptions): Promise<DoorPair> {
+    return this.#turns.pass(() => this.#open(options));
+  }
+
+  async #open({
     session,
     gates,
     ports,
+    reserved = new Set(),
     around = (methods) => methods,
     onCrowded,
     page,
   }: OpenOptions): Promise<DoorPair> {
     const methods = around(sdkMethods(session, gates));
     const at = { host: this.#host, onCrowded };
-    const grpc = await this.#at(ports?.grpcPort, (port) => this.#grpc.open({ ...at, port, methods }));
+    const grpc = await this.#at(ports?.grpcPort, reserved, (port) => this.#grpc.open({ ...at, port, methods }));
     try {
-      const rest = await this.#at(ports?.httpPort, (port) => this.#rest.open({ ...at, port, methods, page }));
+      const rest = await this.#at(ports?.httpPort, reserved, (port) => this.#rest.open({ ...at, port, methods, page }));
       return {
         grpcPort: grpc.port,
         httpPort: rest.port,
@@ -103,20 +113,20 @@ export class SdkDoors {
   }
 
   /** At the given port, or at the next one that is free. */
-  async #at(port: number | undefined, open: Open): Promise<Door> {
+  async #at(port: number | undefined, reserved: ReadonlySet<number>, open: Open): Promise<Door> {
     if (port !== undefined) return open(port);
     const size = sizeOf(this.#range);
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1; attempt <= JUMPS + size; attempt++) {
       const candidate = this.#range.first + this.#next;
       this.#next = (this.#next + 1) % size;
       try {
-        return await open(candidate);
+        if (!reserved.has(candidate)) return await open(candidate);
       } catch (error) {
         if (!(error instanceof PortInUseError)) throw error;
-        if (attempt >= JUMPS + size) throw new SdkPortsExhaustedError(this.#range);
-        if (attempt <= JUMPS) this.#next = this.#anywhere();
       }
+      if (attempt <= JUMPS) this.#next = this.#anywhere();
     }
+    throw new SdkPortsExhaustedError(this.#range);
   }
 
   #anywhere(): number {

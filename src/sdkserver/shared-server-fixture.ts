@@ -50,6 +50,7 @@ export async function serve(
   const server = await servers.start({
     pod,
     environment: { ...ENVIRONMENT, ...environment },
+    allSaved: () => [],
     args: ["--grpc-port=9357", "--http-port=9358"],
     saved,
     save: async (state) => {

@@ -23,7 +23,7 @@ const serversAt = (ports: Pick<SdkServersOptions, "portRange" | "random">) => {
   });
 };
 /** The first start of a server. */
-const first = { pod, environment: ENVIRONMENT, args: [], saved: undefined, save: async () => {} };
+const first = { pod, environment: ENVIRONMENT, args: [], saved: undefined, allSaved: () => [], save: async () => {} };
 
 const noError = (error: unknown) => expect.unreachable(String(error));
 
@@ -254,6 +254,16 @@ describe("a server", () => {
       code: "SdkPortsExhausted",
       message: `no port of ${taken}-${taken} is free for an SDK server: widen --sdk-ports`,
     });
+  });
+
+  it("gives the last two ports that no game was told of to one of two servers that start at once", async () => {
+    const servers = serversAt({ portRange: { first: 32_150, last: 32_153 } });
+    const context = { ...first, allSaved: () => [{ grpcPort: 32_150, httpPort: 32_152 }] };
+    const [one, other] = [servers.start(context), servers.start(context)];
+    await expect(other).rejects.toMatchObject({ code: "SdkPortsExhausted" });
+    const server = await one;
+    await server.stop();
+    expect(Object.values(server.environment).sort()).toEqual(["32151", "32153"]);
   });
 
   it("gives a port that came back to nobody else soon: the game that had it may still call", async () => {

@@ -29,6 +29,8 @@ export interface SdkServerContext {
   readonly args: readonly string[];
   /** What `save` kept last; absent at the first start of this pod. */
   readonly saved: JsonObject | undefined;
+  /** What it has saved in all pods of the node, whether it runs there just now or not. */
+  allSaved(): Iterable<JsonObject | undefined>;
   save(state: JsonObject): Promise<void>;
 }
 
@@ -64,7 +66,7 @@ class SdkPortsLostError extends Error {
 }
 
 /**
- * `start` serves one game server. A first start chooses two free ports and keeps them with `save`; a later one binds
+ * `start` serves one game server. A first start chooses two free ports that no other has kept, and keeps them with `save`; a later one binds
  * the kept ports, or rejects with `SdkPortsLostError`. It rejects, too, when the container's settings cannot be taken.
  */
 export function createSdkServers(options: SdkServersOptions): {
@@ -120,7 +122,8 @@ export function createSdkServers(options: SdkServersOptions): {
           "the game has too many connections to its SDK server open: those without a request are closed",
         );
       };
-      const pair = await openDoors(await doors, ports, { session, gates, onCrowded }, gsKey);
+      const reserved = resumed ? undefined : portsOfAll(context.allSaved());
+      const pair = await openDoors(await doors, ports, { session, gates, onCrowded, reserved }, gsKey);
       ports = { grpcPort: pair.grpcPort, httpPort: pair.httpPort };
       try {
         if (!resumed) await keep(kept);
@@ -161,6 +164,15 @@ function serverOf(session: GameServerSession, pair: DoorPair): SdkServer {
       await pair.close();
     },
   };
+}
+
+function portsOfAll(states: Iterable<JsonObject | undefined>): ReadonlySet<number> {
+  const all = new Set<number>();
+  for (const state of states) {
+    const ports = portsIn(state);
+    if (ports) all.add(ports.grpcPort).add(ports.httpPort);
+  }
+  return all;
 }
 
 function portsIn(saved: JsonObject | undefined): { grpcPort: number; httpPort: number } | undefined {

@@ -27,12 +27,10 @@ interface ContainerInfo {
 
 type Part = "control-plane" | "node-agent";
 
-/** Flags for ports of this test process alone, unless others are given: clusters of files that run side by side share the machine's. */
-function ownPorts(given: readonly string[]): readonly string[] {
-  return ["--game-ports", "--sdk-ports"].flatMap((flag, half) => {
-    const first = 10_000 + 500 * Number(process.env.VITEST_POOL_ID ?? 0) + 250 * half;
-    return given.includes(flag) ? [] : [flag, `${first}-${first + 249}`];
-  });
+/** Flags for ports of this test process alone: clusters of files that run side by side share the machine's. */
+function ownPorts(): readonly string[] {
+  const first = 10_000 + 500 * Number(process.env.VITEST_POOL_ID ?? 0);
+  return ["--game-ports", `${first}-${first + 249}`, "--sdk-ports", `${first + 250}-${first + 499}`];
 }
 
 export class Cluster {
@@ -50,7 +48,8 @@ export class Cluster {
 
   /** Runs `stadion start` in the background, without waiting for anything. */
   launch(...flags: readonly string[]): Program {
-    const args = [STADION, "--data-dir", this.dataDir, "start", "--api-port", "0", ...ownPorts(flags), ...flags];
+    const ports = flags.includes("--game-ports") ? [] : ownPorts();
+    const args = [STADION, "--data-dir", this.dataDir, "start", "--api-port", "0", ...ports, ...flags];
     this.#supervisor = new Program(process.execPath, args);
     return this.#supervisor;
   }

@@ -83,6 +83,11 @@ async function start(session: Session, options: StartOptions, installation: Inst
   const { terminal, interrupted: signal } = session;
   const gamePorts = portRange(options.gamePorts);
   const sdkPorts = sdkPortsBeside(gamePorts, options.sdkPorts ? portRange(options.sdkPorts) : undefined);
+  for (const [flag, { first, last }] of Object.entries({ "--game-ports": gamePorts, "--sdk-ports": sdkPorts }))
+    if (first <= options.apiPort && options.apiPort <= last)
+      terminal.err(
+        `Warning: --api-port ${options.apiPort} is among ${flag} ${first}-${last}: a game server that has this TCP port cannot use it.`,
+      );
   if (options.nodeAddress !== undefined) await checkIsKnown(options.nodeAddress);
 
   const folder = await openDataFolder(session.dataDir);

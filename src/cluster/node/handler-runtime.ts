@@ -19,7 +19,7 @@ import type { StateFolder } from "./state-folder.ts";
 
 export interface HandlerRuntimeOptions {
   readonly start: StartHandlerContainer;
-  readonly folder: Pick<StateFolder, "loadHandlerState" | "saveHandlerState">;
+  readonly folder: Pick<StateFolder, "loadHandlerState" | "saveHandlerState" | "handlerStates">;
   readonly reader: Pick<Reader, "get">;
   readonly node: NodeFacts;
   readonly events: Pick<PodEvents, "skippedVariables">;
@@ -54,6 +54,7 @@ async function start(request: StartRequest, options: HandlerRuntimeOptions): Pro
       environment,
       args: (container.args ?? []).map((arg) => expandVariables(arg, environment)),
       saved: await folder.loadHandlerState(uid, container.name),
+      allSaved: () => folder.handlerStates(container.name),
       save: (state) => folder.saveHandlerState(uid, container.name, state),
     });
     return { kind: "running", container: live(handler, `handler://${uid}/${container.name}/${request.run}`, clock) };

@@ -166,6 +166,12 @@ export class StateFolder implements PodStore {
     return this.#journal.get(keyOf(uid, container));
   }
 
+  /** What the containers of this name have saved, in all pods that are not removed. */
+  *handlerStates(container: string): Iterable<JsonObject | undefined> {
+    const end = `@${container}`;
+    for (const key of this.#journal.keys()) if (key.endsWith(end)) yield this.#journal.get(key);
+  }
+
   async saveHandlerState(uid: string, container: string, state: JsonObject): Promise<void> {
     const key = keyOf(uid, container);
     this.#known.add(uid);
