@@ -86,8 +86,8 @@ describe("a counter", () => {
     expect(await say("GET_COUNTER_COUNT rooms")).toBe("COUNTER: 1\n");
     await say("INCREMENT_COUNTER rooms 2");
     await expect.poll(() => api.stored?.status?.counters?.rooms, ready).toEqual({ count: 3n, capacity: 10n });
-    expect(await sayTcp(port, "GET_COUNTER_COUNT rooms\n")).toBe("COUNTER: 3\n\n");
-    expect(await sayTcp(port, "GET_COUNTER_COUNT none\n")).toBe("ERROR: -1\n\n");
+    expect(await sayTcp(port, "GET_COUNTER_COUNT rooms")).toBe("COUNTER: 3\n\n");
+    expect(await sayTcp(port, "GET_COUNTER_COUNT none")).toBe("ERROR: -1\n\n");
   });
 });
 

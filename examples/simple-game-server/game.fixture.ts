@@ -1,7 +1,6 @@
 /** The simple game server as a process, with a real SDK server over an API with one object. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { connect } from "node:net";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import type { GameServerStatus } from "#api/agones/gameserver.ts";
@@ -10,7 +9,7 @@ import { systemClock } from "#runtime/clock.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeGameServerApi, gameServer } from "#sdkserver/fake-gameserver-api.ts";
 import { createSdkServers, type SdkServersOptions } from "#sdkserver/shared-server.ts";
-import { askUdp } from "#tests/harness/ask.ts";
+import { askTcp, askUdp } from "#tests/harness/ask.ts";
 import { freePort } from "#tests/harness/free-port.ts";
 
 export interface Game {
@@ -84,13 +83,7 @@ export async function sayUdp(game: Game, port: number, text: string): Promise<st
   return askUdp({ address: "127.0.0.1", port }, text);
 }
 
-export async function sayTcp(port: number, text: string): Promise<string> {
-  const socket = connect(port, "127.0.0.1").setEncoding("utf8");
-  socket.write(text);
-  const [answer] = await once(socket, "data");
-  socket.destroy();
-  return answer;
-}
+export const sayTcp = (port: number, line: string): Promise<string> => askTcp({ address: "127.0.0.1", port }, line);
 
 /** How long a game may take to start. */
 export const ready = { timeout: 15_000 };

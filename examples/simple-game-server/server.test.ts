@@ -110,10 +110,10 @@ describe("over TCP", () => {
   it("answers each line, with one more line end", async () => {
     const { port, state, say } = await play(["--tcp"]);
     await expect.poll(state, ready).toBe("RequestReady");
-    expect(await sayTcp(port, "Hello World !\n")).toBe("ACK TCP: Hello World !\n\n");
-    expect(await sayTcp(port, "GAMESERVER\n")).toBe("NAME: simple\n\n");
-    expect(await sayTcp(port, "RESERVE\n")).toBe("ERROR: Invalid RESERVE, should have 1 argument\n\n");
-    expect(await sayTcp(port, "EXIT\n")).toBe("ACK TCP: EXIT\n\n");
+    expect(await sayTcp(port, "Hello World !")).toBe("ACK TCP: Hello World !\n\n");
+    expect(await sayTcp(port, "GAMESERVER")).toBe("NAME: simple\n\n");
+    expect(await sayTcp(port, "RESERVE")).toBe("ERROR: Invalid RESERVE, should have 1 argument\n\n");
+    expect(await sayTcp(port, "EXIT")).toBe("ACK TCP: EXIT\n\n");
     expect(state()).toBe("RequestReady");
     expect(await say("both")).toBe("ACK: both\n");
   });
@@ -139,7 +139,7 @@ describe("settings", () => {
   it("leave out UDP", async () => {
     const { port, state } = await play(["-udp=false"], { TCP: "True" });
     await expect.poll(state, ready).toBe("RequestReady");
-    expect(await sayTcp(port, "here\n")).toBe("ACK TCP: here\n\n");
+    expect(await sayTcp(port, "here")).toBe("ACK TCP: here\n\n");
     const socket = createSocket("udp4");
     ends.push(() => socket.close());
     // The port is free.

@@ -3,6 +3,7 @@ import { isIP } from "node:net";
 import { InvalidArgumentError } from "commander";
 import { isDns1123Label, isDns1123Subdomain } from "#api/meta/names.ts";
 import { parseQuantity, type Quantity } from "#api/meta/quantity.ts";
+import type { PortRange } from "#api/stadion/port-range.ts";
 import { CliError } from "./errors.ts";
 
 /** A whole number of zero or more. */
@@ -31,12 +32,6 @@ export const readableBy =
     }
     return text;
   };
-
-/** Both ends included. */
-export interface PortRange {
-  readonly first: number;
-  readonly last: number;
-}
 
 /** `FIRST-LAST`. */
 export function portRange(text: string): PortRange {

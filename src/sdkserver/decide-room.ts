@@ -91,9 +91,12 @@ export function makingRoom<C extends Change>(
   if (annotations.length === 0) return [];
   const contentWith = (more: readonly Change[]) => contentOf(stored, [...waiting, ...more], mark);
   const without = contentWith([]);
-  const overfull = SHARES.filter(({ bytes, mostBytes }) => bytes(without) > mostBytes);
+  const overfull = SHARES.flatMap(({ bytes, mostBytes }) => {
+    const size = bytes(without);
+    return size > mostBytes ? [{ bytes, size }] : [];
+  });
   const shrinking = annotations.filter((change) =>
-    overfull.some(({ bytes }) => bytes(contentWith([change])) < bytes(without)),
+    overfull.some(({ bytes, size }) => bytes(contentWith([change])) < size),
   );
   return entriesBytes(contentWith(shrinking).annotations) > ANNOTATIONS_MAX_BYTES ? [] : shrinking;
 }

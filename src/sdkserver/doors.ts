@@ -3,6 +3,7 @@
  * loads it with its first game server, not at its start.
  */
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import { type PortRange, sizeOf } from "#api/stadion/port-range.ts";
 import { Turnstile } from "#kube/turnstile.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { type Door, PortInUseError } from "#runtime/grpc/door.ts";
@@ -11,12 +12,6 @@ import { type Page, RestDoors } from "#runtime/grpc/rest.ts";
 import { GrpcDoors } from "#runtime/grpc/service.ts";
 import type { GameServerSession } from "./game-server-session.ts";
 import { SDK_SERVICES, sdkMethods } from "./sdk-handlers.ts";
-
-/** Ports to choose from, both ends included; `0` to `0` leaves the choice to the system. */
-export interface PortRange {
-  readonly first: number;
-  readonly last: number;
-}
 
 export interface DoorPair {
   readonly grpcPort: number;
@@ -40,8 +35,6 @@ export interface OpenOptions {
 }
 
 type Open = (port: number) => Promise<Door>;
-
-const sizeOf = ({ first, last }: PortRange): number => last - first + 1;
 
 /** Every port of the range is taken. */
 class SdkPortsExhaustedError extends Error {
@@ -71,6 +64,7 @@ export class SdkDoors {
   readonly #grpc: GrpcDoors;
   readonly #rest: RestDoors;
 
+  /** A range of `0` to `0` leaves the choice to the system. */
   constructor(options: { host: string; portRange: PortRange; clock: Clock; random: () => number }) {
     this.#host = options.host;
     this.#range = options.portRange;

@@ -9,7 +9,7 @@ import { CONTROLLER } from "./settings-kubernetes.ts";
 test("a program begins with its log level, its version, all feature gates, and each setting by its flag", () => {
   const lines: string[] = [];
   const log = createLogger({ source: "controller", destination: { write: (line) => void lines.push(line) } });
-  const argv = ["--min-port=7000", "--sidecar-cpu-request=30m", "--log-level=debug"];
+  const argv = ["--min-port=7000", "--sidecar-cpu-request=30m", "--log-level=debug", "--listen-address=127.0.0.1"];
   const config = readConfig(CONTROLLER.options, { argv, env: { NUM_WORKERS: "100" } });
   const gates = featureGates({ PlayerTracking: true });
   tellStart(log, "starting gameServer operator...", config, gates);
@@ -17,7 +17,7 @@ test("a program begins with its log level, its version, all feature gates, and e
   const line = { time: expect.any(String), severity: "info", source: "controller" };
   const [level, start] = lines.map((text) => JSON.parse(text));
   expect(level).toEqual({ ...line, message: "Setting LogLevel configuration", logLevel: "debug" });
-  const told = Object.keys(CONTROLLER.options).filter((flag) => !/cpu-limit|memory|listen-address/.test(flag));
+  const told = Object.keys(CONTROLLER.options).filter((flag) => !/cpu-limit|memory/.test(flag));
   expect(start).toMatchObject({
     ...line,
     message: "starting gameServer operator...",

@@ -1,6 +1,6 @@
 /** Games and their SDK servers share the machine's ports: a game that is given one of an SDK server cannot listen. */
+import { type PortRange, sizeOf } from "#api/stadion/port-range.ts";
 import { SDK_PORTS } from "#api/stadion/sdk-ports.ts";
-import type { PortRange } from "../arguments.ts";
 import { CliError } from "../errors.ts";
 
 /** So far down SDK servers make way for games. */
@@ -8,7 +8,6 @@ const LOWEST = 10_000;
 /** Enough for a thousand game servers. */
 const FEWEST = 2_000;
 
-const sizeOf = ({ first, last }: PortRange): number => last - first + 1;
 const overlap = (a: PortRange, b: PortRange): boolean => a.first <= b.last && b.first <= a.last;
 const named = ({ first, last }: PortRange): string => `${first}-${last}`;
 
