@@ -36,3 +36,12 @@ export const HTTP_PORT_ENV = "AGONES_SDK_HTTP_PORT";
 
 /** The default maximum number of values in a list. */
 export const LIST_MAX_ITEMS = 1000;
+
+/** On a server in use: why it should finish soon. Games watch for it. */
+export const DRAIN_REASON_ANNOTATION = "stadion.dev/drain-reason";
+/** With a drain reason, if known: the RFC 3339 time by which the server will be stopped. */
+export const DRAIN_DEADLINE_ANNOTATION = "stadion.dev/drain-deadline";
+/** On an idle server of a set: shut it down once a replacement is Ready. The value is the reason. */
+export const REPLACE_ANNOTATION = "stadion.dev/replace";
+/** Added by the write with which Stadion ends a server: the reason. */
+export const END_REASON_ANNOTATION = "stadion.dev/end-reason";
