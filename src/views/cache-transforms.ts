@@ -10,7 +10,7 @@ export function trimNode({ apiVersion, kind, metadata, spec, status }: Node): No
   const { name, uid, resourceVersion, labels, deletionTimestamp } = metadata;
   const conditions = status?.conditions
     ?.filter(({ type }) => type === "Ready")
-    .map(({ type, status }) => ({ type, status }));
+    .map(({ type, status, message }) => ({ type, status, ...(status === "False" && { message }) }));
   return {
     apiVersion,
     kind,

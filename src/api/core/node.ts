@@ -14,6 +14,8 @@ export interface Taint {
   readonly key: string;
   readonly value?: string;
   readonly effect: TaintEffect;
+  /** Usually set only for the effect `NoExecute`. */
+  readonly timeAdded?: string;
 }
 
 export interface NodeCondition {
