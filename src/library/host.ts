@@ -1,4 +1,5 @@
 import { rm } from "node:fs/promises";
+import { escapeDollars } from "#api/core/expand-variables.ts";
 import type { ImageMap } from "#api/stadion/image-map.ts";
 import { StadionError, type StadionErrorCode } from "#client/errors.ts";
 import { changeImages } from "#client/images.ts";
@@ -103,7 +104,7 @@ function resolveImages(images: NonNullable<StartOptions["images"]>, path: string
   return Object.fromEntries(
     Object.entries(images).map(([name, command]) => {
       check(`options.images[${JSON.stringify(name)}]`, command, COMMAND);
-      return [name, { command: resolveCommand(command, path), cwd: process.cwd() }];
+      return [name, { command: resolveCommand(command, path).map(escapeDollars), cwd: process.cwd() }];
     }),
   );
 }

@@ -8,3 +8,12 @@ export function expandVariables(text: string, variables: Readonly<Record<string,
     return Object.hasOwn(variables, name) ? (variables[name] ?? match) : match;
   });
 }
+
+/**
+ * Converts an argument that a user typed to the form that `expandVariables` reads. `$(NAME)` and its escape `$$(NAME)` keep
+ * their meaning, and any other `$$` is preserved.
+ */
+export function escapeDollars(text: string): string {
+  // Expansion leaves the inside of `$(…)` alone.
+  return text.replace(/\$\$(\([A-Za-z_]\w*\))?|\$\([^)]*\)/g, (match) => (match === "$$" ? "$$$$" : match));
+}

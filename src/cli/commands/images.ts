@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { escapeDollars } from "#api/core/expand-variables.ts";
 import { StadionError } from "#client/errors.ts";
 import { changeImages, loadImages } from "#client/images.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
@@ -26,7 +27,8 @@ Put -- before the command, and quote $(PORT) so that the shell does not expand i
     .action(async (name: string, command: string[]) => {
       await using connection = session.connect();
       const resolved = resolveCommand(command, session.path);
-      await changeImages(connection.client, (map) => ({ ...map, [name]: { command: resolved, cwd: process.cwd() } }));
+      const mapping = { command: resolved.map(escapeDollars), cwd: process.cwd() };
+      await changeImages(connection.client, (map) => ({ ...map, [name]: mapping }));
       session.terminal.out(`${name} now runs ${resolved.join(" ")}`);
     });
 

@@ -1,6 +1,6 @@
 import type { GameServer, GameServerProtocol } from "#api/agones/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import { expandVariables } from "#api/core/expand-variables.ts";
+import { escapeDollars, expandVariables } from "#api/core/expand-variables.ts";
 import { ProgramEnded } from "#client/errors.ts";
 import type { Client } from "#kube/client.ts";
 import { TransportError } from "#kube/transport/transport.ts";
@@ -120,7 +120,10 @@ async function runServer({ session, client, sdk, command, variables, manifest }:
     const env = { ...process.env, PATH: session.path, ...variables };
     const [file = "", ...args] = command;
     return await runGame({
-      command: [file, ...args.map((arg) => expandVariables(arg, env as Readonly<Record<string, string>>))],
+      command: [
+        file,
+        ...args.map((arg) => expandVariables(escapeDollars(arg), env as Readonly<Record<string, string>>)),
+      ],
       env,
       isTerminal: process.stdin.isTTY === true,
       divertSignals,
