@@ -63,6 +63,38 @@ test("a wrapped match survives restarts of the service and the SDK server, and i
   expect((await cluster.servers("plain", 1))[0]?.metadata.name).not.toBe(name);
 });
 
+test("a wrapped game gets its arguments as typed, an open console and its stop command", async () => {
+  const saved = join(cluster.home, "saved");
+  const script = 'echo up; read -r line; echo "$1 $line" >"$0"';
+  const flags = ["--name=console", "--ready-on-log=up", "--stop-command=save $$"];
+  await cluster.stadion(["run", ...flags, "--", "sh", "-c", script, saved, "ca$$h"]);
+  await cluster.stadion("delete fleet console");
+  await eventually(() => expect(readFileSync(saved, "utf8")).toBe("ca$$h save $$\n"));
+});
+
+test("a wrapped game that crashes in a match becomes Unhealthy with its exit code", async () => {
+  const script = "ulimit -c 0; trap 'echo bad map; kill -SEGV $$' USR1; echo up; while :; do sleep 0.05; done";
+  await cluster.stadion([
+    "run",
+    "--name=fragile",
+    "--ready-on-log=up",
+    "--drain-signal=USR1",
+    "--",
+    "sh",
+    "-c",
+    script,
+  ]);
+  await cluster.stadion("allocate fragile");
+  const name = (await cluster.servers("fragile", 1, ["Allocated"]))[0]?.metadata.name;
+  const path = `/apis/agones.dev/v1/namespaces/default/gameservers/${name}`;
+  const body = { metadata: { annotations: { "stadion.dev/drain-reason": "Maintenance" } } };
+  await cluster.ask({ method: "PATCH", path, body, headers: { "content-type": "application/merge-patch+json" } });
+  await eventually(async () =>
+    expect(await cluster.stadion("get events")).toMatch(new RegExp(`Unhealthy.*${name}.*code 139: bad map`)),
+  );
+  await cluster.stadion("delete fleet fragile");
+});
+
 test("snapshots taken across checkpoints hold every write acknowledged before them", async () => {
   const path = "/api/v1/namespaces/default/configmaps";
   let acknowledged = 0;

@@ -7,14 +7,27 @@ const TCP_LISTEN = "0A";
 export type ListeningPorts = ReadonlySet<string> | undefined;
 
 export async function listeningPorts(): Promise<ListeningPorts> {
-  const ports = new Set<string>();
+  const sockets = await listeningSockets();
+  return sockets && new Set(sockets.map(({ port }) => port));
+}
+
+export interface ListeningSocket {
+  /** Such as `UDP/7000`. */
+  readonly port: string;
+  readonly inode: string;
+}
+
+/** `undefined` on a system without /proc/net. */
+export async function listeningSockets(): Promise<readonly ListeningSocket[] | undefined> {
+  const sockets: ListeningSocket[] = [];
   for (const table of ["tcp", "udp", "tcp6", "udp6"]) {
     const text = await readFile(`/proc/net/${table}`, "latin1").catch(() => "");
     if (!text && !table.endsWith("6")) return undefined;
     const protocol = table.slice(0, 3).toUpperCase();
-    for (const [, port = "", state] of text.matchAll(/^ *\d+: \w+:(\w+) \S+ (\w+)/gm)) {
-      if (protocol === "UDP" || state === TCP_LISTEN) ports.add(`${protocol}/${Number.parseInt(port, 16)}`);
+    for (const [, port = "", state, inode = ""] of text.matchAll(/^ *\d+: \w+:(\w+) \S+ (\w+)(?: +\S+){5} +(\d+)/gm)) {
+      if (protocol === "UDP" || state === TCP_LISTEN)
+        sockets.push({ port: `${protocol}/${Number.parseInt(port, 16)}`, inode });
     }
   }
-  return ports;
+  return sockets;
 }

@@ -5,10 +5,13 @@ import type { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { stripVTControlCharacters } from "node:util";
 import { systemClock } from "#runtime/clock.ts";
-import { listeningPorts } from "#runtime/listening-ports.ts";
+import { listeningSockets } from "#runtime/listening-ports.ts";
+import { type ProcessFamily, type SocketOwner, socketOwner } from "./socket-owner.ts";
 
 const MAX_LINE_CHARS = 16_384;
 const PORT_POLL_MS = 250;
+/** While another process has the port, each check reads all of /proc. */
+const TAKEN_PORT_POLL_MS = 2_000;
 
 /** Resolves at the first matching line of any stream. An unfinished line counts too, since a prompt has no newline. */
 export function waitForLine(streams: readonly Readable[], pattern: RegExp): Promise<void> {
@@ -28,22 +31,53 @@ export function waitForLine(streams: readonly Readable[], pattern: RegExp): Prom
   });
 }
 
-/** With TCPUDP, waits for both. */
-export async function waitForPort(port: number, protocol: string, signal: AbortSignal): Promise<void> {
-  for (const each of ["TCP", "UDP"].filter((name) => protocol.includes(name)))
-    while (!(await isListening(port, each))) await systemClock.sleep(PORT_POLL_MS, signal);
+export interface PortCondition {
+  readonly port: number;
+  /** With TCPUDP, both must listen. */
+  readonly protocol: string;
+  readonly family: ProcessFamily;
+  readonly log: (message: string) => void;
+  readonly signal: AbortSignal;
 }
 
-/** Never binds the port to test it, because that could make the game's own bind fail. */
-async function isListening(port: number, protocol: string): Promise<boolean> {
-  const ports = await listeningPorts();
-  if (ports) return ports.has(`${protocol}/${port}`);
+/** Resolves when the game or one of its descendants listens on the port. */
+export async function waitForPort(condition: PortCondition): Promise<void> {
+  for (const protocol of ["TCP", "UDP"])
+    if (condition.protocol.includes(protocol)) await waitForSocket({ ...condition, protocol });
+}
+
+async function waitForSocket({ port, protocol, family, log, signal }: PortCondition): Promise<void> {
+  let previous: SocketOwner | undefined;
+  let hasLogged = false;
+  for (;;) {
+    const owner = await listenerOf(port, protocol, family);
+    if (owner === "Game") return;
+    // A process that is exiting or passing on its socket can give a wrong result once.
+    const confirmed = owner === previous ? owner : undefined;
+    previous = owner;
+    if (confirmed === "Unknown")
+      return log(`cannot inspect the game's sockets; assuming that ${protocol} port ${port} is the game's`);
+    if (confirmed === "Other" && !hasLogged) {
+      log(`${protocol} port ${port} belongs to a process that the game did not start; still waiting`);
+      hasLogged = true;
+    }
+    await systemClock.sleep(confirmed ? TAKEN_PORT_POLL_MS : PORT_POLL_MS, signal);
+  }
+}
+
+/** `undefined` if nothing listens. Never binds the port to test it, because that could make the game's own bind fail. */
+async function listenerOf(port: number, protocol: string, family: ProcessFamily): Promise<SocketOwner | undefined> {
+  const sockets = await listeningSockets();
+  if (sockets) {
+    const inodes = sockets.filter((socket) => socket.port === `${protocol}/${port}`).map(({ inode }) => inode);
+    return inodes.length > 0 ? socketOwner(inodes, family) : undefined;
+  }
   if (protocol === "UDP") throw new Error("cannot check a UDP port without /proc/net: use --ready-on-log");
   const socket = connect(port, "localhost");
   return once(socket, "connect")
     .then(
-      () => true,
-      () => false,
+      () => "Unknown" as const,
+      () => undefined,
     )
     .finally(() => socket.destroy());
 }

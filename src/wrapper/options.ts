@@ -1,11 +1,16 @@
 /** The wrapper's command line, shared by `wrap.mjs`, `stadion wrap` and `stadion run`. */
+import { constants } from "node:os";
 import { type Command, InvalidArgumentError, Option } from "commander";
 
-export interface ReadinessOptions {
+export interface WrapperOptions {
   readonly readyOnLog?: RegExp;
   /** `true` means the port in the PORT variable. */
   readonly readyOnPort?: number | true;
   readonly protocol: "UDP" | "TCP" | "TCPUDP";
+  readonly stopSignal?: NodeJS.Signals;
+  /** Lines for the game's standard input. */
+  readonly stopCommand?: readonly string[];
+  readonly drainSignal?: NodeJS.Signals;
 }
 
 export const isPort = (text: string): boolean => /^[1-9]\d*$/.test(text) && Number(text) <= 65_535;
@@ -24,7 +29,22 @@ function parsePattern(text: string): RegExp {
   }
 }
 
-export function addReadinessOptions(command: Command): Command {
+/** Accepts `SIGINT`, `INT` and `int`. */
+function parseSignal(text: string): NodeJS.Signals {
+  if (process.platform === "win32") throw new InvalidArgumentError("Windows has no signals.");
+  const name = `SIG${text.toUpperCase().replace(/^SIG/, "")}`;
+  if (!Object.hasOwn(constants.signals, name) || name === "SIGKILL" || name === "SIGSTOP")
+    throw new InvalidArgumentError("It must name a signal that a game can handle, such as SIGINT or SIGUSR1.");
+  return name as NodeJS.Signals;
+}
+
+function addLine(text: string, lines: readonly string[] = []): string[] {
+  if (text === "" || /[\r\n]/.test(text))
+    throw new InvalidArgumentError("It must be one line of text. Repeat the flag for more lines.");
+  return [...lines, text];
+}
+
+export function addWrapperOptions(command: Command): Command {
   return command
     .option(
       "--ready-on-log <pattern>",
@@ -37,28 +57,45 @@ export function addReadinessOptions(command: Command): Command {
         .choices(["UDP", "TCP", "TCPUDP"])
         .default("UDP"),
     )
+    .option("--stop-signal <signal>", "stop the game with this signal instead of SIGTERM", parseSignal)
+    .addOption(
+      new Option("--stop-command <line>", "stop the game by writing this line to its standard input; repeatable")
+        .argParser(addLine)
+        .conflicts("stopSignal"),
+    )
+    .option("--drain-signal <signal>", "send this signal when the server is asked to finish its match", parseSignal)
     .hook("preAction", () => {
-      const { readyOnPort, protocol } = command.opts<ReadinessOptions>();
+      const options = command.opts<WrapperOptions>();
+      const { readyOnLog, readyOnPort, protocol } = options;
+      const [flag] = wrapperFlags(options);
+      if (flag && !readyOnLog && !readyOnPort)
+        command.error(
+          `error: ${flag.split("=")[0]} is for games without an SDK: also give --ready-on-log or --ready-on-port`,
+        );
       if (readyOnPort && protocol !== "TCP" && process.platform !== "linux")
         command.error(`error: --ready-on-port with --protocol ${protocol} works only on Linux: use --ready-on-log`);
     });
 }
 
-/** The flags that pass `options` to the wrapper. Empty if no condition is set. */
-export function readinessFlags({ readyOnLog, readyOnPort, protocol }: ReadinessOptions): string[] {
+/** The flags that pass `options` to the wrapper. Empty if the game needs no wrapper. */
+export function wrapperFlags(options: WrapperOptions): string[] {
+  const { readyOnLog, readyOnPort, protocol, stopSignal, stopCommand = [], drainSignal } = options;
   const flags = readyOnLog ? [`--ready-on-log=${readyOnLog.source}`] : [];
   if (readyOnPort)
     flags.push(readyOnPort === true ? "--ready-on-port" : `--ready-on-port=${readyOnPort}`, `--protocol=${protocol}`);
+  if (stopSignal) flags.push(`--stop-signal=${stopSignal}`);
+  flags.push(...stopCommand.map((line) => `--stop-command=${line}`));
+  if (drainSignal) flags.push(`--drain-signal=${drainSignal}`);
   return flags;
 }
 
 /** Adds everything but the action. */
 export function defineWrapCommand(command: Command): Command {
-  return addReadinessOptions(command)
+  return addWrapperOptions(command)
     .description("run a game that has no SDK, and call Ready, Health and Shutdown for it")
     .argument("<command...>", "program and arguments, after --")
     .hook("preAction", () => {
-      const { readyOnLog, readyOnPort } = command.opts<ReadinessOptions>();
+      const { readyOnLog, readyOnPort } = command.opts<WrapperOptions>();
       if (!readyOnLog && !readyOnPort) command.error("error: give --ready-on-log, --ready-on-port or both");
       const { PORT = "", AGONES_SDK_HTTP_PORT: sdkPort } = process.env;
       if (readyOnPort === true && !isPort(PORT))

@@ -1,5 +1,6 @@
 /** Calls the SDK server's REST API. No failure is fatal, because the SDK server may start late or restart during a match. */
 import { type IncomingMessage, request } from "node:http";
+import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { systemClock } from "#runtime/clock.ts";
 
@@ -8,6 +9,12 @@ const HEALTH_PERIOD_MS = 900;
 const RETRY_MS = 250;
 const REQUEST_TIMEOUT_MS = 3_000;
 const SHUTDOWN_TIMEOUT_MS = 10_000;
+const WATCH_PATH = "/watch/gameserver";
+const WATCH_RETRY_MS = 1_000;
+/** A quiet watch learns only through TCP keep-alive that its SDK server was replaced. */
+const WATCH_KEEP_ALIVE_MS = 5_000;
+
+export type Annotations = Readonly<Record<string, string>>;
 
 export class SdkReporter {
   readonly #host = process.env.AGONES_SDK_GRPC_HOST || "localhost";
@@ -42,6 +49,30 @@ export class SdkReporter {
     );
   }
 
+  /** Yields the GameServer's annotations at each connection and after each change. Throws when the signal aborts. */
+  async *watchAnnotations(signal: AbortSignal): AsyncGenerator<Annotations, never> {
+    for (;;) {
+      let response: IncomingMessage | undefined;
+      try {
+        response = await this.#send("GET", WATCH_PATH, signal);
+        response.socket.setTimeout(0).setKeepAlive(true, WATCH_KEEP_ALIVE_MS);
+        if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
+        for await (const line of createInterface({ input: response })) {
+          const { result }: { result?: { object_meta?: { annotations?: Annotations } } } = JSON.parse(line || "{}");
+          if (!result) continue;
+          this.#succeeded(WATCH_PATH);
+          yield result.object_meta?.annotations ?? {};
+        }
+      } catch (error) {
+        signal.throwIfAborted();
+        this.#failed(WATCH_PATH, error);
+      } finally {
+        response?.destroy();
+      }
+      await systemClock.sleep(WATCH_RETRY_MS, signal);
+    }
+  }
+
   async #retry(method: string, path: string, signal: AbortSignal): Promise<object> {
     for (;;) {
       const body = await this.#call(method, path, signal);
@@ -50,27 +81,40 @@ export class SdkReporter {
     }
   }
 
-  /** Returns `undefined` on failure, and logs only the first failure in a row. */
+  /** Returns `undefined` on failure. */
   async #call(method: string, path: string, signal: AbortSignal): Promise<object | undefined> {
     try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        const headers = { "content-type": "application/json" };
-        const call = request({ host: this.#host, port: this.#port, method, path, headers, signal }, resolve);
-        call.setTimeout(REQUEST_TIMEOUT_MS, () => call.destroy(new Error("timed out")));
-        call.on("error", reject).end(method === "POST" ? "{}" : undefined);
-      });
+      const response = await this.#send(method, path, signal);
       const body = await text(response);
       if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
       const result = JSON.parse(body || "{}");
-      if (this.#failing.delete(path)) this.#log(`SDK call ${path} works again`);
+      this.#succeeded(path);
       return result;
     } catch (error) {
       signal.throwIfAborted();
-      const { code, message } = error as NodeJS.ErrnoException;
-      if (!this.#failing.has(path))
-        this.#log(`SDK call ${path} to ${this.#host}:${this.#port} failed (${code ?? message}); retrying`);
-      this.#failing.add(path);
+      this.#failed(path, error);
       return undefined;
     }
+  }
+
+  #send(method: string, path: string, signal: AbortSignal): Promise<IncomingMessage> {
+    return new Promise((resolve, reject) => {
+      const headers = { "content-type": "application/json" };
+      const call = request({ host: this.#host, port: this.#port, method, path, headers, signal }, resolve);
+      call.setTimeout(REQUEST_TIMEOUT_MS, () => call.destroy(new Error("timed out")));
+      call.on("error", reject).end(method === "POST" ? "{}" : undefined);
+    });
+  }
+
+  #succeeded(path: string): void {
+    if (this.#failing.delete(path)) this.#log(`SDK call ${path} works again`);
+  }
+
+  /** Logs only the first failure in a row. */
+  #failed(path: string, error: unknown): void {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (!this.#failing.has(path))
+      this.#log(`SDK call ${path} to ${this.#host}:${this.#port} failed (${code ?? message}); retrying`);
+    this.#failing.add(path);
   }
 }

@@ -22,7 +22,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   allocation: ["api", "runtime", "proto", "kube", "views", "ports"],
   sdkserver: ["api", "runtime", "proto", "kube", "views"],
   extensions: ["api", "runtime", "kube", "allocation"],
-  wrapper: ["runtime"],
+  wrapper: ["api", "runtime"],
   ping: ["api", "runtime"],
   hooks: ["api", "runtime", "kube"],
   client: ["api", "runtime", "kube"],

@@ -25,6 +25,7 @@ test.each([
     'Exception in thread "main" java.lang.Exception: no map',
   ],
   ["a game that logs its errors", "ERROR no config file\nbye", "ERROR no config file"],
+  ["a wrapped game", "no map\nstadion wrap: the server is Ready\nstadion wrap: the game exited with code 3", "no map"],
   ["nobody", "\n \n", ""],
 ])("of what %s wrote last one line is told", (_name, text, line) => {
   expect(failureLine(text)).toBe(line);

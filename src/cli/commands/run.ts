@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import type { Fleet } from "#api/agones/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { rolloutState } from "#api/agones/rollout.ts";
+import { escapeDollars } from "#api/core/expand-variables.ts";
 import { unlessGone } from "#api/meta/status.ts";
 import { applyManifest } from "#client/apply.ts";
 import { buildFiles, readBuild } from "#client/builds.ts";
@@ -13,7 +14,7 @@ import type { Client } from "#kube/client.ts";
 import type { Installation } from "#local/installation.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { addReadinessOptions, type ReadinessOptions, readinessFlags } from "#wrapper/options.ts";
+import { addWrapperOptions, type WrapperOptions, wrapperFlags } from "#wrapper/options.ts";
 import { labelName, readableBy, wholeNumber } from "../arguments.ts";
 import { waitForFleet } from "../fleet-progress.ts";
 import { namespaceFlag, shellWord } from "../hints.ts";
@@ -22,7 +23,7 @@ import { oneLine, textTable } from "../output.ts";
 import { chooseRunImage, forgetRunImages, isRunImage } from "../run-images.ts";
 import type { Session } from "../session.ts";
 
-interface RunOptions extends ReadinessOptions {
+interface RunOptions extends WrapperOptions {
   readonly replicas?: number;
   readonly minReadySeconds?: number;
   readonly name?: string;
@@ -51,7 +52,7 @@ export function addRun(program: Command, session: Session, installation: Install
     )
     .addOption(session.namespaceOption())
     .option("--timeout <seconds>", "how long to wait for all servers to be Ready", wholeNumber, 120);
-  addReadinessOptions(definition)
+  addWrapperOptions(definition)
     .addHelpText(
       "after",
       `
@@ -61,7 +62,7 @@ Put -- before the command, and quote $(PORT) so that the shell does not expand i
   npx stadion run --ready-on-log 'Server started' -- ./MyServer --port '$(PORT)'
 
 The game must call the SDK's Ready when it accepts players, and Health every few seconds.
-For a game without an SDK, give --ready-on-log or --ready-on-port.
+For a game without an SDK, give --ready-on-log or --ready-on-port. The --stop and --drain flags need one of them.
 
 Running it again with another command, or after a rebuild of the program or of a script in its arguments,
 starts a rolling update. Allocated servers finish their matches.
@@ -81,14 +82,15 @@ async function run(
 ): Promise<void> {
   const gameCommand = resolveCommand(command, session.path);
   const fleet = options.name ?? programName(gameCommand[0] ?? "");
-  const flags = readinessFlags(options);
+  const flags = wrapperFlags(options);
   const resolved =
     flags.length > 0 ? [process.execPath, installation.wrapper, ...flags, "--", ...gameCommand] : gameCommand;
   await using connection = session.connect();
   const { client, transport } = connection;
 
   const cwd = process.cwd();
-  const mapping = { command: resolved, cwd, build: await readBuild(await buildFiles(gameCommand, cwd)) };
+  const build = await readBuild(await buildFiles(gameCommand, cwd));
+  const mapping = { command: resolved.map(escapeDollars), cwd, build };
   /** Returns the image. Idempotent, so it can be retried after an outage. */
   const place = async (): Promise<string> => {
     const before = await existingFleet(client, options.namespace, fleet);

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { ProgramEnded } from "#client/errors.ts";
-import { defineWrapCommand, type ReadinessOptions } from "#wrapper/options.ts";
+import { defineWrapCommand, type WrapperOptions } from "#wrapper/options.ts";
 import { runWrapped } from "#wrapper/wrapper.ts";
 import type { Session } from "../session.ts";
 
@@ -16,7 +16,7 @@ Examples:
 
 It needs an SDK server, such as "stadion sdk-server --local". To create a fleet, give the same flags to "stadion run".`,
     )
-    .action(async (command: string[], options: ReadinessOptions) => {
+    .action(async (command: string[], options: WrapperOptions) => {
       // The wrapper handles signals itself.
       const restoreSignals = session.divertSignals(() => {});
       const exitCode = await runWrapped(command, options).finally(restoreSignals);

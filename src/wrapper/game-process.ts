@@ -1,0 +1,165 @@
+/** The wrapped game's process: its standard streams, the signals that it gets, and whether its exit was expected. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { fstatSync } from "node:fs";
+import { constants } from "node:os";
+import type { Readable, Writable } from "node:stream";
+import { isatty } from "node:tty";
+import { systemClock } from "#runtime/clock.ts";
+import type { WrapperOptions } from "./options.ts";
+import type { ProcessFamily } from "./socket-owner.ts";
+
+const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
+/** How long to wait for output after the exit. A background process may keep the pipes open indefinitely. */
+const OUTPUT_TIMEOUT_MS = 1_000;
+const NEWLINE = 0x0a;
+
+export interface GameExit {
+  /** 128 + n for signal n, as in a shell and in a container's status. */
+  readonly code: number;
+  readonly signal: NodeJS.Signals | null;
+  /** `Stopped` follows a request to stop, and `Drained` means that the drain signal ended the game. */
+  readonly cause: "Completed" | "Stopped" | "Drained" | "Crashed";
+}
+
+type Log = (message: string) => void;
+
+export class GameProcess {
+  readonly exited: Promise<GameExit>;
+  /** The game's standard output and error, if they are needed for `readyOnLog`. */
+  readonly output: readonly Readable[];
+  readonly family: ProcessFamily;
+  readonly #child: ChildProcess;
+  readonly #options: WrapperOptions;
+  readonly #log: Log;
+  readonly #closed: Promise<unknown>;
+  /** The signals that have asked the game to stop. Empty after a stop command, and `undefined` before any request. */
+  #stopSignals: NodeJS.Signals[] | undefined;
+  #wasWarned = false;
+  #isInputMidLine = false;
+
+  /** Rejects with the system error if the program cannot start. */
+  static async start([file = "", ...args]: readonly string[], options: WrapperOptions, log: Log): Promise<GameProcess> {
+    // A game with a console quits, or spins, at the end of its input.
+    const input = options.stopCommand || isNullDevice(0) ? "pipe" : "inherit";
+    const output = options.readyOnLog ? "pipe" : "inherit";
+    const id = randomUUID();
+    const child = spawn(file, args, {
+      stdio: [input, output, output],
+      env: { ...process.env, STADION_WRAP_ID: id },
+      detached: hasOwnGroup(options),
+    });
+    await once(child, "spawn");
+    return new GameProcess(child, `STADION_WRAP_ID=${id}`, options, log);
+  }
+
+  private constructor(child: ChildProcess, variable: string, options: WrapperOptions, log: Log) {
+    this.#child = child;
+    this.#options = options;
+    this.#log = log;
+    this.family = { pid: child.pid as number, variable };
+    child.on("error", (error) => log(error.message));
+    child.stdin?.on("error", () => {});
+    this.exited = new Promise((resolve) => child.once("exit", (code, signal) => resolve(this.#exit(code, signal))));
+    this.#closed = new Promise((resolve) => child.once("close", resolve));
+    this.output = [...copyOutput(child.stdout, process.stdout), ...copyOutput(child.stderr, process.stderr)];
+    if (options.stopCommand && child.stdin) this.#copyInput(child.stdin);
+    if (hasOwnGroup(options)) killGroupWithWrapper(child);
+    for (const name of SIGNALS) process.on(name, () => this.#handle(name));
+  }
+
+  /** Sends the drain signal, unless the game is already stopping. Returns whether it was sent. */
+  warn(): boolean {
+    if (this.#stopSignals || !this.#options.drainSignal) return false;
+    this.#wasWarned = true;
+    return this.#child.kill(this.#options.drainSignal);
+  }
+
+  /** After the exit, resolves once the remaining output has been copied. */
+  async flush(): Promise<void> {
+    const cancel = systemClock.after(OUTPUT_TIMEOUT_MS, () => {
+      for (const pipe of this.output) pipe.destroy();
+    });
+    await this.#closed;
+    cancel();
+  }
+
+  #handle(signal: NodeJS.Signals): void {
+    const isStop = signal === "SIGTERM" || signal === "SIGINT";
+    if (isStop && hasCustomStop(this.#options)) {
+      this.#stop();
+      return;
+    }
+    if (isStop) this.#stopSignals = [...(this.#stopSignals ?? []), signal];
+    if (!reachesGameDirectly(signal)) this.#child.kill(signal);
+  }
+
+  /** Acts only once: npm repeats Ctrl-C, and a restarted node agent repeats SIGTERM. */
+  #stop(): void {
+    if (this.#stopSignals) return;
+    const { stopSignal, stopCommand = [] } = this.#options;
+    this.#stopSignals = stopSignal ? [stopSignal] : [];
+    // The command is not logged, because it may contain a password.
+    this.#log(`stopping the game with ${stopSignal ?? "its stop command"}`);
+    if (stopSignal) this.#child.kill(stopSignal);
+    else this.#child.stdin?.write(`${this.#isInputMidLine ? "\n" : ""}${stopCommand.join("\n")}\n`);
+  }
+
+  #copyInput(to: Writable): void {
+    process.stdin.on("error", () => {}).pipe(to, { end: false });
+    process.stdin.on("data", (chunk: Buffer) => {
+      this.#isInputMidLine = chunk.at(-1) !== NEWLINE;
+    });
+    this.#child.once("exit", () => process.stdin.destroy());
+  }
+
+  #exit(status: number | null, signal: NodeJS.Signals | null): GameExit {
+    const code = status ?? codeOf(signal ?? "SIGKILL");
+    const { drainSignal } = this.#options;
+    if (code === 0) return { code, signal, cause: "Completed" };
+    if (this.#stopSignals && (!signal || this.#stopSignals.includes(signal))) return { code, signal, cause: "Stopped" };
+    // A start script or a JVM reports the signal as an exit code.
+    const isDrained = this.#wasWarned && drainSignal && code === codeOf(drainSignal);
+    return { code, signal, cause: isDrained ? "Drained" : "Crashed" };
+  }
+}
+
+const codeOf = (signal: NodeJS.Signals): number => 128 + constants.signals[signal];
+
+const hasCustomStop = ({ stopSignal, stopCommand }: WrapperOptions): boolean => Boolean(stopSignal ?? stopCommand);
+
+/** To replace a signal that is sent to the wrapper's whole process group, the game must be outside that group. */
+const hasOwnGroup = (options: WrapperOptions): boolean =>
+  hasCustomStop(options) && process.pid !== 1 && process.platform !== "win32";
+
+/** A terminal and the local node agent signal the whole process group. Many games treat a second signal as "quit without saving". */
+function reachesGameDirectly(signal: NodeJS.Signals): boolean {
+  if (process.pid === 1) return false;
+  return signal === "SIGTERM" ? process.env.STADION_RUN !== undefined : signal === "SIGINT" && isatty(0);
+}
+
+/**
+ * SIGKILL for the wrapper's group misses a game that has its own. A shell outside both groups kills the game's group when
+ * its input closes, which happens when the game exits or the wrapper dies. An image without a shell needs none, because
+ * its processes end with the container.
+ */
+function killGroupWithWrapper(game: ChildProcess): void {
+  const watchdog = spawn("/bin/sh", ["-c", 'read -r _; kill -s KILL -- "-$0"', String(game.pid)], {
+    stdio: ["pipe", "ignore", "ignore"],
+    detached: true,
+  });
+  watchdog.on("error", () => {});
+  game.once("exit", () => watchdog.stdin?.destroy());
+}
+
+function isNullDevice(descriptor: number): boolean {
+  return !isatty(descriptor) && fstatSync(descriptor).isCharacterDevice();
+}
+
+/** If the destination fails, as on a full disk, output is discarded so that the game never blocks on it. */
+function copyOutput(from: Readable | null, to: Writable): Readable[] {
+  from?.pipe(to, { end: false });
+  to.on("error", () => from?.unpipe(to).resume());
+  return from ? [from] : [];
+}
