@@ -6,6 +6,8 @@ export interface AgentPort {
    */
   identity(): Promise<AgentIdentity | undefined>;
   containers(): Promise<readonly AgentContainer[]>;
+  /** The deleted pods whose logs are kept, newest first. */
+  endedPods(): Promise<readonly AgentEndedPod[]>;
   /** `none` ends the game servers, `servers` leaves them running. */
   stop(keep: "servers" | "none"): Promise<void>;
 }
@@ -27,6 +29,13 @@ export interface AgentContainer {
   readonly container: string;
   readonly pid?: number;
   readonly logFile: string;
+}
+
+export interface AgentEndedPod {
+  readonly namespace: string;
+  readonly name: string;
+  readonly fleet?: string;
+  readonly kind: "failedMatch" | "match" | "failed" | "other";
 }
 
 /** Whether the error means that an agent is listening but not responding. */

@@ -64,6 +64,7 @@ test("the agent's pipe requires the token, and rejects every request while there
     socketPath,
     clock,
     containers: () => [],
+    endedPods: vi.fn(),
     identity: vi.fn(),
     openLog: vi.fn(),
     stop: vi.fn(),

@@ -11,7 +11,7 @@ import { agonesAdmission } from "#extensions/admission.ts";
 import { createClient } from "#kube/api-client.ts";
 import type { Client } from "#kube/client.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
-import type { AgentContainer, AgentIdentity, AgentPort } from "#local/agent.ts";
+import type { AgentContainer, AgentEndedPod, AgentIdentity, AgentPort } from "#local/agent.ts";
 import type { Installation } from "#local/installation.ts";
 
 export interface Ran {
@@ -35,6 +35,7 @@ export interface Running {
 export class FakeAgent implements AgentPort {
   running: AgentIdentity | undefined;
   processes: readonly AgentContainer[] = [];
+  ended: readonly AgentEndedPod[] = [];
   /** It is there, and says nothing. */
   isSilent = false;
   readonly identity = async () => {
@@ -42,6 +43,7 @@ export class FakeAgent implements AgentPort {
     return this.running;
   };
   readonly containers = async () => this.processes;
+  readonly endedPods = async () => this.ended;
   readonly stop = async () => {
     this.running = undefined;
   };

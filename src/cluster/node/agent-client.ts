@@ -7,6 +7,7 @@ import { type Status, StatusError, statusError } from "#api/meta/status.ts";
 import { socketAddress, socketToken, usesNamedPipes } from "#runtime/http/local-socket.ts";
 import { isNotListening } from "#runtime/http/socket-probe.ts";
 import type { AgentIdentity, ContainerInfo, Keep } from "./agent-server.ts";
+import type { EndedPod } from "./logs/ended-logs.ts";
 import { type LogPiece, readFrames } from "./logs/log-frames.ts";
 import type { PodLogQuery } from "./logs/pod-log.ts";
 
@@ -14,6 +15,8 @@ export interface AgentClient {
   /** `undefined` if no agent is listening. Rejects with `AgentSilentError`. */
   identity(): Promise<AgentIdentity | undefined>;
   containers(): Promise<readonly ContainerInfo[]>;
+  /** The deleted pods whose logs are kept, newest first. */
+  endedPods(): Promise<readonly EndedPod[]>;
   /** Rejects with `StatusError` if the log does not exist or, as ServiceUnavailable, if no agent is listening. */
   logs(query: PodLogQuery, signal?: AbortSignal): Promise<AsyncIterable<LogPiece>>;
   /** Resolves when the request is accepted. The agent then stops its game servers (`none`) or leaves them running, and exits. */
@@ -71,6 +74,7 @@ export function createAgentClient(socketPath: string, { silenceMs = 5_000 } = {}
       }
     },
     containers: async () => (await json("/containers")) as readonly ContainerInfo[],
+    endedPods: async () => (await json("/ended")) as readonly EndedPod[],
     logs: async (query, signal) => {
       const path = `/logs?${new URLSearchParams(parametersOf(query))}`;
       const response = await call("GET", path, { signal }).catch((error: unknown) => {

@@ -16,6 +16,7 @@ test("an agent is found again after its socket was taken away, by its user alone
     socketPath,
     identity: () => identity,
     containers: () => [],
+    endedPods: async () => [],
     openLog: () => Promise.reject(new Error("no log")),
     stop: () => {},
     clock,

@@ -3,6 +3,7 @@
  *
  *     GET  /healthz                  the `AgentIdentity`
  *     GET  /containers               every process container: pod, run, process id, log file
+ *     GET  /ended                    every deleted pod whose logs are kept, newest first
  *     GET  /logs?namespace&pod&…     the log for a `PodLogQuery`, framed by `log-frames.ts`; errors are a Kubernetes `Status`
  *     POST /stop?keep=servers|none   responds, then shuts down gracefully
  */
@@ -19,6 +20,7 @@ import { holdSocket, listen } from "#runtime/http/listen.ts";
 import { socketToken, usesNamedPipes } from "#runtime/http/local-socket.ts";
 import { isSocketListening } from "#runtime/http/socket-probe.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
+import type { EndedPod } from "./logs/ended-logs.ts";
 import { type LogPiece, writeFrames } from "./logs/log-frames.ts";
 import type { PodLogQuery } from "./logs/pod-log.ts";
 
@@ -53,6 +55,7 @@ export interface AgentServerOptions {
   readonly socketPath: string;
   readonly identity: () => AgentIdentity;
   readonly containers: () => readonly ContainerInfo[];
+  readonly endedPods: () => Promise<readonly EndedPod[]>;
   readonly openLog: (query: PodLogQuery, signal: AbortSignal) => Promise<AsyncIterable<LogPiece>>;
   readonly stop: (keep: Keep) => void;
   readonly clock: Clock;
@@ -117,6 +120,8 @@ async function handle(request: IncomingMessage, response: ServerResponse, option
         return reply(response, 200, options.identity());
       case "GET /containers":
         return reply(response, 200, options.containers());
+      case "GET /ended":
+        return reply(response, 200, await options.endedPods());
       case "GET /logs":
         return await sendLog(response, logQuery(url.searchParams), options);
       case "POST /stop": {
@@ -171,6 +176,7 @@ function logQuery(query: URLSearchParams): PodLogQuery {
     pod: query.get("pod") ?? "",
     container: query.get("container") ?? undefined,
     previous: flag("previous"),
+    ended: flag("ended"),
     follow: flag("follow"),
     timestamps: flag("timestamps"),
     tailLines: number("tailLines"),

@@ -2,6 +2,7 @@
  * The node agent runs the pods bound to its node as local processes. The processes outlive the agent, and the next
  * agent that uses the same state folder adopts them.
  */
+import { join } from "node:path";
 import type { NodeAddress } from "#api/core/node.ts";
 import type { Container, Pod, ResourceList } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -18,6 +19,7 @@ import type { NodeFacts } from "./environment/downward-api.ts";
 import type { StartHandlerContainer } from "./handler-container.ts";
 import { createHandlerRuntime } from "./handler-runtime.ts";
 import type { ImageResolver } from "./image-resolver.ts";
+import { EndedLogs } from "./logs/ended-logs.ts";
 import { LogRotator } from "./logs/log-rotator.ts";
 import { openPodLog } from "./logs/pod-log.ts";
 import { createNodeRegistration, machineInfo, machineLabels } from "./node-registration.ts";
@@ -28,6 +30,7 @@ import { PodWorkers } from "./pod/pod-workers.ts";
 import { attemptProbe } from "./pod/probe-attempt.ts";
 import { type HostProcess, logFileOf, type ProcessHost } from "./process/process-host.ts";
 import { createProcessRuntime } from "./process/process-runtime.ts";
+import { type DescribeServer, LogKeepingStore } from "./state/pod-store.ts";
 import { openStateFolder, type StateFolder } from "./state/state-folder.ts";
 
 export interface NodeAgentOptions {
@@ -56,6 +59,8 @@ export interface NodeAgentOptions {
   readonly baseEnvironment: Environment;
   /** Further variables for a container, such as `STADION_PORT_<NAME>` for ports that only the game server names. */
   readonly environmentFor?: (pod: Pod, container: Container) => Promise<Environment> | Environment;
+  /** Looks up a pod's game server, whose ending decides how long the logs are kept. */
+  readonly describeServer?: DescribeServer;
   /** Pods are not managed until this resolves, for example once caches have synced. Default: no wait. */
   readonly prepared?: () => Promise<unknown>;
   /** Called when a stop request arrives on the socket. Must abort the signal passed to `run`. */
@@ -105,14 +110,16 @@ class ProcessNodeAgent implements NodeAgent {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { stateFolder, log } = this.#options;
+    const { stateFolder, clock, log } = this.#options;
     try {
       const folder = await openStateFolder(stateFolder, (file, error) =>
         log.error({ file, error }, "Skipping corrupt pod state"),
       );
+      const endedLogs = new EndedLogs({ path: join(folder.path, "ended"), folder, clock, log });
       try {
-        await this.#runAll(folder, signal);
+        await this.#runAll(folder, endedLogs, signal);
       } finally {
+        await endedLogs.close();
         await folder.close();
       }
     } catch (error) {
@@ -121,12 +128,13 @@ class ProcessNodeAgent implements NodeAgent {
     }
   }
 
-  async #runAll(folder: StateFolder, signal: AbortSignal): Promise<void> {
+  async #runAll(folder: StateFolder, endedLogs: EndedLogs, signal: AbortSignal): Promise<void> {
     const { client, clock, log, socketPath, onStop, version, build } = this.#options;
     const { settings = [], maxLogBytes = DEFAULT_LOG_BYTES } = this.#options;
     const recovered = new Map<string, HostProcess>();
     const recorder = createEventRecorder(client, { component: "kubelet", clock, log });
-    const workers = this.#workers(folder, recovered, createPodEvents(recorder));
+    const store = new LogKeepingStore(folder, endedLogs, this.#options.describeServer);
+    const workers = this.#workers(folder, store, recovered, createPodEvents(recorder));
     const containers = () => describeContainers(workers, folder);
     const files = () => containers().flatMap(({ state, logFile }) => (state === "running" ? [logFile] : []));
     const keeper = new LogRotator({ files, maxBytes: maxLogBytes, clock, log });
@@ -134,6 +142,7 @@ class ProcessNodeAgent implements NodeAgent {
     const server = createAgentServer({
       socketPath,
       containers,
+      endedPods: () => endedLogs.list(),
       identity: () => ({
         node: this.#node.nodeName,
         pid: process.pid,
@@ -144,19 +153,20 @@ class ProcessNodeAgent implements NodeAgent {
         ready: this.#isReady && this.#hears,
       }),
       openLog: (query, gone) =>
-        openPodLog(query, { workers, folder, keeper, clock, recovered: () => this.#isReady }, gone),
+        openPodLog(query, { workers, folder, endedLogs, keeper, clock, recovered: () => this.#isReady }, gone),
       stop: (keep) => {
         this.#keep = keep;
         onStop();
       },
       clock,
     });
-    const pods: Runnable = { name: "pods", run: (own) => this.#runPods(workers, folder, recovered, own) };
-    await runGroups([[server], [recorder, keeper, this.#registration()], [pods]], signal, log);
+    const pods: Runnable = { name: "pods", run: (own) => this.#runPods(workers, folder, store, recovered, own) };
+    await runGroups([[server], [recorder, keeper, endedLogs, this.#registration()], [pods]], signal, log);
   }
 
   #workers(
     folder: StateFolder,
+    store: LogKeepingStore,
     recovered: Map<string, HostProcess>,
     events: ReturnType<typeof createPodEvents>,
   ): PodWorkers {
@@ -177,7 +187,7 @@ class ProcessNodeAgent implements NodeAgent {
     const each: PodWorkerOptions = {
       writer: client,
       turns: new Semaphore(WRITES_AT_ONCE),
-      store: folder,
+      store,
       addresses: this.#node,
       runtime,
       handlers,
@@ -210,6 +220,7 @@ class ProcessNodeAgent implements NodeAgent {
   async #runPods(
     workers: PodWorkers,
     folder: StateFolder,
+    store: LogKeepingStore,
     recovered: Map<string, HostProcess>,
     signal: AbortSignal,
   ): Promise<void> {
@@ -222,11 +233,12 @@ class ProcessNodeAgent implements NodeAgent {
     const watching = informer.run(signal);
     await Promise.race([prepared?.(), aborted(signal)]);
     for (const [runFile, process] of await host.recover(folder.path)) recovered.set(runFile, process);
+    await store.refresh().catch((error: unknown) => log.warn({ error }, "Failed to save pod state"));
     if (!signal.aborted) workers.follow(informer);
     const forget = images.onChange?.(() => workers.retryImages());
     const synced = informer.ready().then(async () => {
       if (signal.aborted) return;
-      await workers.endLeftovers(folder, () => recovered.values());
+      await workers.endLeftovers(store, () => recovered.values());
       this.#isReady = true;
       this.#ready.resolve();
     });

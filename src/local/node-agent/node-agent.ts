@@ -32,6 +32,7 @@ import { followDevelopmentServers } from "./development-servers.ts";
 import { clusterImages } from "./image-resolver.ts";
 import { portEnvironment } from "./port-environment.ts";
 import { withRequestedPorts } from "./requested-sdk-ports.ts";
+import { serverFacts } from "./server-facts.ts";
 
 /** Node.js itself passes on SYSTEMROOT, TEMP, USERPROFILE and a few more. */
 const WINDOWS_VARIABLES = ["APPDATA", "LOCALAPPDATA", "ComSpec", "PATHEXT", "ProgramData", "ProgramFiles", "TMP"];
@@ -131,6 +132,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
     settings: config.settings,
     baseEnvironment: Object.fromEntries(INHERITED.flatMap((name) => (env[name] ? [[name, env[name]]] : []))),
     environmentFor: portEnvironment(gameServers.lister, client),
+    describeServer: serverFacts(gameServers),
     prepared: () => Promise.all([gameServers.ready(), images.runnable.ready()]),
     onStop: () => stop.abort(),
   });

@@ -88,6 +88,7 @@ function supervise(controlPlane: string, options: Partial<SupervisorOptions> = {
         return agent.identity;
       },
       containers: async () => [],
+      endedPods: async () => [],
       stop: async (keep) => {
         tell(`agent told to stop, keeping ${keep}`);
         agent.identity = undefined;

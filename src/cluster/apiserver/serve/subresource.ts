@@ -3,16 +3,16 @@
 import type { ApiResponse } from "#api/meta/exchange.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { isJsonObject } from "#api/meta/json.ts";
-import { badRequest, notFound, statusError } from "#api/meta/status.ts";
+import { badRequest, isNotFound, notFound, statusError } from "#api/meta/status.ts";
 import { warningHeaders } from "#runtime/http/warning-headers.ts";
 import { decodeBody, objectBody } from "../request/body.ts";
-import { writeOptions } from "../request/options.ts";
+import { booleanParameter, writeOptions } from "../request/options.ts";
 import type { ScalePaths } from "../resource-definition.ts";
 import { objectAt } from "../resources/object-fields.ts";
 import { shown } from "../resources/served-resource.ts";
 import { bindPod } from "../subresources/binding.ts";
 import { spendDisruption } from "../subresources/eviction.ts";
-import { podLog } from "../subresources/log.ts";
+import { endedPodLog, podLog } from "../subresources/log.ts";
 import { scaledTo, scaleOf } from "../subresources/scale.ts";
 import { deleteObject, deleteRequestOf } from "../write/delete.ts";
 import { readPatch } from "../write/patch.ts";
@@ -138,7 +138,15 @@ async function evict(context: ServerContext, target: ResourceRequest): Promise<A
 
 async function log(context: ServerContext, { request, path, resource }: ResourceRequest): Promise<ApiResponse> {
   if (request.method !== "GET") throw methodNotAllowed();
-  const pod = storedAt(context, resource, path).object;
-  if (!context.podLogs) throw statusError("ServiceUnavailable", "pod logs are not available on this server");
-  return podLog(context.podLogs, pod, request.query, request.signal);
+  const { podLogs } = context;
+  try {
+    const pod = storedAt(context, resource, path).object;
+    if (!podLogs) throw statusError("ServiceUnavailable", "pod logs are not available on this server");
+    return await podLog(podLogs, pod, request.query, request.signal);
+  } catch (error) {
+    // `includeEnded` is Stadion's own parameter. Without it, a deleted pod is not found, as on Kubernetes.
+    if (!isNotFound(error) || !podLogs || !booleanParameter(request.query, "includeEnded")) throw error;
+    const ended = { namespace: path.namespace ?? "", pod: path.name ?? "" };
+    return endedPodLog(podLogs, ended, request.query, request.signal);
+  }
 }

@@ -14,6 +14,8 @@ export interface PodLogRequest {
   readonly tailLines?: number;
   /** The log of the container's run before this one. */
   readonly previous: boolean;
+  /** The pod is deleted: read its kept log. */
+  readonly ended?: boolean;
   readonly sinceSeconds?: number;
   /** Each line begins with the time it was written. */
   readonly timestamps: boolean;
@@ -34,18 +36,8 @@ export async function podLog(
   signal: AbortSignal,
 ): Promise<BytesResponse> {
   const { name = "", namespace = "" } = metaOf(pod);
-  const request: PodLogRequest = {
-    namespace,
-    pod: name,
-    container: containerOf(pod, query.get("container") || undefined),
-    follow: booleanParameter(query, "follow"),
-    tailLines: integerParameter(query, "tailLines"),
-    previous: booleanParameter(query, "previous"),
-    sinceSeconds: integerParameter(query, "sinceSeconds"),
-    timestamps: booleanParameter(query, "timestamps"),
-    limitBytes: integerParameter(query, "limitBytes"),
-    signal,
-  };
+  const container = containerOf(pod, query.get("container") || undefined);
+  const request: PodLogRequest = { namespace, pod: name, container, ...selectionOf(query), signal };
   if (!objectAt(pod, "spec").nodeName) throw badRequest(`pod ${name} does not have a host assigned${whyNoHost(pod)}`);
   const body = await logs.open(request).catch((error: unknown) => {
     // Its node has not seen it yet.
@@ -53,6 +45,29 @@ export async function podLog(
     throw badRequest(`container "${request.container}" in pod "${name}" is waiting to start: ContainerCreating`);
   });
   return { type: "bytes", status: 200, contentType: "text/plain", body };
+}
+
+/** Serves the log that the node kept of a deleted pod. Rejects with NotFound if there is none. */
+export async function endedPodLog(
+  logs: PodLogs,
+  pod: Pick<PodLogRequest, "namespace" | "pod">,
+  query: URLSearchParams,
+  signal: AbortSignal,
+): Promise<BytesResponse> {
+  const container = query.get("container") || undefined;
+  const body = await logs.open({ ...pod, container, ...selectionOf(query), ended: true, signal });
+  return { type: "bytes", status: 200, contentType: "text/plain", body };
+}
+
+function selectionOf(query: URLSearchParams): Omit<PodLogRequest, "namespace" | "pod"> {
+  return {
+    follow: booleanParameter(query, "follow"),
+    tailLines: integerParameter(query, "tailLines"),
+    previous: booleanParameter(query, "previous"),
+    sinceSeconds: integerParameter(query, "sinceSeconds"),
+    timestamps: booleanParameter(query, "timestamps"),
+    limitBytes: integerParameter(query, "limitBytes"),
+  };
 }
 
 function whyNoHost(pod: JsonObject): string {

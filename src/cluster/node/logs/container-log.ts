@@ -14,21 +14,27 @@ const CHUNK_BYTES = 64 * 1024;
  */
 export async function logTail(file: string): Promise<string> {
   try {
-    await using parts = await LogParts.open(file);
-    const size = await parts.size();
-    const start = Math.max(parts.start, size - TAIL_BYTES);
-    const pieces: Buffer[] = [];
-    for (let offset = start; offset < size; ) {
-      const piece = await parts.read(offset, size - offset);
-      if (piece.length === 0) break;
-      pieces.push(piece);
-      offset += piece.length;
-    }
-    const lines = textOf(Buffer.concat(pieces)).trimEnd().split("\n");
-    return (start > parts.start && lines.length > 1 ? lines.slice(1) : lines).slice(-TAIL_LINES).join("\n");
+    const { bytes, isCut } = await lastBytes(file, TAIL_BYTES);
+    const lines = textOf(bytes).trimEnd().split("\n");
+    return (isCut && lines.length > 1 ? lines.slice(1) : lines).slice(-TAIL_LINES).join("\n");
   } catch {
     return "";
   }
+}
+
+/** The last `maxBytes` of a log, including its rotated file, and whether earlier output exists. */
+export async function lastBytes(file: string, maxBytes: number): Promise<{ bytes: Buffer; isCut: boolean }> {
+  await using parts = await LogParts.open(file);
+  const size = await parts.size();
+  const start = Math.max(parts.start, size - maxBytes);
+  const pieces: Buffer[] = [];
+  for (let offset = start; offset < size; ) {
+    const piece = await parts.read(offset, size - offset);
+    if (piece.length === 0) break;
+    pieces.push(piece);
+    offset += piece.length;
+  }
+  return { bytes: Buffer.concat(pieces), isCut: start > parts.start };
 }
 
 /** Drops a partial UTF-8 character at the start. */

@@ -14,7 +14,9 @@ test("a log request names the init container that blocks the game", async ({ sig
   await node.create({ initContainers: [container("maps")] });
   const { workers, clock } = node;
   const keeper = new LogRotator({ files: () => [], maxBytes: 1024, clock, log: silentLogger });
-  const sources = { workers, clock, keeper, folder: { runFile: () => "no-such-run" }, recovered: () => true };
+  const folder = { runFile: () => "no-such-run" };
+  const endedLogs = { list: async () => [], fileOf: () => "" };
+  const sources = { workers, clock, keeper, folder, endedLogs, recovered: () => true };
 
   await expect(openPodLog({ namespace: "ns", pod: "a" }, sources, signal)).rejects.toThrow(
     'container "game" in pod "a" is waiting to start: init container "maps": not mapped',

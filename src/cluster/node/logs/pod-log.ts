@@ -7,6 +7,7 @@ import type { PodWorker } from "../pod/pod-worker.ts";
 import type { PodWorkers } from "../pod/pod-workers.ts";
 import { logFileOf } from "../process/process-host.ts";
 import type { StateFolder } from "../state/state-folder.ts";
+import type { EndedLogs, EndedPod } from "./ended-logs.ts";
 import type { LogPiece } from "./log-frames.ts";
 import type { LogPlace } from "./log-parts.ts";
 import { type LogChunk, readLog, stampLines } from "./log-reader.ts";
@@ -20,6 +21,8 @@ export interface PodLogQuery {
   /** May be left out when the pod has one container (init containers do not count). */
   readonly container?: string;
   readonly previous?: boolean;
+  /** The pod is deleted: read its kept log. */
+  readonly ended?: boolean;
   readonly tailLines?: number;
   /** Streams new output until the container exits. */
   readonly follow?: boolean;
@@ -34,6 +37,7 @@ export interface PodLogQuery {
 export interface PodLogSources {
   readonly workers: Pick<PodWorkers, "find">;
   readonly folder: Pick<StateFolder, "runFile">;
+  readonly endedLogs: Pick<EndedLogs, "list" | "fileOf">;
   readonly keeper: LogRotator;
   readonly clock: Clock;
   /** True once all pods on the node are listed and their state is recovered. */
@@ -46,11 +50,19 @@ export interface PodLogSources {
  */
 export async function openPodLog(
   query: PodLogQuery,
-  { workers, folder, keeper, clock, recovered }: PodLogSources,
+  { workers, folder, endedLogs, keeper, clock, recovered }: PodLogSources,
   signal: AbortSignal,
 ): Promise<AsyncIterable<LogPiece>> {
   if (!recovered()) throw statusError("ServiceUnavailable", "the node agent is still starting");
   const worker = workers.find(query.namespace, query.pod);
+  if (query.ended) {
+    const kept = (await endedLogs.list()).find(
+      ({ namespace, name, uid }) =>
+        namespace === query.namespace && name === query.pod && (!worker || uid === worker.pod.metadata.uid),
+    );
+    // A deleted pod's worker still has the log until its processes have exited.
+    if (kept) return openEndedLog(query, kept, { endedLogs, clock });
+  }
   if (!worker) throw notFound("", "pods", query.pod);
   const container = containerOf(worker, query);
   // Handlers write to the agent's own log.
@@ -72,6 +84,30 @@ export async function openPodLog(
   const timeAt = (offset: number) => keeper.timeAt(file, offset);
   const atLineStart = resumed?.atLineStart ?? true;
   return piecesOf(query.timestamps ? stampLines(chunks, timeAt, atLineStart) : chunks, run, atLineStart);
+}
+
+/** The time of each line is not kept, so every line counts as written when the pod was deleted. */
+async function openEndedLog(
+  query: PodLogQuery,
+  pod: EndedPod,
+  { endedLogs, clock }: Pick<PodLogSources, "endedLogs" | "clock">,
+): Promise<AsyncIterable<LogPiece>> {
+  const container = query.container ?? pod.container ?? pod.runs.at(-1)?.container ?? "";
+  const resumed = query.from === undefined ? undefined : resumptionOf(query.from);
+  const { run } = pod.runs.filter((each) => each.container === container).at(query.previous ? -2 : -1) ?? {};
+  if (run === undefined)
+    throw badRequest(
+      `container "${container}" in deleted pod "${pod.name}" has no ${query.previous ? "previous " : ""}log`,
+    );
+  const file = endedLogs.fileOf(pod.uid, container, run);
+  await access(file).catch(() => {
+    throw notFound("", "pods", pod.name);
+  });
+  const { tailLines, limitBytes, sinceSeconds = Number.POSITIVE_INFINITY } = query;
+  if (pod.endedAt < clock.now() - sinceSeconds * 1000) return nothing();
+  const chunks = readLog(file, { tailLines, limitBytes, from: resumed?.place });
+  const atLineStart = resumed?.atLineStart ?? true;
+  return piecesOf(query.timestamps ? stampLines(chunks, () => pod.endedAt, atLineStart) : chunks, run, atLineStart);
 }
 
 async function* nothing(): AsyncGenerator<LogPiece> {}

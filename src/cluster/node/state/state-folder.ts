@@ -11,8 +11,9 @@
  *     <folder>/pods/<uid>@<container>.<run>.keeper  how to find a running process again, on Windows and macOS
  *     <folder>/pods/<uid>@<volume>.volume/         a volume
  *     <folder>/pods/<uid>@shared                   link to the working and volume folders of a pod that runs as another user
+ *     <folder>/ended/                              logs of deleted pods (`EndedLogs`)
  *
- * Any other entry, such as the `spare@<number>` folders of version 0.1.0, is listed as a pod that no longer exists, and removed.
+ * Any other entry in `pods`, such as the `spare@<number>` folders of version 0.1.0, is listed as a pod that no longer exists, and removed.
  */
 import { mkdir, readdir, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -33,6 +34,18 @@ export interface ContainerRecord {
   readonly backoffMs?: number;
 }
 
+/** What was last known about the game server that a pod belongs to. */
+export interface ServerFacts {
+  readonly uid: string;
+  readonly fleet?: string;
+  /** The game's container. */
+  readonly container: string;
+  /** It is Allocated, or was when it ended. */
+  readonly inMatch: boolean;
+  /** It became Unhealthy, or entered the Error state. */
+  readonly failed: boolean;
+}
+
 export interface PodRecord {
   readonly uid: string;
   readonly namespace: string;
@@ -42,6 +55,7 @@ export interface PodRecord {
   /** Its containers ended because the node stopped. */
   readonly nodeStopped?: true;
   readonly containers: Readonly<Record<string, ContainerRecord>>;
+  readonly server?: ServerFacts;
 }
 
 /** Stores pod records. `StateFolder` is the on-disk implementation. */

@@ -1,0 +1,242 @@
+/**
+ * Keeps the logs of deleted pods, within limits of size, count and age.
+ *
+ *     <folder>/index                            one `EndedPod` for each pod (`StateJournal`)
+ *     <folder>/<uid>@<container>.<run>.log      the end of a run's output
+ *
+ * Each kind of ending has its own budget, so a crash loop at startup cannot displace the log of a match.
+ */
+import { mkdir, readdir, rm, stat, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
+import type { JsonObject } from "#api/meta/json.ts";
+import type { Clock } from "#runtime/clock.ts";
+import type { Logger } from "#runtime/logger.ts";
+import type { Runnable } from "#runtime/runnable.ts";
+import { logFileOf } from "../process/process-host.ts";
+import type { PodRecord, StateFolder } from "../state/state-folder.ts";
+import { StateJournal } from "../state/state-journal.ts";
+import { lastBytes } from "./container-log.ts";
+
+export type EndingKind = "failedMatch" | "match" | "failed" | "other";
+
+export interface EndedPod {
+  readonly uid: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly fleet?: string;
+  /** The container to read when a request names none. */
+  readonly container?: string;
+  readonly kind: EndingKind;
+  /** Milliseconds since the epoch. */
+  readonly endedAt: number;
+  /** Oldest first for each container. */
+  readonly runs: readonly { readonly container: string; readonly run: number; readonly bytes: number }[];
+}
+
+export interface EndedLogLimits {
+  readonly maxAgeMs: number;
+  /** Shared equally by the pod's logs. */
+  readonly maxPodBytes: number;
+  readonly budgets: Readonly<Record<EndingKind, { readonly pods: number; readonly bytes: number }>>;
+}
+
+const MIB = 1024 * 1024;
+
+const LIMITS: EndedLogLimits = {
+  maxAgeMs: 7 * 24 * 3_600_000,
+  maxPodBytes: 2 * MIB,
+  budgets: {
+    failedMatch: { pods: 500, bytes: 128 * MIB },
+    match: { pods: 500, bytes: 64 * MIB },
+    failed: { pods: 100, bytes: 32 * MIB },
+    other: { pods: 100, bytes: 32 * MIB },
+  },
+};
+
+const INDEX = "index";
+const EXPIRY_CHECK_MS = 3_600_000;
+
+export interface EndedLogsOptions {
+  readonly path: string;
+  /** Where the logs of existing pods are. */
+  readonly folder: Pick<StateFolder, "runFile">;
+  readonly limits?: EndedLogLimits;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** The pods of one kind by UID, oldest first, and their total size. */
+interface Usage {
+  readonly pods: Map<string, EndedPod>;
+  bytes: number;
+}
+
+const unused = (): Usage => ({ pods: new Map(), bytes: 0 });
+
+export class EndedLogs implements Runnable {
+  readonly name = "logs of ended pods";
+  readonly #options: EndedLogsOptions;
+  readonly #limits: EndedLogLimits;
+  readonly #usage: Readonly<Record<EndingKind, Usage>> = {
+    failedMatch: unused(),
+    match: unused(),
+    failed: unused(),
+    other: unused(),
+  };
+  #index: StateJournal | undefined;
+  #queue: Promise<void> = Promise.resolve();
+
+  /** Loads the index in the background. */
+  constructor(options: EndedLogsOptions) {
+    this.#options = options;
+    this.#limits = options.limits ?? LIMITS;
+    void this.#enqueue(async () => {});
+  }
+
+  /** Deletes expired logs, also while no pod ends. */
+  async run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.#options.clock.sleep(EXPIRY_CHECK_MS, signal).catch(() => {});
+      await this.#enqueue((index) => this.#prune(index));
+    }
+  }
+
+  /** Copies the logs of a pod whose files are about to be removed. Idempotent, and never rejects. */
+  keep(record: PodRecord): Promise<void> {
+    return this.#enqueue(async (index) => {
+      if (index.get(record.uid)) return;
+      const pod = await this.#copy(record);
+      if (!pod) return;
+      this.#add(pod);
+      // Prune first, to make room for the index on a full disk.
+      await this.#prune(index);
+      if (this.#usage[pod.kind].pods.has(pod.uid)) await index.set(pod.uid, pod as unknown as JsonObject);
+    });
+  }
+
+  /** Newest first. Includes every pod that was passed to `keep` before the call. */
+  async list(): Promise<readonly EndedPod[]> {
+    await this.#queue;
+    const all = Object.values(this.#usage).flatMap(({ pods }) => [...pods.values()]);
+    return all.filter((pod) => !this.#isExpired(pod)).sort((a, b) => b.endedAt - a.endedAt);
+  }
+
+  /** The path of the copy of a run's log. */
+  fileOf(uid: string, container: string, run: number): string {
+    return join(this.#options.path, basename(this.#sourceOf(uid, container, run)));
+  }
+
+  async close(): Promise<void> {
+    await this.#queue;
+    await this.#index?.close();
+  }
+
+  /** Runs one task at a time, which bounds memory and open files when many pods end together. */
+  #enqueue(task: (index: StateJournal) => Promise<void>): Promise<void> {
+    this.#queue = this.#queue
+      .then(async () => task(this.#index ?? (await this.#open())))
+      .catch((error: unknown) => this.#options.log.warn({ error }, "Failed to keep the logs of ended pods"));
+    return this.#queue;
+  }
+
+  async #open(): Promise<StateJournal> {
+    const { path, log } = this.#options;
+    await mkdir(path, { recursive: true, mode: 0o700 });
+    const index = await StateJournal.open(join(path, INDEX), (file, error) =>
+      log.error({ file, error }, "Skipping a corrupt entry in the index of logs"),
+    );
+    this.#index = index;
+    const listed = new Set([INDEX]);
+    for (const uid of [...index.keys()]) {
+      const pod = index.get(uid) as unknown as EndedPod;
+      try {
+        const files = this.#filesOf(pod);
+        this.#add(pod);
+        for (const file of files) listed.add(basename(file));
+      } catch (error) {
+        log.error({ uid, error }, "Skipping a corrupt entry in the index of logs");
+        await index.delete(uid);
+      }
+    }
+    // A crash can leave copies that were never indexed.
+    for (const name of await readdir(path)) if (!listed.has(name)) await rm(join(path, name), { force: true });
+    await this.#prune(index);
+    return index;
+  }
+
+  /** Undefined if no container of the pod ever ran. */
+  async #copy(record: PodRecord): Promise<EndedPod | undefined> {
+    const { uid, namespace, name, server } = record;
+    const sources: { container: string; run: number }[] = [];
+    for (const [container, { run: last }] of Object.entries(record.containers))
+      for (const run of last > 0 ? [last - 1, last] : [last])
+        if (await stat(this.#sourceOf(uid, container, run)).catch(() => undefined)) sources.push({ container, run });
+    if (sources.length === 0) return undefined;
+    const runs: EndedPod["runs"][number][] = [];
+    try {
+      for (const { container, run } of sources) {
+        const text = await readEnd(this.#sourceOf(uid, container, run), this.#limits.maxPodBytes / sources.length);
+        await writeFile(this.fileOf(uid, container, run), text, { mode: 0o600 });
+        runs.push({ container, run, bytes: text.length });
+      }
+    } catch (error) {
+      for (const { container, run } of sources) await rm(this.fileOf(uid, container, run), { force: true });
+      throw error;
+    }
+    const { fleet, container } = server ?? {};
+    const names = { ...(fleet && { fleet }), ...(container && { container }) };
+    return { uid, namespace, name, ...names, kind: kindOf(record), endedAt: this.#options.clock.now(), runs };
+  }
+
+  #add(pod: EndedPod): void {
+    const usage = this.#usage[pod.kind];
+    usage.pods.set(pod.uid, pod);
+    usage.bytes += sizeOf(pod);
+  }
+
+  async #prune(index: StateJournal): Promise<void> {
+    for (const [kind, usage] of Object.entries(this.#usage)) {
+      const budget = this.#limits.budgets[kind as EndingKind];
+      for (const pod of usage.pods.values()) {
+        if (usage.pods.size <= budget.pods && usage.bytes <= budget.bytes && !this.#isExpired(pod)) break;
+        for (const file of this.#filesOf(pod)) await rm(file, { force: true });
+        usage.pods.delete(pod.uid);
+        usage.bytes -= sizeOf(pod);
+        await index.delete(pod.uid);
+      }
+    }
+  }
+
+  #isExpired({ endedAt }: EndedPod): boolean {
+    return this.#options.clock.now() - endedAt > this.#limits.maxAgeMs;
+  }
+
+  #filesOf({ uid, runs }: EndedPod): readonly string[] {
+    return runs.map(({ container, run }) => this.fileOf(uid, container, run));
+  }
+
+  #sourceOf(uid: string, container: string, run: number): string {
+    return logFileOf(this.#options.folder.runFile(uid, container, run));
+  }
+}
+
+const sizeOf = ({ runs }: EndedPod): number => runs.reduce((sum, { bytes }) => sum + bytes, 0);
+
+/** A process that exits with an error because it was asked to stop has not failed. */
+function kindOf({ server, containers, stoppingSince, nodeStopped }: PodRecord): EndingKind {
+  const wasStopped = stoppingSince !== undefined || nodeStopped;
+  const exitedWithError = Object.values(containers).some(({ end }) => end?.exitCode);
+  const failed = server?.failed || (exitedWithError && !wasStopped);
+  if (server?.inMatch) return failed ? "failedMatch" : "match";
+  return failed ? "failed" : "other";
+}
+
+const OMISSION = Buffer.from("(earlier output was not kept)\n");
+
+/** At most `maxBytes` from the end of a log. If that is not all of it, the first line says so. */
+async function readEnd(file: string, maxBytes: number): Promise<Buffer> {
+  const { bytes, isCut } = await lastBytes(file, Math.floor(maxBytes));
+  if (!isCut) return bytes;
+  const rest = bytes.subarray(OMISSION.length);
+  return Buffer.concat([OMISSION, rest.subarray(rest.subarray(0, -1).indexOf("\n") + 1)]);
+}
