@@ -1,5 +1,6 @@
 /** `stadion`: the command line, and the supervisor behind `npm start`. */
 import { runCommand } from "#cli/main.ts";
+import { createTerminal } from "#cli/terminal.ts";
 import { createAgentClient } from "#cluster/node/agent-client.ts";
 import { findInstallation } from "#local/installation.ts";
 import { userPath } from "#local/user-path.ts";
@@ -35,7 +36,7 @@ process.stdout.on("error", () => unread.abort(new Error("standard output was clo
 process.stderr.on("error", () => {});
 
 process.exitCode = await runCommand(process.argv.slice(2), {
-  terminal: { out: (line) => console.log(line), err: (line) => console.error(line) },
+  terminal: createTerminal(process.stdout, process.stderr),
   interrupted: interrupted.signal,
   hurried: hurried.signal,
   unread: unread.signal,

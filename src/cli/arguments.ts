@@ -126,6 +126,9 @@ export const GAME_SERVER_KINDS: readonly string[] = [
   "gs",
 ];
 
+/** Accepted prefixes of a fleet name. */
+export const FLEET_KINDS: readonly string[] = ["fleet", "fleets", "flt", "fleet.agones.dev", "fleets.agones.dev"];
+
 /** Strips a `KIND/` prefix if the kind is one of `kinds`. */
 export function withoutKind(word: string, kinds: readonly string[]): string {
   const slash = word.indexOf("/");

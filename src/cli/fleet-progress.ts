@@ -131,7 +131,7 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
       helped = true;
       const stadion = stadionAt(options.dataDir);
       terminal.err(
-        `  Still waiting. To investigate, run: ${stadion} get events -n ${namespace}   and: ${stadion} logs NAME -n ${namespace}`,
+        `  Still waiting. To investigate, run: ${stadion} get events -n ${namespace}   and: ${stadion} logs fleet/${fleet} -n ${namespace}`,
       );
     }
     await changed;

@@ -17,6 +17,8 @@ export const TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io";
 export interface Terminal {
   out(line: string): void;
   err(line: string): void;
+  /** Writes bytes unchanged. Absent if standard output is a terminal. */
+  readonly outBytes?: (bytes: Uint8Array) => void;
 }
 
 /** Keeps text from the cluster from breaking a line or controlling the terminal. */

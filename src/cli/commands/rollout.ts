@@ -19,7 +19,7 @@ import {
 } from "#client/rollout.ts";
 import type { Client } from "#kube/client.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { wholeNumber, withoutKind } from "../arguments.ts";
+import { FLEET_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
 import { type HistoryOptions, printHistory } from "../rollout/history.ts";
 import { followRollout, type StatusOptions } from "../rollout/status.ts";
@@ -32,8 +32,6 @@ interface CommonOptions {
 
 /** The fleet after a change, and what to say about it. */
 type Outcome = readonly [fleet: Fleet, text: string];
-
-const FLEET_KINDS = ["fleet", "fleets", "flt", "fleet.agones.dev", "fleets.agones.dev"];
 
 const EXAMPLES = `
 Examples:

@@ -9,6 +9,7 @@ import type { GameServer } from "#api/agones/gameserver.ts";
 import { FLEETS as FLEET_TYPE, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, PODS } from "#api/core/resources.ts";
 import { parseJson } from "#api/meta/json.ts";
+import { notFound } from "#api/meta/status.ts";
 import { loadImages } from "#client/images.ts";
 import { allocationGroup } from "#extensions/allocation-group.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
@@ -123,7 +124,12 @@ describe("logs", () => {
 
   test("prints what all servers with some labels wrote, each line with its server", async () => {
     const { run, client } = await openCommandLine({
-      podLogs: { open: async ({ pod }) => chunks(`${pod} is up\n`, "over") },
+      podLogs: {
+        open: async ({ pod, ended }) => {
+          if (ended) throw notFound("", "pods", pod);
+          return chunks(`${pod} is up\n`, "over");
+        },
+      },
     });
     for (const name of ["a", "b", "c"]) {
       await client.create(GAMESERVERS, gameServer(name, { mode: name === "c" ? "other" : "duel" }));
@@ -178,7 +184,7 @@ describe("logs", () => {
       'error: game server b was started manually, for example with "npx stadion dev": its output is in the terminal where it runs',
     );
     expect((await run("logs nope -n other")).err).toBe(
-      `error: game server nope not found in namespace other (logs are deleted with their server): run "npx stadion --data-dir ${dataDir} get gameservers -n other" to list game servers`,
+      `error: game server nope not found in namespace other (no log is kept under that name): run "npx stadion --data-dir ${dataDir} get gameservers -n other" to list game servers`,
     );
   });
 });

@@ -1,0 +1,100 @@
+/** Prints the log of one game server, running or ended. */
+import { CONTAINER_ANNOTATION } from "#api/agones/constants.ts";
+import { isDevelopment } from "#api/agones/predicates.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { PODS } from "#api/core/resources.ts";
+import { isNotFound, isUnavailable, type StatusError, unlessGone } from "#api/meta/status.ts";
+import { StadionError } from "#client/errors.ts";
+import { pathOf } from "#kube/resource.ts";
+import type { Connection } from "#local/connection.ts";
+import type { Outage } from "../outage.ts";
+import type { Session } from "../session.ts";
+import { printLines } from "./print-lines.ts";
+
+export interface LogOptions {
+  readonly namespace: string;
+  readonly selector?: string;
+  readonly container?: string;
+  readonly follow?: boolean;
+  readonly previous?: boolean;
+  readonly tail?: number;
+}
+
+export interface LogContext {
+  readonly connection: Connection;
+  readonly session: Session;
+  readonly options: LogOptions;
+  readonly signal: AbortSignal;
+  readonly outage: Outage;
+}
+
+/**
+ * Starts each line with `prefix`. Waits for a node agent that is not responding yet. A followed log reconnects after a
+ * connection loss, and skips the lines written in between.
+ */
+export async function copyLog(context: LogContext, name: string, prefix = ""): Promise<void> {
+  const { connection, session, options, signal, outage } = context;
+  const { terminal, kubernetes } = session;
+  const query = {
+    container: options.container ?? (kubernetes && (await gameContainer(context, name))),
+    follow: options.follow ? "true" : undefined,
+    previous: options.previous ? "true" : undefined,
+    includeEnded: kubernetes ? undefined : "true",
+  };
+  const path = pathOf(PODS, options.namespace, name, "log");
+  let tailLines = options.tail === undefined ? undefined : String(options.tail);
+  for (let opened = false; ; ) {
+    try {
+      const chunks = await connection.transport.text({ method: "GET", path, query: { ...query, tailLines }, signal });
+      if (opened) terminal.err(`Resumed the log of ${name}; lines written while disconnected are not shown.`);
+      opened = true;
+      outage.over();
+      await printLines(chunks, terminal, prefix);
+      return;
+    } catch (error) {
+      if (isNotFound(error)) throw await withoutProcess(context, name, error);
+      const broke = opened && options.follow;
+      if (!broke && !isUnavailable(error)) throw error;
+      await outage.waitToRetry(error);
+      if (signal.aborted) return;
+      if (opened) tailLines = "0";
+    }
+  }
+}
+
+/** Kubernetes needs a container's name when a Pod has several. */
+async function gameContainer({ connection, options }: LogContext, name: string): Promise<string | undefined> {
+  const pod = await unlessGone(connection.client.get(PODS, options.namespace, name));
+  return pod?.metadata.annotations?.[CONTAINER_ANNOTATION];
+}
+
+/** Explains why no log is available. */
+async function withoutProcess(
+  { connection: { client }, session, options: { namespace } }: LogContext,
+  name: string,
+  cause: StatusError,
+): Promise<unknown> {
+  try {
+    const server = await client.get(GAMESERVERS, namespace, name);
+    if (isDevelopment(server))
+      return new StadionError(
+        "Refused",
+        `game server ${name} was started manually, for example with "npx stadion dev": its output is in the terminal where it runs`,
+        { cause },
+      );
+    const { status } = server;
+    return new StadionError(
+      "Refused",
+      `game server ${name} has no process (state ${status?.state ?? "none yet"}): run "${session.commandPrefix} get events -n ${namespace}" for details`,
+      { cause },
+    );
+  } catch (error) {
+    if (!isNotFound(error)) return error;
+    const why = session.kubernetes ? "Kubernetes deletes a log with its Pod" : "no log is kept under that name";
+    return new StadionError(
+      "Refused",
+      `game server ${name} not found in namespace ${namespace} (${why}): run "${session.commandPrefix} get gameservers -n ${namespace}" to list game servers`,
+      { cause },
+    );
+  }
+}

@@ -1,0 +1,61 @@
+import { expect, test } from "vitest";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { PODS } from "#api/core/resources.ts";
+import { notFound } from "#api/meta/status.ts";
+import { fleetManifest, gameServer, openCommandLine } from "#tests/command-line/command-line.ts";
+
+async function openFleet() {
+  const cli = await openCommandLine({
+    podLogs: {
+      open: async ({ pod, ended }) => {
+        if (ended && !cli.agent.ended.some(({ name }) => name === pod)) throw notFound("", "pods", pod);
+        return (async function* () {
+          yield Buffer.from(`${ended ? "kept" : "live"}\n`);
+        })();
+      },
+    },
+  });
+  await cli.server.make("/apis/agones.dev/v1/namespaces/default/fleets", fleetManifest("arena", 0));
+  const addServer = (name: string, fleet = "arena") =>
+    cli.client.create(GAMESERVERS, gameServer(name, { "agones.dev/fleet": fleet }));
+  const addPod = (name: string) =>
+    cli.client.create(PODS, {
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata: { name, namespace: "default" },
+      spec: { nodeName: "n", containers: [{ name: "game", image: "i" }] },
+    });
+  return { ...cli, addServer, addPod };
+}
+
+test("logs fleet/NAME prints the last failure, then the servers that have a log", async () => {
+  const { run, agent, addServer, addPod } = await openFleet();
+  for (const name of ["a", "starting"]) await addServer(name);
+  await addServer("b", "other");
+  for (const name of ["a", "b"]) await addPod(name);
+  agent.ended = [
+    { namespace: "default", fleet: "arena", name: "completed", kind: "match" },
+    { namespace: "other", fleet: "arena", name: "elsewhere", kind: "failed" },
+    { namespace: "default", fleet: "arena", name: "crashed", kind: "failedMatch" },
+    { namespace: "default", fleet: "arena", name: "earlier", kind: "failed" },
+  ];
+  expect(await run("logs fleet/arena")).toEqual({
+    code: 0,
+    out: "[crashed] kept\n[a] live",
+    err: expect.stringMatching(/that failed is crashed\.\nSkipping starting: .*has no process/),
+  });
+  expect(await run("logs fleet/nope")).toMatchObject({ code: 1, err: expect.stringContaining("fleet nope not found") });
+});
+
+test("logs fleet/NAME --follow adds servers that start later", async () => {
+  const { start, addServer, addPod } = await openFleet();
+  await addPod("a");
+  await addServer("a");
+  const running = start("logs fleet/arena -f");
+  await expect.poll(() => running.out).toEqual(["[a] live"]);
+  await addServer("b");
+  await addPod("b");
+  await expect.poll(() => running.out, { timeout: 5000 }).toEqual(["[a] live", "[b] live"]);
+  running.ctrlC();
+  expect(await running.ended).toMatchObject({ code: 0, err: "" });
+});

@@ -1,0 +1,41 @@
+import { Readable } from "node:stream";
+import { expect, test } from "vitest";
+import { printLines } from "./logs/print-lines.ts";
+import { createTerminal } from "./terminal.ts";
+
+function stream(isTTY: boolean) {
+  const written: Buffer[] = [];
+  return {
+    isTTY,
+    write: (data: string | Uint8Array) => written.push(Buffer.from(data)),
+    bytes: () => Buffer.concat(written),
+  };
+}
+
+test.each([
+  ["\x1b[1;31mred\x1b[0m\r", "red"],
+  ["\x1b]0;title\x07", "\\x1b]0;title\\x07"],
+  ["\x1b[2J\u009b6n", "\\x1b[2J\\x9b6n"],
+  ["\x1b\x1b[0m[2J", "\\x1b[2J"],
+  ["real\rfake\b\x7f", "real\\x0dfake\\x08\\x7f"],
+  ["é\t日本\r\nnext", "é\t日本\nnext"],
+])("a terminal gets %j as %j", (text, shown) => {
+  const [out, err] = [stream(true), stream(true)];
+  const terminal = createTerminal(out, err);
+  terminal.out(text);
+  terminal.err(text);
+  expect([String(out.bytes()), String(err.bytes())]).toEqual([`${shown}\n`, `${shown}\n`]);
+});
+
+test("a log reaches a pipe unchanged and a terminal without control characters, however it is split", async () => {
+  const log = Buffer.concat([Buffer.from("\ufeff日本\x1b[2J\r\n"), Uint8Array.from({ length: 256 }, (_, i) => i)]);
+  const print = async (isTTY: boolean) => {
+    const out = stream(isTTY);
+    await printLines(Readable.from([...log].map((byte) => Buffer.of(byte))), createTerminal(out, out), "");
+    return out.bytes();
+  };
+  expect(await print(false)).toEqual(Buffer.concat([log, Buffer.from("\n")]));
+  const shown = String(await print(true));
+  expect(shown).toContain("日本\\x1b[2J\n");
+  expect(shown.replace(/[\n\t]/g, "")).not.toMatch(/\p{Cc}/u);
+});
