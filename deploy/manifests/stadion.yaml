@@ -660,6 +660,8 @@ spec:
               value: "8443"
             - name: HTTP_UNALLOCATED_STATUS_CODE
               value: "429"
+            - name: LEAVING_TAINTS
+              value: "karpenter.sh/disrupted,karpenter.sh/disruption,ToBeDeletedByClusterAutoscaler,aws-node-termination-handler/rebalance-recommendation,aws-node-termination-handler/scheduled-maintenance"
             - name: LOG_LEVEL
               value: "info"
             - name: PROMETHEUS_EXPORTER
@@ -668,6 +670,8 @@ spec:
               value: "18s"
             - name: REMOTE_ALLOCATION_TIMEOUT
               value: "10s"
+            - name: TERMINATION_TAINTS
+              value: "aws-node-termination-handler/spot-itn=2m,aws-node-termination-handler/asg-lifecycle-termination,cloud.google.com/impending-node-termination"
             - name: TOTAL_REMOTE_ALLOCATION_TIMEOUT
               value: "30s"
           startupProbe:
@@ -796,6 +800,8 @@ spec:
               value: "8080"
             - name: LEADER_ELECTION
               value: "true"
+            - name: LEAVING_TAINTS
+              value: "karpenter.sh/disrupted,karpenter.sh/disruption,ToBeDeletedByClusterAutoscaler,aws-node-termination-handler/rebalance-recommendation,aws-node-termination-handler/scheduled-maintenance"
             - name: LOG_LEVEL
               value: "info"
             - name: MAX_CREATION_PARALLELISM
@@ -830,6 +836,8 @@ spec:
               value: "0"
             - name: SIDECAR_REQUESTS_RATE_LIMIT
               value: "500ms"
+            - name: TERMINATION_TAINTS
+              value: "aws-node-termination-handler/spot-itn=2m,aws-node-termination-handler/asg-lifecycle-termination,cloud.google.com/impending-node-termination"
           startupProbe:
             httpGet: {path: /live, port: 8080}
             periodSeconds: 1
@@ -944,6 +952,8 @@ spec:
               value: ""
             - name: HTTP_PORT
               value: "8080"
+            - name: LEAVING_TAINTS
+              value: "karpenter.sh/disrupted,karpenter.sh/disruption,ToBeDeletedByClusterAutoscaler,aws-node-termination-handler/rebalance-recommendation,aws-node-termination-handler/scheduled-maintenance"
             - name: LOG_LEVEL
               value: "info"
             - name: NUM_WORKERS
@@ -952,6 +962,8 @@ spec:
               value: "true"
             - name: READINESS_SHUTDOWN_DURATION
               value: "18s"
+            - name: TERMINATION_TAINTS
+              value: "aws-node-termination-handler/spot-itn=2m,aws-node-termination-handler/asg-lifecycle-termination,cloud.google.com/impending-node-termination"
             - name: WEBHOOK_PORT
               value: "8081"
           startupProbe:

@@ -2,6 +2,7 @@
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
+import type { NodeTaints } from "#api/agones/leaving-node.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
 import type { Client } from "#kube/client.ts";
@@ -47,14 +48,18 @@ export function allocatorOver(engine: AllocationEngine, options: AllocatorOption
 
 /** An allocator with an engine and caches of its own. */
 export function wireAllocator(
-  options: AllocatorOptions & Pick<EngineOptions, "maxWrites" | "random"> & { readonly cacheMetrics?: CacheMetrics },
+  options: AllocatorOptions &
+    Pick<EngineOptions, "maxWrites" | "random"> & {
+      readonly cacheMetrics?: CacheMetrics;
+      readonly taints?: NodeTaints;
+    },
 ): WiredAllocator {
   const { client, gates, metrics, maxWrites, random, clock, log } = options;
   const cache = { clock, log, random, metrics: options.cacheMetrics };
   const gameServers = createInformer(client, GAMESERVERS, { ...cache, transform: shareEqualParts<GameServer>() });
   const nodes = createInformer(client, NODES, { ...cache, transform: trimNode });
   const weightedSets = createInformer(client, GAMESERVERSETS, { ...cache, labelSelector: ALLOCATION_WEIGHT_LABEL });
-  const nodeCounts = new NodeCounts();
+  const nodeCounts = new NodeCounts(options.taints);
   nodeCounts.follow({ gameServers, nodes });
   const recorder = createEventRecorder(client, { component: "GameServerAllocation-Allocator", clock, log });
   const engine = new AllocationEngine({

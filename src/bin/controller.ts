@@ -21,6 +21,7 @@ import { logStartup } from "./wiring/first-lines.ts";
 import { openKubernetesSurface } from "./wiring/kubernetes-surface.ts";
 import { runProgram } from "./wiring/program.ts";
 import { CONTROLLER } from "./wiring/settings-kubernetes.ts";
+import { nodeTaints } from "./wiring/settings-nodes.ts";
 import { sidecarResources } from "./wiring/sidecar-resources.ts";
 import { version } from "./wiring/version.ts";
 
@@ -56,6 +57,7 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
     ranges,
     portSetting: "a wider range from --min-port to --max-port",
     workers: config.numWorkers,
+    taints: nodeTaints(config),
     pod: {
       version,
       product,

@@ -1,4 +1,5 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import type { NodeTaints } from "#api/agones/leaving-node.ts";
 import type { PodOptions } from "#api/agones/pod.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -36,6 +37,7 @@ export interface ControllersOptions {
   readonly pod: Omit<PodOptions, "gates">;
   readonly resolveService?: ResolveService;
   readonly limits?: GameServerSetLimits;
+  readonly taints?: NodeTaints;
   readonly metrics?: {
     readonly queues: WorkQueueMetrics;
     readonly caches: CacheMetrics;
@@ -63,7 +65,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
   const cache = { clock, log, ...(metrics && { metrics: metrics.caches }) };
   const informers = createControllerInformers(client, cache);
   const autoscalers = createInformer(client, FLEETAUTOSCALERS, cache);
-  const nodeCounts = new NodeCounts();
+  const nodeCounts = new NodeCounts(options.taints);
   nodeCounts.follow(informers);
 
   const ports = new PortAllocator(options.ranges, { namedRanges: gates.PortRanges, product });

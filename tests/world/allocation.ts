@@ -5,6 +5,7 @@ import { AllocationEngine, type AllocationResult, type EngineOptions } from "#al
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { NODES } from "#api/core/resources.ts";
 import type { Store } from "#cluster/store/store.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
@@ -39,7 +40,8 @@ export class AllocationWorld {
     const cache = { clock, log: silentLogger, freeze: true };
     const gameServers = createInformer(watching(this.api.client), GAMESERVERS, cache);
     const nodeCounts = new NodeCounts();
-    gameServers.addHandler(nodeCounts);
+    const nodes = createInformer(watching(this.api.client), NODES, cache);
+    nodeCounts.follow({ gameServers, nodes });
     const client = disturb(this.api.client);
     const engine = new AllocationEngine({
       client,
@@ -52,6 +54,7 @@ export class AllocationWorld {
       ...options,
     });
     void gameServers.run(this.#stop.signal);
+    void nodes.run(this.#stop.signal);
     await gameServers.ready();
     return engine;
   }

@@ -34,6 +34,7 @@ const OPTIONAL_VALUES: readonly (readonly [RegExp, JsonObject])[] = [
 
 const STRING = { type: "string" };
 const PORT = { type: "integer", minimum: 1, maximum: 65535 };
+const TAINT_KEY = "([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?";
 const QUANTITY = {
   type: ["string", "number"],
   minimum: 0,
@@ -75,6 +76,8 @@ const RULES: readonly (readonly [RegExp, JsonObject])[] = [
   [/\.(name|portName)$/, matching("^[a-z0-9]([a-z0-9._/-]*[a-z0-9])?$")],
   [/\.namespaces$/, { ...listOf(matching("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$")), uniqueItems: true }],
   [/\.selectableFields$/, { ...listOf(matching("^(\\.[A-Za-z]+)+$")), uniqueItems: true, maxItems: 8 }],
+  [/\.leavingTaints$/, listOf(matching(`^${TAINT_KEY}$`))],
+  [/\.terminationTaints$/, listOf(matching(`^${TAINT_KEY}(=([0-9]+[smh])+)?$`))],
   [/\.allocatorHosts$/, listOf(matching("^[A-Za-z0-9*.:-]+$"))],
   [/\.loadBalancerIP$/, matching("^$|^([0-9]{1,3}\\.){3}[0-9]{1,3}$|^[0-9a-fA-F]*:[0-9a-fA-F:.]+$")],
   [/\.loadBalancerSourceRanges$/, listOf(matching("^[0-9a-fA-F.:]+/[0-9]+$"))],

@@ -22,6 +22,20 @@ stadion:
     priorityClassName: ""
     nodeSelector: {}
     tolerations: [{operator: Exists}]
+  # See docs/guides/nodes.md.
+  nodes:
+    # Keys of taints that mean a node will be removed once its Pods have ended.
+    leavingTaints:
+      - karpenter.sh/disrupted
+      - karpenter.sh/disruption
+      - ToBeDeletedByClusterAutoscaler
+      - aws-node-termination-handler/rebalance-recommendation
+      - aws-node-termination-handler/scheduled-maintenance
+    # Taints that mean a node will stop regardless. KEY, or KEY=NOTICE if the time until then is known.
+    terminationTaints:
+      - aws-node-termination-handler/spot-itn=2m
+      - aws-node-termination-handler/asg-lifecycle-termination
+      - cloud.google.com/impending-node-termination
   monitoring:
     # A ConfigMap of Grafana dashboards.
     dashboards: {enabled: false, labels: {grafana_dashboard: "1"}}

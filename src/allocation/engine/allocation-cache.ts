@@ -1,6 +1,8 @@
 import type { GameServer } from "#api/agones/gameserver.ts";
+import type { NodeAvailability } from "#api/agones/leaving-node.ts";
 import { isNewerVersion } from "#api/meta/resource-version.ts";
 import type { CandidateIndex } from "./candidate-index.ts";
+import { deleteFrom } from "./selector-watches.ts";
 
 /** With the value `true`, several allocations of a server may be committed in one write. */
 export const MERGE_ANNOTATION = "stadion.dev/merge-allocations";
@@ -12,6 +14,8 @@ export interface Entry {
   projected: GameServer | undefined;
   /** The version that is in the index. */
   indexed: GameServer | undefined;
+  /** The availability of its node when that version was indexed. */
+  indexedAs: NodeAvailability;
   /** Consecutive writes that failed. */
   failures: number;
   /** Until this monotonic time, other matching servers are preferred. */
@@ -27,9 +31,22 @@ export interface Entry {
 export class AllocationCache {
   readonly index: CandidateIndex;
   readonly #entries = new Map<string | undefined, Entry>();
+  readonly #byNode = new Map<string, Set<Entry>>();
+  readonly #availabilityOf: (node: string) => NodeAvailability;
 
-  constructor(index: CandidateIndex) {
+  constructor(index: CandidateIndex, availabilityOf: (node: string) => NodeAvailability = () => "Available") {
     this.index = index;
+    this.#availabilityOf = availabilityOf;
+  }
+
+  /** The availability of the server's node. */
+  availabilityOf(server: GameServer): NodeAvailability {
+    return this.#availabilityOf(nodeOf(server));
+  }
+
+  /** Call when the availability of a node has changed. */
+  nodeChanged(node: string): void {
+    for (const entry of this.#byNode.get(node) ?? []) this.#reindex(entry);
   }
 
   entryOf({ metadata }: GameServer): Entry | undefined {
@@ -46,7 +63,17 @@ export class AllocationCache {
   observe(server: GameServer): boolean {
     let entry = this.entryOf(server);
     if (entry && !isNewerVersion(server, entry.server)) return false;
-    entry ??= { server, projected: undefined, indexed: undefined, failures: 0, avoidUntil: 0, recorded: undefined };
+    if (entry && nodeOf(entry.server) !== nodeOf(server)) deleteFrom(this.#byNode, nodeOf(entry.server), entry);
+    entry ??= {
+      server,
+      projected: undefined,
+      indexed: undefined,
+      indexedAs: "Available",
+      failures: 0,
+      avoidUntil: 0,
+      recorded: undefined,
+    };
+    this.#byNode.getOrInsertComputed(nodeOf(server), () => new Set()).add(entry);
     entry.server = server;
     this.#entries.set(server.metadata.uid, entry);
     this.#reindex(entry);
@@ -56,7 +83,9 @@ export class AllocationCache {
   delete(server: GameServer): void {
     const entry = this.entryOf(server);
     this.#entries.delete(server.metadata.uid);
-    if (entry) this.#reindex(entry);
+    if (!entry) return;
+    deleteFrom(this.#byNode, nodeOf(entry.server), entry);
+    this.#reindex(entry);
   }
 
   /** Sets or clears the projected state. */
@@ -66,11 +95,14 @@ export class AllocationCache {
   }
 
   #reindex(entry: Entry): void {
-    const { server, projected, indexed } = entry;
+    const { server, projected, indexed, indexedAs } = entry;
     const available = !projected || projected.metadata.annotations?.[MERGE_ANNOTATION] === "true";
     entry.indexed = available && this.entryOf(server) === entry ? (projected ?? server) : undefined;
-    if (entry.indexed === indexed) return;
-    if (indexed) this.index.remove(indexed);
-    if (entry.indexed) this.index.add(entry.indexed);
+    entry.indexedAs = this.availabilityOf(server);
+    if (entry.indexed === indexed && entry.indexedAs === indexedAs) return;
+    if (indexed) this.index.remove(indexed, indexedAs);
+    if (entry.indexed) this.index.add(entry.indexed, entry.indexedAs);
   }
 }
+
+const nodeOf = ({ status }: GameServer): string => status?.nodeName ?? "";

@@ -1,5 +1,6 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
+import type { NodeAvailability } from "#api/agones/leaving-node.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { Bucket, type Query } from "./bucket.ts";
 import type { RankingContext } from "./ranking.ts";
@@ -24,6 +25,16 @@ export function labelTerms(scope: string, labels: Readonly<Record<string, string
   return terms;
 }
 
+/** Servers on leaving and NotReady nodes have scopes of their own, so that a normal search never visits them. */
+const LAST_RESORT = "last resort ";
+
+/** The same selector, for the servers on leaving and NotReady nodes. */
+export const asLastResort = (selector: CompiledSelector): CompiledSelector => ({
+  ...selector,
+  scope: LAST_RESORT + selector.scope,
+  labels: selector.labels.map((term) => LAST_RESORT + term),
+});
+
 const NO_SERVERS: ReadonlySet<GameServer> = new Set();
 
 /** The Ready and Allocated servers, in one bucket for each namespace, state and fleet, and by label. */
@@ -38,8 +49,8 @@ export class CandidateIndex {
     this.context = context;
   }
 
-  add(server: GameServer): void {
-    const scope = scopeOf(server);
+  add(server: GameServer, node: NodeAvailability = "Available"): void {
+    const scope = scopeOf(server, node);
     if (!scope) return;
     const fleets = this.#scopes.getOrInsert(scope, new Map());
     fleets.getOrInsertComputed(fleetOf(server), () => new Bucket(this.context)).add(server);
@@ -48,9 +59,9 @@ export class CandidateIndex {
     this.#watches.add(server, [scope, ...terms]);
   }
 
-  /** `server` must be the same object that was added. */
-  remove(server: GameServer): void {
-    const scope = scopeOf(server);
+  /** The arguments must be those of `add`. */
+  remove(server: GameServer, node: NodeAvailability = "Available"): void {
+    const scope = scopeOf(server, node);
     if (!scope) return;
     const fleets = this.#scopes.get(scope);
     const bucket = fleets?.get(fleetOf(server));
@@ -80,10 +91,15 @@ export class CandidateIndex {
   }
 
   /**
-   * Calls `listener` whenever a matching server is added, until `unwatch`. The listener must not use the index.
+   * Calls `listener` whenever a matching server is added, even as a last resort, until `unwatch`. The listener must not use the index.
    * `track` costs one search now, and makes later ones cheap while the selector has few matches.
    */
   watch(selector: CompiledSelector, listener: () => void, track: boolean): void {
+    this.#watch(selector, listener, track);
+    this.#watch(asLastResort(selector), listener, track);
+  }
+
+  #watch(selector: CompiledSelector, listener: () => void, track: boolean): void {
     const key = watchKey(selector);
     this.#watches.watch(key, this.#rarestLabel(selector) ?? selector.scope, selector.matches, listener);
     if (track && !this.#watches.matchesOf(key))
@@ -92,6 +108,7 @@ export class CandidateIndex {
 
   unwatch(selector: CompiledSelector, listener: () => void): void {
     this.#watches.unwatch(watchKey(selector), listener);
+    this.#watches.unwatch(LAST_RESORT + watchKey(selector), listener);
   }
 
   /** Call when the counts of a node have changed. */
@@ -117,8 +134,9 @@ export const fleetOf = ({ metadata }: KubeObject): string => metadata.labels?.[F
 /** `namespace/fleet` of a server or set. */
 export const fleetKey = (object: KubeObject): string => `${object.metadata.namespace}/${fleetOf(object)}`;
 
-function scopeOf({ metadata, status }: GameServer): string | undefined {
+function scopeOf({ metadata, status }: GameServer, node: NodeAvailability): string | undefined {
   const state = status?.state;
-  if (metadata.deletionTimestamp || (state !== "Ready" && state !== "Allocated")) return undefined;
-  return scopeName(metadata.namespace, state);
+  if (node === "Unavailable" || metadata.deletionTimestamp || (state !== "Ready" && state !== "Allocated"))
+    return undefined;
+  return (node === "LastResort" ? LAST_RESORT : "") + scopeName(metadata.namespace, state);
 }

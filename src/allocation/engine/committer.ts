@@ -38,15 +38,17 @@ export class Committer {
 
   /** Settles the requests that succeeded or failed for good, and returns those that must select again. */
   async commit(entry: Entry, tickets: readonly Ticket[], onFailure: () => void): Promise<Ticket[]> {
-    const { clock, gates, limiter } = this.#options;
+    const { cache, clock, gates, limiter } = this.#options;
     const base = entry.server;
+    const node = cache.availabilityOf(base);
     const attempts = await prepare(tickets, base);
+    const isOutdated = entry.server !== base || node === "Unavailable" || cache.availabilityOf(base) !== node;
     const retry: Ticket[] = [];
     const steps: Step[] = [];
     for (const ticket of tickets) {
       if (ticket.beforeWrite && !attempts.has(ticket)) continue;
       const server = steps.at(-1)?.gameServer ?? base;
-      if (!limiter.isWanted(ticket) || entry.server !== base || !matchesTicket(ticket, server)) retry.push(ticket);
+      if (!limiter.isWanted(ticket) || isOutdated || !matchesTicket(ticket, server)) retry.push(ticket);
       else steps.push({ ticket, ...applyAllocation(server, ticket.spec, clock.now(), gates) });
     }
     if (entry.server !== base) this.#countFailure(entry);

@@ -1,17 +1,17 @@
 import type { GameServer } from "#api/agones/gameserver.ts";
+import type { NodeAvailability } from "#api/agones/leaving-node.ts";
 import { applyAllocation } from "#api/allocation/apply.ts";
-import { explainSelector } from "#api/allocation/explain.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
-import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/entries-size.ts";
 import type { NodeCounts } from "#views/node-counts.ts";
 import { type AllocationError, notUpdated, tooMany } from "../allocation-error.ts";
 import type { Entry } from "./allocation-cache.ts";
 import { Batch } from "./batch.ts";
-import { type CompiledSelector, fleetKey } from "./candidate-index.ts";
+import { asLastResort, type CompiledSelector, fleetKey } from "./candidate-index.ts";
 import { Committer, type CommitterOptions } from "./committer.ts";
+import { explainTicket } from "./explain-ticket.ts";
 import type { Matcher } from "./ranking.ts";
 import { select } from "./select.ts";
-import { matchesTicket, type Ticket } from "./ticket.ts";
+import { fits, matchesTicket, type Ticket } from "./ticket.ts";
 import { type Need, TicketQueue, type TicketQueueOptions } from "./ticket-queue.ts";
 import type { TieBreaker } from "./tie-breaker.ts";
 import type { VersionWeights } from "./version-weights.ts";
@@ -23,6 +23,12 @@ export interface DispatcherOptions extends CommitterOptions, Pick<TicketQueueOpt
   readonly weights: VersionWeights;
   readonly isLiving: Matcher;
   readonly random: () => number;
+}
+
+interface Selected {
+  readonly server: GameServer;
+  /** It must finish a write first. */
+  readonly busy: boolean;
 }
 
 /** Assigns requests to servers, with at most one write in flight for each server. */
@@ -69,8 +75,8 @@ export class Dispatcher {
   /** What the request would get now. */
   preview(ticket: Ticket): AllocationResult {
     const { clock, gates } = this.#options;
-    this.#explain(ticket);
     const server = this.#select(ticket)?.server;
+    this.#explain(ticket, server);
     if (!server) return { state: "UnAllocated" };
     return { state: "Allocated", gameServer: applyAllocation(server, ticket.spec, clock.now(), gates).gameServer };
   }
@@ -115,7 +121,7 @@ export class Dispatcher {
       if (limiter.isStuck(fleetKey(entry.server))) return "write";
       if (!limiter.canStart(ticket)) return "turn";
     }
-    if (ticket.spec.explain) this.#explain(ticket);
+    if (ticket.spec.explain) this.#explain(ticket, selected.server);
     this.#assign(ticket, entry, selected.server);
     return undefined;
   }
@@ -143,22 +149,30 @@ export class Dispatcher {
     return tooMany(`requests for the API server to serve this one in time: ${advice}`);
   }
 
-  /** The server for the first selector that matches any. `busy` means that it must finish a write first. */
-  #select(ticket: Ticket): { readonly server: GameServer; readonly busy: boolean } | undefined {
-    for (const selector of ticket.selectors) {
-      const server = this.#available(ticket, selector);
+  /** Leaving and NotReady nodes are considered only if no selector has a match elsewhere. */
+  #select(ticket: Ticket): Selected | undefined {
+    return this.#selectOn("Available", ticket) ?? this.#selectOn("LastResort", ticket);
+  }
+
+  /** The server for the first selector that matches any on such nodes. */
+  #selectOn(nodes: NodeAvailability, ticket: Ticket): Selected | undefined {
+    const { cache, weights } = this.#options;
+    const isThere: Matcher = (server) => cache.availabilityOf(server) === nodes;
+    for (const each of ticket.selectors) {
+      const selector = nodes === "LastResort" ? asLastResort(each) : each;
+      const server = this.#available(ticket, selector, isThere);
       if (server) {
-        const weighted = selector.state === "Ready" && this.#options.weights.redirect(ticket, selector, server);
-        return { server: (weighted && this.#available(ticket, weighted)) || server, busy: false };
+        const weighted = selector.state === "Ready" && weights.redirect(ticket, selector, server);
+        return { server: (weighted && this.#available(ticket, weighted, isThere)) || server, busy: false };
       }
-      const projected = this.#busyMatch(ticket, selector);
+      const projected = this.#busyMatch(ticket, selector, isThere);
       if (projected) return { server: projected, busy: true };
     }
     return undefined;
   }
 
   /** A server that will match the selector once its write has ended. */
-  #busyMatch(ticket: Ticket, selector: CompiledSelector, also: Matcher = () => true): GameServer | undefined {
+  #busyMatch(ticket: Ticket, selector: CompiledSelector, also: Matcher): GameServer | undefined {
     if (selector.state !== "Allocated") return undefined;
     for (const { projected } of this.#busy.keys()) {
       if (projected?.metadata.namespace !== ticket.namespace) continue;
@@ -167,11 +181,12 @@ export class Dispatcher {
     return undefined;
   }
 
-  #available(ticket: Ticket, selector: CompiledSelector): GameServer | undefined {
+  #available(ticket: Ticket, selector: CompiledSelector, isThere: Matcher): GameServer | undefined {
     const { cache, clock, isLiving, limiter, random, ties } = this.#options;
     // Queueing behind a write of this replica is cheaper than a conflict with a write of another.
     const staysInShare =
-      ties?.hasCompetition(clock.monotonic()) && this.#busyMatch(ticket, selector, (server) => ties.isOwn(server));
+      ties?.hasCompetition(clock.monotonic()) &&
+      this.#busyMatch(ticket, selector, (server) => isThere(server) && ties.isOwn(server));
     // The next servers in the shares of busy replicas may be taken already.
     const canSkip = selector.state === "Ready" && selector.preference.priorities.length === 0;
     let contested = (canSkip && ties?.contested(clock.monotonic(), limiter.running)) || 0;
@@ -191,7 +206,13 @@ export class Dispatcher {
 
   /** True if a server matches whose write may still fail. Refusing the request now could be wrong. */
   #mayBeReleased(ticket: Ticket): boolean {
-    return this.#busy.keys().some(({ server }) => matchesTicket(ticket, server) && fits(ticket, server));
+    const { cache } = this.#options;
+    return this.#busy
+      .keys()
+      .some(
+        ({ server }) =>
+          matchesTicket(ticket, server) && fits(ticket, server) && cache.availabilityOf(server) !== "Unavailable",
+      );
   }
 
   #assign(ticket: Ticket, entry: Entry, server: GameServer): void {
@@ -232,25 +253,7 @@ export class Dispatcher {
     this.drain();
   }
 
-  #explain(ticket: Ticket): void {
-    const { cache, gates, isLiving } = this.#options;
-    const servers = cache.serversIn(ticket.namespace);
-    const extra = [
-      { clause: "not being deleted", matches: ({ metadata }: GameServer) => !metadata.deletionTimestamp },
-      { clause: "process is running", matches: isLiving },
-      { clause: "accepts the update", matches: (server: GameServer) => fits(ticket, server) },
-    ];
-    ticket.explanation = (ticket.spec.selectors ?? []).map((selector) =>
-      explainSelector(selector, servers, gates, extra),
-    );
+  #explain(ticket: Ticket, selected?: GameServer): void {
+    ticket.explanation = explainTicket(ticket, selected && this.#options.cache.availabilityOf(selected), this.#options);
   }
-}
-
-/** Once a server has rejected a request, sizes are checked in advance so that a full fleet does not cost a write for each server. */
-function fits({ unfit, spec }: Ticket, { metadata }: GameServer): boolean {
-  if (!unfit) return true;
-  return (
-    !unfit.has(metadata.uid) &&
-    entriesBytes({ ...metadata.annotations, ...spec.metadata?.annotations }) <= ANNOTATIONS_MAX_BYTES
-  );
 }

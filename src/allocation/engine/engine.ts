@@ -103,7 +103,7 @@ export class AllocationEngine {
     const nextMark = (): string => `${replica}.${(++serial).toString(36)}`;
     const ties = options.replicated ? new TieBreaker(replica) : undefined;
     const index = new CandidateIndex({ nodes: nodeCounts.counts, tieRank: ties?.rank });
-    const cache = new AllocationCache(index);
+    const cache = new AllocationCache(index, (node) => nodeCounts.availabilityOf(node));
     const limiter = new WriteLimiter(options.maxWrites ?? DEFAULT_MAX_WRITES, clock);
     const weights = new VersionWeights(random);
     const dispatcher = new Dispatcher({
@@ -132,6 +132,10 @@ export class AllocationEngine {
     };
     options.weightedSets?.addHandler(weights);
     nodeCounts.subscribe((node) => index.nodeChanged(node));
+    nodeCounts.subscribeToAvailability((node) => {
+      cache.nodeChanged(node);
+      dispatcher.drain();
+    });
     gameServers.addHandler({ add: observe, update: observe, delete: (server) => cache.delete(server) });
   }
 
@@ -141,7 +145,7 @@ export class AllocationEngine {
     { spec = {} }: GameServerAllocation,
     options: AllocateOptions = {},
   ): Promise<AllocationResult> {
-    const { gameServers, living } = this.#options;
+    const { gameServers, living, nodeCounts } = this.#options;
     const waits = spec.waitSeconds ? 1 : 0;
     if (this.#pending >= MAX_PENDING_REQUESTS)
       throw tooMany(`concurrent requests: the limit is ${MAX_PENDING_REQUESTS}`);
@@ -152,6 +156,7 @@ export class AllocationEngine {
     try {
       const ticket = this.#ticket(namespace, spec, options);
       if (!gameServers.synced) await gameServers.ready();
+      if (nodeCounts.syncing) await nodeCounts.syncing;
       if (living) await living.heard();
       const result = options.dryRun ? this.#context.dispatcher.preview(ticket) : await this.#commit(ticket);
       return ticket.explanation ? { ...result, explanation: ticket.explanation } : result;

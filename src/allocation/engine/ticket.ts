@@ -1,6 +1,7 @@
 import type { GameServer } from "#api/agones/gameserver.ts";
 import type { GameServerAllocationSpec, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
+import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/entries-size.ts";
 import type { CompiledSelector } from "./candidate-index.ts";
 
 /** An allocation request in progress. Times are monotonic milliseconds. */
@@ -45,3 +46,12 @@ export const matchesTicket = ({ namespace, selectors }: Ticket, server: GameServ
   server.metadata.namespace === namespace &&
   !server.metadata.deletionTimestamp &&
   selectors.some(({ matches }) => matches(server));
+
+/** Once a server has rejected a request, sizes are checked in advance so that a full fleet does not cost a write for each server. */
+export function fits({ unfit, spec }: Ticket, { metadata }: GameServer): boolean {
+  if (!unfit) return true;
+  return (
+    !unfit.has(metadata.uid) &&
+    entriesBytes({ ...metadata.annotations, ...spec.metadata?.annotations }) <= ANNOTATIONS_MAX_BYTES
+  );
+}

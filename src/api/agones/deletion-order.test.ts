@@ -96,3 +96,17 @@ describe("deletion order, Distributed", () => {
     ]);
   });
 });
+
+test.each(["Packed", "Distributed"] as const)(
+  "%s: leaving nodes are emptied right after unscheduled servers",
+  (strategy) => {
+    const leaving = new Map([...counts, ["busy", { ready: 3, allocated: 4, avoided: true }]]);
+    const servers = [
+      server("a", "calm"),
+      server("b", "calm", "Scheduled"),
+      server("c", "busy"),
+      server("d", "", "Starting"),
+    ];
+    expect(names(deletionOrder(strategy, [], servers, leaving))).toEqual(["d", "c", "b", "a"]);
+  },
+);

@@ -2,6 +2,7 @@
 import type { FeatureGates } from "../agones/feature-gates.ts";
 import type { GameServer } from "../agones/gameserver.ts";
 import type { GameServerSelector, SelectorExplanation } from "./gameserverallocation.ts";
+import { MAX_EXPLAIN_TESTS } from "./limits.ts";
 import { selectorMatcher } from "./match.ts";
 
 export interface Clause {
@@ -13,22 +14,33 @@ export interface Clause {
 export const selectorClauses = (selector: GameServerSelector, gates: FeatureGates): Clause[] =>
   splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) }));
 
-/** Applies the selector's clauses in order, then `extra`. A server is counted under the first clause that it fails. */
-export function explainSelector(
-  selector: GameServerSelector,
+/**
+ * Applies each selector's clauses in order, then `extra`. A server is counted under the first clause that it fails. Selectors
+ * that would exceed `MAX_EXPLAIN_TESTS` are left out, so that a diagnosis cannot stall other allocations.
+ */
+export function explainSelectors(
+  selectors: readonly GameServerSelector[],
   servers: readonly GameServer[],
   gates: FeatureGates,
   extra: readonly Clause[] = [],
-): SelectorExplanation {
-  const own = selectorClauses(selector, gates);
-  let remaining = servers;
-  const apply = ({ clause, matches }: Clause) => {
-    const before = remaining.length;
-    remaining = remaining.filter(matches);
-    return { clause, removed: before - remaining.length };
-  };
-  const clauses = [...own.map(apply), ...extra.map(apply).filter(({ removed }) => removed > 0)];
-  return { candidates: servers.length, clauses, matched: remaining.length };
+): SelectorExplanation[] {
+  const explanation: SelectorExplanation[] = [];
+  let tests = 0;
+  for (const selector of selectors) {
+    const clauses = [];
+    let remaining = servers;
+    const own = selectorClauses(selector, gates);
+    for (const [position, { clause, matches }] of [...own, ...extra].entries()) {
+      const before = remaining.length;
+      tests += before;
+      if (tests > MAX_EXPLAIN_TESTS) return explanation;
+      remaining = remaining.filter(matches);
+      const removed = before - remaining.length;
+      if (position < own.length || removed > 0) clauses.push({ clause, removed });
+    }
+    explanation.push({ candidates: servers.length, clauses, matched: remaining.length });
+  }
+  return explanation;
 }
 
 /** One line for each selector. */

@@ -6,6 +6,8 @@ export const MAX_REQUEST_BYTES = 3 * 1024 * 1024;
 export const MAX_SELECTORS = 1000;
 /** Label, expression, counter and list conditions in all selectors together; also counter actions, and list actions. */
 export const MAX_CLAUSES = 10_000;
+/** Tests of one server against one condition that an explanation may take. */
+export const MAX_EXPLAIN_TESTS = 1_000_000;
 export const MAX_KEY_LENGTH = 255;
 /** Kubernetes ends a request after 60 seconds. The rest is left for the write. */
 export const MAX_WAIT_SECONDS = 50;

@@ -12,6 +12,7 @@ import type { HealthChecks } from "#runtime/health.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
 import type { KubernetesSurface } from "./kubernetes-surface.ts";
+import { nodeTaints, type TaintSettings } from "./settings-nodes.ts";
 
 interface Context {
   readonly surface: KubernetesSurface;
@@ -20,7 +21,7 @@ interface Context {
   readonly log: Logger;
 }
 
-interface EngineSettings {
+interface EngineSettings extends TaintSettings {
   readonly maxAllocationWrites: number;
   readonly remoteAllocationTimeout?: number;
   readonly totalRemoteAllocationTimeout?: number;
@@ -39,6 +40,7 @@ export function inProcessAllocator(
   return wireAllocator({
     ...context,
     client,
+    taints: nodeTaints(config),
     maxWrites: config.maxAllocationWrites,
     remoteTimeouts: {
       callMs: config.remoteAllocationTimeout ?? DEFAULT_REMOTE_TIMEOUTS.callMs,

@@ -5,6 +5,7 @@ import { DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
 import { boolean, duration, integer, number, oneOf, port, text } from "#runtime/config.ts";
 import { commonSettings } from "./settings-common.ts";
 import { gamePodSettings, nodeSdkHost } from "./settings-game-pods.ts";
+import { taintSettings } from "./settings-nodes.ts";
 
 const NO_EFFECT = "ignored; accepted for compatibility with Agones";
 
@@ -37,6 +38,7 @@ export const kubernetesSettings = {
     help: "sustained requests per second to the API server, for Events and for each API group",
   }),
   "api-server-qps-burst": integer({ default: 200, min: 1, help: "maximum burst of requests to the API server" }),
+  ...taintSettings,
   "prometheus-exporter": boolean({ default: true, help: "serve Prometheus metrics at /metrics" }),
   "stackdriver-exporter": boolean({ default: false, help: NO_EFFECT }),
   "stackdriver-labels": text({ default: "", help: NO_EFFECT }),

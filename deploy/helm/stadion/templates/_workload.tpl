@@ -47,6 +47,14 @@ nodeAffinity:
 API_SERVER_QPS: {{ (last .).apiServerQPS }}
 API_SERVER_QPS_BURST: {{ (last .).apiServerQPSBurst }}
 PROMETHEUS_EXPORTER: {{ (first .).Values.agones.metrics.prometheusEnabled }}
+{{- /* Missing after an upgrade with --reuse-values, which leaves the programs' defaults in effect. */}}
+{{- $nodes := (first .).Values.stadion.nodes | default dict }}
+{{- if hasKey $nodes "leavingTaints" }}
+LEAVING_TAINTS: {{ join "," $nodes.leavingTaints | quote }}
+{{- end }}
+{{- if hasKey $nodes "terminationTaints" }}
+TERMINATION_TAINTS: {{ join "," $nodes.terminationTaints | quote }}
+{{- end }}
 {{- end }}
 
 {{/* Variables of the two programs that serve allocations. Takes (list root componentValues). */}}

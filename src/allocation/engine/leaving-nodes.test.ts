@@ -1,0 +1,165 @@
+import { expect, test, vi } from "vitest";
+import type { GameServerSet } from "#api/agones/fleet.ts";
+import type { GameServer } from "#api/agones/gameserver.ts";
+import { explanationLines } from "#api/allocation/explain.ts";
+import { NODES } from "#api/core/resources.ts";
+import type { Client } from "#kube/client.ts";
+import type { InformerHandler } from "#kube/runtime/informer.ts";
+import {
+  nameOf,
+  names,
+  openAllocationWorld,
+  requestOf,
+  roomRequest,
+  serverOf,
+  sharedServer,
+} from "#tests/world/allocation.ts";
+import { cordon, restore, SPOT_TAINT, setReady, taint } from "#tests/world/node-changes.ts";
+import { Nodes } from "#tests/world/nodes.ts";
+import { CandidateIndex } from "./candidate-index.ts";
+
+const on = (nodeName: string, server: GameServer): GameServer => ({
+  ...server,
+  status: { ...server.status, nodeName },
+});
+
+async function open(servers: GameServer[], options = {}, disturb?: (client: Client) => Client) {
+  const world = await openAllocationWorld();
+  const { client } = world.api;
+  for (const node of ["node-1", "node-2"]) await new Nodes(client).add(node);
+  await world.make(...servers);
+  const engine = await world.engine(disturb, undefined, options);
+  const allocate = async (request = requestOf()) => {
+    await world.settle();
+    return nameOf(await engine.allocate("default", request));
+  };
+  const allocateMany = async (count: number, request = requestOf()) => {
+    const given = [];
+    while (given.length < count) given.push(await allocate(request));
+    return given;
+  };
+  return { world, client, engine, allocate, allocateMany };
+}
+
+/** Packed scheduling prefers node-1. */
+const usual = () => [serverOf("a"), serverOf("match", { state: "Allocated" }), on("node-2", serverOf("b"))];
+
+test.each([
+  ["cordoned", (client: Client) => cordon(client, "node-1"), "a"],
+  ["disrupted by Karpenter", (client: Client) => taint(client, "node-1", "karpenter.sh/disrupted"), "a"],
+  ["NotReady", (client: Client) => setReady(client, "node-1", "False"), "a"],
+  ["interrupted", (client: Client) => taint(client, "node-1", SPOT_TAINT), "UnAllocated"],
+  ["unreachable", (client: Client) => setReady(client, "node-1", "Unknown"), "UnAllocated"],
+  ["deleted", (client: Client) => client.delete(NODES, "", "node-1"), "UnAllocated"],
+])("a node that is %s comes last or not at all", async (_, change, last) => {
+  for (const scheduling of ["Packed", "Distributed"] as const) {
+    const { client, allocateMany } = await open(usual());
+    await change(client);
+    expect(await allocateMany(3, requestOf({ scheduling }))).toEqual(["b", last, "UnAllocated"]);
+  }
+});
+
+test("an engine that starts during a drain knows of it before its first allocation", async () => {
+  const { world, client } = await open(usual());
+  await taint(client, "node-1", SPOT_TAINT);
+  const slowNodes = (inner: Client): Client => ({
+    ...inner,
+    list: async (type, options) => {
+      if (type.plural === "nodes") await world.clock.sleep(500);
+      return inner.list(type, options);
+    },
+  });
+  const engine = await world.engine(undefined, slowNodes);
+  expect(nameOf(await world.until(engine.allocate("default", requestOf())))).toBe("b");
+});
+
+test("a later selector on a healthy node wins over free slots on a leaving node", async () => {
+  const merging = { "stadion.dev/merge-allocations": "true" };
+  const { client, allocateMany } = await open([sharedServer("shared", 2n, merging), on("node-2", serverOf("b"))]);
+  await cordon(client, "node-1");
+  const selectors = [...(roomRequest().spec?.selectors ?? []), { gameServerState: "Ready" }];
+  expect(await allocateMany(4, roomRequest({ selectors }))).toEqual(["b", "shared", "shared", "UnAllocated"]);
+});
+
+test("requests queue for a busy server on a healthy node instead of using a leaving node", async () => {
+  const { world, client, engine } = await open([sharedServer("a", 9n), on("node-2", sharedServer("b", 3n))]);
+  await cordon(client, "node-1");
+  await world.settle();
+  const results = await Promise.all(names(5).map(() => engine.allocate("default", roomRequest())));
+  expect(results.map(nameOf).sort()).toEqual(["a", "a", "b", "b", "b"]);
+});
+
+test("a canary's weight does not send a match to a leaving node", async () => {
+  const version = (name: string) =>
+    serverOf(name, {}, { "agones.dev/fleet": "arena", "agones.dev/gameserverset": name });
+  const labels = { "agones.dev/fleet": "arena", "stadion.dev/allocation-weight": "100" };
+  const addHandler = (handler: InformerHandler<GameServerSet>) =>
+    handler.add?.({ metadata: { name: "canary", namespace: "default", labels } } as unknown as GameServerSet);
+  const { client, allocateMany } = await open([version("canary"), on("node-2", version("stable"))], {
+    weightedSets: { addHandler },
+  });
+  await cordon(client, "node-1");
+  expect(await allocateMany(2)).toEqual(["stable", "canary"]);
+});
+
+test.each([
+  ["returns", restore],
+  ["is only cordoned", (client: Client, node: string) => cordon(client, node).then(() => taint(client, node, "other"))],
+])("a waiting request is served when an interrupted node %s", async (_, change) => {
+  const { world, client, engine } = await open([serverOf("a")]);
+  await taint(client, "node-1", SPOT_TAINT);
+  await world.settle();
+  const served = vi.fn();
+  void engine
+    .allocate("default", requestOf({ waitSeconds: 30 }))
+    .then(nameOf)
+    .then(served);
+  await world.clock.advance(1000);
+  expect(served).not.toHaveBeenCalled();
+  await change(client, "node-1");
+  await world.clock.advance(10);
+  expect(served).toHaveBeenCalledWith("a");
+});
+
+test("a keyed request selects again if the node is interrupted while the key is written", async () => {
+  const release = Promise.withResolvers<void>();
+  const slowKeys = (inner: Client): Client => ({
+    ...inner,
+    create: (...request) => release.promise.then(() => inner.create(...request)),
+  });
+  const { world, client, engine } = await open(usual(), {}, slowKeys);
+  const result = engine.allocate("default", requestOf({ idempotencyKey: "match-1" }));
+  await world.settle();
+  await taint(client, "node-1", SPOT_TAINT);
+  await world.settle();
+  release.resolve();
+  expect(nameOf(await world.until(result))).toBe("b");
+});
+
+test("the explanation names the nodes' state", async () => {
+  const { world, client, engine } = await open([serverOf("a"), on("node-2", serverOf("b"))]);
+  const explain = async () => {
+    await world.settle();
+    const request = requestOf({ selectors: [{ gameServerState: "Ready" }] });
+    return explanationLines((await engine.allocate("default", request, { dryRun: true })).explanation ?? []);
+  };
+  await cordon(client, "node-1");
+  expect(await explain()).toEqual([
+    "selectors[0] matched 1 of 2 (state Ready removed 0, node is not leaving or NotReady removed 1)",
+  ]);
+  await taint(client, "node-2", SPOT_TAINT);
+  expect(await explain()).toEqual([
+    "selectors[0] matched 1 of 2 (state Ready removed 0, node is not terminating or unreachable removed 1, " +
+      "last resort: node is leaving or NotReady removed 0)",
+  ]);
+});
+
+test("a node event touches only that node's servers, and a heartbeat touches none", async () => {
+  const { world, client } = await open([serverOf("a"), ...names(40).map((name) => on("node-2", serverOf(name)))]);
+  using added = vi.spyOn(CandidateIndex.prototype, "add");
+  await setReady(client, "node-2", "True");
+  await taint(client, "node-2", "unrelated");
+  await cordon(client, "node-1");
+  await world.settle();
+  expect(added.mock.calls.map(([server]) => server.metadata.name)).toEqual(["a"]);
+});

@@ -1,0 +1,11 @@
+import { expect, test } from "vitest";
+import { featureGates } from "../agones/feature-gates.ts";
+import type { GameServer } from "../agones/gameserver.ts";
+import { explainSelectors } from "./explain.ts";
+
+test("explains only as many selectors as the limit allows, each completely", () => {
+  const servers = Array(10_000).fill({ metadata: {}, status: { state: "Ready" } }) as GameServer[];
+  const explanation = explainSelectors(Array(1000).fill({}), servers, featureGates());
+  const entry = { candidates: 10_000, clauses: [{ clause: "state Ready", removed: 0 }], matched: 10_000 };
+  expect(explanation).toEqual(Array(100).fill(entry));
+});

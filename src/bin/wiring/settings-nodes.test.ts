@@ -1,0 +1,33 @@
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import { DEFAULT_NODE_TAINTS } from "#api/agones/leaving-node.ts";
+import { readConfig } from "#runtime/config.ts";
+import { nodeTaints, taintSettings } from "./settings-nodes.ts";
+
+const read = (env: Record<string, string>) => nodeTaints(readConfig(taintSettings, { argv: [], env }));
+
+test("the chart's defaults equal the programs'", () => {
+  const values = parse(readFileSync(new URL("../../../deploy/helm/stadion/values.yaml", import.meta.url), "utf8"));
+  const { leavingTaints, terminationTaints } = values.stadion.nodes;
+  expect(read({ LEAVING_TAINTS: leavingTaints.join(), TERMINATION_TAINTS: terminationTaints.join() })).toEqual(
+    DEFAULT_NODE_TAINTS,
+  );
+});
+
+test("a list can be replaced or emptied", () => {
+  expect(read({ LEAVING_TAINTS: "", TERMINATION_TAINTS: "example.com/a=30s, b" })).toEqual({
+    leaving: [],
+    termination: [{ key: "example.com/a", noticeMs: 30_000 }, { key: "b" }],
+  });
+});
+
+test.each([
+  ["LEAVING_TAINTS", "a:NoSchedule"],
+  ["LEAVING_TAINTS", "a=1m"],
+  ["TERMINATION_TAINTS", "a=true"],
+  ["TERMINATION_TAINTS", "a=-1m"],
+  ["TERMINATION_TAINTS", "=1m"],
+])("rejects %s=%s", (variable, value) => {
+  expect(() => read({ [variable]: value })).toThrow(new RegExp(`^${variable} must be .* but is "${value}"$`));
+});
