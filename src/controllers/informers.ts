@@ -77,8 +77,10 @@ export function trimPod(pod: Pod): Pod {
   const { phase, reason, podIPs, conditions, containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
   const game = annotations?.[CONTAINER_ANNOTATION];
   const containers = containerStatuses.filter(({ name, state }) => name === game || isBlocked(state));
-  const initContainers = initContainerStatuses.filter(({ state }) => isBlocked(state));
-  const unschedulable = conditions?.find(({ reason }) => reason === "Unschedulable");
+  const initContainers = initContainerStatuses.filter(
+    ({ state }) => isBlocked(state) || (phase === "Failed" && state?.terminated?.exitCode),
+  );
+  const kept = conditions?.filter(({ type, reason }) => reason === "Unschedulable" || type === "DisruptionTarget");
   return {
     apiVersion: pod.apiVersion,
     kind: pod.kind,
@@ -89,7 +91,7 @@ export function trimPod(pod: Pod): Pod {
       reason,
       message: whyFailed(pod),
       podIPs,
-      ...(unschedulable && { conditions: [unschedulable] }),
+      ...(kept?.length && { conditions: kept }),
       ...(containers.length > 0 && { containerStatuses: containers.map(trimContainer) }),
       ...(initContainers.length > 0 && { initContainerStatuses: initContainers.map(trimContainer) }),
     },
@@ -109,6 +111,7 @@ function trimContainer({ name, containerID, state, lastState }: ContainerStatus)
 
 function trimState({ running, terminated, waiting }: ContainerState = {}): ContainerState | undefined {
   if (isBlocked({ waiting })) return { waiting };
-  if (terminated) return { terminated: { exitCode: terminated.exitCode, message: terminated.message } };
-  return running && { running: {} };
+  if (!terminated) return running && { running: {} };
+  const { exitCode, signal, reason, message, finishedAt } = terminated;
+  return { terminated: { exitCode, signal, reason, message, finishedAt } };
 }

@@ -55,6 +55,7 @@ describe("a default in a description is what an object that says nothing gets", 
     Fleet: (object: Fleet) => defaultFleet(object, "1"),
     FleetAutoscaler: (object: FleetAutoscaler) => defaultFleetAutoscaler(object),
     GameServerAllocationPolicy: (object: object) => object,
+    GameServerRecord: (object: object) => object,
     GameServerAllocation: (object: GameServerAllocation) => defaultAllocation(object, gates),
   };
   const said: Readonly<Record<string, JsonObject>> = {

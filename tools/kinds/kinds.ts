@@ -18,8 +18,10 @@ export interface Kind {
 }
 
 export function contractKinds(): readonly Kind[] {
-  // The kinds of stadion.dev are internal state, not part of the contract.
-  const definitions = buildCustomResourceDefinitions().filter(({ spec }) => spec.group !== "stadion.dev");
+  // The other kinds of stadion.dev are internal state, not part of the contract.
+  const definitions = buildCustomResourceDefinitions().filter(
+    ({ spec }) => spec.group !== "stadion.dev" || spec.names.kind === "GameServerRecord",
+  );
   const stored = definitions.flatMap(({ spec: { group, names, versions } }) =>
     versions.map(({ name, schema, subresources, additionalPrinterColumns }) => ({
       kind: names.kind,

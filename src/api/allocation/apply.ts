@@ -1,6 +1,5 @@
 /** Applies an allocation to the selected server, as one update. */
 
-import { LAST_ALLOCATED_ANNOTATION } from "../agones/constants.ts";
 import {
   type ActionOutcome,
   appendListValues,
@@ -11,6 +10,7 @@ import {
 } from "../agones/counters-and-lists.ts";
 import type { FeatureGates } from "../agones/feature-gates.ts";
 import type { GameServer } from "../agones/gameserver.ts";
+import { allocationTimes } from "../agones/state-times.ts";
 import { withAbandoned } from "./abandoned.ts";
 import { claimAnnotations } from "./claim.ts";
 import { keyRecordName } from "./coordination.ts";
@@ -48,7 +48,7 @@ export function applyAllocation(
       annotations: {
         ...claimAnnotations(gameServer, claimTimeoutSeconds, now, keyRecord),
         ...spec.metadata?.annotations,
-        [LAST_ALLOCATED_ANNOTATION]: new Date(now).toISOString(),
+        ...allocationTimes(gameServer, now),
       },
     },
     status: { ...status, state: "Allocated" },

@@ -126,6 +126,7 @@ describe("the definitions", () => {
       ...definitions.map(({ name, group }) => `${name}.${group}`),
       "allocationkeys.stadion.dev",
       "allocationdemands.stadion.dev",
+      "gameserverrecords.stadion.dev",
     ]);
   });
 

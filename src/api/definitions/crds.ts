@@ -6,6 +6,7 @@ import { type FeatureGates, featureGates } from "../agones/feature-gates.ts";
 import { coordinationDefinitions } from "../allocation/coordination.ts";
 import { fleetAutoscalerDefinition } from "../autoscaling/crds.ts";
 import type { CustomResourceDefinition } from "../core/custom-resource-definition.ts";
+import { gameServerRecordDefinition } from "../endings/record.ts";
 import { gameServerAllocationPolicyDefinition } from "../multicluster/crds.ts";
 
 /** Install-time options for the CRDs. */
@@ -18,7 +19,7 @@ export interface CrdOptions {
   readonly podPreserveUnknownFields?: boolean;
 }
 
-/** The five kinds of Agones and the two of Stadion, with structural schemas. */
+/** The five kinds of Agones and the three of Stadion, with structural schemas. */
 export function buildCustomResourceDefinitions({
   gates = featureGates(),
   listsMaxItems = LIST_MAX_ITEMS,
@@ -29,5 +30,6 @@ export function buildCustomResourceDefinitions({
     fleetAutoscalerDefinition(gates),
     gameServerAllocationPolicyDefinition(),
     ...coordinationDefinitions(),
+    gameServerRecordDefinition(),
   ];
 }

@@ -1,13 +1,15 @@
 /** Turns pending changes into one JSON patch, guarded by the resourceVersion. */
 
 import { allocationIdOf, hasUnseenAllocation, SDK_ALLOCATION_ANNOTATION } from "#api/agones/allocation-id.ts";
-import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
+import { END_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer, GameServerState, GameServerStatus } from "#api/agones/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/predicates.ts";
+import { allocationTimes } from "#api/agones/state-times.ts";
 import { withAbandoned } from "#api/allocation/abandoned.ts";
 import { CLAIMED_ANNOTATION } from "#api/allocation/claim.ts";
 import type { EventType } from "#api/core/event.ts";
 import { formatDuration } from "#api/meta/duration.ts";
+import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/entries-size.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { diffJson, type JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
 import { applyCounts, type CountsChange, countsEvents, isCountsChange } from "../counts/decide-counts.ts";
@@ -87,6 +89,7 @@ export function decideWrite(
   const annotations = {
     ...entries(changes, "annotation"),
     ...allocationStamp(gameServer, state),
+    ...(state?.state === "Unhealthy" && healthTimeoutStamp(gameServer)),
   };
   const counts = changes.filter(isCountsChange);
   const wanted = applyCounts(
@@ -127,9 +130,18 @@ export function decideWrite(
 /** The annotations that record a change to Allocated; otherwise empty. */
 export function allocationStamp(stored: GameServer | undefined, change: StateChange | undefined): Entries {
   if (change?.state !== "Allocated") return {};
-  const stamp = { [LAST_ALLOCATED_ANNOTATION]: new Date(change.at).toISOString() };
+  const stamp = allocationTimes(stored, change.at);
   return { ...stamp, [SDK_ALLOCATION_ANNOTATION]: allocationIdOf({ ...stored?.metadata.annotations, ...stamp }) };
 }
+
+/**
+ * The liveness probe stops an Unhealthy game, which would look like a crash to a controller that starts later. Omitted
+ * near the size limit, where it could make the write fail.
+ */
+const healthTimeoutStamp = ({ metadata }: GameServer): Entries =>
+  entriesBytes(metadata.annotations ?? {}) < ANNOTATIONS_MAX_BYTES - 1024
+    ? { [END_REASON_ANNOTATION]: "HealthTimeout" }
+    : {};
 
 /** A server that is Unhealthy or being deleted keeps its state. */
 function maySetState(gameServer: GameServer, change: StateChange, endless: boolean): boolean {

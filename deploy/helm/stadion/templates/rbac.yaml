@@ -29,6 +29,7 @@ rules:
   - {apiGroups: [multicluster.agones.dev], resources: [gameserverallocationpolicies], verbs: [list]}
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, list, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, list, patch, watch]}
+  - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [create, delete, list]}
   - {apiGroups: [apiextensions.k8s.io], resources: [customresourcedefinitions], verbs: [get]}
   {{- if eq $agones.cloudProduct "auto" }}
   - {apiGroups: [admissionregistration.k8s.io], resources: [mutatingwebhookconfigurations], verbs: [get]}

@@ -30,6 +30,6 @@ test.each<[string, CrdOptions]>([
     expect(status).toBe(201);
     expect(headers).not.toHaveProperty("warning");
   }
-  expect(stored(brought)).toHaveLength(7);
+  expect(stored(brought)).toHaveLength(8);
   expect(stored(brought)).toStrictEqual(stored(validated));
 });

@@ -3,7 +3,8 @@ import { controllerReference } from "../agones/controller-reference.ts";
 import type { GameServer, GameServerState } from "../agones/gameserver.ts";
 import type { Node } from "../core/node.ts";
 import type { Pod } from "../core/pod.ts";
-import { matchOutcome, type Surroundings } from "./match-outcome.ts";
+import type { Surroundings } from "./classify.ts";
+import { matchOutcome } from "./match-outcome.ts";
 
 const server = (state: GameServerState, metadata = {}): GameServer => ({
   apiVersion: "agones.dev/v1",

@@ -1,0 +1,133 @@
+# Generated from the schemas by npm run update:kinds.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: gameserverrecords.stadion.dev
+  labels:
+    component: crd
+spec:
+  group: stadion.dev
+  scope: Namespaced
+  names:
+    kind: GameServerRecord
+    listKind: GameServerRecordList
+    plural: gameserverrecords
+    shortNames:
+      - gsr
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      schema:
+        openAPIV3Schema:
+          type: object
+          description: The cause and last output of a game server that failed. Created and deleted by the controller.
+          properties:
+            spec:
+              type: object
+              required:
+                - gameServerName
+                - gameServerUID
+                - reason
+                - inMatch
+                - endedAt
+              properties:
+                gameServerName:
+                  type: string
+                  description: The name of the game server.
+                gameServerUID:
+                  type: string
+                  description: Its UID, which tells servers with the same name apart.
+                fleetName:
+                  type: string
+                  description: Its Fleet.
+                gameServerSetName:
+                  type: string
+                  description: Its GameServerSet.
+                revision:
+                  type: integer
+                  format: int32
+                  description: The Fleet's revision that it ran, if the Fleet's status named it.
+                templateHash:
+                  type: string
+                  description: The hash of its set's template.
+                nodeName:
+                  type: string
+                  description: The node that it ran on.
+                reason:
+                  type: string
+                  description: Why it ended, such as Crashed or HealthTimeout.
+                message:
+                  type: string
+                  description: Details from Kubernetes or Stadion. It never contains the game's output.
+                inMatch:
+                  type: boolean
+                  description: Whether it was Allocated when it ended.
+                lastState:
+                  type: string
+                  description: Its state before it ended. Absent if it ended while no controller was watching.
+                createdAt:
+                  type: string
+                  format: date-time
+                  description: When it was created.
+                matchStartedAt:
+                  type: string
+                  format: date-time
+                  description: When it changed to Allocated, if it ended in a match.
+                endedAt:
+                  type: string
+                  format: date-time
+                  description: When it ended.
+                stateSeconds:
+                  type: object
+                  properties:
+                    starting:
+                      type: number
+                      description: From creation until the game called Ready.
+                    ready:
+                      type: number
+                      description: In Ready.
+                    reserved:
+                      type: number
+                      description: In Reserved.
+                    allocated:
+                      type: number
+                      description: In Allocated, over all its matches.
+                  description: Seconds in each state. A state is absent if it was not entered or its duration is unknown.
+                labels:
+                  type: object
+                  additionalProperties:
+                    type: string
+                  description: The labels that were not in its template, such as its allocation's.
+                exitCode:
+                  type: integer
+                  format: int32
+                  description: The game's exit code, if it was reported.
+                signal:
+                  type: string
+                  description: The signal that the exit code stands for, such as SIGSEGV.
+                output:
+                  type: string
+                  description: The last lines of the game's output, or its termination message. Treat it as untrusted text.
+              description: How the server ended.
+          required:
+            - spec
+      additionalPrinterColumns:
+        - name: Server
+          type: string
+          jsonPath: .spec.gameServerName
+        - name: Reason
+          type: string
+          jsonPath: .spec.reason
+        - name: Match
+          type: boolean
+          jsonPath: .spec.inMatch
+        - name: Exit
+          type: integer
+          jsonPath: .spec.exitCode
+        - name: Node
+          type: string
+          jsonPath: .spec.nodeName
+        - name: Ended
+          type: date
+          jsonPath: .spec.endedAt

@@ -1,0 +1,91 @@
+import { expect, test } from "vitest";
+import { controllerReference } from "../agones/controller-reference.ts";
+import type { GameServer, GameServerState } from "../agones/gameserver.ts";
+import type { Node } from "../core/node.ts";
+import type { Pod } from "../core/pod.ts";
+import { classifyEnding } from "./classify.ts";
+import { signalOf } from "./game-exit.ts";
+
+const server = (state: GameServerState, metadata = {}): GameServer => ({
+  apiVersion: "agones.dev/v1",
+  kind: "GameServer",
+  metadata: { name: "s", uid: "u1", ...metadata },
+  spec: { container: "game", template: { spec: { containers: [] } } },
+  status: { state, address: "10.0.0.1" },
+});
+const pod = (status = {}, metadata = {}): Pod => ({
+  apiVersion: "v1",
+  kind: "Pod",
+  metadata: { ownerReferences: [controllerReference(server("Ready"))], ...metadata },
+  spec: { containers: [] },
+  status,
+});
+const node: Node = {
+  apiVersion: "v1",
+  kind: "Node",
+  metadata: {},
+  status: { addresses: [{ type: "InternalIP", address: "10.0.0.1" }] },
+};
+const exited = (exitCode: number, reason?: string) => ({
+  phase: exitCode ? "Failed" : "Succeeded",
+  containerStatuses: [{ name: "game", state: { terminated: { exitCode, reason } } }],
+});
+const removedBy = (reason: string) => ({ conditions: [{ type: "DisruptionTarget", status: "True", reason }] });
+const deleted = { deletionTimestamp: "2030-01-01T00:00:00Z" };
+const because = (reason: string) => ({ annotations: { "stadion.dev/end-reason": reason } });
+const silent = because("HealthTimeout");
+const failedInit = {
+  phase: "Failed",
+  initContainerStatuses: [{ name: "fetch", state: { terminated: { exitCode: 1 } } }],
+};
+const restarted = { containerStatuses: [{ name: "game", lastState: { terminated: { exitCode: 2 } } }] };
+
+test.each<[string, GameServerState | undefined, GameServer, Pod | undefined, string]>([
+  ["a match that ends", "Allocated", server("Shutdown"), pod(), "Completed"],
+  ["an error exit after Shutdown", "Allocated", server("Shutdown"), pod(exited(1)), "Completed"],
+  ["an exit code", "Allocated", server("Unhealthy"), pod(exited(3)), "Crashed"],
+  ["SIGKILL from outside", "Allocated", server("Unhealthy"), pod(exited(137)), "Crashed"],
+  ["a crash at start", "Scheduled", server("Unhealthy"), pod(exited(139)), "Crashed"],
+  ["a failed init container", "Scheduled", server("Unhealthy"), pod(failedInit), "Crashed"],
+  ["a restarted container", "Ready", server("Unhealthy"), pod(restarted), "Crashed"],
+  ["an out-of-memory kill", "Ready", server("Unhealthy"), pod(exited(137, "OOMKilled")), "OutOfMemory"],
+  ["missed pings", "Allocated", server("Unhealthy", silent), pod(), "HealthTimeout"],
+  ["missed pings with an older SDK server", "Allocated", server("Unhealthy"), pod(), "HealthTimeout"],
+  ["missed pings after an earlier restart", "Ready", server("Unhealthy", silent), pod(restarted), "HealthTimeout"],
+  ["missed pings, then the probe's kill", undefined, server("Unhealthy", silent), pod(exited(137)), "HealthTimeout"],
+  ["missed pings after a crash", undefined, server("Unhealthy", silent), pod(exited(139)), "Crashed"],
+  [
+    "missed pings, already removed",
+    undefined,
+    server("Shutdown", { ...silent, ...deleted }),
+    undefined,
+    "HealthTimeout",
+  ],
+  ["missed pings before Ready", "Scheduled", server("Unhealthy", silent), pod(), "NeverReady"],
+  ["a clean exit before Ready", "Scheduled", server("Shutdown"), pod(exited(0)), "NeverReady"],
+  ["a rejected Pod", "Creating", server("Error"), undefined, "CreateFailed"],
+  ["resource pressure", "Ready", server("Unhealthy"), pod({ ...exited(137), reason: "Evicted" }), "Evicted"],
+  ["a Pod deadline", "Ready", server("Unhealthy"), pod({ ...exited(143), reason: "DeadlineExceeded" }), "PodFailed"],
+  ["a deleted Pod", "Allocated", server("Unhealthy"), pod(exited(143), deleted), "PodDeleted"],
+  ["Shutdown because the Pod is deleted", "Allocated", server("Shutdown"), pod({}, deleted), "PodDeleted"],
+  ["a drain", "Ready", server("Unhealthy"), pod(removedBy("EvictionByEvictionAPI"), deleted), "Drained"],
+  ["preemption", "Ready", server("Unhealthy"), pod(removedBy("PreemptionByScheduler"), deleted), "Preempted"],
+  ["a tainted node", "Ready", server("Unhealthy"), pod(removedBy("DeletionByTaintManager"), deleted), "NodeLost"],
+  ["a scale-down", "Scheduled", server("Shutdown", because("ScaledDown")), pod(), "ScaledDown"],
+  ["an unknown stored reason", "Ready", server("Shutdown", because("constructor")), pod(), "Completed"],
+  ["a deletion", "Allocated", server("Allocated", deleted), pod(), "Deleted"],
+  ["a match whose cleanup has begun", undefined, server("Shutdown", deleted), pod(exited(143), deleted), "Completed"],
+  ["a crash whose cleanup has begun", undefined, server("Shutdown", deleted), pod(exited(139), deleted), "Crashed"],
+])("classifies %s", (_, before, after, pod, reason) => {
+  expect(classifyEnding(before && server(before), after, { pod, node })).toBe(reason);
+});
+
+test("a server that was never placed has not lost its node", () => {
+  const after = { ...server("Unhealthy"), status: { state: "Unhealthy" } } as const;
+  expect(classifyEnding(server("Starting"), after, { pod: pod(), node: undefined })).toBe("NeverReady");
+});
+
+test("names the signal behind an exit code", () => {
+  const signals = [0, 1, 128, 134, 139, 143, 255].map((exitCode) => signalOf({ exitCode }));
+  expect(signals).toEqual([undefined, undefined, undefined, "SIGABRT", "SIGSEGV", "SIGTERM", undefined]);
+});

@@ -1,0 +1,102 @@
+/** Decides why a game server ended. The log line, the metric, records, canaries and the dashboard all use this. */
+import type { GameServer } from "../agones/gameserver.ts";
+import { isBeforeReady, isDevelopment, isTerminal } from "../agones/predicates.ts";
+import { isAbandoned } from "../allocation/abandoned.ts";
+import { CLAIM_CHECK_ANNOTATION, pendingClaim } from "../allocation/claim.ts";
+import type { Node } from "../core/node.ts";
+import type { Pod, PodCondition } from "../core/pod.ts";
+import { isControlledBy } from "../meta/object.ts";
+import { type EndReason, storedEndReason } from "./end-reason.ts";
+import { gameExit, isStop, previousExit } from "./game-exit.ts";
+
+/** A server's Pod and node when it changed. Undefined if they no longer exist. */
+export interface Surroundings {
+  readonly pod: Pod | undefined;
+  readonly node: Node | undefined;
+}
+
+/** True once a server is Shutdown, Unhealthy, in Error or being deleted. */
+export const hasEnded = (server: GameServer): boolean => isTerminal(server) || !!server.metadata.deletionTimestamp;
+
+/**
+ * Why a server ended. `after` is the first version seen for which `hasEnded` is true, or the last one before it
+ * disappeared. `before` is the version before that, or undefined if the server had ended when it was first seen.
+ */
+export function classifyEnding(before: GameServer | undefined, after: GameServer, around: Surroundings): EndReason {
+  if (!isTerminal(after)) return "Deleted";
+  const stored = storedEndReason(after);
+  if (stored && stored !== "HealthTimeout") return stored;
+  if (after.status?.state === "Error") return "CreateFailed";
+  const pod = around.pod && isControlledBy(around.pod, after) ? around.pod : undefined;
+  const own = { pod, node: around.node };
+  if (stored || after.status?.state === "Unhealthy") return disruption(after, own) ?? failure(before, after, pod);
+  // A game may call Shutdown when its Pod is told to stop.
+  if (pod?.metadata.deletionTimestamp && !after.metadata.deletionTimestamp)
+    return disruption(after, own) ?? "PodDeleted";
+  if (before) return isStarting(before) ? "NeverReady" : (unusedMatch(before) ?? "Completed");
+  // A set moves its Unhealthy servers to Shutdown, and that step was not seen.
+  const exit = gameExit(after, pod);
+  return pod?.status?.reason || (exit && !isStop(exit))
+    ? (disruption(after, own) ?? failure(before, after, pod))
+    : "Completed";
+}
+
+/** True until the game calls Ready for the first time. */
+export const isStarting = (server: GameServer): boolean =>
+  isBeforeReady(server) && server.status?.state !== "RequestReady";
+
+/** Set if the server is Allocated, but no players came. */
+export function unusedMatch(server: GameServer): EndReason | undefined {
+  if (server.metadata.annotations?.[CLAIM_CHECK_ANNOTATION] && pendingClaim(server)) return "ClaimTimeout";
+  return isAbandoned(server) ? "Abandoned" : undefined;
+}
+
+/** The condition in which Kubernetes says why it is removing a Pod. */
+export const disruptionTarget = (pod: Pod | undefined): PodCondition | undefined =>
+  pod?.status?.conditions?.find(({ type, status }) => type === "DisruptionTarget" && status === "True");
+
+/** By the Pod's status reason, or by the reason of its DisruptionTarget condition. */
+const DISRUPTIONS: ReadonlyMap<string | undefined, EndReason> = new Map([
+  ["Terminated", "NodeLost"],
+  ["Shutdown", "NodeLost"],
+  ["NodeShutdown", "NodeLost"],
+  ["NodeLost", "NodeLost"],
+  ["DeletionByTaintManager", "NodeLost"],
+  ["DeletionByPodGC", "NodeLost"],
+  ["EvictionByEvictionAPI", "Drained"],
+  ["PreemptionByScheduler", "Preempted"],
+]);
+
+/** The cause outside the game, if there is one. */
+function disruption(server: GameServer, { pod, node }: Surroundings): EndReason | undefined {
+  if (isDevelopment(server)) return undefined;
+  const stated = DISRUPTIONS.get(pod?.status?.reason) ?? DISRUPTIONS.get(disruptionTarget(pod)?.reason);
+  if (stated) return stated;
+  const address = server.status?.address;
+  if (address && isLost(node, address)) return "NodeLost";
+  if (pod && !pod.metadata.deletionTimestamp) return undefined;
+  // Stadion itself deletes the Pod of a server that is being deleted.
+  const isExplained = server.metadata.deletionTimestamp && (pod || storedEndReason(server));
+  return isExplained ? undefined : "PodDeleted";
+}
+
+function isLost(node: Node | undefined, serverAddress: string): boolean {
+  if (!node || node.metadata.deletionTimestamp) return true;
+  const { conditions, addresses } = node.status ?? {};
+  if (conditions?.some(({ type, status }) => type === "Ready" && status !== "True")) return true;
+  // The node was replaced, or its address changed.
+  return !addresses?.some(({ address }) => address === serverAddress);
+}
+
+function failure(before: GameServer | undefined, after: GameServer, pod: Pod | undefined): EndReason {
+  if (pod?.status?.reason) return pod.status.reason === "Evicted" ? "Evicted" : "PodFailed";
+  const missedPings = storedEndReason(after) === "HealthTimeout";
+  const exit = gameExit(after, pod) ?? (missedPings ? undefined : previousExit(after, pod));
+  if (exit?.reason === "OOMKilled") return "OutOfMemory";
+  // The liveness probe stops a game that has missed its pings.
+  if (exit && exit.exitCode !== 0 && !(missedPings && isStop(exit))) return "Crashed";
+  if (before && isStarting(before)) return "NeverReady";
+  // Without sidecar containers, a game that exits without calling Shutdown becomes Unhealthy even with code 0.
+  if (exit && !missedPings) return "Crashed";
+  return pod?.status?.phase === "Failed" && !missedPings ? "Crashed" : "HealthTimeout";
+}

@@ -1,0 +1,50 @@
+/** The fixed list of reasons why a game server ends. */
+import { END_REASON_ANNOTATION } from "../agones/constants.ts";
+import type { GameServer } from "../agones/gameserver.ts";
+
+export type Outcome =
+  /** The game ended by itself. */
+  | "Completed"
+  /** The game or its template is at fault. Only this outcome counts against a build. */
+  | "Failed"
+  /** Something outside the game took its node or its Pod away. */
+  | "Disrupted"
+  /** Stadion or a user removed the server. */
+  | "Cancelled";
+
+const reason = (outcome: Outcome, summary: string) => ({ outcome, summary });
+
+export const END_REASONS = {
+  Completed: reason("Completed", "The game shut down"),
+  Crashed: reason("Failed", "The game crashed"),
+  OutOfMemory: reason("Failed", "The game ran out of memory"),
+  HealthTimeout: reason("Failed", "The game stopped sending health pings"),
+  NeverReady: reason("Failed", "The server ended before it became Ready"),
+  CreateFailed: reason("Failed", "The server's ports or Pod could not be created"),
+  Evicted: reason("Failed", "The kubelet evicted the Pod to reclaim resources"),
+  PodFailed: reason("Failed", "The Pod failed"),
+  MaxStartingSeconds: reason("Failed", "The server was not Ready within lifetime.maxStartingSeconds"),
+  MaxAllocatedSeconds: reason("Failed", "The match ran longer than lifetime.maxAllocatedSeconds"),
+  NodeLost: reason("Disrupted", "The node shut down, stopped responding or was replaced"),
+  Drained: reason("Disrupted", "The Pod was removed through the eviction API"),
+  Preempted: reason("Disrupted", "The Pod was preempted by one with a higher priority"),
+  PodDeleted: reason("Disrupted", "The Pod was deleted"),
+  ScaledDown: reason("Cancelled", "The server was idle when its set was scaled down"),
+  NodeLeaving: reason("Cancelled", "The server was idle and was replaced because its node is leaving"),
+  Consolidation: reason("Cancelled", "The server was idle and was replaced to free its node"),
+  MaxReadySeconds: reason("Cancelled", "The server was idle for lifetime.maxReadySeconds"),
+  ClaimTimeout: reason("Cancelled", "The match was not confirmed within its claim timeout"),
+  Abandoned: reason("Cancelled", "The game shut down after an allocation whose caller had left"),
+  Deleted: reason("Cancelled", "The GameServer or its owner was deleted"),
+} as const;
+export type EndReason = keyof typeof END_REASONS;
+
+/** True for the endings that leave a GameServerRecord. */
+export const isFailure = (endReason: EndReason): boolean =>
+  END_REASONS[endReason].outcome === "Failed" || END_REASONS[endReason].outcome === "Disrupted";
+
+/** The reason that was stored by the write that ended the server. Unknown values are ignored. */
+export function storedEndReason({ metadata }: GameServer): EndReason | undefined {
+  const value = metadata.annotations?.[END_REASON_ANNOTATION] ?? "";
+  return Object.hasOwn(END_REASONS, value) ? (value as EndReason) : undefined;
+}

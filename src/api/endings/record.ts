@@ -1,0 +1,83 @@
+/** `GameServerRecord` of stadion.dev/v1: what is kept of a game server that failed. */
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import { customResource } from "../agones/custom-resource.ts";
+import { customResourceDefinition } from "../agones/definition.ts";
+import { Int32, MapOf } from "../agones/schema.ts";
+import type { CustomResourceDefinition } from "../core/custom-resource-definition.ts";
+import type { JsonObject } from "../meta/json.ts";
+import type { KubeObject } from "../meta/object.ts";
+import type { EndReason } from "./end-reason.ts";
+
+const text = (description: string) => Type.Optional(Type.String({ description }));
+const time = (description: string) => Type.Unsafe<string>({ type: "string", format: "date-time", description });
+const seconds = (description: string) => Type.Optional(Type.Number({ description }));
+
+const Ending = Type.Object({
+  gameServerName: Type.String({ description: "The name of the game server." }),
+  gameServerUID: Type.String({ description: "Its UID, which tells servers with the same name apart." }),
+  fleetName: text("Its Fleet."),
+  gameServerSetName: text("Its GameServerSet."),
+  revision: Type.Optional(Int32({ description: "The Fleet's revision that it ran, if the Fleet's status named it." })),
+  templateHash: text("The hash of its set's template."),
+  nodeName: text("The node that it ran on."),
+  // Not an enum, so that a newer controller can add a reason before the CRD is upgraded.
+  reason: Type.Unsafe<EndReason>({ type: "string", description: "Why it ended, such as Crashed or HealthTimeout." }),
+  message: text("Details from Kubernetes or Stadion. It never contains the game's output."),
+  inMatch: Type.Boolean({ description: "Whether it was Allocated when it ended." }),
+  lastState: text("Its state before it ended. Absent if it ended while no controller was watching."),
+  createdAt: Type.Optional(time("When it was created.")),
+  matchStartedAt: Type.Optional(time("When it changed to Allocated, if it ended in a match.")),
+  endedAt: time("When it ended."),
+  stateSeconds: Type.Optional(
+    Type.Object(
+      {
+        starting: seconds("From creation until the game called Ready."),
+        ready: seconds("In Ready."),
+        reserved: seconds("In Reserved."),
+        allocated: seconds("In Allocated, over all its matches."),
+      },
+      { description: "Seconds in each state. A state is absent if it was not entered or its duration is unknown." },
+    ),
+  ),
+  labels: Type.Optional(
+    MapOf(Type.String(), { description: "The labels that were not in its template, such as its allocation's." }),
+  ),
+  exitCode: Type.Optional(Int32({ description: "The game's exit code, if it was reported." })),
+  signal: text("The signal that the exit code stands for, such as SIGSEGV."),
+  output: text("The last lines of the game's output, or its termination message. Treat it as untrusted text."),
+});
+/** The facts about an ended server. The log line has the same fields, except `output`. */
+export type Ending = Readonly<Static<typeof Ending>>;
+
+/** It has the labels `agones.dev/gameserver` and `agones.dev/fleet` of its server. */
+export interface GameServerRecord extends KubeObject {
+  readonly spec: Ending;
+}
+
+const NAMES = { group: "stadion.dev", kind: "GameServerRecord", plural: "gameserverrecords" };
+
+export const GAMESERVERRECORDS = customResource<GameServerRecord>({ ...NAMES, version: "v1" }, Ending);
+
+export function gameServerRecordDefinition(): CustomResourceDefinition {
+  const schema = {
+    type: "object",
+    description: "The cause and last output of a game server that failed. Created and deleted by the controller.",
+    properties: { spec: { ...Ending, description: "How the server ended." } },
+    required: ["spec"],
+  };
+  return customResourceDefinition(
+    { ...NAMES, shortNames: ["gsr"] },
+    {
+      schema: { openAPIV3Schema: schema as unknown as JsonObject },
+      additionalPrinterColumns: [
+        { name: "Server", type: "string", jsonPath: ".spec.gameServerName" },
+        { name: "Reason", type: "string", jsonPath: ".spec.reason" },
+        { name: "Match", type: "boolean", jsonPath: ".spec.inMatch" },
+        { name: "Exit", type: "integer", jsonPath: ".spec.exitCode" },
+        { name: "Node", type: "string", jsonPath: ".spec.nodeName" },
+        { name: "Ended", type: "date", jsonPath: ".spec.endedAt" },
+      ],
+    },
+  );
+}
