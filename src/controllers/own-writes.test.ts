@@ -1,81 +1,201 @@
 import { describe, expect, test } from "vitest";
-import type { KubeObject } from "#api/meta/object.ts";
+import { type KubeObject, objectKey } from "#api/meta/object.ts";
+import { statusError } from "#api/meta/status.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
+import { ObjectCache } from "#kube/runtime/object-cache.ts";
+import { BY_OWNER } from "./informers.ts";
 import { OwnWrites } from "./own-writes.ts";
+import { buildSet } from "./testing/fixtures.ts";
 
-const version = (resourceVersion: string, uid = "1"): KubeObject => ({
+const KEY = "default/a";
+const owner = buildSet("set", 1);
+const version = (resourceVersion: string, uid = "1", ownerUid = "uid-set"): KubeObject => ({
   apiVersion: "agones.dev/v1",
-  kind: "Fleet",
-  metadata: { namespace: "default", name: "arena", uid, resourceVersion },
+  kind: "GameServer",
+  metadata: {
+    namespace: "default",
+    name: "a",
+    uid,
+    resourceVersion,
+    ownerReferences: [
+      { apiVersion: "agones.dev/v1", kind: "GameServerSet", name: "set", uid: ownerUid, controller: true },
+    ],
+  },
 });
+const lost = () => Promise.reject(new Error("connection reset"));
+const notFound = () => Promise.reject(statusError("NotFound", "not found"));
 
-/** A cache that shows what it is told to show, and what a controller wrote besides. */
-function cache() {
-  const shown = new Map<string, KubeObject>();
+function setUp() {
+  const lister = new ObjectCache<KubeObject>();
+  lister.addIndex(BY_OWNER, ({ metadata }) => metadata.ownerReferences?.map(({ uid }) => uid) ?? []);
   let handler: InformerHandler<KubeObject> = {};
-  const lister = { get: (key: string) => shown.get(key), list: () => [...shown.values()], byIndex: () => [] };
-  const own = new OwnWrites<KubeObject>({
-    lister,
-    addHandler: (each) => {
-      handler = each;
-      return () => {};
+  const addHandler = (each: InformerHandler<KubeObject>) => {
+    handler = each;
+    return () => {};
+  };
+  const own = new OwnWrites<KubeObject>({ lister, addHandler });
+  return {
+    own,
+    show(object: KubeObject) {
+      const old = lister.get(KEY);
+      lister.set(objectKey(object), object);
+      if (old) handler.update?.(object, old);
+      else handler.add?.(object);
     },
-  });
-  const show = (object: KubeObject): void => {
-    const old = shown.get("default/arena");
-    shown.set("default/arena", object);
-    if (old) handler.update?.(object, old);
-    else handler.add?.(object);
+    drop() {
+      const old = lister.get(KEY);
+      lister.delete(KEY);
+      if (old) handler.delete?.(old);
+    },
+    /** Returns how many reads it took, and the names that were missing. */
+    async settle(now: number, read: () => Promise<KubeObject>) {
+      const result = { reads: 0, missing: [] as string[] };
+      await own.settle(owner, now, {
+        read: () => {
+          result.reads++;
+          return read();
+        },
+        onMissing: (name) => result.missing.push(name),
+      });
+      return result;
+    },
   };
-  const drop = (): void => {
-    const old = shown.get("default/arena");
-    shown.delete("default/arena");
-    if (old) handler.delete?.(old);
-  };
-  return { own, show, drop };
 }
 
-describe("the newest that is known", () => {
-  test("is what was written, until the cache shows it or something newer", () => {
-    const { own, show } = cache();
+describe("an update", () => {
+  test("takes precedence until the cache shows it or a later version", () => {
+    const { own, show } = setUp();
     show(version("1"));
-    expect(own.get("default/arena")).toEqual(version("1"));
     own.wrote(version("3"));
-    expect(own.get("default/arena")).toEqual(version("3"));
     show(version("2"));
-    expect(own.get("default/arena")).toEqual(version("3"));
+    expect(own.get(KEY)).toEqual(version("3"));
+    expect(own.ownedBy(owner)).toEqual([version("3")]);
     show(version("4"));
-    expect(own.get("default/arena")).toEqual(version("4"));
-  });
-
-  test("of an object that has gone meanwhile is not what was written", () => {
-    const { own, show, drop } = cache();
-    show(version("1"));
-    drop();
-    own.wrote(version("2"));
+    expect(own.get(KEY)).toEqual(version("4"));
     expect(own.newest(version("1"))).toEqual(version("1"));
-    show(version("3", "2"));
-    own.wrote(version("4", "1"));
-    expect(own.get("default/arena")).toEqual(version("3", "2"));
   });
 
-  test("of an object that the cache has not shown yet is what was found, and then what was written", () => {
-    const { own, show } = cache();
-    own.found(version("1"));
+  test("is ignored if its response arrives after a later version", () => {
+    const { own, show } = setUp();
+    show(version("3"));
     own.wrote(version("2"));
-    expect(own.newest(version("1"))).toEqual(version("2"));
+    expect(own.ownedBy(owner)).toEqual([version("3")]);
+    own.wrote(version("5"));
+    own.wrote(version("4"));
+    expect(own.ownedBy(owner)).toEqual([version("5")]);
+  });
+
+  test("does not bring back a deleted object", () => {
+    const { own, show, drop } = setUp();
     show(version("1"));
-    expect(own.get("default/arena")).toEqual(version("2"));
+    own.wrote(version("2"));
+    drop();
+    own.wrote(version("3"));
+    expect(own.ownedBy(owner)).toEqual([]);
+    show(version("4", "2"));
+    own.wrote(version("5", "1"));
+    expect(own.get(KEY)).toEqual(version("4", "2"));
+  });
+
+  test("that finds no object hides it until the cache shows a later version", async () => {
+    const { own, show } = setUp();
+    show(version("9"));
+    await expect(own.update(version("9"), notFound)).rejects.toThrow("not found");
+    expect([own.get(KEY), own.ownedBy(owner)]).toEqual([undefined, []]);
+    show(version("10"));
+    expect(own.get(KEY)).toEqual(version("10"));
+  });
+
+  test("without a response is read once", async () => {
+    const { own, show, settle } = setUp();
+    show(version("1"));
+    await expect(own.update(version("1"), lost)).rejects.toThrow("connection reset");
+    expect(own.recheckAfter(owner, 0)).toBe(0);
+    await expect(settle(0, lost)).rejects.toThrow("connection reset");
+    expect(await settle(0, async () => version("2"))).toEqual({ reads: 1, missing: [] });
+    expect(own.ownedBy(owner)).toEqual([version("2")]);
+    expect(await settle(60_000, lost)).toEqual({ reads: 0, missing: [] });
+  });
+
+  test("that is rejected changes nothing", async () => {
+    const { own, show, settle } = setUp();
+    show(version("1"));
+    await expect(own.update(version("1"), () => Promise.reject(statusError("Conflict", "modified")))).rejects.toThrow();
+    expect(await settle(0, lost)).toEqual({ reads: 0, missing: [] });
+    expect(own.ownedBy(owner)).toEqual([version("1")]);
   });
 });
 
-test("what the cache shows, or shows no more, is forgotten", () => {
-  const { own, show, drop } = cache();
-  show(version("1"));
-  own.wrote(version("2"));
-  show(version("2"));
-  expect(own.newest(version("1"))).toEqual(version("1"));
-  own.wrote(version("3"));
-  drop();
-  expect(own.newest(version("1"))).toEqual(version("1"));
+describe("a creation", () => {
+  test("counts until the cache shows the object's deletion", async () => {
+    const { own, show, drop } = setUp();
+    await own.create(version(""), async () => version("1"));
+    expect(own.ownedBy(owner)).toEqual([version("1")]);
+    expect(own.ownedBy(buildSet("other", 1))).toEqual([]);
+    own.wrote(version("2"));
+    show(version("1"));
+    expect(own.ownedBy(owner)).toEqual([version("2")]);
+    drop();
+    expect(own.ownedBy(owner)).toEqual([]);
+  });
+
+  test("replaces an earlier object with the same name that is still cached", async () => {
+    const { own, show, drop } = setUp();
+    show(version("5", "1"));
+    await own.create(version(""), async () => version("8", "2"));
+    expect(own.ownedBy(owner)).toEqual([version("8", "2")]);
+    drop();
+    expect(own.ownedBy(owner)).toEqual([version("8", "2")]);
+  });
+
+  test("does not count if the object is deleted before the response arrives", async () => {
+    const { own, show, drop } = setUp();
+    await own.create(version(""), async () => {
+      show(version("1"));
+      drop();
+      return version("1");
+    });
+    expect(own.ownedBy(owner)).toEqual([]);
+  });
+
+  test("is verified every ten seconds while the cache does not show the object", async () => {
+    const { own, settle } = setUp();
+    expect(own.recheckAfter(owner, 0)).toBeUndefined();
+    await own.create(version(""), async () => version("1"));
+    expect(own.recheckAfter(owner, 100)).toBe(10_000);
+    expect((await settle(10_099, lost)).reads).toBe(0);
+    expect((await settle(10_100, async () => version("1"))).reads).toBe(1);
+    expect(own.recheckAfter(owner, 10_100)).toBe(10_000);
+    expect(await settle(20_100, notFound)).toEqual({ reads: 1, missing: ["a"] });
+    expect([own.ownedBy(owner), own.recheckAfter(owner, 20_100)]).toEqual([[], undefined]);
+  });
+
+  test.each([
+    ["exists", async () => version("1"), [version("1")]],
+    ["does not exist", notFound, []],
+    ["has another owner", async () => version("1", "1", "uid-other"), []],
+  ])("without a response is read: the object %s", async (_, read, owned) => {
+    const { own, settle } = setUp();
+    await expect(own.create(version(""), lost)).rejects.toThrow("connection reset");
+    expect(await settle(0, read)).toEqual({ reads: 1, missing: owned.length > 0 ? [] : ["a"] });
+    expect(own.ownedBy(owner)).toEqual(owned);
+  });
+
+  test("that arrives just after the read is not hidden by it", async () => {
+    const { own, show, settle } = setUp();
+    await expect(own.create(version(""), lost)).rejects.toThrow("connection reset");
+    await settle(0, () => {
+      show(version("1"));
+      return notFound();
+    });
+    expect(own.ownedBy(owner)).toEqual([version("1")]);
+  });
+
+  test("is forgotten with its owner", async () => {
+    const { own } = setUp();
+    await own.create(version(""), async () => version("1"));
+    own.expect(owner, "b");
+    own.forget(owner);
+    expect([own.ownedBy(owner), own.recheckAfter(owner, 0)]).toEqual([[], undefined]);
+  });
 });

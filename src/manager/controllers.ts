@@ -92,6 +92,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     createGameServerSetController({
       ...shared,
       nodeCounts,
+      ports,
       ...portSetting,
       ...(limits && { limits }),
       ...(metrics && { creationMetrics: metrics.creations }),

@@ -1,8 +1,10 @@
 import type { CloudProduct } from "#api/agones/cloud-product/cloud-product.ts";
 import { generic } from "#api/agones/cloud-product/generic.ts";
+import { defaultGameServerSpec } from "#api/agones/defaults.ts";
 import type { GameServer, GameServerPort } from "#api/agones/gameserver.ts";
 import { needsHostPort } from "#api/agones/port-policy.ts";
 import type { Node } from "#api/core/node.ts";
+import { objectKey } from "#api/meta/object.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { PortPool } from "./port-pool.ts";
 import { DEFAULT_RANGE, type PortRange } from "./port-range.ts";
@@ -49,8 +51,10 @@ export class PortAllocator {
   readonly #pools: ReadonlyMap<string, PortPool>;
   readonly #namedRanges: boolean;
   readonly #product: CloudProduct;
-  /** By UID: each number and the pool it came from. */
+  /** By UID, or by key for a reservation: each number and the pool it came from. */
   readonly #held = new Map<string, ReadonlyMap<number, PortPool>>();
+  /** The group of each reservation, by the key of its server. */
+  readonly #reserved = new Map<string, string>();
   #nodes = 0;
 
   constructor(ranges: ReadonlyMap<string, PortRange>, options: PortAllocatorOptions) {
@@ -122,9 +126,42 @@ export class PortAllocator {
     };
   }
 
-  /** Records the host ports in the server's spec. Does nothing if it has none yet. */
+  /**
+   * Returns a server that does not exist yet with its host ports, in the state that follows port allocation. The ports are held by
+   * its name until the server is observed or the reservation is cancelled. Returns undefined if the server needs no port, or if
+   * `allocate` would have a problem to report.
+   */
+  reserve(server: GameServer, group: string): GameServer | undefined {
+    const { ports } = defaultGameServerSpec(server.spec);
+    if (this.#product.placeholderPorts || !ports?.some(needsHostPort)) return undefined;
+    const key = objectKey(server);
+    this.#reserved.set(key, group);
+    try {
+      const named = { ...server, metadata: { ...server.metadata, uid: key }, spec: { ...server.spec, ports } };
+      const { gameServer, waitsForNode, unknownRange } = this.allocate(named);
+      if (!waitsForNode && unknownRange.length === 0)
+        return { ...server, spec: gameServer.spec, status: { state: "Creating" } };
+    } catch (error) {
+      if (!(error instanceof PortsExhausted)) throw error;
+    }
+    this.cancel(key);
+    return undefined;
+  }
+
+  /** Releases the ports that are reserved for the server with this key. */
+  cancel(key: string): void {
+    if (this.#reserved.delete(key)) this.release(key);
+  }
+
+  /** Cancels the reservations of a group. */
+  cancelAll(group: string): void {
+    for (const [key, each] of this.#reserved) if (each === group) this.cancel(key);
+  }
+
+  /** Records the host ports in the server's spec, in place of its reservation. */
   observe(gameServer: GameServer): void {
     if (this.#product.placeholderPorts) return;
+    if (this.#reserved.size > 0) this.cancel(objectKey(gameServer));
     const uid = gameServer.metadata.uid ?? "";
     const held = this.#held.get(uid) ?? new Map<number, PortPool>();
     const now = new Map<number, PortPool>();

@@ -5,6 +5,8 @@ import { createControllerInformers } from "#controllers/informers.ts";
 import type { Client } from "#kube/client.ts";
 import type { Controller } from "#kube/runtime/controller.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
+import { PortAllocator } from "#ports/port-allocator.ts";
+import { portRanges } from "#ports/port-range.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -15,6 +17,7 @@ import { type EmbeddedTestApi, gates, openTestApi } from "./embedded-api.ts";
 export interface LateCache {
   readonly api: EmbeddedTestApi;
   readonly clock: FakeClock;
+  readonly ports: PortAllocator;
   /** From now on the controller sees nothing that happens to objects of this resource. */
   hide(plural: string): void;
   /** The controller sees all that it did not. */
@@ -49,8 +52,10 @@ export async function withLateCache(
   const informers = createControllerInformers(client, { clock, log });
   const nodeCounts = new NodeCounts();
   nodeCounts.follow(informers);
+  const ports = new PortAllocator(portRanges({ min: 7000, max: 7099 }), { namedRanges: true });
+  ports.follow(informers);
   const recorder = new FakeEventRecorder();
-  const controller = create({ client, informers, nodeCounts, gates, recorder, clock, log, workers: 2 });
+  const controller = create({ client, informers, nodeCounts, ports, gates, recorder, clock, log, workers: 2 });
   const stop = new AbortController();
   const running = runGroups([Object.values(informers), [controller]], stop.signal, log);
   onTestFinished(async () => {
@@ -61,7 +66,7 @@ export async function withLateCache(
     await api.close();
   });
   await clock.advance(10);
-  return { api, clock, hide: (plural) => void hidden.set(plural, Promise.withResolvers()), show };
+  return { api, clock, ports, hide: (plural) => void hidden.set(plural, Promise.withResolvers()), show };
 }
 
 /** A client whose watches of a resource tell nothing, as when all that happens falls into their gaps: only a list shows it. */

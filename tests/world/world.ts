@@ -90,7 +90,7 @@ export class World {
     const controllers = [
       ...createGameServerControllers({ ...shared, ports, pod }),
       ...createPodFollowers({ ...shared, recorderFor: () => recorder }),
-      createGameServerSetController({ ...shared, nodeCounts, ...(creationMetrics && { creationMetrics }) }),
+      createGameServerSetController({ ...shared, nodeCounts, ports, ...(creationMetrics && { creationMetrics }) }),
       createFleetController({ ...shared, isAutoscaled: (key) => hasAutoscaler(autoscalers, key) }),
       createHistoryController(shared),
       createFleetAutoscalerController({

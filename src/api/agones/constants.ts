@@ -43,5 +43,7 @@ export const DRAIN_REASON_ANNOTATION = "stadion.dev/drain-reason";
 export const DRAIN_DEADLINE_ANNOTATION = "stadion.dev/drain-deadline";
 /** On an idle server of a set: shut it down once a replacement is Ready. The value is the reason. */
 export const REPLACE_ANNOTATION = "stadion.dev/replace";
+/** On a server that a set started as such a replacement: the name of the marked server. */
+export const REPLACES_ANNOTATION = "stadion.dev/replaces";
 /** Added by the write with which Stadion ends a server: the reason. */
 export const END_REASON_ANNOTATION = "stadion.dev/end-reason";

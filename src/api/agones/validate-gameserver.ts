@@ -3,6 +3,7 @@ import type { Container } from "../core/pod.ts";
 import { quantityErrors } from "../core/quantities.ts";
 import { child, duplicate, type FieldError, forbidden, index, invalid, required } from "../meta/field.ts";
 import type { JsonObject } from "../meta/json.ts";
+import { controllerOf } from "../meta/object.ts";
 import { isIpAddress } from "./address.ts";
 import type { CloudProduct } from "./cloud-product/cloud-product.ts";
 import { generic } from "./cloud-product/generic.ts";
@@ -26,8 +27,27 @@ export function validateGameServer(
     ...validateName(metadata),
     ...(devAddress
       ? [...validateGates(spec, gates, "spec"), ...validateDevelopment(spec, devAddress)]
-      : validateGameServerSpec(spec, gates, "spec", product)),
+      : validateGameServerSpec(withoutAssignedPorts(gameServer), gates, "spec", product)),
   ];
+}
+
+/**
+ * A GameServerSet creates its servers in state Creating, with all host ports assigned. Returns the spec as it was before that, so
+ * that the rules for what a user may specify apply to the rest.
+ */
+function withoutAssignedPorts(gameServer: GameServer): GameServerSpec {
+  const { spec, status } = gameServer;
+  const isAssigned =
+    status?.state === "Creating" &&
+    controllerOf(gameServer)?.kind === "GameServerSet" &&
+    spec.ports?.every((port) => !needsHostPort(port) || port.hostPort);
+  if (!isAssigned) return spec;
+  const ports = spec.ports?.map((port) => {
+    if (!needsHostPort(port)) return port;
+    const { hostPort, containerPort, ...rest } = port;
+    return port.portPolicy === "Passthrough" && containerPort === hostPort ? rest : { ...rest, containerPort };
+  });
+  return { ...spec, ports };
 }
 
 /** A defaulted spec at `path`: `spec`, or `spec.template.spec` of a Fleet or GameServerSet. */

@@ -6,7 +6,6 @@ import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isInvalid, isRejected } from "#api/meta/status.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
-import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
 import { OwnWrites } from "../own-writes.ts";
@@ -22,7 +21,6 @@ import { ReleaseObserver } from "./release-observer.ts";
 import { type SetRequestOptions, SetRequests } from "./set-requests.ts";
 
 export interface FleetOptions extends SetRequestOptions {
-  readonly clock: Clock;
   readonly log: Logger;
   readonly metrics?: WorkQueueMetrics;
   readonly workers: number;
@@ -90,7 +88,7 @@ class FleetReconciler {
   async reconcile(key: string): Promise<Outcome> {
     const { clock, isAutoscaled } = this.#options;
     let fleet = this.#own.get(key);
-    if (!fleet || fleet.metadata.deletionTimestamp) return this.#sets.forget(key);
+    if (!fleet || fleet.metadata.deletionTimestamp) return;
     const sets = await this.#sets.setsOf(fleet);
     const revisions = decideRevision(fleet, sets, this.#observer.hasSurvived(key));
     const observation = this.#observer.observe(fleet, revisions);
@@ -115,11 +113,12 @@ class FleetReconciler {
     await this.#writeStatus(fleet, withRejection(release, rejection), uncounted);
     if (outcome.status === "rejected") throw error;
 
-    const waitMs = Math.min(outcome.value ? Infinity : LATE_MS, release.recheckAfterMs ?? Infinity);
+    const waits = [outcome.value ? undefined : LATE_MS, release.recheckAfterMs, this.#sets.recheckAfter(fleet)];
+    const waitMs = Math.min(...waits.map((ms) => ms ?? Infinity));
     if (waitMs < Infinity) return { requeueAfterMs: waitMs };
   }
 
-  /** Returns false if the fleet must be polled, because objects that never reach the cache produce no events. */
+  /** Returns false if the fleet must be polled, because servers that never reach the cache produce no events. */
   async #carryOut(fleet: Fleet, release: Release, known: readonly GameServerSet[]): Promise<boolean> {
     const { active, inactive, isDeferred, allocationWeight: weight } = release;
     const { rollout, remove } = decideSets(fleet, release, this.#options.gates.RollingUpdateFix);
@@ -128,7 +127,7 @@ class FleetReconciler {
     else if (!isDeferred) await this.#sets.create(fleet, known, rollout.active, weight);
     let isRemoved = true;
     for (const set of remove) if (!(await this.#sets.remove(fleet, set))) isRemoved = false;
-    return isRemoved && !this.#sets.isAwaited(fleet);
+    return isRemoved;
   }
 
   /** Returns the stored fleet. `uncounted` are the matches that this status adds. */

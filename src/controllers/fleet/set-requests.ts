@@ -4,11 +4,12 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
-import { isControlledBy, objectKey } from "#api/meta/object.ts";
-import { isAlreadyExists, isRejected, unlessGone } from "#api/meta/status.ts";
+import { isControlledBy } from "#api/meta/object.ts";
+import { isAlreadyExists } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { ExpectedRetry } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import type { Clock } from "#runtime/clock.ts";
 import { BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { hasTemplateOf } from "./decide-revision.ts";
@@ -20,42 +21,37 @@ export interface SetRequestOptions {
   readonly informers: ControllerInformers;
   readonly gates: FeatureGates;
   readonly recorder: EventRecorder;
+  readonly clock: Clock;
 }
+
+/** A fleet has few sets, so it can afford to read one soon. */
+const UNSEEN_MS = 1000;
 
 /** Reads and writes fleets' GameServerSets, and tracks the writes that the cache does not show yet. */
 export class SetRequests {
   readonly #options: SetRequestOptions;
   readonly #own: OwnWrites<GameServerSet>;
-  /** UIDs of sets whose last write has an unknown outcome. */
-  readonly #unsure = new Set<string>();
-  /** By fleet, the names of sets that may exist but are not in the cache yet. */
-  readonly #made = new Map<string, Set<string>>();
 
   constructor(options: SetRequestOptions) {
     this.#options = options;
-    this.#own = new OwnWrites(options.informers.gameServerSets);
+    this.#own = new OwnWrites(options.informers.gameServerSets, UNSEEN_MS);
+    options.informers.fleets.addHandler({ delete: (fleet) => this.#own.forget(fleet) });
   }
 
-  forget(fleetKey: string): void {
-    this.#made.delete(fleetKey);
+  /** Milliseconds until a set that is missing from the cache must be looked for; undefined if none is missing. */
+  recheckAfter(fleet: Fleet): number | undefined {
+    return this.#own.recheckAfter(fleet, this.#options.clock.monotonic());
   }
 
-  /** True while a set of the fleet is missing from the cache. */
-  isAwaited(fleet: Fleet): boolean {
-    return this.#made.has(objectKey(fleet));
-  }
-
-  /** The latest known version of each set. The cache is read last, because it can change during the API requests. */
+  /** The latest version of each set. A fleet's sets are sized together, so each set's state must be known. */
   async setsOf(fleet: Fleet): Promise<readonly GameServerSet[]> {
-    const { lister } = this.#options.informers.gameServerSets;
-    const cached = (): readonly GameServerSet[] => lister.byIndex(BY_OWNER, fleet.metadata.uid ?? "");
+    const { client, clock } = this.#options;
+    const { namespace = "", name } = fleet.metadata;
     // Another leader may have created these. Only the API can tell that one is gone.
     const { gameServerSet, stableGameServerSet } = fleet.status?.rollout ?? {};
-    for (const name of [gameServerSet, stableGameServerSet]) if (name) this.#remember(fleet, name);
-    const unseen = await this.#unseen(fleet, cached());
-    for (const set of [...cached(), ...unseen]) if (this.#unsure.has(set.metadata.uid ?? "")) await this.#settle(set);
-    const sets = new Map([...unseen, ...cached()].map((set) => [set.metadata.uid, this.#own.newest(set)]));
-    return [...sets.values()].filter(({ metadata }) => metadata.labels?.[FLEET_LABEL] === fleet.metadata.name);
+    for (const each of [gameServerSet, stableGameServerSet]) if (each) this.#own.expect(fleet, each);
+    await this.#own.settle(fleet, clock.monotonic(), { read: (each) => client.get(GAMESERVERSETS, namespace, each) });
+    return this.#own.ownedBy(fleet).filter(({ metadata }) => metadata.labels?.[FLEET_LABEL] === name);
   }
 
   /**
@@ -74,20 +70,15 @@ export class SetRequests {
     if (items.some(isUnknown)) throw new ExpectedRetry("a GameServerSet of the fleet is not in the cache yet");
     for (let collision = 0; ; collision++) {
       const name = setName(fleet, collision);
-      this.#remember(fleet, name);
+      const wanted = weighted(gameServerSetFromFleet(fleet, { name, replicas, gates }), weight);
       try {
-        await client.create(GAMESERVERSETS, weighted(gameServerSetFromFleet(fleet, { name, replicas, gates }), weight));
+        await this.#own.create(wanted, () => client.create(GAMESERVERSETS, wanted));
         recorder.event(fleet, "Normal", "CreatingGameServerSet", `Created GameServerSet ${name}`);
         return;
       } catch (error) {
-        if (!isAlreadyExists(error)) {
-          if (isRejected(error)) this.#made.get(objectKey(fleet))?.delete(name);
-          throw error;
-        }
-        const there = await this.#look(namespace, name);
-        const ours =
-          there && isControlledBy(there, fleet) && !there.metadata.deletionTimestamp && hasTemplateOf(fleet, there);
-        if (ours) return;
+        if (!isAlreadyExists(error)) throw error;
+        const there = (await this.setsOf(fleet)).find(({ metadata }) => metadata.name === name);
+        if (there && !there.metadata.deletionTimestamp && hasTemplateOf(fleet, there)) return;
       }
     }
   }
@@ -138,49 +129,12 @@ export class SetRequests {
     const reordered = !deepEqual(spec.priorities ?? [], set.spec.priorities ?? []);
     const marked = !deepEqual(spec.allocationOverflow ?? null, set.spec.allocationOverflow ?? null);
     if (!scaled && !reordered && !marked && deepEqual(wanted.metadata.labels, set.metadata.labels)) return;
-    try {
-      this.#own.wrote(await updateSet(client, set, wanted));
-    } catch (error) {
-      if (!isRejected(error)) this.#unsure.add(set.metadata.uid ?? "");
-      throw error;
-    }
+    await this.#own.update(set, () => updateSet(client, set, wanted));
     if (scaled) {
       const message = `Scaling ${which} GameServerSet ${name} from ${set.spec.replicas} to ${spec.replicas}`;
       recorder.event(fleet, "Normal", "ScalingGameServerSet", message);
     }
     if (reordered) recorder.event(fleet, "Normal", "UpdatingGameServerSet", `Updated GameServerSet ${name} Priorities`);
-  }
-
-  #remember(fleet: Fleet, name: string): void {
-    const key = objectKey(fleet);
-    this.#made.set(key, (this.#made.get(key) ?? new Set()).add(name));
-  }
-
-  /** Sets that were created but are not cached yet. The other sets' replica counts depend on them. */
-  async #unseen(fleet: Fleet, cached: readonly GameServerSet[]): Promise<readonly GameServerSet[]> {
-    const key = objectKey(fleet);
-    const names = this.#made.get(key);
-    if (!names) return [];
-    for (const { metadata } of cached) names.delete(metadata.name ?? "");
-    const found: GameServerSet[] = [];
-    for (const name of [...names]) {
-      const there = await this.#look(fleet.metadata.namespace ?? "", name);
-      if (there && isControlledBy(there, fleet)) found.push(this.#own.found(there));
-      else names.delete(name);
-    }
-    if (names.size === 0) this.#made.delete(key);
-    return found;
-  }
-
-  async #look(namespace: string, name: string): Promise<GameServerSet | undefined> {
-    return unlessGone(this.#options.client.get(GAMESERVERSETS, namespace, name));
-  }
-
-  /** Resolves a write with an unknown outcome. A fleet's sets are sized together, so each set's state must be known. */
-  async #settle({ metadata: { namespace = "", name = "", uid = "" } }: GameServerSet): Promise<void> {
-    const there = await this.#look(namespace, name);
-    if (there) this.#own.wrote(there);
-    this.#unsure.delete(uid);
   }
 }
 

@@ -1,19 +1,20 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet.ts";
+import type { GameServer } from "#api/agones/gameserver.ts";
 import { isDeletable } from "#api/agones/predicates.ts";
 import { ALLOCATIONDEMANDS, type AllocationDemand, EXPIRES_LABEL } from "#api/allocation/coordination.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
+import { controllerOf } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import type { Client } from "#kube/client.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import type { ControllerInformers } from "../informers.ts";
+import { BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { effectivePolicy, type FleetUsage, maxReplicas } from "./decide-behavior.ts";
 import { decideDemand, type ScalableFleet } from "./decide-demand.ts";
-import { serversOfFleet } from "./servers-of-fleet.ts";
 
 export interface WaitingDemandOptions {
   readonly client: Client;
@@ -24,20 +25,35 @@ export interface WaitingDemandOptions {
   readonly log: Logger;
 }
 
+/** The minimum interval at which a namespace's demand wakes its autoscalers, however many processes report it. */
+const WAKE_INTERVAL_MS = 100;
+
 /** Follows the waiting requests that allocating processes report, and attributes them to autoscaled fleets. */
 export class WaitingDemand {
   readonly informer: Informer<AllocationDemand>;
   readonly #options: WaitingDemandOptions;
+  readonly #wake: (fleetKey: string) => void;
+  /** Allocated and Reserved servers by the UID of their set. The status of a set lags during a burst. */
+  readonly #inUseBySet = new Map<string | undefined, number>();
+  /** Namespaces within their minimum interval, and whether their demand has changed again. */
+  readonly #resting = new Map<string | undefined, boolean>();
 
   /** `wake` is called with the key of each fleet that requests are waiting for. */
   constructor(options: WaitingDemandOptions, wake: (fleetKey: string) => void) {
-    const { client, clock, log } = options;
+    const { client, informers, clock, log } = options;
     this.#options = options;
+    this.#wake = wake;
     this.informer = createInformer(client, ALLOCATIONDEMANDS, { clock, log });
-    const changed = ({ metadata: { namespace } }: AllocationDemand): void => {
-      for (const [fleet, needed] of this.#needed(namespace)) if (needed > 0) wake(`${namespace}/${fleet}`);
-    };
+    const changed = ({ metadata }: AllocationDemand): void => this.#changed(metadata.namespace);
     this.informer.addHandler({ add: changed, update: changed });
+    informers.gameServers.addHandler({
+      add: (server) => this.#count(server, 1),
+      update: (server, old) => {
+        this.#count(server, 1);
+        this.#count(old, -1);
+      },
+      delete: (old) => this.#count(old, -1),
+    });
   }
 
   usageOf(fleet: Fleet): FleetUsage {
@@ -72,8 +88,28 @@ export class WaitingDemand {
     return { fleet, headroom: max - this.#inUse(fleet) };
   }
 
-  /** Counted from the servers, because the fleet's status lags during a burst. */
-  #inUse(fleet: Fleet): number {
-    return serversOfFleet(this.#options.informers, fleet).filter((server) => !isDeletable(server)).length;
+  #inUse({ metadata: { uid = "" } }: Fleet): number {
+    const sets = this.#options.informers.gameServerSets.lister.byIndex(BY_OWNER, uid);
+    return sets.reduce((sum, { metadata }) => sum + (this.#inUseBySet.get(metadata.uid) ?? 0), 0);
+  }
+
+  #count(server: GameServer, by: 1 | -1): void {
+    if (isDeletable(server)) return;
+    const set = controllerOf(server)?.uid;
+    const count = (this.#inUseBySet.get(set) ?? 0) + by;
+    if (count > 0) this.#inUseBySet.set(set, count);
+    else this.#inUseBySet.delete(set);
+  }
+
+  #changed(namespace: string | undefined): void {
+    const isResting = this.#resting.has(namespace);
+    this.#resting.set(namespace, isResting);
+    if (isResting) return;
+    this.#options.clock.after(WAKE_INTERVAL_MS, () => {
+      const hasChanged = this.#resting.get(namespace);
+      this.#resting.delete(namespace);
+      if (hasChanged) this.#changed(namespace);
+    });
+    for (const [fleet, needed] of this.#needed(namespace)) if (needed > 0) this.#wake(`${namespace}/${fleet}`);
   }
 }

@@ -103,7 +103,7 @@ export class GameServerReconciler {
         case "release":
           return this.#release(key, step.gameServer, progress);
         case "deleteGameServer":
-          return this.#deleteGameServer(gameServer, progress);
+          return this.#deleteGameServer(gameServer);
         case "write":
           gameServer = await this.#write(step.gameServer, step.notes);
           break;
@@ -227,7 +227,6 @@ export class GameServerReconciler {
    * needed after `#deleteCachedPod`: that Pod existed when the server was already being deleted, so it has no successor.
    */
   async #release(key: string, released: GameServer, progress: Progress): Promise<void> {
-    if (progress.finalizersRemoved) return;
     if (!progress.deletedPod) {
       const pod = await livePod(this.#options.client, key);
       if (pod && isControlledBy(pod, released)) {
@@ -236,12 +235,10 @@ export class GameServerReconciler {
         throw new ExpectedRetry("waiting for its Pod to end");
       }
     }
-    await this.#write(released, []);
-    progress.finalizersRemoved = true;
+    this.#own.removed((await this.#write(released, [])) ?? released);
   }
 
-  async #deleteGameServer(gameServer: GameServer, progress: Progress): Promise<void> {
-    if (progress.deletionRequested) return;
+  async #deleteGameServer(gameServer: GameServer): Promise<void> {
     const { client, recorder } = this.#options;
     const { namespace = "", name = "", uid } = gameServer.metadata;
     const deletion = client.delete(GAMESERVERS, namespace, name, {
@@ -249,7 +246,7 @@ export class GameServerReconciler {
       ...(uid && { preconditions: { uid } }),
     });
     await deletion.catch(ignoreDeleted);
-    progress.deletionRequested = true;
+    this.#own.removed(gameServer);
     recorder.event(gameServer, "Normal", "Shutdown", "Deletion started");
   }
 }

@@ -2,8 +2,8 @@ import type { GameServer } from "#api/agones/gameserver.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 
 /**
- * Completed requests for one server that the caches may not show yet. Losing this record, as in a restart, only causes
- * a repeated request.
+ * What has happened to a server's Pod, which tells a Pod that is gone from one that was never created. Losing this record, as in a
+ * restart, only causes a repeated request.
  */
 export interface Progress {
   /**
@@ -13,8 +13,6 @@ export interface Progress {
   podExpectedUntil?: number;
   /** The UID of the Pod, if it was deleted while it was in the cache. */
   deletedPod?: string;
-  deletionRequested?: boolean;
-  finalizersRemoved?: boolean;
 }
 
 /** Returns a function that gives the mutable record of a cached server. The record is dropped with the server. */

@@ -1,6 +1,7 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServerSet } from "#api/agones/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
+import { isBeforeReady, isBeingDeleted } from "#api/agones/predicates.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { deepEqual } from "#api/meta/equality.ts";
@@ -10,6 +11,7 @@ import type { Client } from "#kube/client.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import type { PortAllocator } from "#ports/port-allocator.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { CreationMetrics, WorkQueueMetrics } from "#runtime/metrics.ts";
@@ -19,11 +21,12 @@ import { withoutPause } from "../decide-pause.ts";
 import { forEachConcurrently } from "../for-each-concurrently.ts";
 import { BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
-import { AllocationPacer } from "./allocation-pacer.ts";
 import { type BackOff, type ConditionsSnapshot, decideConditions, stuckAfter } from "./decide-conditions.ts";
 import { decideOverflow } from "./decide-overflow.ts";
+import { replacementSurge } from "./decide-replacements.ts";
 import { decideScale } from "./decide-scale.ts";
 import { decideStatus } from "./decide-status.ts";
+import { PassPacer } from "./pass-pacer.ts";
 import { ServerRequests } from "./server-requests.ts";
 import { StartFailures } from "./start-failures.ts";
 import { endedWithNode, heldUpBy, obstacleOf, whyNotReady } from "./why-not-ready.ts";
@@ -52,6 +55,7 @@ export interface GameServerSetOptions {
   readonly client: Client;
   readonly informers: ControllerInformers;
   readonly nodeCounts: NodeCounts;
+  readonly ports: PortAllocator;
   readonly gates: FeatureGates;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
@@ -71,12 +75,16 @@ type Why = Pick<ConditionsSnapshot, "why" | "obstacleOf">;
 interface Memory {
   readonly requests: ServerRequests;
   readonly failures: StartFailures;
+  readonly pacer: PassPacer;
   /** The most recent start failure. */
   failure?: Omit<BackOff, "pauseMs">;
 }
 
 /** Condition reasons that are also recorded as events. */
 const WARNINGS: ReadonlySet<string> = new Set(["CreationRefused", "FailsAfterReady", "ServersStuck", "StartsFail"]);
+
+/** The delay of a pass for a change that affects no count, such as a step of a starting server. */
+const MINOR_CHANGE_MS = 1000;
 
 /** Maintains each GameServerSet's desired replicas and updates its status. */
 export function createGameServerSetController(options: GameServerSetOptions): Controller {
@@ -98,35 +106,29 @@ export function createGameServerSetController(options: GameServerSetOptions): Co
     const set = owner && informers.gameServerSets.lister.get(`${server.metadata.namespace}/${owner.name}`);
     return set?.metadata.uid === owner?.uid ? set : undefined;
   };
-  const enqueueOwner = (server: GameServer): void => {
-    const set = ownerOf(server);
-    if (set) controller.enqueue(objectKey(set));
+  const enqueuePaced = (set: GameServerSet | undefined, minDelayMs: number = 0): void => {
+    if (!set) return;
+    const key = objectKey(set);
+    const delayMs = Math.max(minDelayMs, sets.delayMs(key));
+    if (delayMs > 0) controller.enqueueAfter(key, delayMs);
+    else controller.enqueue(key);
   };
-  const pacer = new AllocationPacer(clock);
-  const enqueuePaced = (set: GameServerSet): void => {
-    const delay = pacer.delayMs(objectKey(set));
-    if (delay > 0) controller.enqueueAfter(objectKey(set), delay);
-    else controller.enqueue(objectKey(set));
-  };
+  const enqueueOwner = (server: GameServer, isMinor: boolean = false): void =>
+    enqueuePaced(ownerOf(server), isMinor ? MINOR_CHANGE_MS : 0);
   informers.gameServerSets.addHandler({
     add: (set) => controller.enqueue(objectKey(set)),
-    // Requeue even if only the status changed, so that an incorrect status is corrected.
+    // A change of the status alone is normally this controller's own write. An incorrect one is still corrected.
     update: (set, old) =>
-      set.metadata.generation === old.metadata.generation ? enqueuePaced(set) : controller.enqueue(objectKey(set)),
-    delete: (set) => {
-      sets.forget(objectKey(set));
-      pacer.forget(objectKey(set));
-    },
+      set.metadata.generation === old.metadata.generation
+        ? enqueuePaced(set, MINOR_CHANGE_MS)
+        : controller.enqueue(objectKey(set)),
+    delete: (set) => sets.forget(set),
   });
   informers.gameServers.addHandler({
-    add: enqueueOwner,
-    update: (server) => {
+    add: (server) => enqueueOwner(server, isStarting(server)),
+    update: (server, old) => {
       sets.serverChanged(server);
-      const set = ownerOf(server);
-      if (!set || server.status?.state !== "Allocated" || server.metadata.deletionTimestamp)
-        return enqueueOwner(server);
-      pacer.allocated(objectKey(set));
-      enqueuePaced(set);
+      enqueueOwner(server, (isStarting(server) && isStarting(old)) || isBeingDeleted(old));
     },
     delete: (server) => {
       sets.serverGone(server);
@@ -143,18 +145,28 @@ export function createGameServerSetController(options: GameServerSetOptions): Co
   return controller;
 }
 
+const isStarting = (server: GameServer): boolean => isBeforeReady(server) && !isBeingDeleted(server);
+
 class SetReconciler {
   readonly #options: GameServerSetOptions;
   readonly #own: OwnWrites<GameServerSet>;
+  readonly #servers: OwnWrites<GameServer>;
   readonly #memory = new Map<string, Memory>();
 
   constructor(options: GameServerSetOptions) {
     this.#options = options;
     this.#own = new OwnWrites(options.informers.gameServerSets);
+    this.#servers = new OwnWrites(options.informers.gameServers);
   }
 
-  forget(key: string): void {
-    this.#memory.delete(key);
+  forget(set: GameServerSet): void {
+    this.#servers.forget(set);
+    this.#memory.delete(objectKey(set));
+    this.#options.ports.cancelAll(objectKey(set));
+  }
+
+  delayMs(key: string): number {
+    return this.#memory.get(key)?.pacer.delayMs() ?? 0;
   }
 
   serverChanged(server: GameServer): void {
@@ -162,23 +174,21 @@ class SetReconciler {
   }
 
   serverGone(server: GameServer): void {
-    const memory = this.#memoryOfOwner(server);
-    memory?.requests.inFlight.gone(server);
-    memory?.failures.onDeleted(server);
+    this.#memoryOfOwner(server)?.failures.onDeleted(server);
   }
 
   async reconcile(key: string): Promise<Outcome> {
     const { informers, nodeCounts, clock } = this.#options;
     const limits = this.#options.limits ?? DEFAULT_LIMITS;
     const set = this.#own.get(key);
-    if (!set) return;
+    // A pass that was in progress when its set was deleted may have reserved ports.
+    if (!set) return this.#options.ports.cancelAll(key);
     const memory = this.#memoryOf(key);
-    const { requests, failures } = memory;
+    const { requests, failures, pacer } = memory;
     await requests.settle(set);
     const now = clock.now();
-    const serversNow = (): readonly GameServer[] =>
-      requests.inFlight.overlay(informers.gameServers.lister.byIndex(BY_OWNER, set.metadata.uid ?? ""), clock.now());
-    const servers = serversNow();
+    const servers = this.#servers.ownedBy(set);
+    pacer.passed(servers.length);
 
     const { portSetting } = this.#options;
     const podOf = (server: GameServer): Pod | undefined => informers.pods.lister.get(objectKey(server));
@@ -202,20 +212,21 @@ class SetReconciler {
       limits,
       now,
       creationBudget: failures.budget(now),
+      surge: this.#surgeOf(set),
     });
-    failures.onCreating(decision.create, now);
+    const creations = [...Array.from<undefined>({ length: decision.create }), ...decision.replace];
+    failures.onCreating(creations.length, now);
 
     const failed: unknown[] = [];
-    const creations = Array.from({ length: decision.create });
     const began = clock.monotonic();
-    await forEachConcurrently(limits.creationParallelism, creations, () => requests.create(set), failed);
-    if (decision.create > 0) {
-      failures.track(serversNow());
-      this.#options.creationMetrics?.batch(decision.create, failed.length > 0, (clock.monotonic() - began) / 1000);
+    await forEachConcurrently(limits.creationParallelism, creations, (marked) => requests.create(set, marked), failed);
+    if (creations.length > 0) {
+      failures.track(this.#servers.ownedBy(set));
+      this.#options.creationMetrics?.batch(creations.length, failed.length > 0, (clock.monotonic() - began) / 1000);
     }
     const rejection = failed.find((error) => isForbidden(error) || isInvalid(error));
     if (rejection instanceof Error) failures.onRejected(rejection.message, now);
-    else if (decision.create > 0 && failed.length === 0) failures.onAccepted();
+    else if (creations.length > 0 && failed.length === 0) failures.onAccepted();
     failures.onScaleDown(decision.remove);
     await forEachConcurrently(
       limits.deletionParallelism,
@@ -226,13 +237,11 @@ class SetReconciler {
     await forEachConcurrently(
       1,
       decideOverflow(set, servers, nodeCounts.counts),
-      (server) => this.#options.client.update(GAMESERVERS, server),
+      (server) => this.#servers.update(server, () => this.#options.client.update(GAMESERVERS, server)),
       failed,
     );
-    // Update the status even after a failure, including the servers just created. A server whose creation is
-    // unconfirmed has no UID and may not exist.
-    const there = serversNow().filter(({ metadata }) => metadata.uid !== undefined);
-    await this.#writeStatus(set, there, memory, why);
+    // Update the status even after a failure, including the servers just created.
+    await this.#writeStatus(set, this.#servers.ownedBy(set), memory, why);
     if (failed.length > 0) throw failed[0];
 
     if (decision.again) return { requeueAfterMs: 0 };
@@ -241,10 +250,17 @@ class SetReconciler {
       failures.delay(now) || undefined,
       failures.recheckAfter(servers, now),
       stuckAfter(servers, now),
-      requests.inFlight.recheckAfter(now),
+      this.#servers.recheckAfter(set, clock.monotonic()),
     ];
     const known = waits.filter((ms) => ms !== undefined);
     if (known.length > 0) return { requeueAfterMs: Math.min(...known) };
+  }
+
+  #surgeOf(set: GameServerSet): number {
+    const { fleets, gameServerSets } = this.#options.informers;
+    const owner = controllerOf(set);
+    const fleet = owner && fleets.lister.get(`${set.metadata.namespace}/${owner.name}`);
+    return replacementSurge(set, fleet, gameServerSets.lister.byIndex(BY_OWNER, owner?.uid ?? ""));
   }
 
   #memoryOfOwner(server: GameServer): Memory | undefined {
@@ -255,7 +271,8 @@ class SetReconciler {
   #memoryOf(key: string): Memory {
     let memory = this.#memory.get(key);
     if (!memory) {
-      memory = { requests: new ServerRequests(this.#options), failures: new StartFailures() };
+      const requests = new ServerRequests(this.#options, this.#servers);
+      memory = { requests, failures: new StartFailures(), pacer: new PassPacer(this.#options.clock) };
       this.#memory.set(key, memory);
     }
     return memory;

@@ -55,7 +55,6 @@ interface Verdict<T extends keyof Types> {
   readonly message: string;
 }
 
-/** The creation time, or `now` if the creation is unconfirmed. */
 const madeAt = ({ metadata }: GameServer, now: number): number => Date.parse(metadata.creationTimestamp ?? "") || now;
 
 /** Servers that are not Ready, in use or being deleted. */

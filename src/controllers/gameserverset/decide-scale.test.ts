@@ -5,13 +5,18 @@ import { decideScale, type ScaleSnapshot } from "./decide-scale.ts";
 const NOW = Date.UTC(2030, 0, 1, 12);
 const unlimited = { maxCreations: 64, maxDeletions: 64, maxPending: 5000 };
 const decide = (replicas: number, servers: ScaleSnapshot["servers"], more: Partial<ScaleSnapshot> = {}) => {
-  const { remove, ...rest } = decideScale({
+  const {
+    remove,
+    replace: _,
+    ...rest
+  } = decideScale({
     set: buildSet("set", replicas),
     servers,
     nodes: new Map(),
     limits: unlimited,
     now: NOW,
     creationBudget: Number.POSITIVE_INFINITY,
+    surge: 1,
     ...more,
   });
   return { ...rest, remove: remove.map(({ metadata }) => metadata.name) };

@@ -3,6 +3,7 @@ import { deletionOrder, type NodeCounts } from "#api/agones/deletion-order.ts";
 import type { GameServerSet } from "#api/agones/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/predicates.ts";
+import { decideReplacements, type Replacements } from "./decide-replacements.ts";
 
 /** How much one pass may do, so that a large set neither floods the API nor starves others. */
 export interface ScaleLimits {
@@ -14,7 +15,7 @@ export interface ScaleLimits {
 
 export interface ScaleSnapshot {
   readonly set: GameServerSet;
-  /** The set's servers, adjusted for in-flight creations and deletions. */
+  /** The set's servers, including the controller's own writes. */
   readonly servers: readonly GameServer[];
   readonly nodes: ReadonlyMap<string, NodeCounts>;
   readonly limits: ScaleLimits;
@@ -22,10 +23,14 @@ export interface ScaleSnapshot {
   readonly now: number;
   /** How many servers may be created now. Reduced while a template keeps failing (`start-failures.ts`). */
   readonly creationBudget: number;
+  /** How many replacements of marked servers may exist above the replicas. */
+  readonly surge: number;
 }
 
 export interface ScaleDecision {
   readonly create: number;
+  /** Marked servers to create a replacement for, in addition. */
+  readonly replace: readonly GameServer[];
   readonly remove: readonly GameServer[];
   /** A batch limit cut the work short: decide again at once. */
   readonly again: boolean;
@@ -61,47 +66,64 @@ const isPending = (server: GameServer): boolean => {
  * Decides which servers to create and delete. Allocated and Reserved servers count and are never deleted. Terminating
  * servers do not count. Unhealthy servers, and those in Error past their hold, are deleted.
  */
-export function decideScale({ set, servers, nodes, limits, now, creationBudget }: ScaleSnapshot): ScaleDecision {
+export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
+  const { set, servers, limits, now, creationBudget, surge } = snapshot;
   const target = set.spec.replicas;
-  const forced: GameServer[] = [];
-  const candidates: GameServer[] = [];
-  let up = 0;
+  const failed: GameServer[] = [];
+  const up: GameServer[] = [];
   let pending = 0;
   let recheckAfterMs: number | undefined;
 
   for (const server of servers) {
-    if (!isDeletable(server)) up++;
-    else if (isBeingDeleted(server)) continue;
-    else if (server.status?.state === "Unhealthy") forced.push(server);
+    if (isBeingDeleted(server)) continue;
+    const state = server.status?.state;
+    const hold = state === "Error" ? errorHoldLeft(server, now) : 0;
+    if (state === "Unhealthy" || (state === "Error" && hold === 0)) failed.push(server);
     else {
-      const hold = server.status?.state === "Error" ? errorHoldLeft(server, now) : 0;
-      if (server.status?.state === "Error" && hold === 0) forced.push(server);
-      else {
-        if (hold > 0) recheckAfterMs = Math.min(recheckAfterMs ?? hold, hold);
-        if (isPending(server)) pending++;
-        up++;
-        // A server whose creation is unconfirmed has no UID. It counts, but cannot be updated yet.
-        if (server.metadata.uid) candidates.push(server);
-      }
+      if (hold > 0) recheckAfterMs = Math.min(recheckAfterMs ?? hold, hold);
+      if (isPending(server)) pending++;
+      up.push(server);
     }
   }
 
-  const missing = set.metadata.deletionTimestamp ? 0 : Math.max(0, target - up);
-  const allowed = Math.min(missing, limits.maxCreations);
-  const create = Math.max(0, Math.min(allowed, limits.maxPending - pending, creationBudget));
+  const replacements = decideReplacements(up);
+  const { pairs, waiting, replaced } = replacements;
+  const surplus = up.length - pairs.length - target;
+  const mayGrow = !set.metadata.deletionTimestamp && surplus <= 0;
+  const missing = mayGrow ? Math.max(0, -surplus) : 0;
+  const toReplace = mayGrow ? waiting.slice(0, Math.max(0, surge - pairs.length)) : [];
+  const allowed = Math.min(missing + toReplace.length, limits.maxCreations);
+  const creations = Math.max(0, Math.min(allowed, limits.maxPending - pending, creationBudget));
+  const create = Math.min(missing, creations);
 
-  const surplus = Math.max(0, Math.min(candidates.length, up - target));
-  const voluntary =
-    surplus === 0
-      ? []
-      : deletionOrder(set.spec.scheduling, set.spec.priorities ?? [], candidates, nodes).slice(0, surplus);
-  const wanted = [...forced, ...voluntary];
+  const wanted = [...failed, ...(surplus > 0 ? surplusServers(snapshot, up, replacements, surplus) : replaced)];
   const remove = wanted.slice(0, limits.maxDeletions);
 
   return {
     create,
+    replace: toReplace.slice(0, creations - create),
     remove,
-    again: (missing > allowed && create === allowed) || wanted.length > remove.length,
+    again: (missing + toReplace.length > allowed && creations === allowed) || wanted.length > remove.length,
     ...(recheckAfterMs !== undefined && { recheckAfterMs }),
   };
+}
+
+/** The servers to delete to lose `count` replicas. Marked servers go first, and an idle replacement goes with its marked server. */
+function surplusServers(
+  { set: { spec }, nodes }: ScaleSnapshot,
+  up: readonly GameServer[],
+  { pairs, waiting }: Replacements,
+  count: number,
+): readonly GameServer[] {
+  const inOrder = (servers: readonly GameServer[]): readonly (readonly GameServer[])[] =>
+    deletionOrder(spec.scheduling, spec.priorities ?? [], servers, nodes).map((server) => [server]);
+  const idlePairs = pairs.filter(({ replacement }) => isDeletable(replacement));
+  const involved = new Set([...waiting, ...pairs.flatMap(({ marked, replacement }) => [marked, replacement])]);
+  const replicas = [
+    ...inOrder(waiting),
+    ...idlePairs.map(({ marked, replacement }) => [replacement, marked]),
+    ...inOrder(up.filter((server) => isDeletable(server) && !involved.has(server))),
+  ];
+  const superseded = pairs.filter(({ replacement }) => !isDeletable(replacement)).map(({ marked }) => marked);
+  return [...superseded, ...replicas.slice(0, count).flat()];
 }

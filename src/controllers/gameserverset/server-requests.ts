@@ -1,46 +1,57 @@
 import { gameServerFromSet } from "#api/agones/children.ts";
+import { END_REASON_ANNOTATION, REPLACES_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
-import { isBeingDeleted } from "#api/agones/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { generatedName, randomSuffix } from "#api/meta/names.ts";
-import { isControlledBy } from "#api/meta/object.ts";
-import { isAlreadyExists, isNotFound, isRejected, unlessGone } from "#api/meta/status.ts";
+import { objectKey } from "#api/meta/object.ts";
+import { isAlreadyExists, isRejected, isThrottled, unlessGone } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import type { PortAllocator } from "#ports/port-allocator.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { InFlight } from "./in-flight.ts";
+import type { OwnWrites } from "../own-writes.ts";
+import { endReasonOf } from "./decide-replacements.ts";
 
 interface RequestOptions {
   readonly client: Pick<Client, "create" | "get" | "update">;
+  readonly ports: Pick<PortAllocator, "reserve" | "cancel">;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
   readonly random?: () => number;
 }
 
-/**
- * Creates and deletes one set's servers, and tracks the requests in flight. All methods reject with the API's error.
- */
+/** How long servers are created without ports after admission refused them, as earlier releases do during an upgrade. */
+const WITHOUT_PORTS_MS = 60_000;
+
+/** Creates and shuts down one set's servers. All methods reject with the API's error. */
 export class ServerRequests {
   readonly #options: RequestOptions;
-  readonly inFlight = new InFlight();
-  readonly #unused: string[] = [];
+  readonly #own: OwnWrites<GameServer>;
+  /** Names whose creation got no response, until `settle` has looked for them. */
+  readonly #lost = new Set<string>();
+  /** Names that `settle` did not find. The lost request may still arrive, so the next creation reuses its name and ports. */
+  readonly #reusable: string[] = [];
+  #withoutPortsUntil = Number.NEGATIVE_INFINITY;
 
-  constructor(options: RequestOptions) {
+  constructor(options: RequestOptions, own: OwnWrites<GameServer>) {
     this.#options = options;
+    this.#own = own;
   }
 
   /** The name is generated here, so that a retry cannot create a second server. */
-  async create(set: GameServerSet): Promise<void> {
-    const { client, recorder, clock, random } = this.#options;
-    const name = this.#unused.pop() ?? generatedName(`${set.metadata.name}-`, randomSuffix(random));
-    const wanted = gameServerFromSet(set, name);
-    this.inFlight.creating(wanted, clock.now());
+  async create(set: GameServerSet, replaced?: GameServer): Promise<void> {
+    const { ports, recorder, random } = this.#options;
+    const name = this.#reusable.pop() ?? generatedName(`${set.metadata.name}-`, randomSuffix(random));
+    const server = gameServerFromSet(set, name);
+    const wanted = replaced ? annotated(server, REPLACES_ANNOTATION, replaced.metadata.name) : server;
     try {
-      this.inFlight.created(await client.create(GAMESERVERS, wanted), clock.now());
+      await this.#own.create(wanted, () => this.#post(set, wanted));
     } catch (error) {
-      if (isAlreadyExists(error)) return this.#settleCreation(set, name);
-      if (isRejected(error)) this.inFlight.notCreated(name);
+      // An earlier request may have created it. `settle` finds out.
+      if (isAlreadyExists(error)) return;
+      if (isRejected(error)) ports.cancel(objectKey(wanted));
+      else this.#lost.add(name);
       throw error;
     }
     recorder.event(set, "Normal", "SuccessfulCreate", `Created gameserver: ${name}`);
@@ -49,39 +60,49 @@ export class ServerRequests {
   /** Uses a conditional update instead of a delete, so that it fails if the server was allocated first. */
   async remove(set: GameServerSet, server: GameServer): Promise<void> {
     const { client, recorder } = this.#options;
-    this.inFlight.removing(server);
-    try {
-      await client.update(GAMESERVERS, { ...server, status: { ...server.status, state: "Shutdown" } });
-    } catch (error) {
-      if (isNotFound(error)) return this.inFlight.removed(server);
-      if (isRejected(error)) this.inFlight.notRemoved(server);
-      throw error;
-    }
-    this.inFlight.removed(server);
+    const ended = annotated(server, END_REASON_ANNOTATION, endReasonOf(server));
+    const send = () => client.update(GAMESERVERS, { ...ended, status: { ...server.status, state: "Shutdown" } });
+    if (!(await unlessGone(this.#own.update(server, send)))) return;
     const state = server.status?.state ?? "";
     recorder.event(set, "Normal", "SuccessfulDelete", `Deleted gameserver in state ${state}: ${server.metadata.name}`);
   }
 
   /** Resolves requests whose response was lost. Must complete before any scaling decision. */
   async settle(set: GameServerSet): Promise<void> {
-    for (const name of this.inFlight.doubtfulCreations(this.#options.clock.now()))
-      await this.#settleCreation(set, name);
-    for (const server of this.inFlight.doubtfulRemovals()) {
-      const there = await this.#look(set, server.metadata.name ?? "");
-      if (!there || there.metadata.uid !== server.metadata.uid || isBeingDeleted(there)) this.inFlight.removed(server);
-      else this.inFlight.notRemoved(server);
+    const { client, ports, clock } = this.#options;
+    const { namespace = "" } = set.metadata;
+    await this.#own.settle(set, clock.monotonic(), {
+      read: (name) => client.get(GAMESERVERS, namespace, name),
+      onMissing: (name) => {
+        if (this.#lost.has(name)) this.#reusable.push(name);
+        else ports.cancel(`${namespace}/${name}`);
+      },
+    });
+    this.#lost.clear();
+  }
+
+  /** Creates the server with its host ports if possible, which saves the write that would assign them. */
+  async #post(set: GameServerSet, server: GameServer): Promise<GameServer> {
+    const { client, ports, clock } = this.#options;
+    const withPorts = clock.monotonic() >= this.#withoutPortsUntil && ports.reserve(server, objectKey(set));
+    if (!withPorts) return client.create(GAMESERVERS, server);
+    try {
+      return await client.create(GAMESERVERS, withPorts);
+    } catch (error) {
+      if (!mayBeAboutPorts(error)) throw error;
     }
-  }
-
-  /** The lost request may still create the server, so the next creation reuses its name. */
-  async #settleCreation(set: GameServerSet, name: string): Promise<void> {
-    const there = await this.#look(set, name);
-    if (there && isControlledBy(there, set)) return this.inFlight.created(there, this.#options.clock.now());
-    if (!there && !this.inFlight.isConfirmed(name)) this.#unused.push(name);
-    this.inFlight.notCreated(name);
-  }
-
-  async #look(set: GameServerSet, name: string): Promise<GameServer | undefined> {
-    return unlessGone(this.#options.client.get(GAMESERVERS, set.metadata.namespace ?? "", name));
+    ports.cancel(objectKey(server));
+    const created = await client.create(GAMESERVERS, server);
+    this.#withoutPortsUntil = clock.monotonic() + WITHOUT_PORTS_MS;
+    return created;
   }
 }
+
+/** Admission webhooks and policies choose their own status code and message, so only other causes can be ruled out. */
+const mayBeAboutPorts = (error: unknown): boolean =>
+  isRejected(error) && !error.message.includes("exceeded quota") && !isAlreadyExists(error) && !isThrottled(error);
+
+const annotated = (server: GameServer, name: string, value: string | undefined): GameServer =>
+  value === undefined
+    ? server
+    : { ...server, metadata: { ...server.metadata, annotations: { ...server.metadata.annotations, [name]: value } } };

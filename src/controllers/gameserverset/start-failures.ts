@@ -49,7 +49,7 @@ export class StartFailures {
   /** Keyed by name, which is known before the UID. */
   readonly #servers = new Map<string, TrackedServer>();
   /** The final state of servers deleted since the last `observe`. */
-  #deleted: readonly GameServer[] = [];
+  #deleted: GameServer[] = [];
 
   /**
    * Checks all servers of the set and returns the failure that began a new round, if any. `isExempt` excludes servers
@@ -95,7 +95,7 @@ export class StartFailures {
 
   /** Keeps the server's final state for the next `observe`. */
   onDeleted(server: GameServer): void {
-    this.#deleted = [...this.#deleted, server];
+    this.#deleted.push(server);
   }
 
   /** Servers that the set removes itself are not failed starts. */

@@ -1,0 +1,95 @@
+import { describe, expect, test } from "vitest";
+import type { GameServer, GameServerState } from "#api/agones/gameserver.ts";
+import { buildFleet, buildGameServer, buildSet } from "../testing/fixtures.ts";
+import { endReasonOf, replacementSurge } from "./decide-replacements.ts";
+import { decideScale } from "./decide-scale.ts";
+
+const marked = (name: string, state: GameServerState = "Ready") =>
+  buildGameServer(name, state, { metadata: { annotations: { "stadion.dev/replace": "NodeLeaving" } } });
+const replacing = (of: string, state: GameServerState) =>
+  buildGameServer(`new-${of}`, state, { metadata: { annotations: { "stadion.dev/replaces": of } } });
+const names = (servers: readonly GameServer[]) => servers.map(({ metadata }) => metadata.name);
+
+function decide(replicas: number, servers: readonly GameServer[], creationBudget = Number.POSITIVE_INFINITY) {
+  const { create, replace, remove } = decideScale({
+    set: buildSet("set", replicas),
+    servers,
+    nodes: new Map(),
+    limits: { maxCreations: 64, maxDeletions: 64, maxPending: 5000 },
+    now: 0,
+    creationBudget,
+    surge: 2,
+  });
+  return { create, replace: names(replace), remove: names(remove) };
+}
+const nothing = { create: 0, replace: [], remove: [] };
+
+describe("marked servers", () => {
+  test("get replacements within the surge", () => {
+    expect(decide(3, [marked("a"), marked("b"), marked("c")])).toEqual({ ...nothing, replace: ["a", "b"] });
+    expect(decide(3, [marked("a"), marked("b"), marked("c"), replacing("b", "Creating")])).toEqual({
+      ...nothing,
+      replace: ["a"],
+    });
+  });
+
+  test.each(["Creating", "Starting", "Scheduled", "RequestReady"] as const)(
+    "stay while the replacement is %s",
+    (state) => {
+      expect(decide(1, [marked("a"), replacing("a", state)])).toEqual(nothing);
+    },
+  );
+
+  test.each(["Ready", "Allocated"] as const)(
+    "are removed once the replacement is %s, while other servers start",
+    (state) => {
+      const servers = [marked("a"), replacing("a", state), buildGameServer("b", "Scheduled")];
+      expect(decide(2, servers)).toEqual({ ...nothing, remove: ["a"] });
+    },
+  );
+
+  test("stay while another server of the set has no room", () => {
+    expect(decide(2, [marked("a"), replacing("a", "Ready"), buildGameServer("b", "Starting")])).toEqual(nothing);
+  });
+
+  test("stay and get another replacement if the first fails", () => {
+    const servers = [marked("a"), replacing("a", "Unhealthy")];
+    expect(decide(1, servers)).toEqual({ create: 0, replace: ["a"], remove: ["new-a"] });
+    expect(decide(1, servers, 0)).toEqual({ ...nothing, remove: ["new-a"] });
+  });
+
+  test("are replaced after missing servers have been created", () => {
+    expect(decide(2, [marked("a")], 1)).toEqual({ ...nothing, create: 1 });
+    expect(decide(2, [marked("a")])).toEqual({ ...nothing, create: 1, replace: ["a"] });
+  });
+
+  test.each(["Allocated", "Reserved"] as const)(
+    "are left alone while %s, and their replacement is surplus",
+    (state) => {
+      expect(decide(1, [marked("a", state)])).toEqual(nothing);
+      expect(decide(1, [marked("a", state), replacing("a", "Ready")])).toEqual({ ...nothing, remove: ["new-a"] });
+    },
+  );
+
+  test("go first in a scale-down, with their idle replacements", () => {
+    const servers = [buildGameServer("a", "Ready"), marked("b"), replacing("b", "Scheduled"), marked("c")];
+    expect(decide(2, servers)).toEqual({ ...nothing, remove: ["c"] });
+    expect(decide(1, servers)).toEqual({ ...nothing, remove: ["c", "new-b", "b"] });
+    expect(decide(0, [marked("b"), replacing("b", "Allocated")])).toEqual({ ...nothing, remove: ["b"] });
+  });
+});
+
+test("the end reason is the mark, or ScaledDown unless the server failed", () => {
+  const servers = [marked("a"), buildGameServer("b", "Ready"), marked("c", "Unhealthy")];
+  expect(servers.map(endReasonOf)).toEqual(["NodeLeaving", "ScaledDown", undefined]);
+});
+
+test.each([
+  { sizes: [100], surges: [25] },
+  { sizes: [60, 40], surges: [15, 10] },
+  { sizes: [100, 15], surges: [8, 1] },
+  { sizes: [100, 25], surges: [1, 1] },
+])("sets of $sizes servers share the unused surge of a fleet of 100 as $surges", ({ sizes, surges }) => {
+  const sets = sizes.map((size, index) => buildSet(`set-${index}`, size));
+  expect(sets.map((set) => replacementSurge(set, buildFleet(100), sets))).toEqual(surges);
+});

@@ -1,0 +1,63 @@
+/** Decides how a set replaces the idle servers that carry the replace annotation, without reducing its Ready servers. */
+import { REPLACE_ANNOTATION, REPLACES_ANNOTATION } from "#api/agones/constants.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet.ts";
+import type { GameServer } from "#api/agones/gameserver.ts";
+import { isActive, isDeletable, isTerminal } from "#api/agones/predicates.ts";
+import { maxSurge } from "../fleet/decide-shrink.ts";
+
+/** A marked server, and the server that was created to replace it. Together they count as one replica. */
+export interface Pair {
+  readonly marked: GameServer;
+  readonly replacement: GameServer;
+}
+
+export interface Replacements {
+  readonly pairs: readonly Pair[];
+  /** Marked servers that have no replacement yet. */
+  readonly waiting: readonly GameServer[];
+  /** Marked servers that can be shut down. */
+  readonly replaced: readonly GameServer[];
+}
+
+const markOf = ({ metadata }: GameServer): string | undefined => metadata.annotations?.[REPLACE_ANNOTATION];
+
+/** Why a set shuts this server down; undefined if the server has failed. */
+export const endReasonOf = (server: GameServer): string | undefined =>
+  isTerminal(server) ? undefined : markOf(server) || "ScaledDown";
+
+/**
+ * Pairs marked servers with their replacements. The pairing is stored in the replacement, so it is not confused with a server that
+ * starts because a match ended. `servers` are those that count towards the set's replicas.
+ */
+export function decideReplacements(servers: readonly GameServer[]): Replacements {
+  const waiting = new Map<string | undefined, GameServer>();
+  for (const server of servers)
+    if (markOf(server) !== undefined && isDeletable(server)) waiting.set(server.metadata.name, server);
+  if (waiting.size === 0) return { pairs: [], waiting: [], replaced: [] };
+
+  const pairs: Pair[] = [];
+  let unschedulable = 0;
+  for (const server of servers) {
+    if (markOf(server) !== undefined && isDeletable(server)) continue;
+    const marked = waiting.get(server.metadata.annotations?.[REPLACES_ANNOTATION]);
+    if (marked) {
+      waiting.delete(marked.metadata.name);
+      pairs.push({ marked, replacement: server });
+    } else if (server.status?.state === "Starting") unschedulable++;
+  }
+  // In a full cluster, a replacement can only take the room of another server of the set. The marked server is then still needed.
+  const started = pairs.filter(({ replacement }) => isActive(replacement)).slice(unschedulable);
+  return { pairs, waiting: [...waiting.values()], replaced: started.map(({ marked }) => marked) };
+}
+
+/**
+ * How many replacements a set may run above its replicas: its share of the surge that the fleet's rollout leaves unused. At least one,
+ * so that a blocked rollout does not block a drain. `sets` are all sets of the fleet.
+ */
+export function replacementSurge(set: GameServerSet, fleet: Fleet | undefined, sets: readonly GameServerSet[]): number {
+  if (!fleet) return Math.max(1, Math.ceil(set.spec.replicas / 4));
+  const total = sets.reduce((sum, { spec }) => sum + spec.replicas, 0);
+  const size = sets.reduce((sum, { spec, status }) => sum + Math.max(spec.replicas, status?.allocatedReplicas ?? 0), 0);
+  const unused = maxSurge(fleet) - Math.max(0, size - (fleet.spec.replicas ?? 0));
+  return Math.max(1, Math.floor((unused * set.spec.replicas) / Math.max(1, total)));
+}

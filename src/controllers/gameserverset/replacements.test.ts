@@ -1,0 +1,71 @@
+/** Replacement of marked servers, with all controllers running. */
+import { expect, test } from "vitest";
+import type { GameServer } from "#api/agones/gameserver.ts";
+import { isBeingDeleted } from "#api/agones/predicates.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { inState, settled, update, versionOf, withFleet } from "#tests/world/arena.ts";
+import { fleetOf } from "#tests/world/changes.ts";
+import { Traffic } from "#tests/world/traffic.ts";
+import type { World } from "#tests/world/world.ts";
+
+async function mark(world: World, servers: readonly GameServer[], value: string | null = "NodeLeaving") {
+  const patch = { metadata: { annotations: { "stadion.dev/replace": value } } };
+  for (const { metadata } of servers)
+    await world.api.client.patch(GAMESERVERS, "default", metadata.name ?? "", { type: "merge", patch });
+}
+const living = async (world: World) => (await world.servers()).filter((server) => !isBeingDeleted(server));
+const markedIdle = async (world: World) =>
+  inState(await living(world), "Ready").filter(({ metadata }) => metadata.annotations?.["stadion.dev/replace"]);
+
+test("every marked server is replaced within the surge, and none is missing meanwhile, across a restart", async () => {
+  const world = await withFleet(fleetOf("arena", 8));
+  await mark(world, await world.servers());
+  for (let turn = 0; turn < 100; turn++) {
+    if (turn === 3) {
+      await world.stopControllers();
+      world.startControllers();
+    }
+    await world.pass(100);
+    const servers = await living(world);
+    expect(inState(servers, "Ready").length).toBeGreaterThanOrEqual(8);
+    expect(servers.length).toBeLessThanOrEqual(10);
+  }
+  expect(await markedIdle(world)).toEqual([]);
+  expect(await living(world)).toHaveLength(8);
+});
+
+test("marked servers stay if replacements do not start, and the surplus goes with the mark", async () => {
+  const world = await withFleet(fleetOf("arena", 4));
+  const before = await world.servers();
+  world.nodes.gamesBecomeReady = false;
+  await mark(world, before);
+  await world.pass(60_000, 2000);
+  expect([(await markedIdle(world)).length, (await living(world)).length]).toEqual([4, 5]);
+  await mark(world, before, null);
+  await world.pass(2000);
+  expect((await living(world)).map(({ metadata }) => metadata.uid)).toEqual(before.map(({ metadata }) => metadata.uid));
+});
+
+test("replacement finishes while other servers are always starting", async () => {
+  const world = await withFleet(undefined);
+  const traffic = new Traffic(world, { startMs: 4000, matchMs: 10_000 });
+  await traffic.open(fleetOf("arena", 0), 12);
+  await traffic.run(20_000);
+  // Hidden from allocation, so that only a replacement can remove them.
+  const hidden = inState(await living(world), "Ready").slice(0, 2);
+  for (const { metadata } of hidden) {
+    const patch = { metadata: { labels: { "agones.dev/fleet": "other" } } };
+    await world.api.client.patch(GAMESERVERS, "default", metadata.name ?? "", { type: "merge", patch });
+  }
+  await mark(world, hidden);
+  await traffic.run(10_000);
+  expect([await markedIdle(world), traffic.refused]).toEqual([[], 0]);
+});
+
+test("a rollout and a replacement both finish", async () => {
+  const world = await withFleet(fleetOf("arena", 8));
+  await mark(world, await world.servers());
+  await update(world, "2");
+  await settled(world);
+  expect((await living(world)).map(versionOf)).toEqual(Array(8).fill("2"));
+});
