@@ -58,6 +58,7 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
     portSetting: "a wider range from --min-port to --max-port",
     workers: config.numWorkers,
     taints: nodeTaints(config),
+    consolidateAfterMs: config.consolidateAfter,
     pod: {
       version,
       product,
@@ -90,7 +91,9 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
   if (metrics) {
     const { stateMetrics } = await import("#controllers/metrics/state-metrics.ts");
     const { informers, autoscalers } = wired;
-    observers.push(stateMetrics(metrics.registry, { ...informers, autoscalers, gates, clock }));
+    observers.push(
+      stateMetrics(metrics.registry, { ...informers, autoscalers, taints: nodeTaints(config), gates, clock }),
+    );
   }
   watchWorkers(health, wired.controllers);
 

@@ -1,6 +1,7 @@
 /** Parsers for command-line arguments. */
 import { isIP } from "node:net";
 import { InvalidArgumentError } from "commander";
+import { parseDuration } from "#api/meta/duration.ts";
 import { isDns1123Label, isDns1123Subdomain } from "#api/meta/names.ts";
 import { parseQuantity, type Quantity } from "#api/meta/quantity.ts";
 import type { PortRange } from "#api/stadion/port-range.ts";
@@ -13,6 +14,17 @@ export function wholeNumber(text: string): number {
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(number))
     throw new InvalidArgumentError("It must be a non-negative integer.");
   return number;
+}
+
+/** Parses seconds or a duration, into milliseconds. */
+export function durationMs(text: string): number {
+  try {
+    const ms = parseDuration(/^\d+$/.test(text) ? `${text}s` : text);
+    if (ms >= 0) return ms;
+  } catch {
+    // Reported below.
+  }
+  throw new InvalidArgumentError("It must be a number of seconds, or a duration such as 90s or 10m.");
 }
 
 /** 0 means that the system chooses one. */

@@ -22,6 +22,7 @@ const COMMANDS = [
     "start",
     "status",
     "dashboard",
+    "drain",
     "run",
     "dev",
     "sdk-server",

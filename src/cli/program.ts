@@ -60,6 +60,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
   "Cluster:": {
     start: async () => (await import("./commands/start.ts")).addStart,
     status: async () => (await import("./commands/status.ts")).addStatus,
+    drain: async () => (await import("./commands/drain.ts")).addDrain,
     dashboard: async () => (await import("./commands/dashboard.ts")).addDashboard,
     backup: async () => (await import("./commands/backup.ts")).addBackup,
     restore: async () => (await import("./commands/backup.ts")).addRestore,

@@ -34,7 +34,7 @@ type CacheOptions = Omit<InformerOptions<KubeObject>, "transform">;
 /** Indexes GameServers and GameServerSets by the UID of their controlling owner. */
 export const BY_OWNER = "owner";
 
-/** Indexes Pods by the name of their node. */
+/** Indexes Pods and GameServers by the name of their node. */
 export const BY_NODE = "node";
 
 /** Creates the informers and the indexes that the controllers use, without starting them. */
@@ -63,6 +63,7 @@ function addIndexes({ gameServers, gameServerSets, pods }: ControllerInformers):
   };
   gameServers.addIndex(BY_OWNER, ownerWith(GAMESERVERSET_LABEL));
   gameServerSets.addIndex(BY_OWNER, ownerWith(FLEET_LABEL));
+  gameServers.addIndex(BY_NODE, ({ status }) => (status?.nodeName ? [status.nodeName] : []));
   pods.addIndex(BY_NODE, ({ spec }) => (spec.nodeName ? [spec.nodeName] : []));
 }
 

@@ -6,6 +6,7 @@ import { defaultFleet, defaultGameServer } from "#api/agones/defaults.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { type Fleet, FleetSpec, GameServerSetSpec } from "#api/agones/fleet.ts";
 import { type GameServer, GameServerSpec, GameServerStatus } from "#api/agones/gameserver.ts";
+import { moveWarnings } from "#api/agones/moving-servers.ts";
 import { misplacedSdkAnnotation, nodeSdkErrors, nodeSdkWarnings } from "#api/agones/node-sdk.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { validateFleet } from "#api/agones/validate-fleet.ts";
@@ -117,7 +118,10 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
         operation === "CREATE" && object.spec ? json(defaultFleet(object as unknown as Fleet, version)) : object,
       createErrors: fleetErrors,
       updateErrors: fleetErrors,
-      warnings: (object) => gameServerWarnings((object as unknown as Fleet).spec.template.spec, "spec.template.spec"),
+      warnings: (object) => {
+        const fleet = object as unknown as Fleet;
+        return [...gameServerWarnings(fleet.spec.template.spec, "spec.template.spec"), ...moveWarnings(fleet)];
+      },
     },
   };
 }

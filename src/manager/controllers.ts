@@ -5,6 +5,8 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { createClaimController } from "#controllers/allocation/claim-controller.ts";
 import { createExpirySweeper } from "#controllers/allocation/expiry-sweeper.ts";
+import { Consolidator } from "#controllers/drain/consolidator.ts";
+import { createDrainController } from "#controllers/drain/controller.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
 import { createFleetAutoscalerController, hasAutoscaler } from "#controllers/fleetautoscaler/controller.ts";
@@ -38,6 +40,8 @@ export interface ControllersOptions {
   readonly resolveService?: ResolveService;
   readonly limits?: GameServerSetLimits;
   readonly taints?: NodeTaints;
+  /** Vacates nodes that have had no match for this long. Off if 0 or absent. */
+  readonly consolidateAfterMs?: number;
   readonly metrics?: {
     readonly queues: WorkQueueMetrics;
     readonly caches: CacheMetrics;
@@ -80,12 +84,17 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
   const portSetting = options.portSetting === undefined ? {} : { portSetting: options.portSetting };
   const shared = { client, informers, gates, clock, log, workers, ...(metrics && { metrics: metrics.queues }) };
   const fleetRecorder = recorderFor("fleet-controller");
+  const pod = { ...options.pod, gates };
+  const { consolidateAfterMs: idleMs, taints } = options;
+  const consolidator = idleMs
+    ? new Consolidator({ ...shared, idleMs, nodeCounts, pod, recorder: recorderFor("consolidator") })
+    : undefined;
   const controllers = [
     ...createGameServerControllers({
       ...shared,
       ports,
       ...portSetting,
-      pod: { ...options.pod, gates },
+      pod: { ...pod, vacatedNode: () => consolidator?.node },
       recorder: recorderFor("gameserver-controller"),
     }),
     ...createPodFollowers({ ...shared, product, recorderFor }),
@@ -103,6 +112,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       recorder: fleetRecorder,
       isAutoscaled: (key) => hasAutoscaler(autoscalers, key),
     }),
+    createDrainController({ ...shared, taints, consolidator }),
     createHistoryController({ ...shared, recorder: fleetRecorder }),
     createClaimController({ ...shared, recorder: recorderFor("claim-controller") }),
     createFleetAutoscalerController({
@@ -119,6 +129,10 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     nodeCounts,
     recorderFor,
     controllers,
-    groups: [[...Object.values(informers), autoscalers], recorders, [...controllers, createExpirySweeper(shared)]],
+    groups: [
+      [...Object.values(informers), autoscalers],
+      recorders,
+      [...controllers, createExpirySweeper(shared), ...(consolidator ? [consolidator] : [])],
+    ],
   };
 }

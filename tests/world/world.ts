@@ -9,6 +9,8 @@ import { NODES, PODS } from "#api/core/resources.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import type { ResourceType } from "#api/meta/resource-type.ts";
 import { createScheduler } from "#cluster/scheduler/scheduler.ts";
+import { Consolidator } from "#controllers/drain/consolidator.ts";
+import { createDrainController } from "#controllers/drain/controller.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
 import { createFleetAutoscalerController, hasAutoscaler } from "#controllers/fleetautoscaler/controller.ts";
@@ -39,6 +41,7 @@ export interface WorldOptions {
   readonly gates?: FeatureGates;
   readonly ports?: { readonly min: number; readonly max: number };
   readonly log?: Logger;
+  readonly consolidateAfterMs?: number;
   readonly creationMetrics?: CreationMetrics;
 }
 
@@ -87,8 +90,12 @@ export class World {
     ports.follow(informers);
     const shared = { client, informers, gates, clock, log, workers: 8, recorder, random };
     const pod = { gates, version: "0.0.0", sidecar: { image: "sdk", requestsRateLimit: "500ms" } };
+    const idleMs = this.#options.consolidateAfterMs;
+    const consolidator = idleMs ? new Consolidator({ ...shared, idleMs, nodeCounts, pod }) : undefined;
     const controllers = [
-      ...createGameServerControllers({ ...shared, ports, pod }),
+      ...(consolidator ? [consolidator] : []),
+      createDrainController({ ...shared, consolidator }),
+      ...createGameServerControllers({ ...shared, ports, pod: { ...pod, vacatedNode: () => consolidator?.node } }),
       ...createPodFollowers({ ...shared, recorderFor: () => recorder }),
       createGameServerSetController({ ...shared, nodeCounts, ports, ...(creationMetrics && { creationMetrics }) }),
       createFleetController({ ...shared, isAutoscaled: (key) => hasAutoscaler(autoscalers, key) }),

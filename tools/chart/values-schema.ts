@@ -76,6 +76,7 @@ const RULES: readonly (readonly [RegExp, JsonObject])[] = [
   [/\.(name|portName)$/, matching("^[a-z0-9]([a-z0-9._/-]*[a-z0-9])?$")],
   [/\.namespaces$/, { ...listOf(matching("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$")), uniqueItems: true }],
   [/\.selectableFields$/, { ...listOf(matching("^(\\.[A-Za-z]+)+$")), uniqueItems: true, maxItems: 8 }],
+  [/\.consolidateAfter$/, matching("^([0-9]+[smh])*$")],
   [/\.leavingTaints$/, listOf(matching(`^${TAINT_KEY}$`))],
   [/\.terminationTaints$/, listOf(matching(`^${TAINT_KEY}(=([0-9]+[smh])+)?$`))],
   [/\.allocatorHosts$/, listOf(matching("^[A-Za-z0-9*.:-]+$"))],

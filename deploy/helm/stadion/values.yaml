@@ -36,6 +36,8 @@ stadion:
       - aws-node-termination-handler/spot-itn=2m
       - aws-node-termination-handler/asg-lifecycle-termination
       - cloud.google.com/impending-node-termination
+    # Move the idle servers off a node that has had no match for this long, such as 10m. Empty: never.
+    consolidateAfter: ""
   monitoring:
     # A ConfigMap of Grafana dashboards.
     dashboards: {enabled: false, labels: {grafana_dashboard: "1"}}

@@ -2,6 +2,7 @@
  * Builds a GameServer's Pod from its template, adding ports, the SDK server, probes and metadata in the same order as
  * Agones.
  */
+import { avoidNode } from "../core/node-affinity.ts";
 import type { Container, ContainerPort, Pod, PodSpec, Protocol } from "../core/pod.ts";
 import type { ObjectMeta } from "../meta/object.ts";
 import type { CloudProduct } from "./cloud-product/cloud-product.ts";
@@ -34,6 +35,8 @@ export interface PodOptions {
   readonly sidecar: SidecarOptions;
   /** The current address of the node SDK server's Service. Without it, every Pod gets a sidecar. */
   readonly nodeSdkHost?: () => string;
+  /** The node that is being vacated now, if any. New Pods prefer the others. */
+  readonly vacatedNode?: () => string | undefined;
   /**
    * Used if the template names no account, in which case the token is hidden from the game container. Default
    * `agones-sdk`.
@@ -52,10 +55,12 @@ export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
   const { product = generic } = options;
   const withPorts = addPorts(podSpecOf(spec), spec.ports ?? []);
   const nodeSdkHost = usesNodeSdk(gameServer) ? options.nodeSdkHost?.() : undefined;
+  const vacated = options.vacatedNode?.();
   const steps: readonly Step[] = [
     ...(nodeSdkHost ? nodeSdkSteps(nodeSdkHost, options) : sidecarSteps(gameServer, options)),
     (pod) => (options.gates.SidecarContainers ? { ...pod, restartPolicy: pod.restartPolicy || "Never" } : pod),
     (pod) => (spec.scheduling === "Packed" ? attractToGameServers(pod) : pod),
+    (pod) => (vacated ? avoidNode(pod, vacated) : pod),
   ];
   const metadata = podMetadata(gameServer, withPorts.passthrough, options.version);
   // The label decides who serves the Pod, so a template must not set it.

@@ -1,11 +1,10 @@
 /** Settings of the programs that run in Kubernetes. */
-
 import { isIP } from "node:net";
 import { DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
 import { boolean, duration, integer, number, oneOf, port, text } from "#runtime/config.ts";
 import { commonSettings } from "./settings-common.ts";
 import { gamePodSettings, nodeSdkHost } from "./settings-game-pods.ts";
-import { taintSettings } from "./settings-nodes.ts";
+import { consolidationSettings, taintSettings } from "./settings-nodes.ts";
 
 const NO_EFFECT = "ignored; accepted for compatibility with Agones";
 
@@ -82,6 +81,7 @@ export const CONTROLLER = {
       min: 1,
       help: "maximum starting (not yet Ready) GameServers per GameServerSet",
     }),
+    ...consolidationSettings,
     ...gamePodSettings,
     "leader-election": boolean({
       default: false,

@@ -1,8 +1,8 @@
-/** The settings that say which nodes are leaving. The controller and every program that allocates must agree on them. */
+/** Settings for nodes that go away. The controller and every program that allocates must agree on the taints. */
 import { DEFAULT_NODE_TAINTS, type NodeTaints, type TerminationTaint } from "#api/agones/leaving-node.ts";
 import { formatDuration, parseDuration } from "#api/meta/duration.ts";
 import { isQualifiedName } from "#api/meta/names.ts";
-import type { Config, Option } from "#runtime/config.ts";
+import { type Config, duration, type Option } from "#runtime/config.ts";
 
 /** A comma-separated list, which may be empty. `parseItem` returns undefined for an invalid item. */
 function parseList<T>(text: string, parseItem: (item: string) => T | undefined): T[] | undefined {
@@ -51,3 +51,10 @@ export const nodeTaints = ({ leavingTaints, terminationTaints }: TaintSettings):
   leaving: leavingTaints,
   termination: terminationTaints,
 });
+
+export const consolidationSettings = {
+  "consolidate-after": duration({
+    default: 0,
+    help: "move the idle servers off a node that has had no match for this long, if other nodes have room; 0 never does",
+  }),
+};

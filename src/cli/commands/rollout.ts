@@ -1,8 +1,7 @@
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { type Command, Option } from "commander";
 import type { Fleet } from "#api/agones/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { type RolloutRequest, rolloutState } from "#api/agones/rollout.ts";
-import { parseDuration } from "#api/meta/duration.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { whyNotRestorable } from "#client/builds.ts";
 import { StadionError } from "#client/errors.ts";
@@ -19,7 +18,7 @@ import {
 } from "#client/rollout.ts";
 import type { Client } from "#kube/client.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { FLEET_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
+import { durationMs, FLEET_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
 import { type HistoryOptions, printHistory } from "../rollout/history.ts";
 import { followRollout, type StatusOptions } from "../rollout/status.ts";
@@ -76,7 +75,7 @@ export function addRollout(program: Command, session: Session): void {
   define<StatusOptions>("status", "wait until the rollout is complete", (client, fleet, options) =>
     followRollout({ ...session, client, clock: systemClock }, fleet, options),
   )
-    .option("--timeout <duration>", "how long to wait, such as 90 (seconds) or 10m; 0 for no limit", timeoutMs)
+    .option("--timeout <duration>", "how long to wait, such as 90 (seconds) or 10m; 0 for no limit", durationMs)
     .option("-w, --watch", "keep waiting, which is the default")
     .addOption(new Option("--watch=true").implies({ watch: true }).hideHelp())
     .addOption(new Option("--watch=false", "print the current state and exit").implies({ watch: false }))
@@ -118,16 +117,6 @@ function parseFleet(words: readonly string[]): string {
   if (name !== "" && !name.includes("/")) return name;
   const found = JSON.stringify(words.join(" "));
   throw new StadionError("Usage", `expected one fleet as NAME, fleet/NAME or fleet NAME, found ${found}`);
-}
-
-function timeoutMs(text: string): number {
-  try {
-    const ms = parseDuration(/^\d+$/.test(text) ? `${text}s` : text);
-    if (ms >= 0) return ms;
-  } catch {
-    // Reported below.
-  }
-  throw new InvalidArgumentError("It must be a number of seconds, or a duration such as 90s or 10m.");
 }
 
 interface UndoOptions {

@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import type { GameServer } from "#api/agones/gameserver.ts";
+import { nodeDeparture } from "#api/agones/leaving-node.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { ABANDONED_LABEL, isAbandoned } from "#api/allocation/abandoned.ts";
 import { NODES } from "#api/core/resources.ts";
@@ -102,6 +103,10 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
   const abandoned = servers
     .filter(isAbandoned)
     .map(({ metadata: { namespace = "", name = "" } }) => ({ namespace, name }));
+  const leaving = nodes.flatMap((node) => {
+    const cause = nodeDeparture(node)?.cause;
+    return cause ? { name: node.metadata.name ?? "", cause } : [];
+  });
   const report = {
     ...(kubernetes ? { server: kubernetes.server } : { dataDir }),
     controlPlane: "running",
@@ -125,6 +130,7 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
       progress: conditionOf(status?.conditions, "Progressing")?.message ?? "",
     })),
     gameServers: countByState(servers),
+    ...(leaving.length > 0 && { leavingNodes: leaving }),
     ...(abandoned.length > 0 && { abandonedGameServers: abandoned }),
     warnings: kubernetes ? [] : await clusterWarnings(client, { nodes, fleets, servers }),
   };
@@ -164,7 +170,7 @@ function countByState(servers: readonly GameServer[]): Readonly<Record<string, n
   return Object.fromEntries(counts);
 }
 
-function printReport({ terminal }: Session, report: Report): void {
+function printReport({ terminal, kubernetes, commandPrefix }: Session, report: Report): void {
   const { nodeAgent, nodes, fleets, gameServers } = report;
   const states = Object.entries(gameServers).map(([state, count]) => `${count} ${state}`);
   terminal.out(`Control plane  ${report.controlPlane}${report.server ? ` at ${report.server}` : ""}`);
@@ -182,6 +188,8 @@ function printReport({ terminal }: Session, report: Report): void {
       ]),
     ),
   );
+  for (const { name, cause } of report.leavingNodes ?? [])
+    terminal.out(`Node ${name} is leaving (${cause})${kubernetes ? "" : `. To undo: ${commandPrefix} drain --undo`}`);
   if (fleets.length > 0) printFleets(terminal, fleets);
   if (report.abandonedGameServers) printAbandoned(terminal, report.abandonedGameServers);
   if (report.warnings.length > 0) terminal.out("");
@@ -240,5 +248,6 @@ interface Report extends Partial<ServiceEndpoints> {
     readonly progress: string;
   }[];
   readonly gameServers: Readonly<Record<string, number>>;
+  readonly leavingNodes?: readonly { readonly name: string; readonly cause: string }[];
   readonly abandonedGameServers?: readonly { readonly namespace: string; readonly name: string }[];
 }

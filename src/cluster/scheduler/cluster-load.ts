@@ -1,8 +1,8 @@
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { isProcessNode } from "#api/core/pod-requests.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import type { Candidate } from "./decide-node.ts";
-import { isProcessNode } from "./decide-requests.ts";
 import { NodeLoad } from "./node-load.ts";
 
 /**

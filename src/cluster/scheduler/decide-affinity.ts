@@ -1,18 +1,7 @@
-/** Evaluates node selectors, node affinity and inter-pod affinity (core/v1 `Affinity`). */
+/** Evaluates inter-pod affinity (core/v1 `Affinity`). */
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { type LabelSelector, labelSelectorMatcher } from "#api/meta/label-selector.ts";
-
-interface NodeRequirement {
-  readonly key: string;
-  readonly operator: "In" | "NotIn" | "Exists" | "DoesNotExist" | "Gt" | "Lt";
-  readonly values?: readonly string[];
-}
-
-interface NodeTerm {
-  readonly matchExpressions?: readonly NodeRequirement[];
-  readonly matchFields?: readonly NodeRequirement[];
-}
 
 export interface PodTerm {
   readonly topologyKey: string;
@@ -30,65 +19,11 @@ interface PodTerms {
 }
 
 interface Affinity {
-  readonly nodeAffinity?: {
-    readonly requiredDuringSchedulingIgnoredDuringExecution?: { readonly nodeSelectorTerms?: readonly NodeTerm[] };
-    readonly preferredDuringSchedulingIgnoredDuringExecution?: readonly {
-      readonly weight: number;
-      readonly preference: NodeTerm;
-    }[];
-  };
   readonly podAffinity?: PodTerms;
   readonly podAntiAffinity?: PodTerms;
 }
 
 const affinityOf = (pod: Pod): Affinity => (pod.spec.affinity ?? {}) as Affinity;
-
-/** The node selector and the required node affinity allow the node. */
-export function nodeMatches(pod: Pod, node: Node): boolean {
-  const { labels = {} } = node.metadata;
-  if (!Object.entries(pod.spec.nodeSelector ?? {}).every(([key, value]) => labels[key] === value)) return false;
-  const required = affinityOf(pod).nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
-  return !required || (required.nodeSelectorTerms ?? []).some((term) => termMatches(term, node));
-}
-
-/** Sum of the weights of the preferred node terms that the node matches. */
-export function nodePreference(pod: Pod, node: Node): number {
-  const preferred = affinityOf(pod).nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
-  return preferred.reduce((sum, { weight, preference }) => sum + (termMatches(preference, node) ? weight : 0), 0);
-}
-
-/** A term without conditions matches nothing. */
-function termMatches({ matchExpressions = [], matchFields = [] }: NodeTerm, { metadata }: Node): boolean {
-  if (matchExpressions.length + matchFields.length === 0) return false;
-  const fields = { "metadata.name": metadata.name ?? "" };
-  return (
-    matchExpressions.every((requirement) => requirementHolds(requirement, metadata.labels ?? {})) &&
-    matchFields.every((requirement) => requirementHolds(requirement, fields))
-  );
-}
-
-function requirementHolds(
-  { key, operator, values = [] }: NodeRequirement,
-  labels: Readonly<Record<string, string>>,
-): boolean {
-  const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
-  switch (operator) {
-    case "In":
-      return value !== undefined && values.includes(value);
-    case "NotIn":
-      return value === undefined || !values.includes(value);
-    case "Exists":
-      return value !== undefined;
-    case "DoesNotExist":
-      return value === undefined;
-    case "Gt":
-      return isInteger(value) && isInteger(values[0]) && BigInt(value) > BigInt(values[0]);
-    case "Lt":
-      return isInteger(value) && isInteger(values[0]) && BigInt(value) < BigInt(values[0]);
-  }
-}
-
-const isInteger = (text: string | undefined): text is string => text !== undefined && /^-?\d+$/.test(text);
 
 /** Counts the matching pods on a node. */
 export interface MatchingPods {

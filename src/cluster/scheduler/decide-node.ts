@@ -1,9 +1,10 @@
 /** Chooses a node for a pod, or explains why none fits. The filters and messages follow kube-scheduler. */
 import type { Node, Taint } from "#api/core/node.ts";
-import type { Pod, Toleration } from "#api/core/pod.ts";
+import { nodeMatches, nodePreference, tolerates } from "#api/core/node-affinity.ts";
+import type { Pod } from "#api/core/pod.ts";
+import { type Amounts, hostPortsOf, isProcessNode, requestsOf } from "#api/core/pod-requests.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
-import { type MatchingPods, nodeMatches, nodePreference, type PodAffinity, podAffinityOf } from "./decide-affinity.ts";
-import { type Amounts, hostPortsOf, isProcessNode, requestsOf } from "./decide-requests.ts";
+import { type MatchingPods, type PodAffinity, podAffinityOf } from "./decide-affinity.ts";
 
 /** The pods that are running on a node or being bound to it. */
 export interface Load extends MatchingPods {
@@ -76,15 +77,6 @@ function lackingAt(node: Node, load: Load, wanted: Amounts): readonly string[] {
     .filter(([resource, amount]) => amount > 0n && load.requested(resource) + amount > has(resource))
     .map(([resource]) => `Insufficient ${resource}`);
   return [...(tooMany ? ["Too many pods"] : []), ...insufficient];
-}
-
-/** Kubernetes `ToleratesTaint`: an empty key with `Exists` tolerates all, an empty effect any. */
-function tolerates(tolerations: readonly Toleration[], taint: Taint): boolean {
-  return tolerations.some(({ key = "", operator = "Equal", value = "", effect }) => {
-    if (effect && effect !== taint.effect) return false;
-    if (key !== taint.key && !(key === "" && operator === "Exists")) return false;
-    return operator === "Exists" || value === (taint.value ?? "");
-  });
 }
 
 interface Ranked {

@@ -1,7 +1,7 @@
 import type { Pod } from "#api/core/pod.ts";
+import { hostPortsOf, requestsOf } from "#api/core/pod-requests.ts";
 import { type LabelSelector, type Labels, labelSelectorMatcher, SelectorError } from "#api/meta/label-selector.ts";
 import type { Load } from "./decide-node.ts";
-import { hostPortsOf, requestsOf } from "./decide-requests.ts";
 
 interface Counter {
   readonly matches: (pod: Pod) => boolean;

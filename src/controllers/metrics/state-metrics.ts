@@ -2,6 +2,7 @@ import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
+import type { NodeTaints } from "#api/agones/leaving-node.ts";
 import { CLAIM_CHECK_ANNOTATION, pendingClaim } from "#api/allocation/claim.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
@@ -11,6 +12,7 @@ import type { Runnable } from "#runtime/runnable.ts";
 import { decideRevision } from "../fleet/decide-revision.ts";
 import { BY_OWNER } from "../informers.ts";
 import { bufferLimitSamples, bufferSizeSamples, statusSamples } from "./autoscaler-samples.ts";
+import { drainMetrics } from "./drain-metrics.ts";
 import { aggregateSamples, replicaSamples, rolloutSamples } from "./fleet-samples.ts";
 import { fleetOf, GameServerCounts, nodeSamples, playerSamples, serversPerNode } from "./game-server-samples.ts";
 import { rolloutMetrics } from "./rollout-metrics.ts";
@@ -25,6 +27,7 @@ export interface StateMetricsSources {
   readonly fleets: Informer<Fleet>;
   readonly autoscalers: Informer<FleetAutoscaler>;
   readonly nodes: Informer<Node>;
+  readonly taints?: NodeTaints;
   readonly gates: FeatureGates;
   readonly clock: Clock;
 }
@@ -61,6 +64,7 @@ export function stateMetrics(registry: Registry, sources: StateMetricsSources): 
     });
   }
   rolloutMetrics(registry, () => sources.fleets.lister.list());
+  drainMetrics(registry, sources);
   countTransitions(registry, gameServers, sources.clock);
   countAllocations(registry, sources);
   return nodeSampler(registry, sources);

@@ -147,6 +147,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
     const checks = JSON.parse(await read(controller, "/live?full=1"));
     expect(Object.keys(checks).toSorted()).toEqual([
       "claim-workerqueue",
+      "drain-workerqueue",
       "fleet-history-workerqueue",
       "fleet-workerqueue",
       "fleetautoscaler-workerqueue",

@@ -24,6 +24,9 @@ env:
   {{- with .Values.gameservers.additionalPortRanges }}
   ADDITIONAL_PORT_RANGES: {{ toJson . }}
   {{- end }}
+  {{- with (.Values.stadion.nodes | default dict).consolidateAfter }}
+  CONSOLIDATE_AFTER: {{ . }}
+  {{- end }}
   NUM_WORKERS: {{ $values.numWorkers }}
   MAX_CREATION_PARALLELISM: {{ $values.maxCreationParallelism }}
   MAX_DELETION_PARALLELISM: {{ $values.maxDeletionParallelism }}

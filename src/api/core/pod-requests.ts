@@ -1,7 +1,8 @@
 /** Computes a pod's resource requests and host ports. */
-import type { Node } from "#api/core/node.ts";
-import type { Container, Pod } from "#api/core/pod.ts";
-import { parseQuantity } from "#api/meta/quantity.ts";
+
+import { parseQuantity } from "../meta/quantity.ts";
+import type { Node } from "./node.ts";
+import type { Container, Pod } from "./pod.ts";
 
 /** Amounts by resource name, in units of 10^−9. */
 export type Amounts = ReadonlyMap<string, bigint>;

@@ -1,0 +1,97 @@
+/** Which nodes a Pod accepts and prefers: node selectors, node affinity and tolerations. */
+import type { Node, Taint } from "./node.ts";
+import type { Pod, PodSpec, Toleration } from "./pod.ts";
+
+interface NodeRequirement {
+  readonly key: string;
+  readonly operator: "In" | "NotIn" | "Exists" | "DoesNotExist" | "Gt" | "Lt";
+  readonly values?: readonly string[];
+}
+
+interface NodeTerm {
+  readonly matchExpressions?: readonly NodeRequirement[];
+  readonly matchFields?: readonly NodeRequirement[];
+}
+
+interface Affinity {
+  readonly nodeAffinity?: {
+    readonly requiredDuringSchedulingIgnoredDuringExecution?: { readonly nodeSelectorTerms?: readonly NodeTerm[] };
+    readonly preferredDuringSchedulingIgnoredDuringExecution?: readonly {
+      readonly weight: number;
+      readonly preference: NodeTerm;
+    }[];
+  };
+}
+
+const affinityOf = ({ spec }: Pick<Pod, "spec">): Affinity => (spec.affinity ?? {}) as Affinity;
+
+/** The node selector and the required node affinity allow the node. */
+export function nodeMatches(pod: Pod, node: Node): boolean {
+  const { labels = {} } = node.metadata;
+  if (!Object.entries(pod.spec.nodeSelector ?? {}).every(([key, value]) => labels[key] === value)) return false;
+  const required = affinityOf(pod).nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  return !required || (required.nodeSelectorTerms ?? []).some((term) => termMatches(term, node));
+}
+
+/** Sum of the weights of the preferred node terms that the node matches. */
+export function nodePreference(pod: Pod, node: Node): number {
+  const preferred = affinityOf(pod).nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
+  return preferred.reduce((sum, { weight, preference }) => sum + (termMatches(preference, node) ? weight : 0), 0);
+}
+
+/** A term without conditions matches nothing. */
+function termMatches({ matchExpressions = [], matchFields = [] }: NodeTerm, { metadata }: Node): boolean {
+  if (matchExpressions.length + matchFields.length === 0) return false;
+  const fields = { "metadata.name": metadata.name ?? "" };
+  return (
+    matchExpressions.every((requirement) => requirementHolds(requirement, metadata.labels ?? {})) &&
+    matchFields.every((requirement) => requirementHolds(requirement, fields))
+  );
+}
+
+function requirementHolds(
+  { key, operator, values = [] }: NodeRequirement,
+  labels: Readonly<Record<string, string>>,
+): boolean {
+  const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
+  switch (operator) {
+    case "In":
+      return value !== undefined && values.includes(value);
+    case "NotIn":
+      return value === undefined || !values.includes(value);
+    case "Exists":
+      return value !== undefined;
+    case "DoesNotExist":
+      return value === undefined;
+    case "Gt":
+      return isInteger(value) && isInteger(values[0]) && BigInt(value) > BigInt(values[0]);
+    case "Lt":
+      return isInteger(value) && isInteger(values[0]) && BigInt(value) < BigInt(values[0]);
+  }
+}
+
+const isInteger = (text: string | undefined): text is string => text !== undefined && /^-?\d+$/.test(text);
+
+/** Kubernetes `ToleratesTaint`: an empty key with `Exists` tolerates all, an empty effect any. */
+export function tolerates(tolerations: readonly Toleration[], taint: Taint): boolean {
+  return tolerations.some(({ key = "", operator = "Equal", value = "", effect }) => {
+    if (effect && effect !== taint.effect) return false;
+    if (key !== taint.key && !(key === "" && operator === "Exists")) return false;
+    return operator === "Exists" || value === (taint.value ?? "");
+  });
+}
+
+/** Makes the scheduler prefer every other node. The Pod can still run on this one if it fits nowhere else. */
+export function avoidNode(spec: PodSpec, node: string): PodSpec {
+  const { nodeAffinity } = affinityOf({ spec });
+  const preference = { matchFields: [{ key: "metadata.name", operator: "NotIn", values: [node] }] };
+  const preferred = [
+    ...(nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? []),
+    { weight: 100, preference },
+  ];
+  const affinity = {
+    ...spec.affinity,
+    nodeAffinity: { ...nodeAffinity, preferredDuringSchedulingIgnoredDuringExecution: preferred },
+  };
+  return { ...spec, affinity };
+}

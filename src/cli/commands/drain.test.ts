@@ -1,0 +1,85 @@
+import { expect, test } from "vitest";
+import type { GameServerState } from "#api/agones/gameserver.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { NODES } from "#api/core/resources.ts";
+import { systemClock as clock, rfc3339 } from "#runtime/clock.ts";
+import { gameServer, openCommandLine } from "#tests/command-line/command-line.ts";
+import { restore } from "#tests/world/node-changes.ts";
+import { cordon } from "../drain/cordon.ts";
+import { followDrain } from "../drain/follow.ts";
+
+const GPU = { key: "gpu", effect: "NoSchedule" } as const;
+
+async function withNode() {
+  const line = await openCommandLine();
+  const { client } = line;
+  await client.create(NODES, { apiVersion: "v1", kind: "Node", metadata: { name: "host" }, spec: { taints: [GPU] } });
+  const add = async (name: string, state: GameServerState, nodeName = "host") => {
+    const server = await client.create(GAMESERVERS, gameServer(name, { "agones.dev/fleet": "arena" }));
+    const annotations = { "agones.dev/last-allocated": rfc3339(Date.now() - 600_000) };
+    const status = { ...server.status, state, nodeName };
+    await client.update(GAMESERVERS, { ...server, metadata: { ...server.metadata, annotations }, status });
+  };
+  return { ...line, add, spec: async () => (await client.get(NODES, "", "host")).spec };
+}
+
+test("refuses allocations on a single host, waits for its matches, and can be undone", async () => {
+  const { start, run, client, add, spec } = await withNode();
+  await Promise.all([add("match", "Allocated"), add("idle", "Ready"), add("elsewhere", "Allocated", "other")]);
+  const running = start("drain");
+  await expect
+    .poll(() => running.out.join("\n"))
+    .toMatch(/Waiting for 1 match:\n.*\ndefault +match +arena +Allocated +10m\ds/);
+  expect(await spec()).toEqual({
+    unschedulable: true,
+    taints: [GPU, { key: "stadion.dev/maintenance", effect: "NoSchedule" }],
+  });
+  await client.delete(GAMESERVERS, "default", "match");
+  expect(await running.ended).toMatchObject({ code: 0, out: expect.stringContaining("Node host is drained") });
+  expect(await run("drain node/host --undo")).toMatchObject({ code: 0, out: "Node host is back in service" });
+  expect(await spec()).toEqual({ taints: [GPU] });
+});
+
+test("a timeout reports the remaining matches, and a repeat cannot postpone the deadline", async () => {
+  const { run, add, spec } = await withNode();
+  await add("held", "Reserved");
+  const { code, out } = await run("drain host --deadline 10m --timeout 1ms -o json");
+  expect(code).toBe(5);
+  expect(JSON.parse(out)).toEqual({
+    node: "host",
+    drained: false,
+    refusesAllocations: true,
+    matches: [{ namespace: "default", name: "held", fleet: "arena", state: "Reserved" }],
+    idle: [],
+  });
+  const first = await spec();
+  expect(Number(first?.taints?.[1]?.value) - Date.now() / 1000).toBeCloseTo(600, -2);
+  await run("drain host --deadline 1h --timeout 1ms");
+  expect(await spec()).toEqual(first);
+});
+
+test("with only a cordon, idle servers keep the drain open, and an uncordon fails it", async () => {
+  const { client, add } = await withNode();
+  await add("idle", "Ready");
+  await cordon(client, "host");
+  const said: string[] = [];
+  const say = (line: string) => void said.push(line);
+  const context = { client, clock, say, terminal: { out: say, err: say }, signal: new AbortController().signal };
+  await expect(followDrain(context, "host", { output: "table", timeout: 1 })).rejects.toMatchObject({
+    code: "TimedOut",
+  });
+  expect(said).toEqual([expect.stringContaining("1 idle server that could still be allocated")]);
+  await restore(client, "host");
+  await expect(followDrain(context, "host", { output: "table" })).rejects.toThrow("returned to service");
+});
+
+test.each([
+  ["drain nope", 1, '"nope" not found'],
+  ["drain --timeout soon", 2, "--timeout"],
+  ["drain --deadline 0", 2, "--deadline must be greater than 0"],
+  ["drain --undo --deadline 1m", 2, "cannot be used with"],
+])("%s changes nothing", async (command, code, message) => {
+  const { run, spec } = await withNode();
+  expect(await run(command)).toMatchObject({ code, err: expect.stringContaining(message) });
+  expect(await spec()).toEqual({ taints: [GPU] });
+});

@@ -1,0 +1,163 @@
+/** Waits until no match runs on a node and none can start there. */
+import { FLEET_LABEL, LAST_ALLOCATED_ANNOTATION, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver.ts";
+import { nodeDeparture } from "#api/agones/leaving-node.ts";
+import { isBeingDeleted, isDeletable, isTerminal } from "#api/agones/predicates.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { NODES } from "#api/core/resources.ts";
+import { formatDuration } from "#api/meta/duration.ts";
+import { isRejected, unlessGone } from "#api/meta/status.ts";
+import { StadionError } from "#client/errors.ts";
+import type { Reader } from "#kube/client.ts";
+import { Outage, type OutageOptions } from "../outage.ts";
+import { formatted, type OutputFormat, textTable } from "../output.ts";
+
+const POLL_MS = 1000;
+/** Listing every server of the cluster is expensive, so it is done less often. */
+const FULL_LIST_POLL_MS = 5000;
+const MAX_ROWS = 20;
+
+interface Context extends OutageOptions {
+  readonly client: Reader;
+  /** Prints progress. */
+  readonly say: (line: string) => void;
+}
+
+type Listed = {
+  readonly namespace: string;
+  readonly name: string;
+  readonly fleet: string;
+  readonly state: string;
+};
+
+type Report = {
+  readonly node: string;
+  readonly drained: boolean;
+  readonly refusesAllocations: boolean;
+  /** `ageSeconds` counts from the last allocation, and is absent if the game reserved or allocated itself. */
+  readonly matches: (Listed & { readonly ageSeconds?: number })[];
+  readonly idle: (Listed & { readonly moving: boolean })[];
+};
+
+/** Prints each change. Structured output is printed once, at the end, whether the node was drained or not. */
+export async function followDrain(
+  context: Context,
+  node: string,
+  { output, timeout }: { readonly output: OutputFormat; readonly timeout?: number },
+): Promise<void> {
+  const { client, terminal, clock, signal, say } = context;
+  const outage = new Outage(context);
+  const servers = new ServersOfNode(client, node);
+  const endsAt = timeout ? clock.monotonic() + timeout : Number.POSITIVE_INFINITY;
+  let [printed, wasDrained] = ["", false];
+  for (;;) {
+    signal.throwIfAborted();
+    let report: Report;
+    try {
+      report = await readReport(context, node, servers);
+      outage.over();
+    } catch (error) {
+      await outage.waitToRetry(error);
+      continue;
+    }
+    const left = endsAt - clock.monotonic();
+    // An allocation may have been under way when the node was cordoned, so one empty result is not enough.
+    const ends = report.drained ? wasDrained : left <= 0;
+    wasDrained = report.drained;
+    const state = JSON.stringify([report.matches.map(({ name }) => name), report.refusesAllocations || report.idle]);
+    if (!report.drained && state !== printed) say(describe(report));
+    printed = state;
+    if (ends) {
+      if (output !== "table") terminal.out(await formatted(report, output));
+      if (report.drained) return say(`Node ${node} is drained: no match is running, and none can start`);
+      throw new StadionError(
+        "TimedOut",
+        `node ${node} is not drained after ${formatDuration(timeout ?? 0)}, and stays cordoned`,
+      );
+    }
+    await clock.sleep(report.drained ? POLL_MS : Math.min(servers.pollMs, left), signal);
+  }
+}
+
+/** Lists by field selector, unless the cluster's GameServer definition does not allow that. */
+class ServersOfNode {
+  readonly #client: Reader;
+  readonly #node: string;
+  #isSelectable = true;
+
+  constructor(client: Reader, node: string) {
+    this.#client = client;
+    this.#node = node;
+  }
+
+  get pollMs(): number {
+    return this.#isSelectable ? POLL_MS : FULL_LIST_POLL_MS;
+  }
+
+  async list(): Promise<GameServer[]> {
+    try {
+      const options = this.#isSelectable ? { fieldSelector: `status.nodeName=${this.#node}` } : {};
+      return (await this.#client.list(GAMESERVERS, options)).items.filter(
+        ({ status }) => status?.nodeName === this.#node,
+      );
+    } catch (error) {
+      if (!this.#isSelectable || !isRejected(error) || error.status.code !== 400) throw error;
+      this.#isSelectable = false;
+      return this.list();
+    }
+  }
+}
+
+async function readReport({ client, clock }: Context, name: string, servers: ServersOfNode): Promise<Report> {
+  const [node, all] = await Promise.all([unlessGone(client.get(NODES, "", name)), servers.list()]);
+  const departure = node && nodeDeparture(node);
+  if (node && !departure) throw new StadionError("Refused", `node ${name} was returned to service during the drain`);
+  const live = all.filter((server) => !isBeingDeleted(server) && !isTerminal(server));
+  const matches = live
+    .filter((server) => !isDeletable(server))
+    .map((server) => {
+      const since = Date.parse(server.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "");
+      const isKnown = server.status?.state === "Allocated" && !Number.isNaN(since);
+      return {
+        ...listed(server),
+        ...(isKnown && { ageSeconds: Math.max(0, Math.floor((clock.now() - since) / 1000)) }),
+      };
+    })
+    .sort((a, b) => (b.ageSeconds ?? 0) - (a.ageSeconds ?? 0));
+  const idle = live
+    .filter(isDeletable)
+    .map((server) => ({ ...listed(server), moving: server.metadata.annotations?.[REPLACE_ANNOTATION] !== undefined }));
+  const refusesAllocations = departure?.terminating ?? true;
+  const drained = matches.length === 0 && (refusesAllocations || idle.length === 0);
+  return { node: name, drained, refusesAllocations, matches, idle };
+}
+
+const listed = ({ metadata: { namespace = "", name = "", labels }, status }: GameServer): Listed => ({
+  namespace,
+  name,
+  fleet: labels?.[FLEET_LABEL] ?? "",
+  state: status?.state ?? "",
+});
+
+function describe({ matches, idle, refusesAllocations }: Report): string {
+  const lines: string[] = [];
+  if (matches.length > 0) {
+    const rows = matches
+      .slice(0, MAX_ROWS)
+      .map(({ namespace, name, fleet, state, ageSeconds }) => [
+        ...[namespace, name, fleet, state],
+        ageSeconds === undefined ? "" : formatDuration(ageSeconds * 1000),
+      ]);
+    lines.push(`Waiting for ${matches.length} ${matches.length === 1 ? "match" : "matches"}:`);
+    lines.push(textTable(["NAMESPACE", "NAME", "FLEET", "STATE", "AGE"], rows));
+    if (matches.length > MAX_ROWS) lines.push(`and ${matches.length - MAX_ROWS} more`);
+  }
+  if (idle.length > 0 && !refusesAllocations) {
+    const moving = idle.filter(({ moving }) => moving).length;
+    lines.push(
+      `Waiting for ${idle.length} idle ${idle.length === 1 ? "server" : "servers"} that could still be allocated, ` +
+        `${moving} of them being replaced. --refuse-allocations does not wait for idle servers.`,
+    );
+  }
+  return lines.join("\n");
+}

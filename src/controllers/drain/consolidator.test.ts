@@ -1,0 +1,138 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { FLEETS } from "#api/agones/resources.ts";
+import { NODES, PODS } from "#api/core/resources.ts";
+import { inState, settled, withFleet } from "#tests/world/arena.ts";
+import { fleetOf } from "#tests/world/changes.ts";
+import { cordon } from "#tests/world/node-changes.ts";
+import type { World } from "#tests/world/world.ts";
+
+const IDLE_MS = 30_000;
+/** Of which the estimate uses 9. */
+const PODS_PER_NODE = 10;
+
+/** A Packed fleet with this many servers on each node, from node-1 on. */
+async function spread(counts: readonly number[], seed = 1): Promise<World> {
+  const world = await withFleet(undefined, { seed, consolidateAfterMs: IDLE_MS });
+  const { client } = world.api;
+  await client.create(FLEETS, fleetOf("arena", 0));
+  let total = 0;
+  for (const [at, count] of counts.entries()) {
+    if (at > 0) await world.nodes.add(`node-${at + 1}`);
+    await setPods(world, `node-${at + 1}`, count);
+    total += count;
+    await world.scale("arena", total);
+    await settled(world);
+  }
+  for (const at of counts.keys()) await setPods(world, `node-${at + 1}`, PODS_PER_NODE);
+  return world;
+}
+
+const setPods = ({ api }: World, node: string, pods: number) =>
+  api.client.patch(
+    NODES,
+    "",
+    node,
+    { type: "merge", patch: { status: { allocatable: { pods: `${pods}` } } } },
+    "status",
+  );
+
+async function countsOf(world: World): Promise<Record<string, number>> {
+  const groups = Map.groupBy(await world.servers(), ({ status }) => status?.nodeName ?? "");
+  return Object.fromEntries(groups.entries().map(([node, servers]) => [node, servers.length]));
+}
+
+const reasons = ({ recorder }: World) =>
+  recorder.events.filter(({ reason }) => reason.startsWith("Consolidat")).map(({ key, reason }) => `${reason} ${key}`);
+const marked = async (world: World) =>
+  (await world.servers()).filter(({ metadata }) => metadata.annotations?.["stadion.dev/replace"] === "Consolidation");
+const untilStarted = (world: World) =>
+  world.passUntil(async () => (reasons(world).length > 0 ? undefined : "no attempt"), 2 * IDLE_MS);
+
+test("vacates the emptiest node without a match, and its replacements avoid it", async () => {
+  const world = await spread([1, 5, 2]);
+  const [only] = (await world.servers()).filter(({ status }) => status?.nodeName === "node-1");
+  await world.nodes.setState(only ?? expect.unreachable(), "Allocated");
+  await world.pass(IDLE_MS - 10_000, 2000);
+  expect(reasons(world)).toEqual([]);
+  await untilStarted(world);
+  await world.pass(8000, 500);
+  expect(await countsOf(world)).toEqual({ "node-1": 1, "node-2": 7 });
+  const avoiding = (await world.all(PODS)).filter(({ spec }) =>
+    JSON.stringify(spec.affinity).includes('"NotIn","values":["node-3"]'),
+  );
+  expect(avoiding).toHaveLength(2);
+});
+
+test("does nothing without room on other occupied nodes", async () => {
+  const world = await spread([8, 2, 0]);
+  await world.pass(3 * IDLE_MS, 5000);
+  expect(reasons(world)).toEqual([]);
+});
+
+test.each([
+  [
+    "a match starts",
+    async (world: World) => world.nodes.setState((await marked(world))[0] ?? expect.unreachable(), "Allocated"),
+  ],
+  ["another node leaves", (world: World) => cordon(world.api.client, "node-1")],
+  ["the controller restarts", (world: World) => world.stopControllers().then(() => world.startControllers())],
+])("withdraws its marks when %s", async (_, interrupt) => {
+  const world = await spread([4, 2]);
+  world.nodes.gamesBecomeReady = false;
+  await untilStarted(world);
+  await world.pass(500);
+  expect(await marked(world)).toHaveLength(2);
+  await interrupt(world);
+  await world.pass(11_000, 1000);
+  expect(await marked(world)).toEqual([]);
+});
+
+test("backs off when the estimate is wrong and replacements return to the node", async () => {
+  const world = await spread([4, 2]);
+  for (let each = 0; each < PODS_PER_NODE - 4; each++) {
+    const spec = { nodeName: "node-1", containers: [{ name: "other", image: "other" }] };
+    await world.api.client.create(PODS, {
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata: { name: `other-${each}`, namespace: "default" },
+      spec,
+    });
+  }
+  // node-1 must not be a candidate itself.
+  await world.allocate("arena");
+  await world.pass(32 * IDLE_MS, 5000);
+  // Attempts after 1, 3, 7 and 15 idle periods, and the time that each took.
+  expect(reasons(world)).toEqual(Array(4).fill(["Consolidating node-2", "ConsolidationStopped node-2"]).flat());
+  expect(await countsOf(world)).toEqual({ "node-1": 4, "node-2": 2 });
+});
+
+test("converges from any layout, one node at a time, and then moves nothing", async () => {
+  const layout = fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 3, maxLength: 5 });
+  await fc.assert(
+    fc.asyncProperty(layout, fc.nat({ max: 2 }), fc.nat(), async (counts, matches, seed) => {
+      const world = await spread(counts, seed);
+      for (let each = 0; each < matches; each++) await world.allocate("arena", { scheduling: "Distributed" });
+      const total = counts.reduce((a, b) => a + b);
+      for (let turn = 0; turn < 100; turn++) {
+        await world.pass(2000, 2000);
+        expect(new Set((await marked(world)).map(({ status }) => status?.nodeName)).size).toBeLessThanOrEqual(1);
+        expect(inState(await world.servers(), "Ready").length).toBeGreaterThanOrEqual(total - matches);
+      }
+      const servers = await world.servers();
+      const after = await countsOf(world);
+      expect(reasons(world)).toHaveLength(2 * (counts.length - Object.keys(after).length));
+      const busy = new Set(inState(servers, "Allocated").map(({ status }) => status?.nodeName));
+      for (const [node, count] of Object.entries(after)) {
+        const room = Object.entries(after).reduce(
+          (sum, [other, used]) => sum + (other === node ? 0 : Math.max(0, 9 - used)),
+          0,
+        );
+        if (!busy.has(node)) expect(count).toBeGreaterThan(room);
+      }
+      await world.pass(10 * IDLE_MS, IDLE_MS);
+      expect(await world.servers()).toEqual(servers);
+    }),
+    { numRuns: 4 },
+  );
+});

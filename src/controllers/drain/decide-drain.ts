@@ -1,0 +1,34 @@
+import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
+import { withDrainWarning } from "#api/agones/drain.ts";
+import type { GameServer } from "#api/agones/gameserver.ts";
+import type { Departure } from "#api/agones/leaving-node.ts";
+import { isMoveReason, type MoveReason } from "#api/agones/moving-servers.ts";
+import { isBeingDeleted, isDeletable, isTerminal } from "#api/agones/predicates.ts";
+
+export interface DrainSnapshot {
+  readonly server: GameServer;
+  /** Of the server's node. */
+  readonly departure: Departure | undefined;
+  /** Why the server should move if it is idle. */
+  readonly move: MoveReason | undefined;
+}
+
+/**
+ * Returns the server with the annotations that its node's state calls for, or the same object if it has them. Annotations are
+ * added when they become relevant and removed only when their cause ends, so a reused server costs no write for each match.
+ */
+export function decideDrain({ server, departure, move }: DrainSnapshot): GameServer {
+  if (isBeingDeleted(server) || isTerminal(server)) return server;
+  const isIdle = isDeletable(server);
+  let wanted = server;
+  if (!departure) wanted = withDrainWarning(wanted, "node", undefined);
+  else if (!isIdle) {
+    const reason = departure.terminating ? "NodeTerminating" : "NodeLeaving";
+    wanted = withDrainWarning(wanted, "node", { reason, deadline: departure.deadline });
+  }
+  const { [REPLACE_ANNOTATION]: mark, ...others } = wanted.metadata.annotations ?? {};
+  // Another controller's mark has the same effect, and is not ours to change.
+  if (mark === move || (mark !== undefined && !isMoveReason(mark)) || (move && !isIdle)) return wanted;
+  const annotations = move ? { ...others, [REPLACE_ANNOTATION]: move } : others;
+  return { ...wanted, metadata: { ...wanted.metadata, annotations } };
+}

@@ -1,0 +1,79 @@
+import type { GameServer } from "#api/agones/gameserver.ts";
+import { type Departure, type NodeTaints, nodeAvailability, nodeDeparture } from "#api/agones/leaving-node.ts";
+import type { Node } from "#api/core/node.ts";
+import type { Clock } from "#runtime/clock.ts";
+
+/** How long after a node's change a scheduler with a stale cache may still bind new Pods to it. */
+const SCHEDULER_LAG_MS = 10_000;
+
+interface LeavingNode {
+  /** Undefined if the node is only unreachable. */
+  readonly departure: Departure | undefined;
+  /** The node's state as far as it affects scheduling. */
+  readonly signature: string;
+  /** When the signature last changed, in monotonic time. */
+  readonly changedAt: number;
+  /** When the node was first seen to be terminating, in milliseconds since the epoch. */
+  readonly terminatingSince: number | undefined;
+}
+
+/** The nodes that are leaving or unreachable, and since when. After a restart, that is the time of the restart. */
+export class LeavingNodes {
+  readonly #taints: NodeTaints | undefined;
+  readonly #clock: Clock;
+  readonly #nodes = new Map<string, LeavingNode>();
+  /** When servers were created while any node was leaving, by UID, in monotonic time. */
+  readonly #created = new Map<string | undefined, number>();
+
+  constructor(taints: NodeTaints | undefined, clock: Clock) {
+    this.#taints = taints;
+    this.#clock = clock;
+  }
+
+  get names(): Iterable<string> {
+    return this.#nodes.keys();
+  }
+
+  departureOf(node: string): Departure | undefined {
+    return this.#nodes.get(node)?.departure;
+  }
+
+  /**
+   * True if the server is on one of these nodes, and a replacement can be expected to start elsewhere. A server that was created
+   * after the node began to leave shows that the scheduler still uses the node, through a toleration or a soft taint. Replacing
+   * it would never end.
+   */
+  shouldMove({ metadata, status }: GameServer): boolean {
+    const node = this.#nodes.get(status?.nodeName ?? "");
+    return !!node && (this.#created.get(metadata.uid) ?? 0) <= node.changedAt + SCHEDULER_LAG_MS;
+  }
+
+  /** Returns true if the node's servers must be looked at again. */
+  observe(node: Node): boolean {
+    const { name = "" } = node.metadata;
+    const before = this.#nodes.get(name);
+    const seenAt = before?.terminatingSince ?? this.#clock.now();
+    const departure = nodeDeparture(node, this.#taints, seenAt);
+    if (!departure && nodeAvailability(node, this.#taints) !== "Unavailable") return this.forget(node);
+    const signature = JSON.stringify([departure, node.spec?.unschedulable, node.spec?.taints]);
+    if (signature === before?.signature) return false;
+    const terminatingSince = departure?.terminating ? seenAt : undefined;
+    this.#nodes.set(name, { departure, signature, changedAt: this.#clock.monotonic(), terminatingSince });
+    return true;
+  }
+
+  /** Returns true if the node was leaving. */
+  forget({ metadata }: Node): boolean {
+    const wasLeaving = this.#nodes.delete(metadata.name ?? "");
+    if (wasLeaving && this.#nodes.size === 0) this.#created.clear();
+    return wasLeaving;
+  }
+
+  serverCreated({ metadata }: GameServer): void {
+    if (this.#nodes.size > 0) this.#created.set(metadata.uid, this.#clock.monotonic());
+  }
+
+  serverDeleted({ metadata }: GameServer): void {
+    this.#created.delete(metadata.uid);
+  }
+}

@@ -1,0 +1,94 @@
+import { Counter, Gauge, type Registry } from "prom-client";
+import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver.ts";
+import { type NodeTaints, nodeAvailability, nodeDeparture } from "#api/agones/leaving-node.ts";
+import { isMoveReason } from "#api/agones/moving-servers.ts";
+import { isBeingDeleted, isDeletable } from "#api/agones/predicates.ts";
+import type { Node } from "#api/core/node.ts";
+import type { Informer } from "#kube/runtime/informer.ts";
+
+interface DrainSources {
+  readonly gameServers: Informer<GameServer>;
+  readonly nodes: Informer<Node>;
+  readonly taints?: NodeTaints;
+}
+
+/** Metrics of nodes that are going away. No series has a node's name, so their number is fixed. */
+export function drainMetrics(registry: Registry, { gameServers, nodes, taints }: DrainSources): void {
+  /** Counts the label values that `read` returns, and reports 0 for the other `values`. */
+  const gauge = (
+    name: string,
+    help: string,
+    label: string,
+    values: readonly string[],
+    read: () => (string | undefined)[],
+  ) =>
+    new Gauge({
+      name,
+      help,
+      labelNames: [label],
+      registers: [registry],
+      collect() {
+        const found = read();
+        for (const value of values) this.set({ [label]: value }, found.filter((each) => each === value).length);
+      },
+    });
+  const stateOf = (node: Node): string | undefined => {
+    const departure = nodeDeparture(node, taints);
+    if (departure) return departure.terminating ? "terminating" : "leaving";
+    return nodeAvailability(node, taints) === "Unavailable" ? "unreachable" : undefined;
+  };
+  const liveServers = () => gameServers.lister.list().filter((server) => !isBeingDeleted(server));
+
+  gauge(
+    "stadion_nodes_out_of_service",
+    "Nodes that are leaving, terminating or unreachable",
+    "state",
+    ["leaving", "terminating", "unreachable"],
+    () => nodes.lister.list().map(stateOf),
+  );
+  gauge(
+    "stadion_draining_gameservers",
+    "Game servers on leaving, terminating and unreachable nodes: in_use, moving (idle, and waiting for a replacement) or staying",
+    "type",
+    ["in_use", "moving", "staying"],
+    () => {
+      const draining = new Set(
+        nodes.lister
+          .list()
+          .filter(stateOf)
+          .map(({ metadata }) => metadata.name),
+      );
+      return liveServers()
+        .filter(({ status }) => draining.has(status?.nodeName))
+        .map((server) => {
+          if (!isDeletable(server)) return "in_use";
+          return server.metadata.annotations?.[REPLACE_ANNOTATION] ? "moving" : "staying";
+        });
+    },
+  );
+  gauge(
+    "stadion_moving_gameservers",
+    "Idle game servers that are waiting for a replacement on another node, by reason: NodeLeaving or Consolidation",
+    "reason",
+    ["NodeLeaving", "Consolidation"],
+    () =>
+      liveServers()
+        .filter(isDeletable)
+        .map(({ metadata }) => metadata.annotations?.[REPLACE_ANNOTATION])
+        .filter(isMoveReason),
+  );
+
+  const lastResorts = new Counter({
+    name: "stadion_last_resort_allocations_total",
+    help: "Transitions of game servers into Allocated on a leaving or NotReady node",
+    registers: [registry],
+  });
+  gameServers.addHandler({
+    update: ({ status }, old) => {
+      if (status?.state !== "Allocated" || old.status?.state === "Allocated") return;
+      const node = nodes.lister.get(status.nodeName ?? "");
+      if (node && nodeAvailability(node, taints) !== "Available") lastResorts.inc();
+    },
+  });
+}
