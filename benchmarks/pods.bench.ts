@@ -9,8 +9,9 @@ import type { Container, Pod } from "#api/core/pod.ts";
 import { INSTALL_COMMAND } from "#tests/kubernetes/pod-cluster/cluster.ts";
 import { retry, run } from "#tests/kubernetes/pod-cluster/commands.ts";
 import { fleet } from "#tests/kubernetes/pod-cluster/games.ts";
+import { PAUSE_IMAGE } from "#tests/kubernetes/pod-cluster/node-daemons.ts";
 import type { Sandbox } from "#tests/kubernetes/pod-cluster/sandbox.ts";
-import { missingRequirements, PAUSE_IMAGE } from "#tests/kubernetes/pod-cluster/start.ts";
+import { missingRequirements } from "#tests/kubernetes/pod-cluster/start.ts";
 import { withTemporaryCluster } from "#tests/kubernetes/pod-cluster/temporary.ts";
 import { type Benchmark, BenchmarkSkipped, median } from "./figure.ts";
 

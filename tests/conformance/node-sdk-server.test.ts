@@ -8,6 +8,7 @@ import type { Pod } from "#api/core/pod.ts";
 import { run as runProgram } from "#tests/harness/program.ts";
 import { INSTALL_COMMAND } from "#tests/kubernetes/pod-cluster/cluster.ts";
 import { retry, run } from "#tests/kubernetes/pod-cluster/commands.ts";
+import { PAUSE_IMAGE } from "#tests/kubernetes/pod-cluster/node-daemons.ts";
 import {
   daemonPod,
   getGameServerFrom,
@@ -17,7 +18,6 @@ import {
   NODE_SDK_VALUES,
 } from "#tests/kubernetes/pod-cluster/node-sdk.ts";
 import { Sandbox } from "#tests/kubernetes/pod-cluster/sandbox.ts";
-import { PAUSE_IMAGE } from "#tests/kubernetes/pod-cluster/start.ts";
 import { CLIENTS } from "./clients.ts";
 import { Driver } from "./driver.ts";
 import { type SdkServer, SPEC } from "./modes.ts";

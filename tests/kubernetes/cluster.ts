@@ -3,7 +3,7 @@ import { Command } from "commander";
 import { buildImages } from "../../tools/images/images.ts";
 import { INSTALL_COMMAND } from "./pod-cluster/cluster.ts";
 import { Sandbox } from "./pod-cluster/sandbox.ts";
-import { loadImages, startCluster } from "./pod-cluster/start.ts";
+import { loadImages, startCluster, startWorkers } from "./pod-cluster/start.ts";
 import { runAttached } from "./pod-cluster/temporary.ts";
 
 const program = new Command("npm run cluster --").enablePositionalOptions();
@@ -12,13 +12,15 @@ program
   .command("up <name>")
   .description("start a cluster, or rebuild the images of a running one")
   .option("--install", "also install the chart, with one replica of each component")
-  .action(async (name: string, { install }: { install?: boolean }) => {
+  .option("--workers <count>", "add this many nodes for game servers, and keep the first node for Stadion")
+  .action(async (name: string, { install, workers }: { install?: boolean; workers?: string }) => {
     const sandbox = new Sandbox(name);
     if (sandbox.pid) await loadImages(sandbox, await buildImages());
     else {
       await sandbox.destroy();
       await startCluster(sandbox);
     }
+    if (workers !== undefined) await startWorkers(sandbox, Number(workers));
     console.log(`Cluster "${name}" is running. Its logs are in ${sandbox.path("logs")}.`);
     if (install) process.exitCode = await runAttached(sandbox, [...INSTALL_COMMAND, "--wait"]);
   });

@@ -1,17 +1,25 @@
 #!/bin/sh
-# PID 1 of a test cluster's sandbox, started in its run folder. Usage: init.sh TOOLS_FOLDER NODE_ADDRESS
+# PID 1 of a machine in a test cluster, started in the machine's folder.
+# Usage: init.sh sandbox TOOLS_FOLDER ADDRESS, or inside a sandbox, init.sh worker DISK_FOLDER
 set -eu
-[ $$ = 1 ] || { echo "init.sh must be started by sandbox.ts" >&2; exit 1; }
+[ $$ = 1 ] || { echo "init.sh must be started by sandbox.ts or worker.ts" >&2; exit 1; }
 
-read -r host_pid _ </proc/self/stat
+read -r outer_pid _ </proc/self/stat
 mount -n -t proc proc /proc
-mkdir bin sysctl
-mount -n --bind "$1" bin
+mkdir -p sysctl
 
 # kubelet, containerd and the CNI plugins write to fixed paths here. cAdvisor also needs a file system that it knows.
-for folder in /run /var/lib /var/log; do
-  mount -n -t tmpfs -o size=200G,mode=755 tmpfs $folder
-done
+private() { mount -n -t tmpfs -o size=200G,mode=755 tmpfs "$1"; }
+private /run
+private /var/log
+if [ "$1" = sandbox ]; then
+  private /var/lib
+  mkdir bin
+  mount -n --bind "$2" bin
+else
+  # As on a real machine, images and the kubelet's state survive a restart.
+  mount -n --bind "$2" /var/lib
+fi
 mount --make-rshared /
 
 # kubelet would change these for the whole host, so it is given private copies.
@@ -20,12 +28,17 @@ for setting in vm/overcommit_memory vm/panic_on_oom kernel/panic kernel/panic_on
   mount -n --bind sysctl/${setting##*/} /proc/sys/$setting
 done
 
-# kubelet refuses a loopback address. The bridge has no ports, so no traffic leaves the sandbox.
 ip link set lo up
-ip link add node0 type bridge
-ip address add "$2/24" dev node0
-ip link set node0 up
-ip route add 10.96.0.0/16 dev node0
+echo 1 >/proc/sys/net/ipv4/ip_forward
+if [ "$1" = sandbox ]; then
+  # kubelet refuses a loopback address. The bridge has no ports, so no traffic leaves the sandbox.
+  ip link add node0 type bridge
+  ip address add "$3/24" dev node0
+  ip link set node0 up
+  ip route add 10.96.0.0/16 dev node0
+  # Packets for the Pods of a dead worker are lost, instead of being refused at once.
+  ip route add 10.244.0.0/16 dev node0
+fi
 
-echo "$host_pid" >init.pid
+echo "$outer_pid" >init.pid
 exec catatonit -P

@@ -1,6 +1,6 @@
-/** Starts a one-node Kubernetes cluster that runs real Pods. */
+/** Starts a Kubernetes cluster that runs real Pods, and adds workers to it. */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { onPath } from "#tests/harness/on-path.ts";
 import { createLayer, type Image, writeArchive } from "../../../tools/images/archive.ts";
 import { buildImages, executableFiles } from "../../../tools/images/images.ts";
@@ -8,14 +8,19 @@ import { installEtcd, installTools } from "../../../tools/kubernetes-tools.ts";
 import { apiServerFlags, etcdFlags, writeSecrets } from "../rig/control-plane.ts";
 import { kubeconfigText } from "../rig/kubeconfig.ts";
 import { retry, run } from "./commands.ts";
-import { NODE_ADDRESS, type Sandbox } from "./sandbox.ts";
-
-export const NODE_NAME = "node";
-export const PAUSE_IMAGE = "localhost/pause:1";
+import type { Machine } from "./machine.ts";
+import { CNI_FOLDER, PAUSE_IMAGE, startContainerd, startKubelet, startKubeProxy } from "./node-daemons.ts";
+import { NODE_ADDRESS, NODE_NAME, type Sandbox } from "./sandbox.ts";
+import { MAX_WORKERS, Worker, workersOf } from "./worker.ts";
 
 const API_PORT = 6443;
-const POD_CIDR = "10.244.0.0/22";
-const CNI_FOLDER = ["/usr/lib/cni", "/usr/libexec/cni", "/opt/cni/bin"].find((folder) => existsSync(folder));
+/** The chart's components tolerate this taint and prefer this label. */
+const SYSTEM_NODE_KEY = "agones.dev/agones-system";
+
+const kubectlIn =
+  (sandbox: Sandbox) =>
+  (...args: readonly string[]): Promise<string> =>
+    retry(() => run(sandbox.inNetwork(["kubectl", ...args])));
 
 /** What this machine lacks to run a cluster. */
 export function missingRequirements(): readonly string[] {
@@ -33,16 +38,11 @@ export async function startCluster(sandbox: Sandbox): Promise<void> {
   installTools();
   installEtcd();
   await sandbox.create();
-  const kubectl = (...args: readonly string[]): Promise<string> =>
-    retry(() => run(sandbox.inNetwork(["kubectl", ...args])));
+  const kubectl = kubectlIn(sandbox);
 
   await startApiServer(sandbox);
   startContainerd(sandbox);
-  const pause = createLayer(executableFiles(onPath("catatonit") ?? "", "/pause"));
-  await loadImages(sandbox, [
-    { name: PAUSE_IMAGE, layers: [pause], entrypoint: ["/pause", "-P"], user: "1000" },
-    ...(await buildImages()),
-  ]);
+  await loadImages(sandbox, await nodeImages());
   await kubectl("get", "--raw=/readyz");
 
   const common = [
@@ -54,18 +54,69 @@ export async function startCluster(sandbox: Sandbox): Promise<void> {
   ];
   sandbox.startDaemon("kube-controller-manager", [...common, "--root-ca-file=pki/ca.crt"]);
   sandbox.startDaemon("kube-scheduler", common);
-  startKubelet(sandbox);
+  startKubelet(sandbox, sandbox);
   await kubectl("wait", `node/${NODE_NAME}`, "--for=condition=Ready");
-  startServiceNetwork(sandbox);
+  startKubeProxy(sandbox, sandbox);
+  startDns(sandbox);
   await kubectl("get", "serviceaccount/default");
 }
 
-export async function loadImages(sandbox: Sandbox, images: readonly Image[]): Promise<void> {
+/**
+ * Makes sure that the first `count` workers are running and Ready, and reserves the sandbox's own node for Stadion's
+ * components. A worker that was killed starts again with its old disk.
+ */
+export async function startWorkers(sandbox: Sandbox, count: number): Promise<readonly Worker[]> {
+  if (!Number.isInteger(count) || count < 1 || count > MAX_WORKERS)
+    throw new Error(`The number of workers must be an integer from 1 to ${MAX_WORKERS}, got ${count}`);
+  const kubectl = kubectlIn(sandbox);
+  await kubectl("label", "node", NODE_NAME, `${SYSTEM_NODE_KEY}=true`, "--overwrite");
+  await kubectl("taint", "node", NODE_NAME, `${SYSTEM_NODE_KEY}=true:NoExecute`, "--overwrite");
+  const workers = Array.from({ length: count }, (_, index) => new Worker(sandbox, index + 1));
+  const stopped = workers.filter(({ running }) => !running);
+  for (const worker of stopped) {
+    await worker.boot();
+    startContainerd(worker);
+  }
+  if (stopped.length > 0) await loadImages(sandbox, await nodeImages(), stopped);
+  for (const worker of stopped) {
+    startKubelet(worker, sandbox);
+    startKubeProxy(worker, sandbox);
+  }
+  for (const { nodeName } of workers) await kubectl("wait", `node/${nodeName}`, "--for=condition=Ready");
+  return workers;
+}
+
+/** Returns the cluster to one node. */
+export async function removeWorkers(sandbox: Sandbox): Promise<void> {
+  const kubectl = kubectlIn(sandbox);
+  for (const worker of workersOf(sandbox)) {
+    await worker.destroy();
+    await kubectl("delete", "node", worker.nodeName, "--ignore-not-found");
+    // Kubernetes would wait about a minute before it removes them.
+    await kubectl("delete", "pods", "--all-namespaces", `--field-selector=spec.nodeName=${worker.nodeName}`, "--force");
+  }
+  const patch = { metadata: { labels: { [SYSTEM_NODE_KEY]: null } }, spec: { taints: null, unschedulable: null } };
+  await kubectl("patch", "node", NODE_NAME, `--patch=${JSON.stringify(patch)}`);
+}
+
+/** Imports images into the given machines, by default all that are running. */
+export async function loadImages(
+  sandbox: Sandbox,
+  images: readonly Image[],
+  machines: readonly Machine[] = [sandbox, ...workersOf(sandbox).filter(({ running }) => running)],
+): Promise<void> {
   const archive = sandbox.path("images.tar");
   await writeArchive(archive, images);
-  await retry(() => sandbox.ctr("version"));
-  sandbox.ctr("images", "import", archive);
+  for (const machine of machines) {
+    await retry(() => machine.ctr("version"));
+    machine.ctr("images", "import", archive);
+  }
   rmSync(archive);
+}
+
+async function nodeImages(): Promise<readonly Image[]> {
+  const pause = createLayer(executableFiles(onPath("catatonit") ?? "", "/pause"));
+  return [{ name: PAUSE_IMAGE, layers: [pause], entrypoint: ["/pause", "-P"], user: "1000" }, ...(await buildImages())];
 }
 
 async function startApiServer(sandbox: Sandbox): Promise<void> {
@@ -84,76 +135,7 @@ async function startApiServer(sandbox: Sandbox): Promise<void> {
   ]);
 }
 
-function startContainerd(sandbox: Sandbox): void {
-  const ipam = { type: "host-local", ranges: [[{ subnet: POD_CIDR }]], routes: [{ dst: "0.0.0.0/0" }] };
-  const plugins = [
-    { type: "bridge", bridge: "cni0", isGateway: true, hairpinMode: true, ipam },
-    { type: "portmap", capabilities: { portMappings: true } },
-  ];
-  mkdirSync(sandbox.path("cni"));
-  writeFileSync(sandbox.path("cni", "pods.conflist"), JSON.stringify({ cniVersion: "0.4.0", name: "pods", plugins }));
-  writeFileSync(
-    sandbox.path("containerd.toml"),
-    `version = 2
-# This plugin would create /opt/containerd on the host.
-disabled_plugins = ["io.containerd.internal.v1.opt"]
-[grpc]
-address = "${sandbox.path("containerd.sock")}"
-[plugins."io.containerd.grpc.v1.cri"]
-sandbox_image = "${PAUSE_IMAGE}"
-disable_apparmor = true
-# Without CAP_SYS_RESOURCE, runc fails on a negative oom_score_adj.
-restrict_oom_score_adj = true
-[plugins."io.containerd.grpc.v1.cri".cni]
-bin_dir = "${CNI_FOLDER}"
-conf_dir = "${sandbox.path("cni")}"
-`,
-  );
-  sandbox.startDaemon("containerd", ["--config=containerd.toml"]);
-}
-
-function startKubelet(sandbox: Sandbox): void {
-  const config = {
-    apiVersion: "kubelet.config.k8s.io/v1beta1",
-    kind: "KubeletConfiguration",
-    containerRuntimeEndpoint: `unix://${sandbox.path("containerd.sock")}`,
-    authentication: { x509: { clientCAFile: sandbox.path("pki", "ca.crt") } },
-    authorization: { mode: "AlwaysAllow" },
-    cgroupRoot: sandbox.cgroup,
-    failCgroupV1: false,
-    failSwapOn: false,
-    enforceNodeAllocatable: [],
-    evictionHard: { "memory.available": "100Mi" },
-    imageGCHighThresholdPercent: 100,
-    volumePluginDir: "/var/lib/kubelet/volume-plugins",
-    clusterDomain: "cluster.local",
-    clusterDNS: [NODE_ADDRESS],
-    resolvConf: "",
-    maxPods: 500,
-    kubeAPIQPS: 200,
-    kubeAPIBurst: 400,
-    // How soon a changed Secret reaches running Pods.
-    syncFrequency: "10s",
-  };
-  writeFileSync(sandbox.path("kubelet.json"), JSON.stringify(config));
-  sandbox.startDaemon("kubelet", [
-    "--config=kubelet.json",
-    "--kubeconfig=kubeconfig",
-    `--hostname-override=${NODE_NAME}`,
-    `--node-ip=${NODE_ADDRESS}`,
-  ]);
-}
-
-function startServiceNetwork(sandbox: Sandbox): void {
-  sandbox.startDaemon("kube-proxy", [
-    "--kubeconfig=kubeconfig",
-    `--hostname-override=${NODE_NAME}`,
-    `--cluster-cidr=${POD_CIDR}`,
-    // Zero leaves the kernel's settings unchanged.
-    "--conntrack-max-per-core=0",
-    "--conntrack-tcp-timeout-established=0",
-    "--conntrack-tcp-timeout-close-wait=0",
-  ]);
+function startDns(sandbox: Sandbox): void {
   writeFileSync(
     sandbox.path("Corefile"),
     `. {\n  bind ${NODE_ADDRESS}\n  kubernetes cluster.local {\n    kubeconfig kubeconfig rig\n  }\n}\n`,

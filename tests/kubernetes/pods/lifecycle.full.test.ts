@@ -14,7 +14,7 @@ import {
   startMatch,
   untilReady,
 } from "../pod-cluster/games.ts";
-import { NODE_NAME } from "../pod-cluster/start.ts";
+import { NODE_NAME } from "../pod-cluster/sandbox.ts";
 
 const cluster = await PodCluster.connect("helm3");
 const ENFORCE = "pod-security.kubernetes.io/enforce";
