@@ -7,7 +7,14 @@ import { isControlledBy } from "#api/meta/object.ts";
 import { type Note, withState } from "./decide-step.ts";
 
 /** The GameServer update that its Pod's state requires, or `undefined` for none. */
-export type PodVerdict = { readonly gameServer: GameServer; readonly note: Note } | undefined;
+export type PodVerdict = ServerUpdate | undefined;
+
+interface ServerUpdate {
+  readonly gameServer: GameServer;
+  readonly note: Note;
+  /** Decide again at this time instead of writing earlier. Milliseconds since the epoch. */
+  readonly notBefore?: number;
+}
 
 export interface PodSnapshot {
   readonly gameServer: GameServer;
@@ -16,7 +23,7 @@ export interface PodSnapshot {
   readonly node: Node | undefined;
 }
 
-export const unhealthy = (gameServer: GameServer, message: string): PodVerdict => ({
+export const unhealthy = (gameServer: GameServer, message: string): ServerUpdate => ({
   gameServer: withState(gameServer, "Unhealthy"),
   note: { type: "Warning", reason: "Unhealthy", message },
 });

@@ -18,6 +18,7 @@ import type { WorkQueueMetrics } from "#runtime/metrics.ts";
 import { BY_NODE, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { decideHealth, decideSucceeded } from "./decide-health.ts";
+import { decideNodeLoss, isUnreachable } from "./decide-node-health.ts";
 import { decideMigration, decideMissingPod, type PodSnapshot, type PodVerdict } from "./decide-pod-health.ts";
 import type { PodRules } from "./decide-step.ts";
 import { livePod } from "./live-pod.ts";
@@ -43,7 +44,8 @@ interface Follower {
   readonly onlyWithSidecarContainers?: boolean;
   /** Confirm a missing Pod with the API, because the cache may be stale. */
   readonly asksBeforeAbsence?: boolean;
-  readonly followsNodes?: boolean;
+  /** Selects the node updates that matter. With it, nodes that are added or deleted are followed too. */
+  readonly nodeChanged?: (node: Node, old: Node) => boolean;
 }
 
 const FOLLOWERS: readonly Follower[] = [
@@ -56,7 +58,13 @@ const FOLLOWERS: readonly Follower[] = [
     name: "agones.dev.MigrationController",
     component: "migration-controller",
     decide: decideMigration,
-    followsNodes: true,
+    nodeChanged: (node, old) => !deepEqual(node.status?.addresses, old.status?.addresses),
+  },
+  {
+    name: "stadion.dev.NodeLossController",
+    component: "node-loss-controller",
+    decide: decideNodeLoss,
+    nodeChanged: (node, old) => isUnreachable(node) && !isUnreachable(old),
   },
   {
     name: "agones.dev.MissingPodController",
@@ -73,7 +81,8 @@ const FOLLOWERS: readonly Follower[] = [
 ];
 
 /**
- * Creates the controllers that update a GameServer from its Pod's state: health, migration, missing Pod and success.
+ * Creates the controllers that update a GameServer from the state of its Pod and node: health, migration, node loss,
+ * missing Pod and success.
  */
 export function createPodFollowers(options: PodFollowerOptions): readonly Controller[] {
   const own = new OwnWrites(options.informers.gameServers);
@@ -84,7 +93,7 @@ export function createPodFollowers(options: PodFollowerOptions): readonly Contro
 }
 
 function createFollower(
-  { name, component, decide, asksBeforeAbsence, followsNodes }: Follower,
+  { name, component, decide, asksBeforeAbsence, nodeChanged }: Follower,
   options: PodFollowerOptions,
   own: OwnWrites<GameServer>,
 ): Controller {
@@ -113,6 +122,8 @@ function createFollower(
       const seen = snapshot(gameServer);
       let verdict = decide(seen, rules);
       if (!verdict) return;
+      const waitMs = (verdict.notBefore ?? 0) - clock.now();
+      if (waitMs > 0) return { requeueAfterMs: waitMs };
       if (asksBeforeAbsence) verdict = decide({ ...seen, pod: await livePod(client, key) }, rules);
       // Retry, because a Pod that never reaches the cache can be deleted without an event.
       if (!verdict) throw new ExpectedRetry("waiting for its Pod in the cache");
@@ -133,15 +144,16 @@ function createFollower(
   };
   informers.pods.addHandler({ add: considerOwner, update: considerOwner, delete: considerOwner });
   informers.gameServers.addHandler({ add: consider, update: consider });
-  if (followsNodes) {
+  if (nodeChanged) {
     const considerServersOn = ({ metadata }: Node): void => {
       for (const pod of informers.pods.lister.byIndex(BY_NODE, metadata.name ?? "")) considerOwner(pod);
     };
     informers.nodes.addHandler({
       add: considerServersOn,
       update: (node, old) => {
-        if (!deepEqual(node.status?.addresses, old.status?.addresses)) considerServersOn(node);
+        if (nodeChanged(node, old)) considerServersOn(node);
       },
+      delete: considerServersOn,
     });
   }
   return controller;

@@ -156,6 +156,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
       "gameserver-health-workerqueue",
       "gameserver-migration-workerqueue",
       "gameserver-missing-pod-workerqueue",
+      "gameserver-node-loss-workerqueue",
       "gameserver-succeeded-workerqueue",
       "gameserver-workerqueue",
       "gameserverset-allocationoverflow-workerqueue",

@@ -1,0 +1,33 @@
+import { isDeletable } from "#api/agones/predicates.ts";
+import type { Node } from "#api/core/node.ts";
+import { controllerOf } from "#api/meta/object.ts";
+import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
+
+/**
+ * True if Kubernetes has lost contact with the node and will evict its Pods. It withholds this taint when most nodes stop
+ * reporting at once, which suggests a network failure. The local cluster never sets it.
+ */
+export const isUnreachable = ({ spec }: Node): boolean =>
+  spec?.taints?.some(({ key, effect }) => key === "node.kubernetes.io/unreachable" && effect === "NoExecute") ?? false;
+
+/**
+ * Marks a server Unhealthy if its node is unreachable or was deleted. No kubelet reports on such a Pod, so it would
+ * otherwise appear to run until it is evicted, by default after five minutes, and then stay Terminating.
+ *
+ * An idle server of a set is given up at once, since the set replaces it. Any other may still have players, because the
+ * node may only be cut off from the API server. It is kept until its Pod has been deleted and the grace period is over.
+ */
+export function decideNodeLoss(snapshot: PodSnapshot): PodVerdict {
+  const { gameServer, node } = snapshot;
+  if (node && !isUnreachable(node)) return undefined;
+  const pod = ownPod(snapshot);
+  const nodeName = pod?.spec.nodeName;
+  if (isSettled(gameServer) || !nodeName) return undefined;
+  // A new node can reach the cache after its first Pod. A server gets its node name only from a cached node.
+  if (!node && gameServer.status?.nodeName !== nodeName) return undefined;
+  const verdict = unhealthy(gameServer, `Node ${nodeName} ${node ? "is unreachable" : "was deleted"}`);
+  if (isDeletable(gameServer) && controllerOf(gameServer)?.kind === "GameServerSet") return verdict;
+  // The deletion timestamp is the end of the grace period.
+  const { deletionTimestamp } = pod.metadata;
+  return deletionTimestamp ? { ...verdict, notBefore: Date.parse(deletionTimestamp) } : undefined;
+}

@@ -1,0 +1,111 @@
+/** GameServers on a node that stops reporting or is deleted. No kubelet updates or removes their Pods. */
+import { expect, test } from "vitest";
+import { NODES } from "#api/core/resources.ts";
+import { GameServerRig } from "#tests/gameserver/rig.ts";
+import { blindTo } from "#tests/world/late-cache.ts";
+
+const set = { apiVersion: "agones.dev/v1", kind: "GameServerSet", name: "arena", uid: "set", controller: true };
+const inSet = (name = "duel") => ({ name, ownerReferences: [set] });
+const UNREACHABLE = { key: "node.kubernetes.io/unreachable", effect: "NoExecute" };
+
+async function setTaints(rig: GameServerRig, ...taints: { key: string; effect: string }[]) {
+  await rig.api.client.patch(NODES, "", "node-1", { type: "merge", patch: { spec: { taints } } });
+  await rig.settle();
+}
+
+async function deleteNode(rig: GameServerRig) {
+  await rig.api.client.delete(NODES, "", "node-1");
+  await rig.settle();
+}
+
+const LOSSES = [
+  { message: "Node node-1 is unreachable", lose: (rig: GameServerRig) => setTaints(rig, UNREACHABLE) },
+  { message: "Node node-1 was deleted", lose: deleteNode },
+];
+
+test.for(LOSSES)("$message: only its idle servers in a set become Unhealthy at once", async ({ message, lose }) => {
+  const rig = await GameServerRig.open();
+  await rig.addNode("node-2");
+  for (const name of ["ready", "allocated", "reserved"]) await rig.ready({}, inSet(name));
+  await rig.setState("Allocated", "allocated");
+  await rig.setState("Reserved", "reserved");
+  await rig.ready({}, { name: "standalone" });
+  await rig.create({}, inSet("elsewhere"));
+  await rig.bind("elsewhere", "node-2");
+  await rig.run("docker://1", "elsewhere");
+
+  await lose(rig);
+  expect(await rig.state("ready")).toBe("Unhealthy");
+  expect(rig.messages).toContain(message);
+  await rig.clock.advance(3_600_000);
+  const states = ["allocated", "reserved", "standalone", "elsewhere"].map((name) => rig.state(name));
+  expect(await Promise.all(states)).toEqual(["Allocated", "Reserved", "Ready", "Scheduled"]);
+});
+
+test.for(LOSSES)("$message: a match is Unhealthy when its Pod's grace period is over", async ({ lose }) => {
+  const rig = await GameServerRig.open();
+  await rig.ready({}, inSet());
+  await rig.setState("Allocated");
+  await lose(rig);
+  await rig.deletePod("duel", 600);
+  await rig.clock.advance(598_000);
+  expect(await rig.state()).toBe("Allocated");
+  await rig.clock.advance(3000);
+  expect(await rig.state()).toBe("Unhealthy");
+});
+
+test("a match is left to its kubelet if the node returns during the grace period", async () => {
+  const rig = await GameServerRig.open();
+  await rig.ready({}, inSet());
+  await rig.setState("Allocated");
+  await setTaints(rig, UNREACHABLE);
+  await rig.deletePod("duel", 30);
+  await setTaints(rig);
+  await rig.clock.advance(60_000);
+  expect(await rig.state()).toBe("Allocated");
+});
+
+test("a server whose Pod was bound after the node died becomes Unhealthy", async () => {
+  const rig = await GameServerRig.open();
+  await rig.create({}, inSet());
+  await rig.bind();
+  expect(await rig.state()).toBe("Creating");
+  await setTaints(rig, UNREACHABLE);
+  expect(await rig.state()).toBe("Unhealthy");
+});
+
+test.for([
+  { ...UNREACHABLE, effect: "NoSchedule" },
+  { ...UNREACHABLE, key: "node.kubernetes.io/not-ready" },
+])("the taint $key:$effect leaves idle servers Ready", async (taint) => {
+  const rig = await GameServerRig.open();
+  await rig.ready({}, inSet());
+  await setTaints(rig, taint);
+  await rig.clock.advance(60_000);
+  expect(await rig.state()).toBe("Ready");
+});
+
+test("a node that has not reached the cache is not taken for deleted", async () => {
+  const rig = await GameServerRig.open({ disturb: blindTo(NODES.plural) });
+  await rig.addNode("node-2");
+  await rig.create({}, inSet());
+  await rig.bind("duel", "node-2");
+  await rig.run();
+  await rig.clock.advance(60_000);
+  expect(await rig.state()).toBe("Creating");
+});
+
+test.for(LOSSES)("$message while no controller runs: the next one notices", async ({ lose }) => {
+  const rig = await GameServerRig.open({ running: false });
+  const first = rig.start();
+  for (const name of ["idle", "match"]) await rig.ready({}, inSet(name));
+  await rig.setState("Allocated", "match");
+  await first.stop();
+  await lose(rig);
+  await rig.deletePod("match", 30);
+  rig.start();
+  await rig.settle();
+  expect([await rig.state("idle"), await rig.state("match")]).toEqual(["Unhealthy", "Allocated"]);
+  await rig.clock.advance(31_000);
+  expect(await rig.state("match")).toBe("Unhealthy");
+});
