@@ -13,6 +13,7 @@ import { CHART } from "../../../tools/chart/files.ts";
 import { retry, run } from "./commands.ts";
 import { fleet } from "./games.ts";
 import { Sandbox } from "./sandbox.ts";
+import { removeWorkers } from "./start.ts";
 
 export const RELEASE = "stadion";
 export const SYSTEM = "agones-system";
@@ -81,8 +82,9 @@ export class PodCluster {
     });
   }
 
-  /** Removes any installation and its game servers, whatever state a test left them in. */
+  /** Removes any workers, installation and game servers, whatever state a test left them in. */
   async reset(): Promise<void> {
+    await removeWorkers(this.sandbox);
     const remove = (...args: readonly string[]): Promise<string> =>
       this.kubectl("delete", "--ignore-not-found", ...args);
     await remove(

@@ -9,8 +9,10 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { parse } from "yaml";
 import type { GameServer } from "#api/agones/gameserver.ts";
+import { SDK_SERVER_KEY } from "#api/agones/node-sdk.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { applyMergePatch } from "#api/meta/patch/merge-patch.ts";
 import { askUdp } from "#tests/harness/ask.ts";
 import type { PodCluster } from "./cluster.ts";
 import { retry } from "./commands.ts";
@@ -20,6 +22,7 @@ export const EXAMPLE_FLEET = join(import.meta.dirname, "../../../examples/kubern
 /** The fields that both allocation APIs return. */
 export interface Match {
   readonly gameServerName: string;
+  readonly nodeName: string;
   readonly address: string;
   readonly ports: readonly { readonly port: number }[];
 }
@@ -36,6 +39,26 @@ export function fleet(name: string, replicas: number, spec: JsonObject = {}): Js
     metadata: { name },
     spec: { replicas, template: { spec: { ...example.spec.template.spec, health, ...spec } } },
   };
+}
+
+/** Like `fleet`, but its Pods are spread evenly over the schedulable nodes. `pod` adds fields to the Pod spec. */
+export function spreadFleet(
+  name: string,
+  replicas: number,
+  { pod = {}, sdkServer = "sidecar" }: { readonly pod?: JsonObject; readonly sdkServer?: "node" | "sidecar" } = {},
+): JsonObject {
+  const labels = { spread: name };
+  const constraint = {
+    topologyKey: "kubernetes.io/hostname",
+    maxSkew: 1,
+    whenUnsatisfiable: "ScheduleAnyway",
+    labelSelector: { matchLabels: labels },
+  };
+  const { spec } = parse(readFileSync(EXAMPLE_FLEET, "utf8")).spec.template.spec.template;
+  const template = { metadata: { labels }, spec: { ...spec, topologySpreadConstraints: [constraint], ...pod } };
+  return applyMergePatch(fleet(name, replicas, { template }), {
+    spec: { scheduling: "Distributed", template: { metadata: { annotations: { [SDK_SERVER_KEY]: sdkServer } } } },
+  }) as JsonObject;
 }
 
 export async function serversOf({ client }: PodCluster, fleetName: string): Promise<readonly GameServer[]> {
@@ -57,7 +80,7 @@ export function untilReady(cluster: PodCluster, fleetName: string, count: number
 }
 
 /** Sends a datagram to the match's host port and returns the reply. */
-export async function send({ address, ports }: Match, message: string): Promise<string> {
+export async function send({ address, ports }: Pick<Match, "address" | "ports">, message: string): Promise<string> {
   return (await askUdp({ address, port: ports[0]?.port ?? 0 }, message)).trim();
 }
 
@@ -84,6 +107,18 @@ export async function startMatch(
   await cluster.apply(fleet(fleetName, replicas, spec));
   await untilReady(cluster, fleetName, replicas);
   return retry(() => apiAllocator(cluster)(fleetName));
+}
+
+/** Allocates a Ready server of the fleet on the given node. */
+export async function startMatchOn(cluster: PodCluster, fleetName: string, nodeName: string): Promise<Match> {
+  return retry(async () => {
+    const servers = await serversOf(cluster, fleetName);
+    const server = servers.find(({ status }) => status?.state === "Ready" && status.nodeName === nodeName);
+    assert(server, `No server of ${fleetName} is Ready on ${nodeName}`);
+    const chosen = crypto.randomUUID();
+    await cluster.kubectl("label", `gameserver/${server.metadata.name}`, `chosen=${chosen}`, "--overwrite");
+    return retry(() => apiAllocator(cluster)(fleetName, { selectors: [{ matchLabels: { chosen } }] }), 5000);
+  });
 }
 
 const selectorsFor = (fleetName: string): JsonObject[] => [{ matchLabels: { "agones.dev/fleet": fleetName } }];

@@ -88,8 +88,10 @@ export async function startWorkers(sandbox: Sandbox, count: number): Promise<rea
 
 /** Returns the cluster to one node. */
 export async function removeWorkers(sandbox: Sandbox): Promise<void> {
+  const workers = workersOf(sandbox);
+  if (workers.length === 0) return;
   const kubectl = kubectlIn(sandbox);
-  for (const worker of workersOf(sandbox)) {
+  for (const worker of workers) {
     await worker.destroy();
     await kubectl("delete", "node", worker.nodeName, "--ignore-not-found");
     // Kubernetes would wait about a minute before it removes them.
