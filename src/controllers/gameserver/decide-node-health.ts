@@ -1,3 +1,4 @@
+import { END_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import { isDeletable } from "#api/agones/predicates.ts";
 import type { Node } from "#api/core/node.ts";
 import { controllerOf } from "#api/meta/object.ts";
@@ -25,7 +26,9 @@ export function decideNodeLoss(snapshot: PodSnapshot): PodVerdict {
   if (isSettled(gameServer) || !nodeName) return undefined;
   // A new node can reach the cache after its first Pod. A server gets its node name only from a cached node.
   if (!node && gameServer.status?.nodeName !== nodeName) return undefined;
-  const verdict = unhealthy(gameServer, `Node ${nodeName} ${node ? "is unreachable" : "was deleted"}`);
+  const annotations = { ...gameServer.metadata.annotations, [END_REASON_ANNOTATION]: "NodeLost" };
+  const lost = { ...gameServer, metadata: { ...gameServer.metadata, annotations } };
+  const verdict = unhealthy(lost, `Node ${nodeName} ${node ? "is unreachable" : "was deleted"}`);
   if (isDeletable(gameServer) && controllerOf(gameServer)?.kind === "GameServerSet") return verdict;
   // The deletion timestamp is the end of the grace period.
   const { deletionTimestamp } = pod.metadata;

@@ -1,6 +1,7 @@
 /** GameServers on a node that stops reporting or is deleted. No kubelet updates or removes their Pods. */
 import { expect, test } from "vitest";
 import { NODES } from "#api/core/resources.ts";
+import { storedEndReason } from "#api/endings/end-reason.ts";
 import { GameServerRig } from "#tests/gameserver/rig.ts";
 import { blindTo } from "#tests/world/late-cache.ts";
 
@@ -65,13 +66,14 @@ test("a match is left to its kubelet if the node returns during the grace period
   expect(await rig.state()).toBe("Allocated");
 });
 
-test("a server whose Pod was bound after the node died becomes Unhealthy", async () => {
+test("a server whose Pod was bound after the node died is not blamed on its game", async () => {
   const rig = await GameServerRig.open();
   await rig.create({}, inSet());
   await rig.bind();
   expect(await rig.state()).toBe("Creating");
   await setTaints(rig, UNREACHABLE);
   expect(await rig.state()).toBe("Unhealthy");
+  expect(storedEndReason(await rig.get())).toBe("NodeLost");
 });
 
 test.for([
