@@ -6,12 +6,17 @@ import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import type { Event } from "#api/core/event.ts";
+import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { EVENTS, PODS } from "#api/core/resources.ts";
+import { EVENTS, NODES, PODS } from "#api/core/resources.ts";
+import { disruptionTarget } from "#api/endings/classify.ts";
+import { GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { trimNode } from "#views/cache-transforms.ts";
+import { drainOf } from "./departures.ts";
 import { History, SAMPLE_MS } from "./history.ts";
 import { Lifecycles } from "./lifecycles.ts";
 import { Source } from "./source.ts";
@@ -26,7 +31,11 @@ export class ClusterCache {
   readonly fleets: Source<Fleet>;
   readonly sets: Source<GameServerSet>;
   readonly autoscalers: Source<FleetAutoscaler>;
-  readonly lifecycles: Lifecycles = new Lifecycles();
+  readonly records: Source<GameServerRecord>;
+  readonly nodes: Source<Node>;
+  readonly lifecycles: Lifecycles = new Lifecycles((name) =>
+    this.nodes.informer.synced ? this.nodes.lister.get(name) : "unknown",
+  );
   readonly history: History = new History();
   /** Resolves when there is something to show, which may be an error. */
   readonly settled: Promise<void>;
@@ -44,6 +53,8 @@ export class ClusterCache {
     this.fleets = new Source(client, FLEETS, scope);
     this.sets = new Source(client, GAMESERVERSETS, scope);
     this.autoscalers = new Source(client, FLEETAUTOSCALERS, scope);
+    this.records = new Source(client, GAMESERVERRECORDS, scope);
+    this.nodes = new Source(client, NODES, { clock, transform: trimNode });
     this.#pods = new Source(client, PODS, {
       ...scope,
       labelSelector: `${ROLE_LABEL}=${ROLE_GAMESERVER}`,
@@ -54,6 +65,9 @@ export class ClusterCache {
       fieldSelector: "type=Warning,involvedObject.kind=GameServer",
     });
     this.servers.informer.addIndex("fleet", (server) => [fleetKey(server)]);
+    this.servers.informer.addIndex("node", ({ status }) => [status?.nodeName ?? ""]);
+    this.servers.informer.addIndex("draining", (server) => (drainOf(server) ? [""] : []));
+    this.records.informer.addIndex("uid", ({ spec }) => [spec.gameServerUID]);
     this.sets.informer.addIndex("fleet", (set) => [fleetKey(set)]);
     this.autoscalers.informer.addIndex("fleet", ({ metadata, spec }) => [`${metadata.namespace}/${spec.fleetName}`]);
     this.#warnings.informer.addIndex("uid", ({ involvedObject }) => [involvedObject.uid ?? ""]);
@@ -63,7 +77,16 @@ export class ClusterCache {
   }
 
   get #sources(): readonly Source<KubeObject>[] {
-    return [this.servers, this.fleets, this.sets, this.autoscalers, this.#pods, this.#warnings];
+    return [
+      this.servers,
+      this.fleets,
+      this.sets,
+      this.autoscalers,
+      this.#pods,
+      this.#warnings,
+      this.records,
+      this.nodes,
+    ];
   }
 
   /** The resources that the user may not list or watch. */
@@ -84,14 +107,13 @@ export class ClusterCache {
 
   async #start(): Promise<void> {
     const { signal } = this.#stop;
-    const first = [this.servers, this.fleets, this.sets, this.autoscalers];
+    const first = [this.servers, this.fleets, this.sets, this.autoscalers, this.records];
     for (const { informer } of first) void informer.run(signal);
-    // Pods and events only add detail, so they must not delay the first page.
+    // Pods, events and nodes only add detail, so they must not delay the first page.
+    const details = [this.#pods, this.#warnings, this.nodes];
     void this.servers.informer
       .ready()
-      .then(() =>
-        Promise.all([this.#sample(signal), this.#pods.informer.run(signal), this.#warnings.informer.run(signal)]),
-      );
+      .then(() => Promise.all([this.#sample(signal), ...details.map(({ informer }) => informer.run(signal))]));
     await Promise.all(first.map(({ settled }) => settled));
     this.isSettled = true;
   }
@@ -143,19 +165,21 @@ export class ClusterCache {
     servers.informer.addHandler({
       add: onServer,
       update: onServer,
-      delete: (server) => lifecycles.end(server, this.#clock.now()),
+      delete: (server) => lifecycles.remove(server, this.#clock.now()),
     });
-    this.#pods.informer.addHandler({ add: onPod, update: onPod });
+    this.#pods.informer.addHandler({ add: onPod, update: onPod, delete: (pod) => lifecycles.observePodRemoval(pod) });
     this.#warnings.informer.addHandler({ add: onWarning, update: onWarning });
   }
 }
 
 function trimPod(pod: Pod): Pod {
-  const { resourceVersion, ownerReferences } = pod.metadata;
-  const conditions = pod.status?.conditions?.filter(({ status }) => status === "False");
+  const { resourceVersion, ownerReferences, deletionTimestamp } = pod.metadata;
+  const conditions = pod.status?.conditions?.filter(
+    (each) => each.status === "False" || each === disruptionTarget(pod),
+  );
   return {
     ...pod,
-    metadata: { ...refOf(pod), resourceVersion, ownerReferences },
+    metadata: { ...refOf(pod), resourceVersion, ownerReferences, deletionTimestamp },
     spec: { containers: [] },
     status: { ...pod.status, conditions },
   };

@@ -1,4 +1,4 @@
-/** The overview and the page of one fleet. */
+/** The overview, the list of fleets and the page of one fleet. */
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
@@ -9,57 +9,114 @@ import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { isForbidden } from "#api/meta/status.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
-import { conditionWith, findProblems, worstProblems } from "./problems.ts";
+import { drainOf, leavingNodes, nodeNotices } from "./departures.ts";
+import { type EndedServer, endedServers, failedMatches, fleetKeyOf } from "./endings.ts";
+import { conditionWith, findProblems, RECENT_FAILURE_MS, worstProblems } from "./problems.ts";
 import {
   type AutoscalerSummary,
   type Counts,
   type EventRow,
   type FleetRow,
   type NodeGroup,
+  type NodeNotice,
   PAGE_SIZE,
   type Page,
   PHASES,
   type Problem,
+  type ServerRow,
   total,
   type Usage,
   type Version,
   type View,
 } from "./protocol.ts";
 import { revisionRows, summarizeRollout } from "./rollouts.ts";
+import { endedRow } from "./server-rows.ts";
 import type { Source } from "./source.ts";
 import { byName, countPhases, createdAt, eventRows, imageOf, paginate, phaseOf, refOf } from "./summaries.ts";
-import type { ViewContext } from "./view-query.ts";
+import { matchesSearch, type ViewContext } from "./view-query.ts";
 
 const NODES_PER_PAGE = 12;
 const MAX_CELLS = 1500;
+const MAX_FAILED_MATCHES = 3;
 
-export function overviewView({ cache, query: { namespace, page }, now }: ViewContext): View {
-  const problems = findProblems(cache, namespace, now);
-  const urgency = (fleet: Fleet): number =>
-    Math.max(0, ...(problems.get(objectKey(fleet)) ?? []).map(({ severity }) => (severity === "error" ? 2 : 1)));
-  const fleets = paginate(
-    cache.fleets.in(namespace).toSorted((a, b) => urgency(b) - urgency(a) || byName(a, b)),
-    page,
-  );
+/** What is wrong in a namespace, or in all. The maps are by `fleetKey`. */
+interface Health {
+  readonly now: number;
+  readonly problems: ReadonlyMap<string, readonly Problem[]>;
+  /** Newest first. */
+  readonly failed: readonly EndedServer[];
+  readonly failedByFleet: ReadonlyMap<string, readonly EndedServer[]>;
+}
+
+function healthOf({ cache, query: { namespace }, now }: ViewContext): Health {
+  const ended = endedServers(cache, namespace);
+  const failed = failedMatches(ended, now);
+  return {
+    now,
+    problems: findProblems(cache, namespace, ended, now),
+    failed,
+    failedByFleet: Map.groupBy(failed, fleetKeyOf),
+  };
+}
+
+function latestFailures(failed: readonly EndedServer[] = []): Page<ServerRow> {
+  const page = paginate(failed, 1, MAX_FAILED_MATCHES);
+  return { ...page, items: page.items.map(endedRow) };
+}
+
+/** 2 for an error, 1 for a warning or a match that has just failed, and otherwise 0. */
+function urgencyOf(fleet: Fleet, { problems, failedByFleet, now }: Health): number {
+  const key = objectKey(fleet);
+  const own = problems.get(key) ?? [];
+  if (own.some(({ severity }) => severity === "error")) return 2;
+  const lastFailure = failedByFleet.get(key)?.[0]?.ending.time ?? 0;
+  return Number(own.length > 0 || now - lastFailure < RECENT_FAILURE_MS);
+}
+
+/** Fleets with problems come first. */
+function fleetRows({ cache, query: { namespace, search, page } }: ViewContext, health: Health): Page<FleetRow> {
+  const matching = cache.fleets
+    .in(namespace)
+    .filter(({ metadata, spec }) => matchesSearch(search, metadata, [imageOf(spec.template.spec)]))
+    .sort((a, b) => urgencyOf(b, health) - urgencyOf(a, health) || byName(a, b));
+  const fleets = paginate(matching, page);
+  return { ...fleets, items: fleets.items.map((fleet) => fleetRow(cache, fleet, health)) };
+}
+
+export function overviewView(context: ViewContext): View {
+  const {
+    cache,
+    query: { namespace },
+  } = context;
+  const health = healthOf(context);
   return {
     type: "overview",
     counts: countPhases(cache.servers.in(namespace)),
-    problems: worstProblems([...problems.values()].flat()),
-    fleets: {
-      ...fleets,
-      items: fleets.items.map((fleet) => fleetRow(cache, fleet, problems.get(objectKey(fleet)) ?? [])),
-    },
+    failedMatches: latestFailures(health.failed),
+    problems: worstProblems([...health.problems.values()].flat()),
+    leavingNodes: leavingNodes(cache, namespace),
+    fleets: fleetRows(context, health),
     history: cache.history.series((key) => !namespace || key.startsWith(`${namespace}/`)),
   };
 }
 
-export function fleetView({ cache, query: { namespace, name, page }, now, eventsOf, historyOf }: ViewContext): View {
+export const fleetsView = (context: ViewContext): View => ({
+  type: "fleets",
+  fleets: fleetRows(context, healthOf(context)),
+});
+
+export function fleetView(context: ViewContext): View {
+  const {
+    cache,
+    query: { namespace, name, page },
+    eventsOf,
+    historyOf,
+  } = context;
   const key = `${namespace}/${name}`;
   const fleet = cache.fleets.lister.get(key);
   if (!fleet) return { type: "missing", message: `There is no fleet ${name} in namespace ${namespace}.` };
-  const problems = findProblems(cache, namespace, now).get(key) ?? [];
-  // Of several autoscalers, only the oldest acts.
-  const [autoscaler] = cache.autoscalers.lister.byIndex("fleet", key).toSorted((a, b) => createdAt(a) - createdAt(b));
+  const health = healthOf(context);
+  const autoscaler = autoscalerOf(cache, fleet);
   const events = eventRows([fleet, autoscaler].flatMap((object) => (object ? eventsOf(refOf(object).uid) : [])));
   const usage = (kind: Usage["kind"], field: "counters" | "lists"): Usage[] =>
     Object.entries(fleet.status?.[field] ?? {}).map(([name, { count = 0, capacity = 0 }]) => ({
@@ -73,10 +130,11 @@ export function fleetView({ cache, query: { namespace, name, page }, now, events
   const revisions = revisionsOf(fleet, history?.lister.list() ?? []);
   return {
     type: "fleet",
-    fleet: fleetRow(cache, fleet, problems),
+    fleet: fleetRow(cache, fleet, health),
     scheduling: fleet.spec.scheduling ?? "Packed",
     strategy: fleet.spec.strategy?.type ?? "RollingUpdate",
-    problems: worstProblems(problems),
+    failedMatches: latestFailures(health.failedByFleet.get(key)),
+    problems: worstProblems(health.problems.get(key) ?? []),
     history: cache.history.series((each) => each === key),
     versions: versionsOf(cache, fleet, revisions).slice(0, PAGE_SIZE),
     rollout,
@@ -84,7 +142,7 @@ export function fleetView({ cache, query: { namespace, name, page }, now, events
     rolloutNote: conditionWith(fleet, "ServersInUse", "NewServersNotReady")?.message,
     autoscaler: autoscaler && summarizeAutoscaler(autoscaler, events),
     usage: [...usage("Counter", "counters"), ...usage("List", "lists")],
-    nodes: groupByNode(cache.servers.lister.byIndex("fleet", key), page),
+    nodes: groupByNode(cache.servers.lister.byIndex("fleet", key), nodeNotices(cache), page),
     events,
   };
 }
@@ -95,26 +153,29 @@ function whyUnavailable({ error, informer }: Source<KubeObject>): string | undef
   return error ? `The history cannot be read: ${messageOf(error)}` : "Loading…";
 }
 
-function fleetRow(cache: ClusterCache, fleet: Fleet, problems: readonly Problem[]): FleetRow {
+/** Of several autoscalers, only the oldest acts. */
+const autoscalerOf = (cache: ClusterCache, fleet: Fleet): FleetAutoscaler | undefined =>
+  cache.autoscalers.lister.byIndex("fleet", objectKey(fleet)).toSorted((a, b) => createdAt(a) - createdAt(b))[0];
+
+function fleetRow(cache: ClusterCache, fleet: Fleet, health: Health): FleetRow {
   const counts = countPhases(cache.servers.lister.byIndex("fleet", objectKey(fleet)));
   return {
     ...refOf(fleet),
     desired: fleet.spec.replicas ?? 0,
     counts,
-    status: fleetStatus(cache, fleet, counts, problems),
+    image: imageOf(fleet.spec.template.spec),
+    revision: fleet.status?.rollout?.revision,
+    autoscaler: autoscalerOf(cache, fleet)?.spec.policy.type,
+    failedMatches: health.failedByFleet.get(objectKey(fleet))?.length ?? 0,
+    status: fleetStatus(cache, fleet, counts, urgencyOf(fleet, health)),
   };
 }
 
-function fleetStatus(
-  cache: ClusterCache,
-  fleet: Fleet,
-  counts: Counts,
-  problems: readonly Problem[],
-): FleetRow["status"] {
+function fleetStatus(cache: ClusterCache, fleet: Fleet, counts: Counts, urgency: number): FleetRow["status"] {
   if (fleet.metadata.deletionTimestamp) return "Deleting";
   const phase = fleet.status?.rollout?.phase;
   if (phase === "Aborted") return phase;
-  if (problems.length > 0) return problems.some(({ severity }) => severity === "error") ? "Degraded" : "Warning";
+  if (urgency > 0) return urgency > 1 ? "Degraded" : "Warning";
   if (phase === "Paused") return phase;
   if (versionsOf(cache, fleet).some(({ current }) => !current)) return "Rolling out";
   const active = counts.Ready + counts.Allocated + counts.Reserved;
@@ -173,11 +234,20 @@ function summarizeAutoscaler(
   };
 }
 
-/** The fullest nodes come first, which shows how well the fleet is packed. */
-function groupByNode(servers: readonly GameServer[], page: number): Page<NodeGroup> {
+/** Leaving nodes come first. The rest are ordered from the fullest, which shows how well the fleet is packed. */
+function groupByNode(
+  servers: readonly GameServer[],
+  notices: ReadonlyMap<string, NodeNotice>,
+  page: number,
+): Page<NodeGroup> {
   const groups = [...Map.groupBy(servers, ({ status }) => status?.nodeName ?? "")];
   const nodes = paginate(
-    groups.sort(([a, onA], [b, onB]) => onB.length - onA.length || a.localeCompare(b, "en", { numeric: true })),
+    groups.sort(
+      ([a, onA], [b, onB]) =>
+        Number(notices.has(b)) - Number(notices.has(a)) ||
+        onB.length - onA.length ||
+        a.localeCompare(b, "en", { numeric: true }),
+    ),
     page,
     NODES_PER_PAGE,
   );
@@ -185,13 +255,14 @@ function groupByNode(servers: readonly GameServer[], page: number): Page<NodeGro
   const cells = (group: GameServer[]): NodeGroup["servers"] =>
     group
       .sort(byName)
-      .map((server) => ({ name: refOf(server).name, phase: phaseOf(server) }))
+      .map((server) => ({ name: refOf(server).name, phase: phaseOf(server), drain: drainOf(server)?.kind }))
       .sort((a, b) => PHASES.indexOf(a.phase) - PHASES.indexOf(b.phase));
   return {
     ...nodes,
     items: nodes.items.map(([name, group]) => ({
       name,
       counts: countPhases(group),
+      notice: notices.get(name),
       servers: fits ? cells(group) : undefined,
     })),
   };

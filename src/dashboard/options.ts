@@ -18,7 +18,7 @@ export interface DashboardOptions {
   readonly commandPrefix: string;
   /** Returns a shell command, free of credentials, that posts JSON to an API path. */
   readonly curl: (path: string, json: string) => string;
-  /** The cluster runs this machine's programs, so a rollback can check that they are unchanged. */
+  /** The cluster runs this machine's programs, so a rollback can check that they are unchanged. It also keeps ended servers' logs. */
   readonly isLocal?: boolean;
   readonly onFleetDeleted?: (name: string) => Promise<void>;
 }

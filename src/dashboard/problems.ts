@@ -6,13 +6,14 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
-import { endingOf, failureCause, type Lifecycle } from "./lifecycles.ts";
+import { describeEnding, type EndedServer, endedServer, fleetKeyOf } from "./endings.ts";
+import type { Lifecycle } from "./lifecycles.ts";
 import type { Page, Problem } from "./protocol.ts";
-import { countPhases, createdAt, fleetKey, fleetOf, paginate, phaseOf, refOf } from "./summaries.ts";
+import { countPhases, createdAt, fleetKey, paginate, phaseOf, refOf } from "./summaries.ts";
 
 const MAX_PROBLEMS = 20;
 const SLOW_START_MS = 120_000;
-const RECENT_FAILURE_MS = 300_000;
+export const RECENT_FAILURE_MS = 300_000;
 const ROUTINE_WAITS: readonly (string | undefined)[] = [undefined, "ContainerCreating", "PodInitializing"];
 
 type Finding = Pick<Problem, "severity" | "title" | "cause">;
@@ -24,8 +25,13 @@ const warning = (title: string, cause = ""): Finding => ({ severity: "warning", 
 export const conditionWith = ({ status }: WithConditions, ...reasons: readonly string[]): Condition | undefined =>
   status?.conditions?.find(({ reason }) => reasons.includes(reason));
 
-/** The problems of a namespace, or of all, by `fleetKey`. */
-export function findProblems(cache: ClusterCache, namespace: string, now: number): Map<string, Problem[]> {
+/** The problems of a namespace, or of all, by `fleetKey`. Removed servers that failed in a match are shown separately. */
+export function findProblems(
+  cache: ClusterCache,
+  namespace: string,
+  ended: readonly EndedServer[],
+  now: number,
+): Map<string, Problem[]> {
   const found = new Map<string, Problem[]>();
   const add = (key: string, problem: Problem): void => {
     if (!found.get(key)?.push(problem)) found.set(key, [problem]);
@@ -40,20 +46,22 @@ export function findProblems(cache: ClusterCache, namespace: string, now: number
     const fleet = cache.fleets.lister.get(key);
     if (finding) add(key, { kind: fleet ? "Fleet" : "FleetAutoscaler", ...refOf(fleet ?? autoscaler), ...finding });
   }
-  const recent = cache.lifecycles.ended
-    .filter(
-      ({ endedAt = 0, server }) =>
-        now - endedAt < RECENT_FAILURE_MS && (!namespace || server.metadata.namespace === namespace),
-    )
-    .map(({ server }) => server);
-  const servers = [...cache.servers.in(namespace), ...recent].flatMap((server) =>
-    serverProblems(cache, server, now).map((problem) => ({ server, problem })),
-  );
-  const groups = Map.groupBy(servers, ({ server, problem }) =>
-    fleetOf(server) ? `${fleetKey(server)} ${problem.title}` : problem.uid,
+  const current = cache.servers
+    .in(namespace)
+    .flatMap((server) => serverProblems(cache, server, now).map((problem) => ({ key: fleetKey(server), problem })));
+  const recent = ended
+    .filter(({ ending }) => ending.failed && !ending.inMatch && now - ending.time < RECENT_FAILURE_MS)
+    .filter(({ lifecycle }) => !lifecycle || lifecycle.goneAt !== undefined)
+    .map((server) => {
+      const { namespace, name, uid, ending } = server;
+      const finding = warning("Server failed recently", describeEnding(ending));
+      return { key: fleetKeyOf(server), problem: { kind: "GameServer", namespace, name, uid, ...finding } as const };
+    });
+  const groups = Map.groupBy([...current, ...recent], ({ key, problem }) =>
+    key.endsWith("/") ? problem.uid : `${key} ${problem.title}`,
   );
   for (const [first, ...others] of groups.values())
-    if (first) add(fleetKey(first.server), { ...first.problem, similar: others.length });
+    if (first) add(first.key, { ...first.problem, similar: others.length });
   return found;
 }
 
@@ -67,21 +75,21 @@ export const worstProblems = (problems: readonly Problem[]): Page<Problem> =>
 
 export function serverProblems(cache: ClusterCache, server: GameServer, now: number): Problem[] {
   const lifecycle = cache.lifecycles.get(server.metadata.uid);
-  const finding = lifecycle && serverFinding(lifecycle, now);
+  const finding = lifecycle && serverFinding(cache, lifecycle, now);
   return finding ? [{ kind: "GameServer", ...refOf(server), ...finding }] : [];
 }
 
-function serverFinding(lifecycle: Lifecycle, now: number): Finding | undefined {
-  const { server, pod } = lifecycle;
-  const ending = endingOf(lifecycle);
-  if (ending) return ending.failed ? warning("Server failed recently", ending.reason) : undefined;
+function serverFinding(cache: ClusterCache, lifecycle: Lifecycle, now: number): Finding | undefined {
+  const { server } = lifecycle;
+  const pod = lifecycle.pod?.status;
   if (isAbandoned(server))
     return warning(
       "Server was allocated to a caller that had left",
       `It has the label ${ABANDONED_LABEL}, and keeps running because a match may have started anyway. Only a request with claimTimeoutSeconds gets its server reclaimed.`,
     );
   const phase = phaseOf(server);
-  if (phase === "Failed") return error("Server has failed", failureCause(lifecycle));
+  const ended = phase === "Failed" && endedServer(cache, refOf(server).uid);
+  if (ended) return error("Server has failed", describeEnding(ended.ending));
   // A server that is reused passes through RequestReady long after its creation.
   if (phase !== "Starting" || server.status?.state === "RequestReady") return undefined;
   const unscheduled = pod?.conditions?.find(({ type, status }) => type === "PodScheduled" && status === "False");

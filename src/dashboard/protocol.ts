@@ -5,6 +5,10 @@ export const PHASES = ["Allocated", "Reserved", "Ready", "Starting", "Failed", "
 export type Phase = (typeof PHASES)[number];
 export type Counts = Record<Phase, number>;
 
+/** The lists' filters that are not phases. */
+export const DRAINING_FILTER = "Draining";
+export const FAILED_MATCH_FILTER = "FailedMatch";
+
 export const PAGE_SIZE = 50;
 export const MAX_ENDED = 500;
 export const MAX_DIFF_LINES = 400;
@@ -43,6 +47,12 @@ export interface Sample {
 export interface FleetRow extends Ref {
   readonly desired: number;
   readonly counts: Counts;
+  readonly image: string;
+  readonly revision?: number;
+  /** Its autoscaler's policy. */
+  readonly autoscaler?: string;
+  /** The known failed matches of the last day. */
+  readonly failedMatches: number;
   readonly status:
     | "Healthy"
     | "Degraded"
@@ -56,19 +66,57 @@ export interface FleetRow extends Ref {
 }
 
 export interface Ending {
+  /** 0 if it is unknown. */
   readonly time: number;
   readonly failed: boolean;
+  readonly inMatch: boolean;
+  readonly matchStart?: number;
+  /** From the fixed list, such as `Crashed`, or `Unhealthy` if the cause is unknown. */
   readonly reason: string;
+  readonly summary: string;
+  /** A message from the cluster. */
+  readonly detail?: string;
   readonly exitCode?: number;
+  readonly signal?: string;
+  /** The line of the game's output that best explains a failure. */
+  readonly lastLine?: string;
+}
+
+export interface Drain {
+  readonly kind: "Draining" | "Replacing";
+  readonly reason: string;
+  readonly deadline?: number;
+}
+
+export interface NodeNotice {
+  readonly kind: "Leaving" | "Terminating" | "Not ready";
+  readonly cause: string;
+  readonly deadline?: number;
+}
+
+export interface LeavingNode {
+  readonly uid: string;
+  readonly name: string;
+  readonly notice: NodeNotice;
+  readonly counts: Counts;
 }
 
 export interface ServerRow extends Ref {
+  /** For an ended server, the reason. */
   readonly state: string;
   readonly phase: Phase;
   readonly fleet?: string;
   readonly node?: string;
+  readonly nodeNotice?: NodeNotice;
   readonly addresses: readonly { readonly name: string; readonly address: string }[];
-  readonly created: number;
+  readonly created?: number;
+  readonly image?: string;
+  readonly revision?: number;
+  /** Its template is no longer its fleet's. */
+  readonly outdated?: boolean;
+  readonly players?: Pick<Usage, "count" | "capacity">;
+  readonly matchStart?: number;
+  readonly drain?: Drain;
   readonly ending?: Ending;
 }
 
@@ -159,8 +207,9 @@ export interface NodeGroup {
   /** Empty for servers that have no node. */
   readonly name: string;
   readonly counts: Counts;
+  readonly notice?: NodeNotice;
   /** Absent when there are too many to draw one by one. */
-  readonly servers?: readonly { readonly name: string; readonly phase: Phase }[];
+  readonly servers?: readonly { readonly name: string; readonly phase: Phase; readonly drain?: Drain["kind"] }[];
 }
 
 export interface AutoscalerSummary {
@@ -175,9 +224,16 @@ export interface AutoscalerSummary {
 export interface OverviewView {
   readonly type: "overview";
   readonly counts: Counts;
+  readonly failedMatches: Page<ServerRow>;
   readonly problems: Page<Problem>;
+  readonly leavingNodes: Page<LeavingNode>;
   readonly fleets: Page<FleetRow>;
   readonly history: readonly Sample[];
+}
+
+export interface FleetsView {
+  readonly type: "fleets";
+  readonly fleets: Page<FleetRow>;
 }
 
 export interface FleetView {
@@ -185,6 +241,7 @@ export interface FleetView {
   readonly fleet: FleetRow;
   readonly scheduling: string;
   readonly strategy: string;
+  readonly failedMatches: Page<ServerRow>;
   readonly problems: Page<Problem>;
   readonly history: readonly Sample[];
   readonly versions: readonly Version[];
@@ -202,15 +259,18 @@ export interface ServersView {
   readonly servers: Page<ServerRow>;
   /** The fleets that match the search. */
   readonly fleets: readonly Ref[];
+  /** Why earlier failures are missing from the ended servers. */
+  readonly recordsUnavailable?: string;
 }
 
 export interface ServerView {
   readonly type: "server";
   readonly server: ServerRow;
   readonly problems: Page<Problem>;
-  readonly image: string;
-  /** The game's container comes first. */
+  /** The game's container comes first. Empty if only a record of the server is left. */
   readonly containers: readonly string[];
+  /** The server is gone, but the cluster may have kept its log. */
+  readonly mayHaveKeptLog: boolean;
   readonly lastOutput?: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
@@ -231,7 +291,7 @@ export interface PlaceholderView {
   readonly message: string;
 }
 
-export type View = OverviewView | FleetView | ServersView | ServerView | AllocateView | PlaceholderView;
+export type View = OverviewView | FleetsView | FleetView | ServersView | ServerView | AllocateView | PlaceholderView;
 
 /** One event of `/api/view`: everything that the page shows. */
 export interface Frame {

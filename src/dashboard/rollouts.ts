@@ -11,13 +11,10 @@ import { loadImages } from "#client/images.ts";
 import { listRevisions, requestRollout, rolesOf, setPaused, undoRollout } from "#client/rollout.ts";
 import type { Backend } from "./options.ts";
 import { MAX_DIFF_LINES, PAGE_SIZE, type RevisionRow, type RolloutSummary, type TemplateDiff } from "./protocol.ts";
-import { imageOf } from "./summaries.ts";
+import { imageOf, shorten } from "./summaries.ts";
 import { requireName, targetOf } from "./view-query.ts";
 
-const MAX_TEXT_LENGTH = 500;
 const MAX_DIFF_MS = 200;
-
-const shorten = (text: string): string => (text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text);
 
 /** `undefined` if the controller reports no rollouts, as Agones' does not. */
 export function summarizeRollout(fleet: Fleet): RolloutSummary | undefined {

@@ -1,15 +1,17 @@
 /** The lists of running and ended servers, and the page of one server. */
 import { stringify } from "yaml";
 import type { GameServer } from "#api/agones/gameserver.ts";
-import { objectKey } from "#api/meta/object.ts";
+import { isForbidden, isNotFound } from "#api/meta/status.ts";
+import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
-import { endingOf, exitOf } from "./lifecycles.ts";
+import { drainOf, nodeNotices } from "./departures.ts";
+import { type EndedServer, endedServer, endedServers } from "./endings.ts";
 import { serverProblems, worstProblems } from "./problems.ts";
-import type { Ending, Phase, ServerRow, Usage, View } from "./protocol.ts";
+import { DRAINING_FILTER, FAILED_MATCH_FILTER, type Ref, type Transition, type Usage, type View } from "./protocol.ts";
+import { endedRow, serverRows } from "./server-rows.ts";
 import {
   addressesOf,
   byName,
-  createdAt,
   eventRows,
   fleetOf,
   imageOf,
@@ -17,6 +19,7 @@ import {
   phaseOf,
   refOf,
   stateOf,
+  timeOf,
 } from "./summaries.ts";
 import { matchesSearch, type ViewContext } from "./view-query.ts";
 
@@ -26,88 +29,127 @@ const MAX_MATCHING_FLEETS = 10;
 export const toYaml = (value: object): string =>
   stringify(value, { version: "1.1", lineWidth: 0, aliasDuplicateObjects: false });
 
-export function serversView({ cache, query }: ViewContext): View {
+export function serversView(context: ViewContext): View {
+  const { cache, query } = context;
   const { namespace, fleet, node, phase, search, page } = query;
-  const ended = query.view === "ended";
-  const all = ended ? cache.lifecycles.ended.map(({ server }) => server) : cache.servers.lister.list();
   const searchable = (server: GameServer): (string | undefined)[] => [
     server.status?.nodeName,
-    ended ? findEnding(cache, server)?.reason : stateOf(server),
+    stateOf(server),
+    imageOf(server.spec),
     ...addressesOf(server.status).map(({ address }) => address),
   ];
-  const matching = all.filter(
+  const matching = cache.servers
+    .in(namespace)
+    .filter(
+      (server) =>
+        (!fleet || fleetOf(server) === fleet) &&
+        (!node || server.status?.nodeName === node) &&
+        (!phase || (phase === DRAINING_FILTER ? drainOf(server) : phaseOf(server) === phase)) &&
+        (search.length === 0 || matchesSearch(search, server.metadata, searchable(server))),
+    );
+  const servers = paginate(matching.sort(byName), page);
+  const items = servers.items.map(serverRows(context, nodeNotices(cache)));
+  return { type: "servers", fleets: matchingFleets(context), servers: { ...servers, items } };
+}
+
+export function endedView(context: ViewContext): View {
+  const { cache, query } = context;
+  const { namespace, fleet, node, phase, search, page } = query;
+  const searchable = ({ node, ending, lifecycle }: EndedServer): (string | undefined)[] => [
+    node,
+    ending.reason,
+    ending.summary,
+    ending.signal,
+    ending.lastLine,
+    ...addressesOf(lifecycle?.server.status).map(({ address }) => address),
+  ];
+  const hasPhase = ({ ending: { failed, inMatch } }: EndedServer): boolean =>
+    phase === FAILED_MATCH_FILTER ? failed && inMatch : phase === (failed ? "Failed" : "Stopping");
+  const matching = endedServers(cache, namespace).filter(
     (server) =>
-      (!namespace || server.metadata.namespace === namespace) &&
-      (!fleet || fleetOf(server) === fleet) &&
-      (!node || server.status?.nodeName === node) &&
-      (!phase || shownPhase(server, findEnding(cache, server)) === phase) &&
+      (!fleet || server.fleet === fleet) &&
+      (!node || server.node === node) &&
+      (!phase || hasPhase(server)) &&
       (search.length === 0 || matchesSearch(search, server, searchable(server))),
   );
-  const servers = paginate(ended ? matching : matching.sort(byName), page);
-  const fleets = search.length > 0 ? cache.fleets.in(namespace).filter((each) => matchesSearch(search, each)) : [];
+  const servers = paginate(matching, page);
   return {
-    type: ended ? "ended" : "servers",
-    fleets: fleets.sort(byName).slice(0, MAX_MATCHING_FLEETS).map(refOf),
-    servers: { ...servers, items: servers.items.map((server) => serverRow(cache, server)) },
+    type: "ended",
+    fleets: matchingFleets(context),
+    servers: { ...servers, items: servers.items.map(endedRow) },
+    recordsUnavailable: whyNoRecords(cache),
   };
 }
 
-export function serverView({ cache, query: { namespace, name, uid }, now, eventsOf }: ViewContext): View {
-  const key = `${namespace}/${name}`;
-  const lifecycle = uid
-    ? cache.lifecycles.get(uid)
-    : (cache.lifecycles.get(cache.servers.lister.get(key)?.metadata.uid) ??
-      cache.lifecycles.ended.find(({ server }) => objectKey(server) === key));
-  if (!lifecycle)
+function matchingFleets({ cache, query: { namespace, search } }: ViewContext): Ref[] {
+  if (search.length === 0) return [];
+  const fleets = cache.fleets.in(namespace).filter(({ metadata }) => matchesSearch(search, metadata));
+  return fleets.sort(byName).slice(0, MAX_MATCHING_FLEETS).map(refOf);
+}
+
+function whyNoRecords({ records: { informer, error } }: ClusterCache): string | undefined {
+  if (isForbidden(error)) return "You may not list or watch gameserverrecords";
+  if (isNotFound(error)) return "This cluster has no GameServerRecord resource";
+  return informer.synced ? undefined : `The records cannot be read (${messageOf(error)})`;
+}
+
+export function serverView(context: ViewContext): View {
+  const { cache, query, now, eventsOf, keepsLogs } = context;
+  const { namespace, name } = query;
+  const newest = newestNamed(cache, namespace, name);
+  const uid = query.uid || newest || "";
+  const lifecycle = cache.lifecycles.get(uid);
+  const ended = endedServer(cache, uid);
+  const live = lifecycle?.goneAt === undefined ? lifecycle?.server : undefined;
+  const row = live ? serverRows(context, nodeNotices(cache))(live) : ended && endedRow(ended);
+  if (!row)
     return {
       type: "missing",
       message: `There is no game server ${name} in namespace ${namespace}, and no record that it ended.`,
     };
-  const { server, pod, podUid, timeline, endedAt } = lifecycle;
+  const { server, pod } = lifecycle ?? {};
   const containers = [
-    ...(server.spec.template.spec?.containers ?? []),
-    ...(pod?.containerStatuses ?? []),
-    ...(pod?.initContainerStatuses ?? []),
+    ...(server?.spec.template.spec?.containers ?? []),
+    ...(pod?.status?.containerStatuses ?? []),
+    ...(pod?.status?.initContainerStatuses ?? []),
   ];
   return {
     type: "server",
-    server: serverRow(cache, server),
-    problems: worstProblems(endedAt === undefined ? serverProblems(cache, server, now) : []),
-    image: imageOf(server.spec),
-    containers: [...new Set([server.spec.container ?? [], containers.map(({ name }) => name)].flat())],
-    lastOutput: exitOf(lifecycle)?.message,
-    labels: server.metadata.labels ?? {},
-    annotations: server.metadata.annotations ?? {},
-    usage: usageOf(server),
-    timeline,
-    events: eventRows([podUid, server.metadata.uid].flatMap((each) => (each ? eventsOf(each) : []))),
-    yaml: toYaml(server),
+    server: row,
+    problems: worstProblems(live ? serverProblems(cache, live, now) : []),
+    containers: [...new Set([server?.spec.container ?? [], containers.map(({ name }) => name)].flat())],
+    // Logs are found by name, so an earlier server must not get a later one's.
+    mayHaveKeptLog: keepsLogs && !live && uid === newest,
+    lastOutput: ended?.output,
+    labels: server?.metadata.labels ?? ended?.labels ?? {},
+    annotations: server?.metadata.annotations ?? {},
+    usage: server ? usageOf(server) : [],
+    timeline: lifecycle?.timeline ?? recordedTimeline(ended),
+    events: eventRows([pod?.metadata.uid, uid].flatMap((each) => (each ? eventsOf(each) : []))),
+    yaml: toYaml(server ?? ended?.record ?? {}),
   };
 }
 
-function findEnding(cache: ClusterCache, server: GameServer): Ending | undefined {
-  const lifecycle = cache.lifecycles.get(server.metadata.uid);
-  return lifecycle && endingOf(lifecycle);
+/** The UID of the server that has this name, or had it last. */
+export function newestNamed(cache: ClusterCache, namespace: string, name: string): string | undefined {
+  const live = cache.servers.lister.get(`${namespace}/${name}`);
+  if (live) return live.metadata.uid;
+  const named = endedServers(cache, namespace).filter((each) => each.name === name);
+  return named.sort((a, b) => b.ending.time - a.ending.time)[0]?.uid;
 }
 
-function shownPhase(server: GameServer, ending: Ending | undefined): Phase {
-  if (!ending) return phaseOf(server);
-  return ending.failed ? "Failed" : "Stopping";
-}
-
-function serverRow(cache: ClusterCache, server: GameServer): ServerRow {
-  const ending = findEnding(cache, server);
-  const outcome = ending?.failed ? "Failed" : "Ended";
-  return {
-    ...refOf(server),
-    state: ending ? outcome : stateOf(server),
-    phase: shownPhase(server, ending),
-    fleet: fleetOf(server),
-    node: server.status?.nodeName,
-    addresses: addressesOf(server.status),
-    created: createdAt(server),
-    ending,
-  };
+/** A record has the times of only some steps. */
+function recordedTimeline(ended: EndedServer | undefined): Transition[] {
+  const { createdAt, matchStartedAt, stateSeconds: { starting, ready } = {} } = ended?.record?.spec ?? {};
+  const created = timeOf(createdAt);
+  const readyAt =
+    created && starting !== undefined && ready !== undefined ? created + Math.round(starting * 1000) : undefined;
+  const steps: Transition[] = [
+    { state: "Starting", phase: "Starting", time: created },
+    { state: "Ready", phase: "Ready", time: readyAt },
+    { state: "Allocated", phase: "Allocated", time: timeOf(matchStartedAt) },
+  ];
+  return steps.filter(({ time }) => time !== undefined);
 }
 
 function usageOf({ status }: GameServer): Usage[] {

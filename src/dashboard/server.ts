@@ -23,6 +23,7 @@ import { ClusterCaches } from "./cluster-cache.ts";
 import type { Backend, DashboardOptions } from "./options.ts";
 import { MAX_LOG_LINES } from "./protocol.ts";
 import { templateDiff } from "./rollouts.ts";
+import { newestNamed } from "./server-views.ts";
 import { parseViewQuery, requireName } from "./view-query.ts";
 import { streamView } from "./view-stream.ts";
 
@@ -128,15 +129,20 @@ function explainLostWrite(error: unknown): never {
 
 /** Only the logs of game servers are offered, not those of any Pod that the user may read. */
 function followLog(
-  { caches, transport }: Backend,
+  { caches, transport, isLocal }: Backend,
   parameters: URLSearchParams,
   signal: AbortSignal,
 ): Promise<AsyncIterable<Uint8Array>> {
-  const [namespace = "", name, container] = ["namespace", "name", "container"].map((field) =>
-    requireName(field, parameters.get(field)),
-  );
-  if (!caches.for(namespace).servers.lister.get(`${namespace}/${name}`))
+  const [namespace = "", name = ""] = ["namespace", "name"].map((field) => requireName(field, parameters.get(field)));
+  const container = parameters.has("container") ? requireName("container", parameters.get("container")) : undefined;
+  const cache = caches.for(namespace);
+  if (!(isLocal ? newestNamed(cache, namespace, name) : cache.servers.lister.get(`${namespace}/${name}`)))
     throw statusError("NotFound", `There is no game server ${name} in namespace ${namespace}`);
-  const query = { container, follow: "true", tailLines: String(MAX_LOG_LINES) };
+  const query = {
+    container,
+    follow: "true",
+    tailLines: String(MAX_LOG_LINES),
+    includeEnded: isLocal ? "true" : undefined,
+  };
   return transport.text({ method: "GET", path: pathOf(PODS, namespace, name, "log"), query, signal });
 }

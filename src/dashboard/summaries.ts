@@ -6,6 +6,13 @@ import type { Event } from "#api/core/event.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { type Counts, type EventRow, PAGE_SIZE, type Page, type Phase, type Ref, type ServerRow } from "./protocol.ts";
 
+const MAX_TEXT_LENGTH = 500;
+
+export const shorten = (text: string): string =>
+  text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
+
+export const timeOf = (text: string | undefined): number | undefined => Date.parse(text ?? "") || undefined;
+
 export function phaseOf(server: GameServer): Phase {
   const state = server.status?.state;
   if (isBeingDeleted(server)) return "Stopping";

@@ -4,13 +4,13 @@ import type { ControllerRevision } from "#api/core/controller-revision.ts";
 import type { Event } from "#api/core/event.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { isDns1123Subdomain } from "#api/meta/names.ts";
-import type { KubeObject } from "#api/meta/object.ts";
+import type { ObjectMeta } from "#api/meta/object.ts";
 import { badRequest } from "#api/meta/status.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import type { Ref } from "./protocol.ts";
 import type { Source } from "./source.ts";
 
-const VIEWS = ["overview", "fleet", "servers", "ended", "server", "allocate"] as const;
+const VIEWS = ["overview", "fleets", "fleet", "servers", "ended", "server", "allocate"] as const;
 const MAX_SEARCH_LENGTH = 300;
 
 /** Empty strings mean no filter. */
@@ -33,8 +33,10 @@ export interface ViewContext {
   readonly now: number;
   /** The events of one object. The first call starts a watch that lasts as long as the page is open. */
   readonly eventsOf: (uid: string) => readonly Event[];
-  /** The revisions with a fleet's label, watched in the same way. */
-  readonly historyOf: (fleet: Fleet) => Source<ControllerRevision>;
+  /** The revisions with a fleet's label, or with any fleet's, watched in the same way. */
+  readonly historyOf: (fleet?: Fleet) => Source<ControllerRevision>;
+  /** The cluster serves the logs of ended servers. */
+  readonly keepsLogs: boolean;
 }
 
 /** Names become segments of API paths, so anything else is rejected with BadRequest. */
@@ -75,7 +77,7 @@ export function parseViewQuery(parameters: URLSearchParams): ViewQuery {
 /** Searches the name, the labels as `key=value`, and `extra`. */
 export function matchesSearch(
   words: readonly string[],
-  { metadata }: KubeObject,
+  metadata: Pick<ObjectMeta, "name" | "labels">,
   extra: readonly (string | undefined)[] = [],
 ): boolean {
   const labels = Object.entries(metadata.labels ?? {}).map(([key, value]) => `${key}=${value}`);

@@ -1,4 +1,5 @@
 /** Streams a view as server-sent events. Each event replaces the last, so a slow page skips states instead of queueing them. */
+import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { revisionSelector } from "#api/agones/rollout.ts";
 import { CONTROLLER_REVISIONS, EVENTS } from "#api/core/resources.ts";
 import type { KubeObject } from "#api/meta/object.ts";
@@ -7,10 +8,10 @@ import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { describeApiFailure } from "#kube/api-failure.ts";
 import type { ListOptions } from "#kube/client.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { fleetView, overviewView } from "./fleet-views.ts";
+import { fleetsView, fleetView, overviewView } from "./fleet-views.ts";
 import type { Backend } from "./options.ts";
 import type { Frame, View } from "./protocol.ts";
-import { serversView, serverView } from "./server-views.ts";
+import { endedView, serversView, serverView } from "./server-views.ts";
 import { Source } from "./source.ts";
 import { refOf } from "./summaries.ts";
 import type { ViewContext, ViewQuery } from "./view-query.ts";
@@ -35,9 +36,10 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     void source.informer.run(AbortSignal.any([signal, stop.signal]));
     return source;
   };
-  const readers: Pick<ViewContext, "eventsOf" | "historyOf"> = {
+  const readers: Pick<ViewContext, "eventsOf" | "historyOf" | "keepsLogs"> = {
+    keepsLogs: backend.isLocal === true,
     eventsOf: (uid) => watch(EVENTS, { fieldSelector: `involvedObject.uid=${uid}` }).lister.list(),
-    historyOf: (fleet) => watch(CONTROLLER_REVISIONS, { labelSelector: revisionSelector(fleet) }),
+    historyOf: (fleet) => watch(CONTROLLER_REVISIONS, { labelSelector: fleet ? revisionSelector(fleet) : FLEET_LABEL }),
   };
 
   for (let sent = ""; !signal.aborted; ) {
@@ -84,11 +86,14 @@ function buildView(context: ViewContext): View {
   switch (query.view) {
     case "overview":
       return overviewView(context);
+    case "fleets":
+      return fleetsView(context);
     case "fleet":
       return fleetView(context);
     case "servers":
-    case "ended":
       return serversView(context);
+    case "ended":
+      return endedView(context);
     case "server":
       return serverView(context);
     case "allocate": {

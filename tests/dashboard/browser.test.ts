@@ -157,7 +157,39 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     await page.getByRole("cell", { name: "3", exact: true }).waitFor();
     await expectAccessible();
     await link(page, idle?.metadata.name ?? "").click();
-    await shows(page.getByRole("alert"), "code 3");
+    await shows(page.getByRole("alert"), "The game crashed");
+    await sees("This is its kept log");
+    await shows(region(page, "Log"), "Listening on UDP");
+  });
+
+  test("puts a crashed match first, with its output as text, and marks a cordoned node", async () => {
+    const command = ["/bin/sh", "-c", `echo '${MARKUP.replace("'", "")}'; exec sleep 1000`];
+    await cluster.stadion(["run", "--name", "fragile", "--ready-on-log", "markup", "--", ...command]);
+    const name = (await cluster.stadion("allocate fragile -o name")).trim().replace("gameservers/", "");
+    await go("servers?fleet=fragile");
+    await shows(page.getByRole("row"), /Allocated.*rev\. 1/);
+    process.kill(await cluster.pid(name), "SIGKILL");
+    const { items } = await cluster.get<{ items: { metadata: { name: string } }[] }>("/api/v1/nodes");
+    const cordon = (unschedulable: boolean) =>
+      apply(
+        JSON.stringify({
+          apiVersion: "v1",
+          kind: "Node",
+          metadata: { name: items[0]?.metadata.name },
+          spec: { unschedulable },
+        }),
+      );
+    await cordon(true);
+    await go("overview");
+    await shows(region(page, "Failed matches"), new RegExp(`${name}.*SIGKILL.*<b id=markup>`));
+    await shows(region(page, "Leaving nodes"), "cordoned");
+    expect(await page.locator("#markup").count()).toBe(0);
+    await expectAccessible();
+    await cordon(false);
+    await link(page, "Fleets").click();
+    await sees("Failed matches");
+    await expectAccessible();
+    await cluster.stadion("delete fleet fragile");
   });
 
   test("ends a match, and deletes a fleet, only after confirmation", async () => {

@@ -1,30 +1,55 @@
 /** What the dashboard remembers, and the limits on it. */
 import { expect, test } from "vitest";
+import type { GameServerState } from "#api/agones/gameserver.ts";
+import type { Pod } from "#api/core/pod.ts";
 import { History, SAMPLE_MS } from "#dashboard/history.ts";
-import { endingOf, Lifecycles } from "#dashboard/lifecycles.ts";
+import { Lifecycles, reasonOf } from "#dashboard/lifecycles.ts";
 import { MAX_ENDED } from "#dashboard/protocol.ts";
 import { storedServer } from "#tests/harness/dashboard.ts";
 
-test("the list of ended servers is bounded, and routine shutdowns do not push out a crash", () => {
+test("ended servers are bounded, and neither shutdowns nor a crash loop push out a failed match", () => {
   const lifecycles = new Lifecycles();
+  const live = (uid: string, ...states: GameServerState[]) => {
+    for (const state of states) lifecycles.observe(storedServer({ uid }, { state }), 0);
+    lifecycles.remove(storedServer({ uid }), 0);
+  };
+  live("match", "Allocated", "Unhealthy", "Shutdown");
   for (let index = 0; index < 2 * MAX_ENDED; index++) {
-    const metadata = { uid: String(index) };
-    for (const state of [index === 0 ? "Unhealthy" : "Allocated", "Shutdown"] as const)
-      lifecycles.observe(storedServer(metadata, { state }), index);
-    lifecycles.end(storedServer(metadata), index);
+    live(`routine-${index}`, "Allocated", "Shutdown");
+    live(`loop-${index}`, "Scheduled", "Unhealthy", "Shutdown");
   }
-  const endings = lifecycles.ended.map(endingOf);
-  expect(endings).toHaveLength(MAX_ENDED);
-  expect(endings[0]).toMatchObject({ failed: false, reason: "Shut down while Allocated" });
-  expect(endings.at(-1)).toMatchObject({ failed: true, time: 0 });
-  expect(lifecycles.get("1")).toBeUndefined();
+  expect(lifecycles.gone).toHaveLength(MAX_ENDED);
+  const uids = ["match", "routine-0", "loop-0", "routine-999", "loop-999"];
+  expect(uids.filter((uid) => lifecycles.get(uid))).toEqual(["match", "routine-999", "loop-999"]);
+});
+
+const CRASHED = { containerStatuses: [{ name: "game", state: { terminated: { exitCode: 139 } } }] };
+const STOPPED = { containerStatuses: [{ name: "game", state: { terminated: { exitCode: 143 } } }] };
+const DELETING = { deletionTimestamp: "2030-01-01T00:00:00Z" };
+
+test.each([
+  ["Crashed", "Unhealthy", { resourceVersion: "4" }, CRASHED],
+  ["PodDeleted", "Shutdown", { resourceVersion: "4", ...DELETING }, {}],
+  ["Completed", "Shutdown", { resourceVersion: "6", ...DELETING }, STOPPED],
+] as const)("the reason is %s whichever watch is ahead", (reason, state, metadata, status) => {
+  const pod = (metadata: object, status: object) =>
+    ({ metadata: { ownerReferences: [{ uid: "s", controller: true }], ...metadata }, status }) as unknown as Pod;
+  for (const podFirst of [true, false]) {
+    const lifecycles = new Lifecycles();
+    lifecycles.observe(storedServer({ uid: "s", resourceVersion: "1" }, { state: "Allocated" }), 0);
+    lifecycles.observePod(pod({ resourceVersion: "2" }, {}));
+    if (podFirst) lifecycles.observePod(pod(metadata, status));
+    lifecycles.observe(storedServer({ uid: "s", resourceVersion: "5" }, { state }), 1);
+    if (!podFirst) lifecycles.observePod(pod(metadata, status));
+    expect(reasonOf(lifecycles.get("s")!)).toBe(reason);
+  }
 });
 
 test("a claim timeout is given as the reason, even if its event arrives after the server ended", () => {
   const lifecycles = new Lifecycles();
   const metadata = { uid: "abandoned" };
   lifecycles.observe(storedServer(metadata, { state: "Shutdown" }), 0);
-  lifecycles.end(storedServer(metadata), 1);
+  lifecycles.remove(storedServer(metadata), 1);
   lifecycles.observeWarning({
     apiVersion: "v1",
     kind: "Event",
@@ -32,7 +57,7 @@ test("a claim timeout is given as the reason, even if its event arrives after th
     involvedObject: metadata,
     reason: "ClaimTimeout",
   });
-  expect(lifecycles.ended.map(endingOf)).toMatchObject([{ reason: expect.stringContaining("claim timeout") }]);
+  expect(lifecycles.gone.map(reasonOf)).toEqual(["ClaimTimeout"]);
 });
 
 test("the rate counts repeated allocations but not other changes, and an outage leaves a gap", () => {

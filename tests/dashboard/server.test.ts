@@ -6,6 +6,8 @@ import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { pendingRequest } from "#api/agones/rollout.ts";
+import { NODES } from "#api/core/resources.ts";
+import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { statusError } from "#api/meta/status.ts";
 import { type Frame, MAX_DIFF_LINES } from "#dashboard/protocol.ts";
 import { startDashboard } from "#dashboard/server.ts";
@@ -235,7 +237,7 @@ test("falls back to single namespaces without cluster-wide access", async () => 
   await expectFrame("view=overview", {
     restricted: true,
     namespace: "default",
-    forbidden: ["pods"],
+    forbidden: ["pods", "nodes"],
     view: { type: "overview" },
   });
   await expectFrame("view=overview&namespace=other", { view: { type: "forbidden", message: "denied" } });
@@ -265,5 +267,93 @@ test("reports a fleet's abandoned servers as one problem", async () => {
     await client.create(GAMESERVERS, storedServer({ name, labels }, { state: "Allocated" }));
   await expectFrame("view=fleet&namespace=default&name=arena", {
     view: { problems: { items: [{ severity: "warning", kind: "GameServer", similar: 1 }] } },
+  });
+});
+
+test("shows recorded failures, with a failed match ahead of a later crash loop", async () => {
+  const { client, expectFrame } = await setUp();
+  await client.create(FLEETS, fleetOf("arena", 0));
+  const record = (name: string, minutesAgo: number, facts: object) => {
+    const endedAt = new Date(Date.now() - minutesAgo * 60_000).toISOString();
+    const names = { gameServerName: name, gameServerUID: `uid-${name}`, fleetName: "arena" };
+    return client.create(GAMESERVERRECORDS, {
+      apiVersion: "stadion.dev/v1",
+      kind: "GameServerRecord",
+      metadata: { namespace: "default", name },
+      spec: { ...names, reason: "Crashed", inMatch: false, endedAt, ...facts },
+    });
+  };
+  await record("match", 600, { inMatch: true, exitCode: 139, signal: "SIGSEGV", output: "started\nno owner" });
+  await record("old-match", 3000, { inMatch: true, reason: "FromANewerRelease" });
+  await Promise.all(Array.from({ length: 60 }, (_, index) => record(`loop-${index}`, 1, {})));
+
+  const match = { name: "match", state: "Crashed", ending: { signal: "SIGSEGV", lastLine: "no owner" } };
+  const older = { name: "old-match", state: "FromANewerRelease" };
+  await expectFrame("view=ended", { view: { servers: { total: 62, items: [match, older, ...Array(48).fill({})] } } });
+  await expectFrame("view=ended&state=FailedMatch&q=owner", { view: { servers: { items: [match] } } });
+  await expectFrame("view=ended&namespace=other", { view: { servers: { total: 0 } } });
+  await expectFrame("view=overview", {
+    view: { failedMatches: { items: [match] }, problems: { items: [{ similar: 59 }] } },
+  });
+  await expectFrame("view=fleets", { view: { fleets: { items: [{ name: "arena", failedMatches: 1 }] } } });
+  await expectFrame("view=server&namespace=default&name=match", {
+    view: { server: match, lastOutput: "started\nno owner", mayHaveKeptLog: false },
+  });
+});
+
+test.each([
+  ["NotFound", "has no GameServerRecord"],
+  ["Forbidden", "may not list"],
+] as const)("lists the endings that it sees when records, Pods and nodes are %s", async (reason, message) => {
+  const { client, expectFrame } = await setUp({
+    before: ({ path }) => {
+      if (/\/(gameserverrecords|pods|nodes)$/.test(path)) throw statusError(reason, "refused");
+    },
+  });
+  await client.create(GAMESERVERS, storedServer({ name: "match" }, { state: "Allocated" }));
+  await expectFrame("view=servers", { view: { servers: { total: 1 } } });
+  await client.patch(GAMESERVERS, "default", "match", { type: "merge", patch: { status: { state: "Unhealthy" } } });
+  await client.patch(GAMESERVERS, "default", "match", { type: "merge", patch: { metadata: { finalizers: null } } });
+  await client.delete(GAMESERVERS, "default", "match");
+  await expectFrame("view=ended", {
+    view: {
+      recordsUnavailable: expect.stringContaining(message),
+      servers: { items: [{ state: "Unhealthy", ending: { failed: true, inMatch: true } }] },
+    },
+  });
+});
+
+test("marks leaving nodes, and the servers that are draining or being replaced", async () => {
+  const { client, expectFrame } = await setUp();
+  await client.create(FLEETS, fleetOf("arena", 0));
+  const spec = { unschedulable: true };
+  await client.create(NODES, { apiVersion: "v1", kind: "Node", metadata: { name: "node-1" }, spec });
+  const deadline = "2030-01-01T00:00:00Z";
+  const replace = { "stadion.dev/replace": "NodeLeaving" };
+  const annotations = {
+    ...replace,
+    "stadion.dev/drain-reason": "NodeTerminating",
+    "stadion.dev/drain-deadline": deadline,
+    "agones.dev/last-allocated": "2029-01-01T00:00:00Z",
+  };
+  const lists = { players: { capacity: 8n, values: ["a", "b"] } };
+  for (const server of [
+    storedServer({ name: "busy", annotations }, { state: "Allocated", nodeName: "node-2", lists }),
+    storedServer({ name: "idle", annotations: replace }, { nodeName: "node-1" }),
+    storedServer({ name: "other" }),
+  ])
+    await client.create(GAMESERVERS, server);
+
+  const nodes = [
+    { name: "node-2", notice: { kind: "Terminating", deadline: Date.parse(deadline) }, counts: { Allocated: 1 } },
+    { name: "node-1", notice: { kind: "Leaving", cause: "cordoned" }, counts: { Ready: 1 } },
+  ];
+  await expectFrame("view=overview", { view: { leavingNodes: { items: nodes } } });
+  await expectFrame("view=fleet&namespace=default&name=arena", {
+    view: { nodes: { items: [nodes[1], nodes[0], { name: "node-0" }] } },
+  });
+  const busy = { drain: { kind: "Draining" }, players: { count: "2", capacity: "8" }, matchStart: Date.UTC(2029, 0) };
+  await expectFrame("view=servers&state=Draining", {
+    view: { servers: { items: [busy, { drain: { kind: "Replacing" } }] } },
   });
 });

@@ -50,7 +50,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     "manager",
     "client",
   ],
-  dashboard: ["api", "client", "runtime", "kube"],
+  dashboard: ["api", "client", "runtime", "kube", "views"],
   cli: ["api", "runtime", "kube", "client", "local", "dashboard", "wrapper"],
   library: ["api", "runtime", "kube", "cluster", "client", "local", "cli"],
   "index.ts": ["client", "library"],

@@ -7,6 +7,7 @@ import { Empty, Notice } from "./components/basics.tsx";
 import { Sidebar, Toolbar } from "./components/shell.tsx";
 import { AllocatePage } from "./pages/allocate.tsx";
 import { FleetPage } from "./pages/fleet.tsx";
+import { FleetsPage } from "./pages/fleets.tsx";
 import { OverviewPage } from "./pages/overview.tsx";
 import { ServerPage } from "./pages/server.tsx";
 import { ServersPage } from "./pages/servers.tsx";
@@ -72,6 +73,8 @@ function Page({ route, frame }: { route: Route; frame: Frame }): VNode {
   switch (view.type) {
     case "overview":
       return <OverviewPage view={view} frame={frame} route={route} />;
+    case "fleets":
+      return <FleetsPage view={view} frame={frame} route={route} />;
     case "fleet":
       return <FleetPage key={view.fleet.uid} view={view} frame={frame} route={route} />;
     case "servers":

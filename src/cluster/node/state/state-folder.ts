@@ -42,7 +42,7 @@ export interface ServerFacts {
   readonly container: string;
   /** It is Allocated, or was when it ended. */
   readonly inMatch: boolean;
-  /** It became Unhealthy, or entered the Error state. */
+  /** It became Unhealthy, entered the Error state or exceeded a limit. */
   readonly failed: boolean;
 }
 

@@ -15,6 +15,9 @@ export interface PageProps<View> {
   readonly route: Route;
 }
 
+/** A namespace column is left out if every row would have the same value. */
+export const showsNamespaces = ({ namespace, namespaces }: Frame): boolean => !namespace && namespaces.length > 1;
+
 export const PageHeader = ({
   title,
   badge,
@@ -174,12 +177,27 @@ export function CopyButton({ text, label }: { text: string; label: string }): VN
   );
 }
 
-/** The time since `time`, kept up to date. */
-export function Age({ time }: { time: number }): VNode {
+/** The current time, updated every second. */
+function useNow(): number {
   const [, setTick] = useState(0);
   useEffect(() => {
     const timer = setInterval(() => setTick(Date.now()), 1000);
     return () => clearInterval(timer);
   }, []);
-  return <span title={new Date(time).toString()}>{formatDuration(Date.now() - time)}</span>;
+  return Date.now();
+}
+
+/** The time since `time`, kept up to date. */
+export const Age = ({ time }: { time: number }): VNode => (
+  <span title={new Date(time).toString()}>{formatDuration(useNow() - time)}</span>
+);
+
+/** How far `time` is from now, as "in 5s" or "5s ago". */
+export function When({ time }: { time: number }): VNode {
+  const left = time - useNow();
+  return (
+    <span title={new Date(time).toString()}>
+      {left >= 1000 ? `in ${formatDuration(left)}` : `${formatDuration(-left)} ago`}
+    </span>
+  );
 }

@@ -1,17 +1,17 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { MAX_LOG_LINES, type ServerView } from "../../protocol.ts";
-import { follow } from "../api.ts";
+import { type ApiError, follow } from "../api.ts";
+import { withoutColours } from "../format.ts";
 import { queryString } from "../route.ts";
 import { CopyButton, Scroller } from "./basics.tsx";
 
 const MAX_LOG_LENGTH = 256 * 1024;
 const REPAINT_MS = 200;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: terminal colour codes start with ESC
-const TERMINAL_CODES = /\x1b\[[\d;]*[A-Za-z]/g;
+const REMOVED = "The server has ended, and the cluster no longer has its log.";
 
 /** Follows a container's log. What was received stays on the page after the server has ended. */
-export function Logs({ view: { server, containers, lastOutput } }: { view: ServerView }): VNode {
+export function Logs({ view: { server, containers, mayHaveKeptLog, lastOutput } }: { view: ServerView }): VNode {
   const [container, setContainer] = useState(containers[0]);
   const [text, setText] = useState("");
   const [paused, setPaused] = useState<string>();
@@ -20,27 +20,32 @@ export function Logs({ view: { server, containers, lastOutput } }: { view: Serve
   const ended = server.ending !== undefined;
   const path = `logs?${queryString({ namespace: server.namespace, name: server.name, container })}`;
   useEffect(() => {
-    if (ended) return setStatus("The server has ended, and the cluster has removed its log.");
-    let latest = "";
+    if (ended && !mayHaveKeptLog) return setStatus(REMOVED);
+    let latest = ended ? text : "";
     const timer = setInterval(() => setText(latest), REPAINT_MS);
     const open = (): ((chunk: string) => void) => {
       // Every connection starts with the tail of the log, which replaces the text so far.
       let received = "";
-      setStatus("Following");
+      setStatus(ended ? "Loading…" : "Following");
       return (chunk) => {
         received = (received + chunk).slice(-MAX_LOG_LENGTH);
         latest = received;
       };
     };
-    const stop = follow(path, { open, close: (error) => setStatus(error?.message ?? "The log has ended") });
+    const close = (error?: ApiError): void => {
+      if (ended && (!error || error.status === 404)) {
+        stop();
+        setStatus(error ? REMOVED : "The server has ended. This is its kept log.");
+      } else setStatus(error?.message ?? "The log has ended");
+    };
+    const stop = follow(path, { open, close });
     return () => {
       stop();
       clearInterval(timer);
       setText(latest);
     };
-  }, [path, ended]);
-  const shown = (paused ?? (text || (ended && lastOutput) || ""))
-    .replace(TERMINAL_CODES, "")
+  }, [path, ended, mayHaveKeptLog]);
+  const shown = withoutColours(paused ?? (text || (container === containers[0] && lastOutput) || ""))
     .trimEnd()
     .split("\n")
     .slice(-MAX_LOG_LINES)
@@ -53,9 +58,12 @@ export function Logs({ view: { server, containers, lastOutput } }: { view: Serve
           {containers.length > 1 && (
             <select
               aria-label="Container"
-              disabled={ended || paused !== undefined}
+              disabled={(ended && !mayHaveKeptLog) || paused !== undefined}
               value={container}
-              onChange={(event) => setContainer(event.currentTarget.value)}
+              onChange={(event) => {
+                setText("");
+                setContainer(event.currentTarget.value);
+              }}
             >
               {containers.map((name) => (
                 <option key={name}>{name}</option>
@@ -68,7 +76,10 @@ export function Logs({ view: { server, containers, lastOutput } }: { view: Serve
             value={filter}
             onInput={(event) => setFilter(event.currentTarget.value)}
           />
-          <span class="muted">{paused === undefined ? status : "Paused"}</span>
+          <span class="muted">
+            {paused === undefined ? status : "Paused"}
+            {status === REMOVED && !text && lastOutput && " These are its last lines."}
+          </span>
         </div>
         <div class="row">
           <button

@@ -8,7 +8,8 @@ import { Badge } from "./basics.tsx";
 import { Icon } from "./icon.tsx";
 
 const SECTIONS = [
-  { view: "overview", title: "Overview", icon: "overview", detail: "fleet" },
+  { view: "overview", title: "Overview", icon: "overview", detail: "" },
+  { view: "fleets", title: "Fleets", icon: "fleets", detail: "fleet" },
   { view: "servers", title: "Servers", icon: "servers", detail: "server" },
   { view: "ended", title: "Ended", icon: "clock", detail: "" },
   { view: "allocate", title: "Allocate", icon: "allocate", detail: "" },
@@ -107,7 +108,7 @@ function Search({ route }: { route: Route }): VNode {
     return () => removeEventListener("keydown", focus);
   }, []);
   const search = (q: string): void => {
-    if (["servers", "ended"].includes(currentRoute().view)) location.replace(hrefWith({ q }));
+    if (["fleets", "servers", "ended"].includes(currentRoute().view)) location.replace(hrefWith({ q }));
     else location.assign(href({ view: "servers", namespace, q }));
   };
   return (

@@ -12,7 +12,7 @@ import {
   total,
   type Usage,
 } from "../../protocol.ts";
-import { formatNumber, plural } from "../format.ts";
+import { formatNumber, plural, withoutColours } from "../format.ts";
 import { fleetHref, href, serverHref } from "../route.ts";
 import { Age, Badge, Card, CopyButton, Empty, type Parent, Table, type Tone } from "./basics.tsx";
 import { Icon } from "./icon.tsx";
@@ -31,6 +31,17 @@ export const FleetBadge = ({ fleet: { status } }: { fleet: FleetRow }): VNode =>
 );
 
 export const Image = ({ image }: { image: string }): VNode => <code title={image}>{image.split("/").at(-1)}</code>;
+
+/** The image's tag, which is what differs between versions, and the revision if it is known. */
+export function Version({ image, revision, outdated }: Pick<ServerRow, "image" | "revision" | "outdated">): VNode {
+  const name = image?.split("/").at(-1)?.split("@")[0];
+  const notes = [revision !== undefined && `rev. ${revision}`, outdated && "old"].filter(Boolean);
+  return (
+    <>
+      {name && <code title={image}>{name.split(":").at(-1)}</code>} <span class="muted">{notes.join(", ")}</span>
+    </>
+  );
+}
 
 export const Mark = ({ phase, children }: Parent<{ phase: Phase }>): VNode => (
   <span class={`mark ${phase}`}>{children ?? phase}</span>
@@ -114,7 +125,7 @@ export function Problems({ problems: { items, total } }: { problems: Page<Proble
                 )}
                 {!!problem.similar && <span class="muted">and {formatNumber(problem.similar)} more</span>}
               </div>
-              <p class="muted">{problem.cause}</p>
+              <p class="muted">{withoutColours(problem.cause)}</p>
             </div>
           </li>
         ))}

@@ -3,6 +3,8 @@ import { type AutoscalerSummary, type FleetView, PHASES, total } from "../../pro
 import { DeleteFleet, ScaleFleet } from "../components/actions.tsx";
 import { Age, Card, Empty, Facts, PageHeader, type PageProps, Pager } from "../components/basics.tsx";
 import { Charts } from "../components/charts.tsx";
+import { NodeStatus } from "../components/departures.tsx";
+import { FailedMatches } from "../components/endings.tsx";
 import { Revisions } from "../components/revisions.tsx";
 import { CanaryCard, Rollout } from "../components/rollout.tsx";
 import {
@@ -38,6 +40,7 @@ export function FleetPage({ view, frame: { readOnly, forbidden } }: PageProps<Fl
           </>
         )}
       </PageHeader>
+      <FailedMatches servers={view.failedMatches} namespace={namespace} fleet={name} />
       <Problems problems={view.problems} />
       <Tiles counts={fleet.counts} namespace={namespace} fleet={name} />
       <div class="columns">
@@ -83,33 +86,45 @@ const Autoscaler = ({ policy, desired, reasons, lastScaled, lastChange }: Autosc
   />
 );
 
+const describeCell = (name: string, phase: string, drain: string | undefined): string =>
+  `${name}: ${phase}${drain ? `, ${drain}` : ""}`;
+
 /** The cells are not tab stops, since there can be hundreds. Each node links to the list of its servers. */
 function NodeGrid({ view: { nodes, fleet } }: { view: FleetView }): VNode {
   const { namespace } = fleet;
+  const hasDraining = nodes.items.some(({ servers }) => servers?.some(({ drain }) => drain));
   const fullest = Math.max(...nodes.items.map(({ counts }) => total(counts)));
   return (
     <Card
       title="Servers by node"
-      aside={PHASES.map((phase) => fleet.counts[phase] > 0 && <Mark key={phase} phase={phase} />)}
+      aside={
+        <>
+          {PHASES.map((phase) => fleet.counts[phase] > 0 && <Mark key={phase} phase={phase} />)}
+          {hasDraining && <span class="mark draining-key">Draining or replacing</span>}
+        </>
+      }
     >
       {nodes.total === 0 && <Empty icon="servers" title="No servers" />}
       <ul class="body nodes">
-        {nodes.items.map(({ name: node, counts, servers }) => (
+        {nodes.items.map(({ name: node, counts, notice, servers }) => (
           <li key={node} class="measure">
             <div class="row spread">
               <a href={href({ view: "servers", namespace, fleet: fleet.name, node })}>{node || "No node yet"}</a>
               <span class="muted">{describeCounts(counts)}</span>
             </div>
+            {notice && <NodeStatus notice={notice} />}
             {servers ? (
               <div class="cells">
-                {servers.map(({ name, phase }) => (
+                {servers.map(({ name, phase, drain }) => (
                   <a
                     key={name}
-                    class={`mark ${phase}`}
+                    class={`mark ${phase}${drain ? " draining" : ""}`}
                     tabIndex={-1}
-                    title={`${name}: ${phase}`}
+                    title={describeCell(name, phase, drain)}
                     href={serverHref({ namespace, name })}
-                  >{`${name}: ${phase}`}</a>
+                  >
+                    {describeCell(name, phase, drain)}
+                  </a>
                 ))}
               </div>
             ) : (

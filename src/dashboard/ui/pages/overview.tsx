@@ -1,12 +1,15 @@
 import type { VNode } from "preact";
-import { type FleetRow, type OverviewView, total } from "../../protocol.ts";
-import { Badge, Card, type Column, Empty, PageHeader, type PageProps, Pager, Table } from "../components/basics.tsx";
+import { type OverviewView, total } from "../../protocol.ts";
+import { Badge, Card, PageHeader, type PageProps } from "../components/basics.tsx";
 import { Charts } from "../components/charts.tsx";
-import { CountsBar, FleetBadge, MAIN_PHASES, Problems, Tiles } from "../components/status.tsx";
-import { formatNumber, plural } from "../format.ts";
-import { fleetHref } from "../route.ts";
+import { LeavingNodes } from "../components/departures.tsx";
+import { FailedMatches } from "../components/endings.tsx";
+import { Problems, Tiles } from "../components/status.tsx";
+import { plural } from "../format.ts";
+import { FleetTable } from "./fleets.tsx";
 
-export function OverviewPage({ view: { counts, fleets, problems, history }, frame }: PageProps<OverviewView>): VNode {
+export function OverviewPage({ view, frame }: PageProps<OverviewView>): VNode {
+  const { counts, fleets, failedMatches, problems, leavingNodes, history } = view;
   const { namespace, forbidden } = frame;
   const scope = namespace ? `namespace ${namespace}` : "all namespaces";
   const isComplete = !frame.disconnected && forbidden.length === 0;
@@ -16,46 +19,17 @@ export function OverviewPage({ view: { counts, fleets, problems, history }, fram
         title="Overview"
         subtitle={`${plural(fleets.total, "fleet")} and ${plural(total(counts), "server")} in ${scope}`}
       >
-        {problems.total === 0 && isComplete && <Badge tone="success">No problems</Badge>}
+        {problems.total + failedMatches.total + leavingNodes.total === 0 && isComplete && (
+          <Badge tone="success">No problems</Badge>
+        )}
       </PageHeader>
+      <FailedMatches servers={failedMatches} namespace={namespace} />
       <Problems problems={problems} />
+      <LeavingNodes nodes={leavingNodes} namespace={namespace} />
       <Tiles counts={counts} namespace={namespace} />
       {fleets.total + total(counts) > 0 && <Charts history={history} />}
       <Card title="Fleets">
-        {fleets.total > 0 ? (
-          <Table
-            label="fleets"
-            rows={fleets.items}
-            columns={[
-              { title: "Name", cell: (fleet) => <a href={fleetHref(fleet)}>{fleet.name}</a> },
-              !namespace && { title: "Namespace", cell: (fleet) => fleet.namespace },
-              { title: "Status", cell: (fleet) => <FleetBadge fleet={fleet} /> },
-              ...MAIN_PHASES.map(
-                (phase): Column<FleetRow> => ({
-                  title: phase,
-                  class: "number",
-                  cell: (fleet) => formatNumber(fleet.counts[phase]),
-                }),
-              ),
-              { title: "Desired", class: "number", cell: (fleet) => formatNumber(fleet.desired) },
-              {
-                title: "Servers",
-                class: "fill",
-                cell: (fleet) => <CountsBar counts={fleet.counts} scale={fleet.desired} />,
-              },
-            ]}
-          />
-        ) : forbidden.includes("fleets") ? (
-          <Empty icon="lock" title="You may not list fleets" />
-        ) : (
-          <Empty icon="servers" title="No fleets yet">
-            Create one with{" "}
-            <code>
-              {frame.commandPrefix} apply -f fleet.yaml{namespace && ` -n ${namespace}`}
-            </code>
-          </Empty>
-        )}
-        <Pager page={fleets} />
+        <FleetTable fleets={fleets} frame={frame} />
       </Card>
     </>
   );

@@ -12,17 +12,20 @@ import {
   type PageProps,
   Scroller,
   Table,
+  When,
 } from "../components/basics.tsx";
+import { DrainNotice, NodeStatus } from "../components/departures.tsx";
+import { describeExit, describeMatch, LastLine } from "../components/endings.tsx";
 import { Logs } from "../components/logs.tsx";
 import { Addresses, Events, Mark, Problems, StateBadge, UsageCard } from "../components/status.tsx";
-import { formatDuration, formatTime } from "../format.ts";
+import { formatDateTime, formatDuration, formatTime } from "../format.ts";
 import { fleetHref, href, hrefWith } from "../route.ts";
 
 const TABS = ["Logs", "Events", "Metadata", "YAML"] as const;
 
 export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode {
   const { server } = view;
-  const { namespace, fleet, node, addresses, ending } = server;
+  const { namespace, fleet, node, nodeNotice, addresses, image, revision, created, matchStart, drain, ending } = server;
   const tab = TABS.find((each) => each.toLowerCase() === route.tab) ?? "Logs";
   return (
     <>
@@ -31,24 +34,36 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
       </PageHeader>
       {ending && (
         <Notice tone={ending.failed ? "error" : "info"}>
-          <strong>Ended at {formatTime(ending.time)}.</strong> {ending.reason}
+          <strong>
+            {ending.summary}
+            {ending.failed && ending.inMatch && ", during a match"}.
+          </strong>{" "}
+          {ending.detail}
+          <LastLine ending={ending} />
         </Notice>
       )}
+      {drain && <DrainNotice drain={drain} />}
       <Problems problems={view.problems} />
       <div class="columns">
         <Card title="Details">
           <Facts
             entries={{
-              Address: addresses.length > 0 ? <Addresses addresses={addresses} /> : "None",
+              Address: addresses.length > 0 ? <Addresses addresses={addresses} /> : undefined,
               Fleet: fleet && <a href={fleetHref({ namespace, name: fleet })}>{fleet}</a>,
-              Node: node ? <a href={href({ view: "servers", namespace, node })}>{node}</a> : "None",
-              Image: <code>{view.image}</code>,
-              Created: (
+              Node: node ? (
                 <>
-                  <Age time={server.created} /> ago
+                  <a href={href({ view: "servers", namespace, node })}>{node}</a>
+                  {nodeNotice && <NodeStatus notice={nodeNotice} />}
                 </>
+              ) : (
+                "None"
               ),
-              "Exit code": ending && (ending.exitCode ?? "Not reported"),
+              Image: image && <code>{image}</code>,
+              Revision: revision,
+              Created: created && <When time={created} />,
+              Match: matchStart ? <Age time={matchStart} /> : ending && describeMatch(ending),
+              Ended: ending && formatDateTime(ending.time),
+              "Exit code": ending && (describeExit(ending) ?? "Not reported"),
             }}
           />
         </Card>
@@ -96,12 +111,13 @@ function Timeline({
 }: {
   view: ServerView;
 }): VNode {
+  const hasFinalStep = timeline.some(({ phase }) => phase === "Failed" || phase === "Stopping");
   const steps: readonly Transition[] = ending
-    ? [...timeline, { state: "Ended", phase: "Stopping", time: ending.time }]
+    ? [...timeline, ...(hasFinalStep ? [] : [{ state: "Ended", phase: "Stopping", time: ending.time } as const])]
     : timeline;
   const duration = (from: number, to: number | undefined): VNode | string => {
     if (to === undefined) return ending ? "" : <Age time={from} />;
-    return to - from < 1000 ? `${to - from}ms` : formatDuration(to - from);
+    return to - from < 1000 ? `${Math.max(0, to - from)}ms` : formatDuration(to - from);
   };
   return (
     <Card title="Timeline">

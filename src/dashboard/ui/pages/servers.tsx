@@ -1,34 +1,81 @@
 import type { VNode } from "preact";
-import { MAX_ENDED, PHASES, type ServerRow, type ServersView } from "../../protocol.ts";
-import { Age, type Column, Empty, PageHeader, type PageProps, Pager, Table } from "../components/basics.tsx";
+import { DRAINING_FILTER, FAILED_MATCH_FILTER, PHASES, type ServerRow, type ServersView } from "../../protocol.ts";
+import {
+  Age,
+  Badge,
+  type Column,
+  Empty,
+  Notice,
+  PageHeader,
+  type PageProps,
+  Pager,
+  showsNamespaces,
+  Table,
+  When,
+} from "../components/basics.tsx";
+import { NodeBadge } from "../components/departures.tsx";
+import { describeExit, describeMatch, LastLine } from "../components/endings.tsx";
 import { Icon } from "../components/icon.tsx";
-import { StateBadge } from "../components/status.tsx";
-import { plural } from "../format.ts";
+import { StateBadge, Version } from "../components/status.tsx";
+import { formatNumber, plural } from "../format.ts";
 import { fleetHref, hrefWith, serverHref } from "../route.ts";
 
 const RUNNING_COLUMNS: readonly Column<ServerRow>[] = [
+  { title: "Version", cell: (server) => <Version {...server} /> },
+  {
+    title: "Players",
+    class: "number",
+    cell: ({ players }) =>
+      players ? `${formatNumber(BigInt(players.count))} / ${formatNumber(BigInt(players.capacity))}` : "–",
+  },
+  { title: "Match", class: "number", cell: ({ matchStart }) => (matchStart ? <Age time={matchStart} /> : "–") },
   { title: "Address", cell: ({ addresses }) => <code>{addresses[0]?.address ?? "–"}</code> },
-  { title: "Node", cell: ({ node }) => node || "–" },
-  { title: "Age", class: "number", cell: ({ created }) => <Age time={created} /> },
+  {
+    title: "Node",
+    cell: ({ node, nodeNotice }) => (
+      <div class="row tight" title={nodeNotice?.cause}>
+        {node || "–"}
+        {nodeNotice && <NodeBadge notice={nodeNotice} />}
+      </div>
+    ),
+  },
+  { title: "Age", class: "number", cell: ({ created }) => created && <Age time={created} /> },
 ];
 
 const ENDED_COLUMNS: readonly Column<ServerRow>[] = [
-  { title: "Reason", class: "fill", cell: ({ ending }) => ending?.reason },
-  { title: "Exit code", class: "number", cell: ({ ending }) => ending?.exitCode ?? "–" },
   {
-    title: "Ended",
-    class: "number",
+    title: "Cause",
+    class: "fill",
     cell: ({ ending }) =>
       ending && (
         <>
-          <Age time={ending.time} /> ago
+          {ending.summary}
+          <LastLine ending={ending} />
         </>
       ),
   },
+  { title: "Match", class: "number", cell: ({ ending }) => (ending && describeMatch(ending)) ?? "–" },
+  { title: "Exit code", class: "number", cell: ({ ending }) => (ending && describeExit(ending)) ?? "–" },
+  { title: "Ended", class: "number", cell: ({ ending }) => ending && <When time={ending.time} /> },
 ];
 
+/** Titles by the value of the `state` parameter. */
+const RUNNING_TABS = [...PHASES, DRAINING_FILTER].map((state) => [state, state]);
+const ENDED_TABS = [
+  [FAILED_MATCH_FILTER, "Failed matches"],
+  ["Failed", "All failures"],
+];
+
+const State = ({ server }: { server: ServerRow }): VNode => (
+  <div class="row tight" title={server.drain?.reason}>
+    <StateBadge server={server} />
+    {server.drain && <Badge tone="warning">{server.drain.kind}</Badge>}
+  </div>
+);
+
 /** The list of running servers, or of ended ones. */
-export function ServersPage({ view: { type, servers, fleets }, frame, route }: PageProps<ServersView>): VNode {
+export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNode {
+  const { type, servers, fleets, recordsUnavailable } = view;
   const ended = type === "ended";
   const count = plural(servers.total, "server");
   const isFiltered = route.q || route.state || route.fleet || route.node;
@@ -36,7 +83,7 @@ export function ServersPage({ view: { type, servers, fleets }, frame, route }: P
     <>
       <PageHeader
         title={ended ? "Ended servers" : "Servers"}
-        subtitle={ended ? `${count} · The dashboard keeps up to ${MAX_ENDED} that ended while it was running` : count}
+        subtitle={ended ? `${count} · Failed matches first, then other failures` : count}
       >
         {["fleet", "node"].map(
           (filter) =>
@@ -48,6 +95,11 @@ export function ServersPage({ view: { type, servers, fleets }, frame, route }: P
             ),
         )}
       </PageHeader>
+      {recordsUnavailable && (
+        <Notice tone="info">
+          {recordsUnavailable}, so this list has only servers that ended while the dashboard ran.
+        </Notice>
+      )}
       {fleets.length > 0 && (
         <div class="row">
           <span class="muted">Matching fleets</span>
@@ -60,9 +112,9 @@ export function ServersPage({ view: { type, servers, fleets }, frame, route }: P
       )}
       <div class="card">
         <nav class="tabs" aria-label="State">
-          {[undefined, ...(ended ? ["Failed"] : PHASES)].map((state) => (
+          {[[undefined, "All"], ...(ended ? ENDED_TABS : RUNNING_TABS)].map(([state, title]) => (
             <a key={state} href={hrefWith({ state })} aria-current={route.state === state}>
-              {state ?? "All"}
+              {title}
             </a>
           ))}
         </nav>
@@ -75,8 +127,8 @@ export function ServersPage({ view: { type, servers, fleets }, frame, route }: P
                 title: "Name",
                 cell: (server) => <a href={serverHref(server, server.ending && server.uid)}>{server.name}</a>,
               },
-              { title: "State", cell: (server) => <StateBadge server={server} /> },
-              !frame.namespace && { title: "Namespace", cell: ({ namespace }) => namespace },
+              { title: ended ? "Reason" : "State", cell: (server) => <State server={server} /> },
+              showsNamespaces(frame) && { title: "Namespace", cell: ({ namespace }) => namespace },
               {
                 title: "Fleet",
                 cell: ({ namespace, fleet }) =>

@@ -1,0 +1,73 @@
+/** What the lists and a server's page show of one server. */
+import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver.ts";
+import { revisionsOf, revisionWith } from "#api/agones/rollout.ts";
+import { matchStart } from "#api/agones/state-times.ts";
+import { semanticEqual } from "#api/meta/equality.ts";
+import { drainOf } from "./departures.ts";
+import type { EndedServer } from "./endings.ts";
+import type { NodeNotice, ServerRow } from "./protocol.ts";
+import { addressesOf, createdAt, fleetKey, fleetOf, imageOf, phaseOf, refOf, stateOf, timeOf } from "./summaries.ts";
+import type { ViewContext } from "./view-query.ts";
+
+/** Returns a function that is valid for one frame. */
+export function serverRows(
+  { cache, historyOf }: ViewContext,
+  notices: ReadonlyMap<string, NodeNotice>,
+): (server: GameServer) => ServerRow {
+  const bySet = new Map<string, Pick<ServerRow, "revision" | "outdated">>();
+  const releaseOf = (server: GameServer): Pick<ServerRow, "revision" | "outdated"> => {
+    const key = `${server.metadata.namespace}/${server.metadata.labels?.[GAMESERVERSET_LABEL]}`;
+    const template = cache.sets.lister.get(key)?.spec.template;
+    const fleet = cache.fleets.lister.get(fleetKey(server));
+    if (!template || !fleet) return {};
+    const release = bySet.get(key) ?? {
+      // Agones keeps no revisions.
+      revision: fleet.status?.rollout && revisionWith(revisionsOf(fleet, historyOf().lister.list()), template)?.number,
+      outdated: !semanticEqual(template, fleet.spec.template),
+    };
+    bySet.set(key, release);
+    return release;
+  };
+  return (server) => ({
+    ...basicRow(server),
+    ...releaseOf(server),
+    players: playersOf(server),
+    matchStart: phaseOf(server) === "Allocated" ? matchStart(server) : undefined,
+    drain: drainOf(server),
+    nodeNotice: notices.get(server.status?.nodeName ?? ""),
+  });
+}
+
+export function endedRow({ namespace, name, uid, fleet, node, ending, lifecycle, record }: EndedServer): ServerRow {
+  return {
+    ...(lifecycle ? basicRow(lifecycle.server) : { addresses: [], created: timeOf(record?.spec.createdAt) }),
+    namespace,
+    name,
+    uid,
+    fleet,
+    node,
+    state: ending.reason,
+    phase: ending.failed ? "Failed" : "Stopping",
+    revision: record?.spec.revision,
+    ending,
+  };
+}
+
+const basicRow = (server: GameServer): ServerRow => ({
+  ...refOf(server),
+  state: stateOf(server),
+  phase: phaseOf(server),
+  fleet: fleetOf(server),
+  node: server.status?.nodeName,
+  addresses: addressesOf(server.status),
+  created: createdAt(server),
+  image: imageOf(server.spec),
+});
+
+/** From the list or counter named `players`, or else from player tracking. */
+function playersOf({ status }: GameServer): ServerRow["players"] {
+  const list = status?.lists?.players;
+  const players = list ? { ...list, count: list.values?.length } : (status?.counters?.players ?? status?.players);
+  return players ? { count: String(players.count ?? 0), capacity: String(players.capacity ?? 0) } : undefined;
+}

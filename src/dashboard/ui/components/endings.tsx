@@ -1,0 +1,58 @@
+/** How servers ended. */
+import type { VNode } from "preact";
+import { type Ending, FAILED_MATCH_FILTER, type Page, type ServerRow } from "../../protocol.ts";
+import { formatDuration, formatNumber, withoutColours } from "../format.ts";
+import { href, serverHref } from "../route.ts";
+import { Card, When } from "./basics.tsx";
+import { Icon } from "./icon.tsx";
+
+export function describeExit({ exitCode, signal }: Ending): string | undefined {
+  if (exitCode === undefined) return undefined;
+  return signal ? `${exitCode} (${signal})` : String(exitCode);
+}
+
+/** How long its last match had run. Undefined if it ended outside a match. */
+export function describeMatch({ inMatch, matchStart, time }: Ending): string | undefined {
+  if (!inMatch) return undefined;
+  return matchStart === undefined ? "Unknown length" : formatDuration(time - matchStart);
+}
+
+export const LastLine = ({ ending: { lastLine } }: { ending: Ending }): VNode | null =>
+  lastLine ? <code class="last-line muted">{withoutColours(lastLine)}</code> : null;
+
+interface FailedMatchesProps {
+  readonly servers: Page<ServerRow>;
+  readonly namespace: string;
+  readonly fleet?: string;
+}
+
+export function FailedMatches({ servers: { items, total }, namespace, fleet }: FailedMatchesProps): VNode | null {
+  if (total === 0) return null;
+  const all = href({ view: "ended", namespace, fleet, state: FAILED_MATCH_FILTER });
+  return (
+    <Card title="Failed matches" aside={<a href={all}>{formatNumber(total)} kept from the last 24 hours</a>}>
+      <ul class="problems">
+        {items.map(
+          ({ ending, ...server }) =>
+            ending && (
+              <li key={server.uid} class="error">
+                <Icon name="error" />
+                <div>
+                  <div class="row">
+                    <strong>{ending.summary}</strong>
+                    <a href={serverHref(server, server.uid)}>{server.name}</a>
+                    <span class="muted">
+                      <When time={ending.time} />
+                      {ending.matchStart !== undefined && ` · ${describeMatch(ending)} into the match`}
+                      {ending.exitCode !== undefined && ` · exit code ${describeExit(ending)}`}
+                    </span>
+                  </div>
+                  <LastLine ending={ending} />
+                </div>
+              </li>
+            ),
+        )}
+      </ul>
+    </Card>
+  );
+}
