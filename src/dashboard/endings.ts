@@ -71,7 +71,7 @@ function recordedEnding(record: GameServerRecord, seen: EndedServer | undefined)
       detail: spec.message && shorten(spec.message),
       exitCode: spec.exitCode ?? seen?.ending.exitCode,
       signal: spec.signal?.slice(0, 16) ?? seen?.ending.signal,
-      lastLine: failureLine(output ?? "") || undefined,
+      lastLine: lastLineOf(output),
     },
     output,
     lifecycle: seen?.lifecycle,
@@ -102,13 +102,19 @@ function observedEnding(lifecycle: Lifecycle): EndedServer | undefined {
       detail: failed ? detailOf(lifecycle) : undefined,
       exitCode: exit?.exitCode,
       signal: exit && signalOf(exit),
-      lastLine: (failed && failureLine(output ?? "")) || undefined,
+      lastLine: failed ? lastLineOf(output) : undefined,
     },
     output,
     lifecycle,
     record: undefined,
   };
 }
+
+/** What a shell adds after a signal. It repeats the exit code, and would hide the game's own last line. */
+const SIGNAL_NOTICE = /\n(?:Segmentation fault|Killed|Aborted|Bus error|Illegal instruction)(?: \(core dumped\))?$/;
+
+const lastLineOf = (output = ""): string | undefined =>
+  failureLine(output.trimEnd().replace(SIGNAL_NOTICE, "")) || undefined;
 
 /** Agones stores no reason for a scale-down, so a plain Shutdown is not attributed to the game. */
 function summaryOf(reason: EndReason | undefined, stateBefore: string | undefined): string {
