@@ -70,6 +70,14 @@ test("does nothing without room on other occupied nodes", async () => {
   expect(reasons(world)).toEqual([]);
 });
 
+test("does not vacate the fullest node, because it would attract its own replacements", async () => {
+  const world = await spread([1, 3]);
+  const [only] = (await world.servers()).filter(({ status }) => status?.nodeName === "node-1");
+  await world.nodes.setState(only ?? expect.unreachable(), "Allocated");
+  await world.pass(3 * IDLE_MS, 5000);
+  expect(reasons(world)).toEqual([]);
+});
+
 test.each([
   [
     "a match starts",
@@ -125,7 +133,7 @@ test("converges from any layout, one node at a time, and then moves nothing", as
       const busy = new Set(inState(servers, "Allocated").map(({ status }) => status?.nodeName));
       for (const [node, count] of Object.entries(after)) {
         const room = Object.entries(after).reduce(
-          (sum, [other, used]) => sum + (other === node ? 0 : Math.max(0, 9 - used)),
+          (sum, [other, used]) => sum + (other === node || used < count ? 0 : Math.max(0, 9 - used)),
           0,
         );
         if (!busy.has(node)) expect(count).toBeGreaterThan(room);

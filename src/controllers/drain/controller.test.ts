@@ -171,3 +171,19 @@ test("changes to nodes that stay cost no request", async () => {
   await world.pass(5000, 1000);
   expect(writes).toEqual([]);
 });
+
+test("the old version's servers move while a rollout is blocked", async () => {
+  const { world, client } = await open();
+  const { spec } = templateOf("2");
+  const pod = { containers: [{ name: "game", image: "game:2" }], nodeSelector: { pool: "missing" } };
+  const template = { spec: { ...spec, template: { spec: pod } } };
+  await world.changeFleet("arena", (fleet) => ({ ...fleet, spec: { ...fleet.spec, template } }));
+  await world.pass(5000, 500);
+  const ready = inState(await world.servers(), "Ready").length;
+  expect(ready).toBeGreaterThan(0);
+  await cordon(client, "node-1");
+  await world.pass(10_000, 500);
+  expect((await placement(world)).filter((each) => each.startsWith("Ready"))).toEqual(
+    Array(ready).fill("Ready node-2"),
+  );
+});

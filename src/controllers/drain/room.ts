@@ -26,14 +26,18 @@ export class Room {
     this.#podOf = podOf;
   }
 
-  /** True if every server of `source` fits on another occupied node. */
+  /**
+   * True if every server of `source` fits on another node that has at least as many servers. Packed Pods are drawn to the fuller
+   * node, which would otherwise be `source` itself.
+   */
   fitsElsewhere(source: Occupied): boolean {
     const planned = new Map<Occupied, Amounts>();
     return source.servers.every((server) => {
       const pod = this.#podOf(server);
       const wanted = demandOf(pod);
       return this.#nodes.some((target) => {
-        if (target === source || !accepts(target.node, pod)) return false;
+        if (target === source || target.servers.length < source.servers.length || !accepts(target.node, pod))
+          return false;
         const free = planned.get(target) ?? this.#freeOn(target);
         if (wanted.entries().some(([name, amount]) => amount > 0n && amount > (free.get(name) ?? 0n))) return false;
         planned.set(target, minus(free, wanted));

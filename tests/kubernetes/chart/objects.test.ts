@@ -184,3 +184,18 @@ test("monitoring objects are rendered on request", async () => {
     });
   }
 });
+
+test("every program that needs the node taints gets them", async () => {
+  const objects = await render([
+    "agones.featureGates=ProcessorAllocator=true",
+    "stadion.nodes.terminationTaints={example.com/preempted=30s,other}",
+    "stadion.nodes.consolidateAfter=10m",
+  ]);
+  for (const component of ["controller", "extensions", "allocator", "processor"])
+    expect(envOf(objects, component).TERMINATION_TAINTS).toBe("example.com/preempted=30s,other");
+  expect(envOf(objects, "controller").CONSOLIDATE_AFTER).toBe("10m");
+});
+
+test("values from a release without stadion.nodes leave the programs' defaults in effect", async () => {
+  expect(envOf(await render(["stadion.nodes=null"]), "controller")).not.toHaveProperty("LEAVING_TAINTS");
+});
