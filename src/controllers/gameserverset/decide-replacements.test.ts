@@ -71,6 +71,11 @@ describe("marked servers", () => {
     },
   );
 
+  test("outlast an unschedulable server in a scale-down", () => {
+    const servers = [marked("a"), replacing("a", "Starting"), buildGameServer("b", "Starting")];
+    expect(decide(1, servers)).toEqual({ ...nothing, remove: ["b"] });
+  });
+
   test("go first in a scale-down, with their idle replacements", () => {
     const servers = [buildGameServer("a", "Ready"), marked("b"), replacing("b", "Scheduled"), marked("c")];
     expect(decide(2, servers)).toEqual({ ...nothing, remove: ["c"] });

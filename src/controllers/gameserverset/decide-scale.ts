@@ -108,7 +108,10 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   };
 }
 
-/** The servers to delete to lose `count` replicas. Marked servers go first, and an idle replacement goes with its marked server. */
+/**
+ * The servers to delete to lose `count` replicas. Marked servers go first, after those that may never find a node. An idle replacement
+ * goes with its marked server.
+ */
 function surplusServers(
   { set: { spec }, nodes }: ScaleSnapshot,
   up: readonly GameServer[],
@@ -119,10 +122,13 @@ function surplusServers(
     deletionOrder(spec.scheduling, spec.priorities ?? [], servers, nodes).map((server) => [server]);
   const idlePairs = pairs.filter(({ replacement }) => isDeletable(replacement));
   const involved = new Set([...waiting, ...pairs.flatMap(({ marked, replacement }) => [marked, replacement])]);
+  const others = up.filter((server) => isDeletable(server) && !involved.has(server));
+  const goesFirst = ({ status }: GameServer): boolean => involved.size > 0 && status?.state === "Starting";
   const replicas = [
+    ...inOrder(others.filter(goesFirst)),
     ...inOrder(waiting),
     ...idlePairs.map(({ marked, replacement }) => [replacement, marked]),
-    ...inOrder(up.filter((server) => isDeletable(server) && !involved.has(server))),
+    ...inOrder(others.filter((server) => !goesFirst(server))),
   ];
   const superseded = pairs.filter(({ replacement }) => !isDeletable(replacement)).map(({ marked }) => marked);
   return [...superseded, ...replicas.slice(0, count).flat()];

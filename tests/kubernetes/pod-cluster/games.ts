@@ -124,7 +124,7 @@ export async function startMatchOn(cluster: PodCluster, fleetName: string, nodeN
 const selectorsFor = (fleetName: string): JsonObject[] => [{ matchLabels: { "agones.dev/fleet": fleetName } }];
 
 /** Allocates through the Kubernetes API. */
-export function apiAllocator({ client }: PodCluster): Allocate {
+export function apiAllocator({ client }: Pick<PodCluster, "client">): Allocate {
   return async (fleetName, fields) => {
     const response = await client.raw(
       "POST",

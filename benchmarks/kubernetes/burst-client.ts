@@ -1,0 +1,48 @@
+/** The part of `pod-burst.bench.ts` that runs in the cluster's network. Prints its two medians as JSON. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { GameServer } from "#api/agones/gameserver.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { createClient } from "#kube/api-client.ts";
+import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
+import { httpsTransport } from "#kube/transport/transport-https.ts";
+import { systemClock as clock } from "#runtime/clock.ts";
+import { PodCluster } from "#tests/kubernetes/pod-cluster/cluster.ts";
+import { apiAllocator, fleet, type Match, send, untilReady } from "#tests/kubernetes/pod-cluster/games.ts";
+import { msPerOperation } from "../allocator-load.ts";
+import { median } from "../figure.ts";
+
+const BURST = 40;
+const ROUNDS = 5;
+/** Lets the sidecars and controllers finish with one burst before the next. */
+const SETTLE_MS = 2000;
+
+const cluster = await PodCluster.connect();
+await cluster.install("agones.extensions.replicas=2", "agones.ping.install=false", "agones.allocator.install=false");
+await cluster.apply(fleet("arena", BURST));
+const access = await kubeconfigAccess(cluster.sandbox.path("kubeconfig"), { clock });
+const client = createClient(httpsTransport(access, { connections: BURST }));
+const allocate = apiAllocator({ client });
+
+async function burst(operation: (server: GameServer) => Promise<unknown>): Promise<number> {
+  await untilReady(cluster, "arena", BURST);
+  await sleep(SETTLE_MS);
+  const servers = await untilReady(cluster, "arena", BURST);
+  return msPerOperation(BURST, BURST, (index) => operation(servers[index] as GameServer));
+}
+
+const [puts, allocations]: [number[], number[]] = [[], []];
+// The first round only opens connections.
+for (let round = 0; round <= ROUNDS; round++) {
+  const put = ({ metadata, ...server }: GameServer) =>
+    client.update(GAMESERVERS, {
+      ...server,
+      metadata: { ...metadata, labels: { ...metadata.labels, round: `${round}` } },
+    });
+  puts.push(await burst(put));
+  const matches: Match[] = [];
+  allocations.push(await burst(async () => matches.push(await allocate("arena"))));
+  await sleep(SETTLE_MS);
+  for (const match of matches) await send(match, "READY");
+}
+console.log(JSON.stringify({ allocationMs: median(allocations.slice(1)), putMs: median(puts.slice(1)) }));
+process.exit(0);
