@@ -1,9 +1,10 @@
 /** Waits until no match runs on a node and none can start there. */
-import { FLEET_LABEL, LAST_ALLOCATED_ANNOTATION, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
+import { FLEET_LABEL, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { nodeDeparture } from "#api/agones/leaving-node.ts";
 import { isBeingDeleted, isDeletable, isTerminal } from "#api/agones/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { matchStart } from "#api/agones/state-times.ts";
 import { NODES } from "#api/core/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { isRejected, unlessGone } from "#api/meta/status.ts";
@@ -34,7 +35,7 @@ type Report = {
   readonly node: string;
   readonly drained: boolean;
   readonly refusesAllocations: boolean;
-  /** `ageSeconds` counts from the last allocation, and is absent if the game reserved or allocated itself. */
+  /** `ageSeconds` is absent for a Reserved server, and if the start of the match is unknown. */
   readonly matches: (Listed & { readonly ageSeconds?: number })[];
   readonly idle: (Listed & { readonly moving: boolean })[];
 };
@@ -116,8 +117,8 @@ async function readReport({ client, clock }: Context, name: string, servers: Ser
   const matches = live
     .filter((server) => !isDeletable(server))
     .map((server) => {
-      const since = Date.parse(server.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "");
-      const isKnown = server.status?.state === "Allocated" && !Number.isNaN(since);
+      const since = matchStart(server);
+      const isKnown = server.status?.state === "Allocated" && since !== undefined;
       return {
         ...listed(server),
         ...(isKnown && { ageSeconds: Math.max(0, Math.floor((clock.now() - since) / 1000)) }),
