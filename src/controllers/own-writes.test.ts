@@ -23,7 +23,7 @@ const version = (resourceVersion: string, uid = "1", ownerUid = "uid-set"): Kube
   },
 });
 const lost = () => Promise.reject(new Error("connection reset"));
-const notFound = () => Promise.reject(statusError("NotFound", "not found"));
+const notFound = () => Promise.reject(statusError("NotFound", "not found", { name: "a" }));
 
 function setUp() {
   const lister = new ObjectCache<KubeObject>();
@@ -104,6 +104,13 @@ describe("an update", () => {
     expect([own.get(KEY), own.ownedBy(owner)]).toEqual([undefined, []]);
     show(version("10"));
     expect(own.get(KEY)).toEqual(version("10"));
+  });
+
+  test("that gets a 404 from a proxy hides nothing", async () => {
+    const { own, show } = setUp();
+    show(version("9"));
+    await expect(own.update(version("9"), () => Promise.reject(statusError("NotFound", "no route")))).rejects.toThrow();
+    expect(own.ownedBy(owner)).toEqual([version("9")]);
   });
 
   test("without a response is read once", async () => {
@@ -189,6 +196,19 @@ describe("a creation", () => {
       return notFound();
     });
     expect(own.ownedBy(owner)).toEqual([version("1")]);
+  });
+
+  test.each([
+    { exist: true, reads: 16, next: 10_000 },
+    { exist: false, reads: 16, next: 0 },
+  ])("of 100 overdue objects reads a sample, and more only if one is missing: %j", async ({ exist, reads, next }) => {
+    const { own } = setUp();
+    const named = (name: string) => ({ ...version("1"), metadata: { ...version("1", name).metadata, name } });
+    for (let index = 0; index < 100; index++) await own.create(named(`s${index}`), async () => named(`s${index}`));
+    own.recheckAfter(owner, 0);
+    const names: string[] = [];
+    await own.settle(owner, 10_000, { read: async (name) => (names.push(name) && exist ? named(name) : notFound()) });
+    expect([names.length, own.recheckAfter(owner, 10_000)]).toEqual([reads, next]);
   });
 
   test("is forgotten with its owner", async () => {

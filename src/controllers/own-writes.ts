@@ -1,7 +1,8 @@
 import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/resource-version.ts";
-import { isAlreadyExists, isNotFound, isRejected, unlessGone } from "#api/meta/status.ts";
+import { isAlreadyExists, isObjectNotFound, isRejected } from "#api/meta/status.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import { forEachConcurrently } from "./for-each-concurrently.ts";
 import { BY_OWNER } from "./informers.ts";
 
 /** A version of an object that is ahead of the cache. */
@@ -19,6 +20,9 @@ interface Verification<T> {
   /** Called if the owner has no such object. */
   readonly onMissing?: (name: string) => void;
 }
+
+/** How many objects `settle` reads at once, and how many overdue ones in all. */
+const MAX_READS = 16;
 
 /**
  * A cache as its controller's own requests have left it, so that the controller neither repeats a step nor conflicts with itself
@@ -95,7 +99,7 @@ export class OwnWrites<T extends KubeObject> {
     try {
       return this.wrote(await send());
     } catch (error) {
-      if (isNotFound(error)) this.removed(known);
+      if (isObjectNotFound(error)) this.removed(known);
       else if (!isRejected(error)) this.#unknown.set(objectKey(known), ownerOf(known));
       throw error;
     }
@@ -111,22 +115,23 @@ export class OwnWrites<T extends KubeObject> {
    * Reads an owner's objects whose last write has an unknown outcome, or that are overdue in the cache. `now` is
    * in milliseconds, on the same clock as for `recheckAfter`.
    */
-  async settle(owner: KubeObject, now: number, { read, onMissing }: Verification<T>): Promise<void> {
-    const { namespace = "", uid } = owner.metadata;
-    const unknown = [...this.#unknown].filter(([, each]) => each === uid);
+  async settle(owner: KubeObject, now: number, verification: Verification<T>): Promise<void> {
+    const unknown = [...this.#unknown].filter(([, uid]) => uid === owner.metadata.uid);
     const overdue = this.#unseen(owner, now).filter(([, verifyAt]) => verifyAt <= now);
-    const isOwned = (object: T): boolean => ownerOf(object) === uid;
-    for (const key of new Set([...unknown, ...overdue].map(([key]) => key))) {
-      const name = key.slice(namespace.length + 1);
-      const cached = this.#informer.lister.get(key);
-      const found = await unlessGone(this.#fetch(key, () => read(name), isOwned));
-      this.#unknown.delete(key);
-      if (found && isOwned(found)) continue;
-      onMissing?.(name);
-      const latest = cached && this.newest(cached);
-      this.#entries.delete(key);
-      if (latest && isOwned(latest)) this.removed(latest);
-    }
+    const keys = new Set([...unknown, ...overdue.slice(0, MAX_READS)].map(([key]) => key));
+    const failed: unknown[] = [];
+    let allExist = true;
+    const verify = async (key: string): Promise<void> => {
+      if (!(await this.#verify(owner, key, verification))) allExist = false;
+    };
+    await forEachConcurrently(MAX_READS, [...keys], verify, failed);
+    if (failed.length > 0) throw failed[0];
+    // Then the watch is only behind, and reading thousands of objects would add to the load that delays it.
+    if (allExist)
+      for (const [key] of overdue) {
+        const entry = this.#entries.get(key);
+        if (entry) entry.verifyAt = now + this.#unseenMs;
+      }
   }
 
   /** Milliseconds until `settle` has an object to read, which no event would announce; undefined if all are cached. */
@@ -140,6 +145,23 @@ export class OwnWrites<T extends KubeObject> {
   forget(owner: KubeObject): void {
     for (const [key] of this.#entriesOf(owner)) this.#entries.delete(key);
     for (const [key, uid] of this.#unknown) if (uid === owner.metadata.uid) this.#unknown.delete(key);
+  }
+
+  /** Returns whether the owner has an object with this key. */
+  async #verify(owner: KubeObject, key: string, { read, onMissing }: Verification<T>): Promise<boolean> {
+    const name = key.slice(key.indexOf("/") + 1);
+    const isOwned = (object: T): boolean => ownerOf(object) === owner.metadata.uid;
+    const cached = this.#informer.lister.get(key);
+    const exists = await this.#fetch(key, () => read(name), isOwned).then(isOwned, (error: unknown) =>
+      isObjectNotFound(error) ? false : Promise.reject(error),
+    );
+    this.#unknown.delete(key);
+    if (exists) return true;
+    onMissing?.(name);
+    const latest = cached && this.newest(cached);
+    this.#entries.delete(key);
+    if (latest && isOwned(latest)) this.removed(latest);
+    return false;
   }
 
   /** Records the object that a request returns, unless the cache showed its deletion before the response arrived. */

@@ -256,8 +256,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "a marked server is shut down before its replacement is Ready",
     file: "src/controllers/gameserverset/decide-replacements.ts",
-    text: "isActive(replacement)",
-    replacement: "replacement",
+    text: "pairs.filter(({ replacement }) => isActive(replacement))",
+    replacement: "pairs",
     tests: ["src/controllers/gameserverset/replacements.test.ts"],
   },
   {

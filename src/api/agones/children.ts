@@ -1,6 +1,6 @@
 /** Builds child objects: a set's GameServers and a Fleet's sets. */
 import type { ObjectMeta } from "../meta/object.ts";
-import { FLEET_LABEL, GAMESERVERSET_LABEL, GROUP, VERSION } from "./constants.ts";
+import { FLEET_LABEL, GAMESERVERSET_LABEL, GROUP, REPLACE_ANNOTATION, VERSION } from "./constants.ts";
 import { controllerReference } from "./controller-reference.ts";
 import type { FeatureGates } from "./feature-gates.ts";
 import type { Fleet, GameServerSet } from "./fleet.ts";
@@ -19,10 +19,13 @@ export function gameServerFromSet(set: GameServerSet, name?: string): GameServer
     [GAMESERVERSET_LABEL]: set.metadata.name ?? "",
     [FLEET_LABEL]: set.metadata.labels?.[FLEET_LABEL] ?? "",
   };
+  const metadata = childMetadata(set, labels, name);
+  // Every replacement would inherit the mark, and be replaced in turn.
+  const { [REPLACE_ANNOTATION]: mark, ...annotations } = metadata.annotations ?? {};
   return {
     apiVersion,
     kind: "GameServer",
-    metadata: childMetadata(set, labels, name),
+    metadata: mark === undefined ? metadata : { ...metadata, annotations },
     spec: { ...spec, ...(scheduling && { scheduling }) },
   };
 }

@@ -23,7 +23,7 @@ import { BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { type BackOff, type ConditionsSnapshot, decideConditions, stuckAfter } from "./decide-conditions.ts";
 import { decideOverflow } from "./decide-overflow.ts";
-import { replacementSurge } from "./decide-replacements.ts";
+import { isReplacement, replacementSurge, withoutSurge } from "./decide-replacements.ts";
 import { decideScale } from "./decide-scale.ts";
 import { decideStatus } from "./decide-status.ts";
 import { PassPacer } from "./pass-pacer.ts";
@@ -75,6 +75,8 @@ type Why = Pick<ConditionsSnapshot, "why" | "obstacleOf">;
 interface Memory {
   readonly requests: ServerRequests;
   readonly failures: StartFailures;
+  /** For the servers that replace marked ones. */
+  readonly replacementFailures: StartFailures;
   readonly pacer: PassPacer;
   /** The most recent start failure. */
   failure?: Omit<BackOff, "pauseMs">;
@@ -147,6 +149,8 @@ export function createGameServerSetController(options: GameServerSetOptions): Co
 
 const isStarting = (server: GameServer): boolean => isBeforeReady(server) && !isBeingDeleted(server);
 
+const isRegular = (server: GameServer): boolean => !isReplacement(server);
+
 class SetReconciler {
   readonly #options: GameServerSetOptions;
   readonly #own: OwnWrites<GameServerSet>;
@@ -170,11 +174,11 @@ class SetReconciler {
   }
 
   serverChanged(server: GameServer): void {
-    this.#memoryOfOwner(server)?.failures.onChanged(server);
+    this.#failuresOf(server)?.onChanged(server);
   }
 
   serverGone(server: GameServer): void {
-    this.#memoryOfOwner(server)?.failures.onDeleted(server);
+    this.#failuresOf(server)?.onDeleted(server);
   }
 
   async reconcile(key: string): Promise<Outcome> {
@@ -184,7 +188,7 @@ class SetReconciler {
     // A pass that was in progress when its set was deleted may have reserved ports.
     if (!set) return this.#options.ports.cancelAll(key);
     const memory = this.#memoryOf(key);
-    const { requests, failures, pacer } = memory;
+    const { requests, failures, replacementFailures, pacer } = memory;
     await requests.settle(set);
     const now = clock.now();
     const servers = this.#servers.ownedBy(set);
@@ -196,7 +200,10 @@ class SetReconciler {
       why: (server) => whyNotReady(server, podOf(server), portSetting),
       obstacleOf: (server) => obstacleOf(server, podOf(server), portSetting),
     };
-    const failure = failures.observe(servers, now, (server) => endedWithNode(podOf(server)));
+    const isExempt = (server: GameServer): boolean => endedWithNode(podOf(server));
+    const [regular, replacements] = [servers.filter(isRegular), servers.filter(isReplacement)];
+    replacementFailures.observe(replacements, now, isExempt);
+    const failure = failures.observe(regular, now, isExempt);
     if (failure) {
       const { server, calledReady } = failure;
       memory.failure = {
@@ -213,21 +220,13 @@ class SetReconciler {
       now,
       creationBudget: failures.budget(now),
       surge: this.#surgeOf(set),
+      replacementBudget: replacementFailures.budget(now),
     });
-    const creations = [...Array.from<undefined>({ length: decision.create }), ...decision.replace];
-    failures.onCreating(creations.length, now);
 
     const failed: unknown[] = [];
-    const began = clock.monotonic();
-    await forEachConcurrently(limits.creationParallelism, creations, (marked) => requests.create(set, marked), failed);
-    if (creations.length > 0) {
-      failures.track(this.#servers.ownedBy(set));
-      this.#options.creationMetrics?.batch(creations.length, failed.length > 0, (clock.monotonic() - began) / 1000);
-    }
-    const rejection = failed.find((error) => isForbidden(error) || isInvalid(error));
-    if (rejection instanceof Error) failures.onRejected(rejection.message, now);
-    else if (creations.length > 0 && failed.length === 0) failures.onAccepted();
-    failures.onScaleDown(decision.remove);
+    await this.#create(set, memory, Array.from<undefined>({ length: decision.create }), failed);
+    await this.#create(set, memory, decision.replace, failed);
+    for (const each of [failures, replacementFailures]) each.onScaleDown(decision.remove);
     await forEachConcurrently(
       limits.deletionParallelism,
       decision.remove,
@@ -248,12 +247,41 @@ class SetReconciler {
     const waits = [
       decision.recheckAfterMs,
       failures.delay(now) || undefined,
-      failures.recheckAfter(servers, now),
+      failures.recheckAfter(regular, now),
+      replacementFailures.delay(now) || undefined,
+      replacementFailures.recheckAfter(replacements, now),
       stuckAfter(servers, now),
       this.#servers.recheckAfter(set, clock.monotonic()),
     ];
     const known = waits.filter((ms) => ms !== undefined);
     if (known.length > 0) return { requeueAfterMs: Math.min(...known) };
+  }
+
+  /** Creates one server for each item: either all to replace the given servers, or none. Errors are added to `failed`. */
+  async #create(
+    set: GameServerSet,
+    memory: Memory,
+    items: readonly (GameServer | undefined)[],
+    failed: unknown[],
+  ): Promise<void> {
+    if (items.length === 0) return;
+    const { clock, creationMetrics, limits = DEFAULT_LIMITS } = this.#options;
+    const [failures, isTracked] = items[0] ? [memory.replacementFailures, isReplacement] : [memory.failures, isRegular];
+    const [now, began] = [clock.now(), clock.monotonic()];
+    const errors: unknown[] = [];
+    failures.onCreating(items.length, now);
+    await forEachConcurrently(
+      limits.creationParallelism,
+      items,
+      (marked) => memory.requests.create(set, marked),
+      errors,
+    );
+    failures.track(this.#servers.ownedBy(set).filter(isTracked));
+    creationMetrics?.batch(items.length, errors.length > 0, (clock.monotonic() - began) / 1000);
+    const rejection = errors.find((error) => isForbidden(error) || isInvalid(error));
+    if (rejection instanceof Error) failures.onRejected(rejection.message, now);
+    else if (errors.length === 0) failures.onAccepted();
+    failed.push(...errors);
   }
 
   #surgeOf(set: GameServerSet): number {
@@ -263,16 +291,22 @@ class SetReconciler {
     return replacementSurge(set, fleet, gameServerSets.lister.byIndex(BY_OWNER, owner?.uid ?? ""));
   }
 
-  #memoryOfOwner(server: GameServer): Memory | undefined {
+  #failuresOf(server: GameServer): StartFailures | undefined {
     const owner = controllerOf(server);
-    return owner && this.#memory.get(`${server.metadata.namespace}/${owner.name}`);
+    const memory = owner && this.#memory.get(`${server.metadata.namespace}/${owner.name}`);
+    return isReplacement(server) ? memory?.replacementFailures : memory?.failures;
   }
 
   #memoryOf(key: string): Memory {
     let memory = this.#memory.get(key);
     if (!memory) {
       const requests = new ServerRequests(this.#options, this.#servers);
-      memory = { requests, failures: new StartFailures(), pacer: new PassPacer(this.#options.clock) };
+      memory = {
+        requests,
+        failures: new StartFailures(),
+        replacementFailures: new StartFailures(),
+        pacer: new PassPacer(this.#options.clock),
+      };
       this.#memory.set(key, memory);
     }
     return memory;
@@ -289,7 +323,7 @@ class SetReconciler {
     const { pauseMs, rejection } = failures;
     const backOff = pauseMs === undefined ? undefined : { pauseMs, ...failure };
     const conditions = decideConditions({ set, servers, rejection, backOff, ...why, now: clock.now() });
-    const status = { ...decideStatus(set, servers, gates), conditions };
+    const status = { ...decideStatus(set, withoutSurge(servers), gates), conditions };
     if (set.status && deepEqual(set.status, status)) return;
     this.#own.wrote(await client.updateStatus(GAMESERVERSETS, { ...set, status }));
     for (const { type, reason, message } of changedConditions(set.status?.conditions, conditions, WARNINGS))

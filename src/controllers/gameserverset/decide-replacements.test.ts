@@ -19,6 +19,7 @@ function decide(replicas: number, servers: readonly GameServer[], creationBudget
     now: 0,
     creationBudget,
     surge: 2,
+    replacementBudget: Number.POSITIVE_INFINITY,
   });
   return { create, replace: names(replace), remove: names(remove) };
 }
@@ -71,8 +72,8 @@ describe("marked servers", () => {
     },
   );
 
-  test("outlast an unschedulable server in a scale-down", () => {
-    const servers = [marked("a"), replacing("a", "Starting"), buildGameServer("b", "Starting")];
+  test.each(["Starting", "Scheduled"] as const)("outlast a server that is %s in a scale-down", (state) => {
+    const servers = [marked("a"), replacing("a", "Starting"), buildGameServer("b", state)];
     expect(decide(1, servers)).toEqual({ ...nothing, remove: ["b"] });
   });
 

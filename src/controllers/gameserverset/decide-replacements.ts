@@ -2,7 +2,7 @@
 import { REPLACE_ANNOTATION, REPLACES_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
-import { isActive, isDeletable, isTerminal } from "#api/agones/predicates.ts";
+import { isActive, isBeingDeleted, isDeletable, isTerminal } from "#api/agones/predicates.ts";
 import { maxSurge } from "../fleet/decide-shrink.ts";
 
 /** A marked server, and the server that was created to replace it. Together they count as one replica. */
@@ -48,6 +48,21 @@ export function decideReplacements(servers: readonly GameServer[]): Replacements
   // In a full cluster, a replacement can only take the room of another server of the set. The marked server is then still needed.
   const started = pairs.filter(({ replacement }) => isActive(replacement)).slice(unschedulable);
   return { pairs, waiting: [...waiting.values()], replaced: started.map(({ marked }) => marked) };
+}
+
+/** True if the server was started as a replacement, whether or not its marked server still exists. */
+export const isReplacement = ({ metadata }: GameServer): boolean =>
+  metadata.annotations?.[REPLACES_ANNOTATION] !== undefined;
+
+/**
+ * The servers that a set's status counts: one of each pair. Rollouts and autoscalers read the status, and would otherwise take the
+ * surge for a larger fleet.
+ */
+export function withoutSurge(servers: readonly GameServer[]): readonly GameServer[] {
+  const { pairs } = decideReplacements(servers.filter((server) => !isBeingDeleted(server)));
+  if (pairs.length === 0) return servers;
+  const surge = new Set(pairs.map(({ marked, replacement }) => (isActive(replacement) ? marked : replacement)));
+  return servers.filter((server) => !surge.has(server));
 }
 
 /**

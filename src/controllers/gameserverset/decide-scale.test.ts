@@ -17,6 +17,7 @@ const decide = (replicas: number, servers: ScaleSnapshot["servers"], more: Parti
     now: NOW,
     creationBudget: Number.POSITIVE_INFINITY,
     surge: 1,
+    replacementBudget: 1,
     ...more,
   });
   return { ...rest, remove: remove.map(({ metadata }) => metadata.name) };

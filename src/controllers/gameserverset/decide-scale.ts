@@ -2,7 +2,7 @@ import { ERRORED_AT_ANNOTATION } from "#api/agones/constants.ts";
 import { deletionOrder, type NodeCounts } from "#api/agones/deletion-order.ts";
 import type { GameServerSet } from "#api/agones/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
-import { isBeingDeleted, isDeletable } from "#api/agones/predicates.ts";
+import { isActive, isBeingDeleted, isDeletable } from "#api/agones/predicates.ts";
 import { decideReplacements, type Replacements } from "./decide-replacements.ts";
 
 /** How much one pass may do, so that a large set neither floods the API nor starves others. */
@@ -25,6 +25,8 @@ export interface ScaleSnapshot {
   readonly creationBudget: number;
   /** How many replacements of marked servers may exist above the replicas. */
   readonly surge: number;
+  /** Like `creationBudget`, for replacements. Their failures, as under a quota, must not delay the set's own replicas. */
+  readonly replacementBudget: number;
 }
 
 export interface ScaleDecision {
@@ -67,7 +69,7 @@ const isPending = (server: GameServer): boolean => {
  * servers do not count. Unhealthy servers, and those in Error past their hold, are deleted.
  */
 export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
-  const { set, servers, limits, now, creationBudget, surge } = snapshot;
+  const { set, servers, limits, now, creationBudget, surge, replacementBudget } = snapshot;
   const target = set.spec.replicas;
   const failed: GameServer[] = [];
   const up: GameServer[] = [];
@@ -91,12 +93,18 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   const surplus = up.length - pairs.length - target;
   const mayGrow = !set.metadata.deletionTimestamp && surplus <= 0;
   const missing = mayGrow ? Math.max(0, -surplus) : 0;
-  const toReplace = mayGrow ? waiting.slice(0, Math.max(0, surge - pairs.length)) : [];
+  const toReplace = mayGrow ? waiting.slice(0, Math.max(0, Math.min(surge - pairs.length, replacementBudget))) : [];
   const allowed = Math.min(missing + toReplace.length, limits.maxCreations);
   const creations = Math.max(0, Math.min(allowed, limits.maxPending - pending, creationBudget));
   const create = Math.min(missing, creations);
 
-  const wanted = [...failed, ...(surplus > 0 ? surplusServers(snapshot, up, replacements, surplus) : replaced)];
+  // A rollout may have claimed the surge since these were created.
+  const excess = pairs
+    .map(({ replacement }) => replacement)
+    .filter((server) => !isActive(server))
+    .slice(surge);
+  const unneeded = surplus > 0 ? surplusServers(snapshot, up, replacements, surplus) : [...replaced, ...excess];
+  const wanted = [...failed, ...unneeded];
   const remove = wanted.slice(0, limits.maxDeletions);
 
   return {
@@ -109,7 +117,7 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
 }
 
 /**
- * The servers to delete to lose `count` replicas. Marked servers go first, after those that may never find a node. An idle replacement
+ * The servers to delete to lose `count` replicas. Marked servers go first, after those that may never become Ready. An idle replacement
  * goes with its marked server.
  */
 function surplusServers(
@@ -123,7 +131,7 @@ function surplusServers(
   const idlePairs = pairs.filter(({ replacement }) => isDeletable(replacement));
   const involved = new Set([...waiting, ...pairs.flatMap(({ marked, replacement }) => [marked, replacement])]);
   const others = up.filter((server) => isDeletable(server) && !involved.has(server));
-  const goesFirst = ({ status }: GameServer): boolean => involved.size > 0 && status?.state === "Starting";
+  const goesFirst = (server: GameServer): boolean => involved.size > 0 && !isActive(server);
   const replicas = [
     ...inOrder(others.filter(goesFirst)),
     ...inOrder(waiting),

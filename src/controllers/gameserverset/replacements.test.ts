@@ -2,13 +2,15 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/predicates.ts";
-import { GAMESERVERS } from "#api/agones/resources.ts";
+import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { statusError } from "#api/meta/status.ts";
+import { withFaults } from "#kube/testing/fault-injection.ts";
 import { inState, settled, update, versionOf, withFleet } from "#tests/world/arena.ts";
 import { fleetOf } from "#tests/world/changes.ts";
 import { Traffic } from "#tests/world/traffic.ts";
 import type { World } from "#tests/world/world.ts";
 
-async function mark(world: World, servers: readonly GameServer[], value: string | null = "NodeLeaving") {
+async function mark(world: World, servers: readonly GameServer[], value: string | null = "Manual") {
   const patch = { metadata: { annotations: { "stadion.dev/replace": value } } };
   for (const { metadata } of servers)
     await world.api.client.patch(GAMESERVERS, "default", metadata.name ?? "", { type: "merge", patch });
@@ -41,6 +43,11 @@ test("marked servers stay if replacements do not start, and the surplus goes wit
   await mark(world, before);
   await world.pass(60_000, 2000);
   expect([(await markedIdle(world)).length, (await living(world)).length]).toEqual([4, 5]);
+  // Autoscalers compute from the status, so it must not include the surge.
+  expect((await world.api.client.get(FLEETS, "default", "arena")).status).toMatchObject({
+    replicas: 4,
+    readyReplicas: 4,
+  });
   await mark(world, before, null);
   await world.pass(2000);
   expect((await living(world)).map(({ metadata }) => metadata.uid)).toEqual(before.map(({ metadata }) => metadata.uid));
@@ -68,4 +75,46 @@ test("a rollout and a replacement both finish", async () => {
   await update(world, "2");
   await settled(world);
   expect((await living(world)).map(versionOf)).toEqual(Array(8).fill("2"));
+});
+
+test("replacements that never start do not block the rollout that fixes them", async () => {
+  const world = await withFleet(fleetOf("arena", 8));
+  world.nodes.gamesBecomeReady = false;
+  await mark(world, await world.servers());
+  await world.pass(5000);
+  await update(world, "2");
+  for (let turn = 0; turn < 60; turn++) {
+    await world.pass(1000, 500);
+    for (const server of inState(await living(world), "Scheduled"))
+      if (versionOf(server) === "2") await world.nodes.setState(server, "RequestReady");
+  }
+  expect((await living(world)).map(versionOf)).toEqual(Array(8).fill("2"));
+});
+
+test("replacements that a quota refuses do not delay the set's own replicas", async () => {
+  let isFull = false;
+  const error = statusError("Forbidden", "exceeded quota: pods");
+  const world = await withFleet(fleetOf("arena", 8), {
+    disturb: (client) =>
+      withFaults(client, ({ verb, resource }) =>
+        isFull && verb === "create" && resource === "pods" ? { type: "refuse", error } : undefined,
+      ),
+  });
+  const [first, ...others] = await world.servers();
+  isFull = true;
+  await mark(world, first ? [first] : []);
+  await world.pass(600_000, 2000);
+  isFull = false;
+  for (const server of others) await world.nodes.setState(server, "Shutdown");
+  await world.pass(3000);
+  expect(inState(await living(world), "Ready")).toHaveLength(8);
+});
+
+test("a mark in the template does not make a set replace its servers for ever", async () => {
+  const fleet = fleetOf("arena", 2);
+  const template = { ...fleet.spec.template, metadata: { annotations: { "stadion.dev/replace": "Manual" } } };
+  const world = await withFleet({ ...fleet, spec: { ...fleet.spec, template } });
+  const before = await world.servers();
+  await world.pass(5000);
+  expect(await world.servers()).toEqual(before);
 });

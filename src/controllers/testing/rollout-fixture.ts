@@ -255,7 +255,16 @@ export class ModelFleet {
       ["node-0", { ready: 3, allocated: 1 }],
       ["node-1", { ready: 1, allocated: 0 }],
     ]);
-    const { create, remove } = decideScale({ set, servers, nodes, limits, now: 0, surge: 1, creationBudget: 64 });
+    const { create, remove } = decideScale({
+      set,
+      servers,
+      nodes,
+      limits,
+      now: 0,
+      surge: 1,
+      replacementBudget: 1,
+      creationBudget: 64,
+    });
     const going = new Set(remove.slice(0, most));
     for (const server of going)
       if (!isDeletable(server)) this.violations.push(`${server.status?.state} server is removed`);
