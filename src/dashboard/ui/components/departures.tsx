@@ -27,7 +27,7 @@ export const NodeStatus = ({ notice }: { notice: NodeNotice }): VNode => (
 export const DrainNotice = ({ drain: { kind, reason, deadline } }: { drain: Drain }): VNode => (
   <Notice tone="warning">
     <strong>{kind}.</strong> {reason}.{" "}
-    {kind === "Draining" ? "The game was asked to finish." : "It can be allocated until a replacement is Ready."}
+    {kind === "Draining" ? "The game was asked to finish." : "It shuts down once its replacement is Ready."}
     {deadline !== undefined && (
       <>
         {" "}
