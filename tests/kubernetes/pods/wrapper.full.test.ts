@@ -1,0 +1,70 @@
+/** A game without an SDK, with the wrapper as its container's first process. */
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { DRAIN_REASON_ANNOTATION } from "#api/agones/constants.ts";
+import { PODS } from "#api/core/resources.ts";
+import { PodCluster } from "../pod-cluster/cluster.ts";
+import { retry } from "../pod-cluster/commands.ts";
+import { fleet, send } from "../pod-cluster/games.ts";
+
+const cluster = await PodCluster.connect();
+beforeAll(() => cluster.reset());
+afterAll(() => cluster.reset());
+
+/** Quits at the end of its input, like a game with a console. */
+const GAME = `
+  let warnings = 0;
+  process.stdin.on("end", () => process.exit(9)).resume();
+  process.on("SIGUSR2", () => warnings++).on("SIGHUP", () => process.exit(0));
+  const socket = dgram.createSocket("udp4", (data, { port, address }) => socket.send(String(warnings), port, address, () => {
+    if (String(data).startsWith("SIG")) process.kill(process.pid, String(data).trim());
+    if (Number(data)) process.exit(Number(data));
+  })).bind(7654);`;
+
+/** A server outside any fleet keeps its Pod when it is Unhealthy. */
+async function startWrapped(name: string) {
+  const { spec } = JSON.parse(JSON.stringify(fleet(name, 1))).spec.template;
+  const flags = ["--ready-on-port=7654", "--drain-signal=SIGUSR2", "--stop-signal=SIGHUP"];
+  const command = ["node", "/app/wrap.mjs", ...flags, "--", "node", "--eval", GAME];
+  Object.assign(spec.template.spec.containers[0], { command });
+  await cluster.apply({ apiVersion: "agones.dev/v1", kind: "GameServer", metadata: { name }, spec });
+  await untilState(name, "Ready");
+  const { status } = JSON.parse(await cluster.kubectl("get", "gameserver", name, "--output=json"));
+  return { ...status, gameServerName: name };
+}
+
+const untilState = (name: string, state: string) =>
+  cluster.kubectl("wait", `gameserver/${name}`, `--for=jsonpath={.status.state}=${state}`, "--timeout=120s");
+
+describe.each([true, false])("with SidecarContainers=%s", (gate) => {
+  beforeAll(() => cluster.install(`agones.featureGates=SidecarContainers=${gate}`));
+
+  test.each([
+    ["3", 3],
+    ["SIGSEGV", 139],
+  ])("a crash with %s makes the server Unhealthy, with exit code %i", async (crash, code) => {
+    const name = `crash-${code}-${gate}`;
+    await send(await startWrapped(name), crash);
+    await untilState(name, "Unhealthy");
+    const { status } = await cluster.client.get(PODS, "default", name);
+    const game = status?.containerStatuses?.find((container) => container.name === "simple-game-server");
+    expect((game?.state?.terminated ?? game?.lastState?.terminated)?.exitCode).toBe(code);
+    await cluster.kubectl("delete", "gameserver", name, "--wait=false");
+  });
+
+  test("the game gets the drain signal, and the stop signal when it is deleted", async () => {
+    const name = `signals-${gate}`;
+    const match = await startWrapped(name);
+    await cluster.kubectl("annotate", "gameserver", name, `${DRAIN_REASON_ANNOTATION}=Maintenance`);
+    await retry(async () => expect(await send(match, "warnings")).toBe("1"));
+    // The finalizer keeps the Pod's status after its containers have stopped.
+    const setFinalizers = (finalizers: string[]) =>
+      cluster.client.patch(PODS, "default", name, { type: "merge", patch: { metadata: { finalizers } } });
+    await setFinalizers(["example.com/test"]);
+    await cluster.kubectl("delete", "gameserver", name, "--wait=false");
+    await retry(async () => {
+      const { status } = await cluster.client.get(PODS, "default", name);
+      const game = status?.containerStatuses?.find((container) => container.name === "simple-game-server");
+      expect(game?.state?.terminated?.exitCode).toBe(0);
+    }).finally(() => setFinalizers([]));
+  });
+});
