@@ -3,6 +3,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { format, runCommand } from "./commands.ts";
+import { DrainWatcher } from "./drain.ts";
 import type { CommandContext } from "./replies.ts";
 import { SdkClient } from "./sdk-client.ts";
 import type { SdkError } from "./sdk-connection.ts";
@@ -11,6 +12,10 @@ import { readSettings, type Settings } from "./settings.ts";
 const PING_MS = 2000;
 /** Longest datagram or line that is read. */
 const MAX_BYTES = 1024;
+const MAX_PLAYERS = 64;
+
+/** The most recent clients by address, each with a function that sends it a line. */
+const players = new Map<string, (line: string) => void>();
 
 const log = (message: string): void => console.log(`${new Date().toISOString()} ${message}`);
 
@@ -49,7 +54,8 @@ async function main(): Promise<void> {
   const port = settings.passthrough ? await passthroughPort(sdk) : settings.port;
   if (settings.tcp) await listenTcp(settings.address, port, context);
   if (settings.udp) await listenUdp(settings.address, port, context);
-  if (settings.shutdownDelay > 0) followAllocations(settings, sdk);
+  const drain = settings.drain ? followDrain(sdk) : undefined;
+  if (settings.shutdownDelay > 0) followAllocations(settings, sdk, drain);
   if (settings.ready) {
     await pause(settings.readyDelay);
     await sdk.ready();
@@ -70,6 +76,9 @@ async function listenUdp(address: string, port: number, context: CommandContext)
   const socket = createSocket("udp4", async (datagram, sender) => {
     // Source port 0 is spoofed and cannot receive a reply.
     if (sender.port === 0) return;
+    addPlayer(`UDP ${sender.address}:${sender.port}`, (line) =>
+      socket.send(line, sender.port, sender.address, () => {}),
+    );
     const text = datagram.subarray(0, MAX_BYTES).toString("utf8").trim();
     const reply = await runCommand(text, context).catch(fail);
     socket.send(format(reply, "ACK"), sender.port, sender.address, () => {});
@@ -83,6 +92,9 @@ async function listenUdp(address: string, port: number, context: CommandContext)
 async function listenTcp(address: string, port: number, context: CommandContext): Promise<void> {
   const server = createServer(async (socket) => {
     let rest = "";
+    const player = `TCP ${socket.remoteAddress}:${socket.remotePort}`;
+    addPlayer(player, (line) => socket.write(line));
+    socket.once("close", () => players.delete(player));
     socket.setEncoding("utf8").on("error", () => socket.destroy());
     try {
       for await (const chunk of socket as AsyncIterable<string>) {
@@ -103,13 +115,34 @@ async function listenTcp(address: string, port: number, context: CommandContext)
   log(`Listening on TCP port ${port}`);
 }
 
-/** Ends each match after a delay: calls Ready while iterations remain, then Shutdown. */
-function followAllocations({ shutdownDelay, readyIterations }: Settings, sdk: SdkClient): void {
+function addPlayer(address: string, send: (line: string) => void): void {
+  players.delete(address);
+  players.set(address, send);
+  const [oldest = ""] = players.keys();
+  if (players.size > MAX_PLAYERS) players.delete(oldest);
+}
+
+function followDrain(sdk: SdkClient): DrainWatcher {
+  const announce = (text: string): void => {
+    log(text);
+    for (const send of players.values()) send(`${text}\n`);
+  };
+  const finish = (): void => {
+    announce("MATCH OVER");
+    sdk.shutdown().catch(fail);
+  };
+  const drain = new DrainWatcher({ announce, finish });
+  sdk.watch((gameServer) => drain.update(gameServer)).catch(fail);
+  return drain;
+}
+
+/** Ends each match after a delay: calls Ready while iterations remain and there is no drain warning, then Shutdown. */
+function followAllocations({ shutdownDelay, readyIterations }: Settings, sdk: SdkClient, drain?: DrainWatcher): void {
   let iterations = readyIterations;
   let last: string | undefined;
   const finish = async (): Promise<void> => {
     await pause(shutdownDelay);
-    await (iterations > 0 ? sdk.ready() : sdk.shutdown());
+    await (iterations > 0 && !drain?.isDraining ? sdk.ready() : sdk.shutdown());
   };
   sdk
     .watch(({ object_meta }) => {

@@ -10,6 +10,8 @@ export interface Settings {
   readonly ready: boolean;
   readonly udp: boolean;
   readonly tcp: boolean;
+  /** Tell players about a drain warning, and shut down before its deadline. */
+  readonly drain: boolean;
   /** Seconds after an allocation until the server is ready again or shuts down; 0 for never. */
   readonly shutdownDelay: number;
   readonly readyDelay: number;
@@ -29,7 +31,7 @@ const BOOLEANS = new Map([
   ...["0", "f", "F", "false", "FALSE", "False"].map((text) => [text, false] as const),
 ]);
 
-const SWITCHES = new Set(["passthrough", "ready", "udp", "tcp"]);
+const SWITCHES = new Set(["passthrough", "ready", "udp", "tcp", "drain"]);
 const NUMBERS = new Set([
   "port",
   "automaticShutdownDelaySec",
@@ -64,6 +66,7 @@ export function readSettings(args: readonly string[], environment: NodeJS.Proces
     ready: on("ready", true),
     udp: on("udp", true),
     tcp: on("tcp", false),
+    drain: on("drain", false),
     shutdownDelay,
     readyDelay: number("readyDelaySec", 0),
     readyIterations,
