@@ -17,7 +17,7 @@ export async function playExample(
   const manifest = join(ROOT, fleet);
   const { metadata, spec } = parse(readFileSync(manifest, "utf8"));
   const { image } = spec.template.spec.template.spec.containers[0];
-  const variables = Object.entries({ ...env, LISTEN_ADDRESS: "127.0.0.1" }).map((entry) => entry.join("="));
+  const variables = Object.entries(env ?? {}).map((entry) => entry.join("="));
   await cluster.stadion(["images", "add", image, "--", "env", ...variables, ...command]);
   await cluster.stadion(["apply", "-f", manifest]);
   await cluster.servers(metadata.name, spec.replicas);
@@ -25,6 +25,8 @@ export async function playExample(
   await cluster.stadion(["allocate", metadata.name]);
   const allocated = (await cluster.gameServers(metadata.name)).find(({ status }) => status?.state === "Allocated");
   const address = { address: "127.0.0.1", port: allocated!.status!.ports![0]!.port };
+  const hexPort = address.port.toString(16).toUpperCase().padStart(4, "0");
+  expect(readFileSync("/proc/net/udp", "utf8"), "listens only on loopback").toContain(`: 0100007F:${hexPort} `);
   expect((await askUdp(address, "hello")).trim()).toBe("ACK: hello");
   await askUdp(address, "EXIT");
   await cluster.servers(metadata.name, spec.replicas);

@@ -9,11 +9,13 @@
 #include <iostream>
 
 static int Listen() {
+  // Any client can stop this game, so outside a Pod it listens only on loopback.
+  const char* default_host = std::getenv("KUBERNETES_SERVICE_HOST") != nullptr ? "0.0.0.0" : "127.0.0.1";
   const char* host = std::getenv("LISTEN_ADDRESS");
   const char* port = std::getenv("PORT");
   sockaddr_in address{};
   address.sin_family = AF_INET;
-  address.sin_addr.s_addr = inet_addr(host != nullptr ? host : "0.0.0.0");
+  address.sin_addr.s_addr = inet_addr(host != nullptr ? host : default_host);
   address.sin_port = htons(port != nullptr ? std::atoi(port) : 7654);
   const int listener = socket(AF_INET, SOCK_DGRAM, 0);
   if (bind(listener, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {

@@ -20,7 +20,12 @@ func main() {
 	defer s.Close()
 	check(s.WatchGameServer(func(gs *model.GameServer) { log.Println("State:", gs.GetStatus().GetState()) }))
 
-	address := net.JoinHostPort(os.Getenv("LISTEN_ADDRESS"), cmp.Or(os.Getenv("PORT"), "7654"))
+	// Any client can stop this game, so outside a Pod it listens only on loopback.
+	host := os.Getenv("LISTEN_ADDRESS")
+	if host == "" && os.Getenv("KUBERNETES_SERVICE_HOST") == "" {
+		host = "127.0.0.1"
+	}
+	address := net.JoinHostPort(host, cmp.Or(os.Getenv("PORT"), "7654"))
 	conn, err := net.ListenPacket("udp", address)
 	check(err)
 	check(s.Ready())

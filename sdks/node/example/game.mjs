@@ -14,7 +14,9 @@ const socket = createSocket("udp4", (message, player) => {
     if (text === "EXIT") socket.close();
   });
 });
-socket.bind(Number(process.env.PORT ?? 7654), process.env.LISTEN_ADDRESS);
+// Any client can stop this game, so outside a Pod it listens only on loopback.
+const defaultAddress = process.env.KUBERNETES_SERVICE_HOST ? "0.0.0.0" : "127.0.0.1";
+socket.bind(Number(process.env.PORT ?? 7654), process.env.LISTEN_ADDRESS || defaultAddress);
 await once(socket, "listening");
 await sdk.ready();
 

@@ -11,7 +11,9 @@ public class EchoGame : MonoBehaviour
 {
     private async void Start()
     {
-        var address = IPAddress.Parse(Environment.GetEnvironmentVariable("LISTEN_ADDRESS") ?? "0.0.0.0");
+        // Any client can stop this game, so outside a Pod it listens only on loopback.
+        var fallback = Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") != null ? "0.0.0.0" : "127.0.0.1";
+        var address = IPAddress.Parse(Environment.GetEnvironmentVariable("LISTEN_ADDRESS") ?? fallback);
         var port = int.Parse(Environment.GetEnvironmentVariable("PORT") ?? "7654");
         using var socket = new UdpClient(new IPEndPoint(address, port));
 
