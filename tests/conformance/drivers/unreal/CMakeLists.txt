@@ -13,7 +13,7 @@ function(stand_in name)
 endfunction()
 stand_in(Core CoreMinimal Misc/CoreMisc Modules/ModuleManager)
 stand_in(Objects Containers/Ticker Engine/GameInstance Kismet/GameplayStatics Subsystems/GameInstanceSubsystem
-  AgonesSubsystem.generated Classes.generated ExampleGameInstance.generated)
+  Components/ActorComponent TimerManager AgonesSubsystem.generated Classes.generated ExampleGameInstance.generated)
 stand_in(Json Dom/JsonObject Dom/JsonValue
   Serialization/JsonReader Serialization/JsonSerializer Serialization/JsonWriter)
 stand_in(Network GenericPlatform/GenericPlatformHttp HttpModule Interfaces/IHttpRequest Interfaces/IHttpResponse

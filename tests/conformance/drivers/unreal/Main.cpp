@@ -1,10 +1,15 @@
-// Hosts the plugin in place of the engine. The argument selects "driver", "example" or "lifecycle".
+// Hosts the plugin in place of the engine. The argument selects "driver", "example", "lifecycle" or "settings".
 #include "ExampleGameInstance.h"
 #include "engine/Network.h"
 
 #include <csignal>
 
 void RunDriver(UAgonesSubsystem& Sdk);
+
+// Blueprint pins have these types in Agones.
+static_assert(std::is_same_v<decltype(FHealth::PeriodSeconds), int32>);
+static_assert(std::is_same_v<decltype(FHealth::FailureThreshold), int32>);
+static_assert(std::is_same_v<decltype(FHealth::InitialDelaySeconds), int32>);
 
 /** A UDP echo loop stands in for the engine's networking and game mode. */
 static void RunExample()
@@ -48,18 +53,35 @@ static void RunLifecycle(UAgonesSubsystem& Sdk)
 	Sdk.Shutdown({}, {});
 }
 
+/** Changes properties that Agones reads only at the start, and waits for the delayed Connect. */
+static void RunSettings(UAgonesSubsystem& Sdk)
+{
+	Sdk.bDisableAutoHealthPing = true;
+	Sdk.HealthRateSeconds = 0;
+	bool bConnected = false;
+	Sdk.ConnectedDelegate.AddLambda([&](const auto&) { bConnected = true; });
+	FGameThread::RunUntil(bConnected);
+}
+
 int main(int, char** Arguments)
 {
 	std::signal(SIGPIPE, SIG_IGN);
 	const std::string Mode = Arguments[1];
 	UAgonesSubsystem& Sdk = *UAgonesSubsystem::Get(nullptr);
 	Sdk.bDisableAutoConnect = Sdk.bDisableAutoHealthPing = Mode == "driver";
+	if (Mode == "settings")
+	{
+		Sdk.HealthRateSeconds = 0.05f;
+		Sdk.ConnectDelaySeconds = 2;
+	}
 	FSubsystemCollectionBase Collection;
 	Sdk.Initialize(Collection);
 	if (Mode == "driver")
 		RunDriver(Sdk);
 	else if (Mode == "example")
 		RunExample();
+	else if (Mode == "settings")
+		RunSettings(Sdk);
 	else
 		RunLifecycle(Sdk);
 	Sdk.Deinitialize();

@@ -6,6 +6,7 @@ public class Agones : ModuleRules
 	{
 		PCHUsage = PCHUsageMode.UseExplicitOrSharedPCHs;
 		PublicDependencyModuleNames.AddRange(new[] { "Core", "CoreUObject", "Engine" });
-		PrivateDependencyModuleNames.AddRange(new[] { "HTTP", "Json", "WebSockets" });
+		// Public, because games written for Agones inherit these from its plugin.
+		PublicDependencyModuleNames.AddRange(new[] { "HTTP", "Json", "JsonUtilities", "WebSockets" });
 	}
 }

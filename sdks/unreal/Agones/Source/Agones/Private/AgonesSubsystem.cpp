@@ -77,7 +77,12 @@ void UAgonesSubsystem::Initialize(FSubsystemCollectionBase& Collection)
 	UGameInstanceSubsystem::Initialize(Collection);
 	// The core ticker keeps running while the game is paused and across level changes, but not if the game hangs.
 	TickHandle = FTSTicker::GetCoreTicker().AddTicker(FTickerDelegate::CreateUObject(this, &UAgonesSubsystem::Tick));
-	if (!bDisableAutoConnect)
+	ApplyPingSettings();
+	if (!bDisableAutoConnect && ConnectDelaySeconds > 0)
+	{
+		ReconnectAt = GetClient().GetTime() + ConnectDelaySeconds;
+	}
+	else if (!bDisableAutoConnect)
 	{
 		Connect();
 	}
@@ -100,12 +105,22 @@ FAgonesClient& UAgonesSubsystem::GetClient()
 	return *Client;
 }
 
+// Agones ignores later changes to these properties, so a change must not stop the pings here.
+void UAgonesSubsystem::ApplyPingSettings()
+{
+	if (!bDisableAutoHealthPing && HealthRateSeconds > 0)
+	{
+		PingIntervalSeconds = HealthRateSeconds;
+	}
+}
+
 bool UAgonesSubsystem::Tick(float DeltaSeconds)
 {
+	ApplyPingSettings();
 	SecondsUntilPing -= DeltaSeconds;
-	if (!bDisableAutoHealthPing && HealthRateSeconds > 0 && SecondsUntilPing <= 0)
+	if (PingIntervalSeconds > 0 && SecondsUntilPing <= 0)
 	{
-		SecondsUntilPing = HealthRateSeconds;
+		SecondsUntilPing = PingIntervalSeconds;
 		Health({}, {});
 	}
 	if (ReconnectAt > 0 && GetClient().GetTime() >= ReconnectAt)
@@ -151,8 +166,12 @@ void UAgonesSubsystem::Connect()
 
 void UAgonesSubsystem::HealthPing(float RateSeconds)
 {
+	if (RateSeconds <= 0)
+	{
+		UE_LOG(LogAgones, Warning, TEXT("HealthPing(0) stops automatic pings: call Health to stay healthy"));
+	}
 	bDisableAutoHealthPing = false;
-	HealthRateSeconds = RateSeconds;
+	HealthRateSeconds = PingIntervalSeconds = RateSeconds;
 	SecondsUntilPing = 0;
 }
 

@@ -4,6 +4,13 @@
 #include "Containers/Ticker.h"
 #include "CoreMinimal.h"
 #include "Subsystems/GameInstanceSubsystem.h"
+// Games written for Agones get these from its header.
+#include "Components/ActorComponent.h"
+#include "Dom/JsonObject.h"
+#include "IWebSocket.h"
+#include "Interfaces/IHttpRequest.h"
+#include "TimerManager.h"
+// UnrealHeaderTool needs this to be the last include.
 #include "AgonesSubsystem.generated.h"
 
 class FAgonesClient;
@@ -45,24 +52,31 @@ public:
 	UPROPERTY(Config, EditAnywhere, Category = "Agones")
 	FString HttpPort = TEXT("9358");
 
-	UPROPERTY(Config, EditAnywhere, Category = "Agones")
+	UPROPERTY(Config, EditAnywhere, BlueprintReadWrite, Category = "Agones")
 	float HealthRateSeconds = 2.0f;
 
 	/** The deadline of each call, including retries. */
 	UPROPERTY(Config, EditAnywhere, Category = "Agones")
 	float RequestTimeoutSeconds = 15.0f;
 
-	UPROPERTY(Config, EditAnywhere, Category = "Agones")
+	/** Keeps automatic health pings from starting. Once they run, only HealthPing(0) stops them. */
+	UPROPERTY(Config, EditAnywhere, BlueprintReadWrite, Category = "Agones")
 	bool bDisableAutoHealthPing = false;
 
 	/** Set this to call Connect or Ready yourself. */
-	UPROPERTY(Config, EditAnywhere, Category = "Agones")
+	UPROPERTY(Config, EditAnywhere, BlueprintReadWrite, Category = "Agones")
 	bool bDisableAutoConnect = false;
+
+	/** How long the automatic Connect waits before it starts. Agones waits 5 seconds. */
+	UPROPERTY(Config, EditAnywhere, Category = "Agones")
+	float ConnectDelaySeconds = 0.0f;
 
 	UPROPERTY(BlueprintAssignable, Category = "Agones")
 	FConnectedDelegate ConnectedDelegate;
 
 	/** Returns null unless this process is a dedicated server. */
+	UFUNCTION(BlueprintPure, Category = "Agones",
+		meta = (DisplayName = "Get Agones Subsystem", WorldContext = "WorldContext"))
 	static UAgonesSubsystem* Get(const UObject* WorldContext);
 
 	virtual bool ShouldCreateSubsystem(UObject* Outer) const override;
@@ -186,6 +200,7 @@ public:
 
 private:
 	bool Tick(float DeltaSeconds);
+	void ApplyPingSettings();
 	FAgonesClient& GetClient();
 	void FinishPing(const FAgonesError* Error);
 
@@ -199,8 +214,10 @@ private:
 	TArray<TSharedRef<FAgonesWatch>> Watches;
 	TArray<TPair<FHealthDelegate, FAgonesErrorDelegate>> PingWaiters;
 	FTSTicker::FDelegateHandle TickHandle;
+	/** Zero while there are no automatic pings. */
+	float PingIntervalSeconds = 0.0f;
 	float SecondsUntilPing = 0.0f;
-	/** When to repeat a failed Connect, or zero. */
+	/** When to start a delayed Connect or repeat a failed one, or zero. */
 	double ReconnectAt = 0;
 	bool bConnecting = false;
 };

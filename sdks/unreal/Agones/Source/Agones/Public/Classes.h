@@ -69,13 +69,13 @@ struct FHealth
 	bool bDisabled = false;
 
 	UPROPERTY(BlueprintReadOnly, Category = "Agones")
-	int64 PeriodSeconds = 0;
+	int32 PeriodSeconds = 0;
 
 	UPROPERTY(BlueprintReadOnly, Category = "Agones")
-	int64 FailureThreshold = 0;
+	int32 FailureThreshold = 0;
 
 	UPROPERTY(BlueprintReadOnly, Category = "Agones")
-	int64 InitialDelaySeconds = 0;
+	int32 InitialDelaySeconds = 0;
 };
 
 USTRUCT(BlueprintType)
