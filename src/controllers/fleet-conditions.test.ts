@@ -1,12 +1,16 @@
 /** What fleets and sets say of themselves, and what they tell once when something is wrong. */
 import { describe, expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { applyAllocation } from "#api/allocation/apply.ts";
 import { PODS } from "#api/core/resources.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { statusError } from "#api/meta/status.ts";
 import { conditionOfFleet, settled, update, withFleet } from "#tests/world/arena.ts";
 import { fleetOf } from "#tests/world/changes.ts";
+import { gates } from "#tests/world/embedded-api.ts";
 import type { World, WorldOptions } from "#tests/world/world.ts";
+import { decideConditions } from "./gameserverset/decide-conditions.ts";
+import { buildGameServer, buildSet } from "./testing/fixtures.ts";
 
 const conditionOfSet = async (world: World, type: string) =>
   conditionOf((await world.sets())[0]?.status?.conditions, type);
@@ -196,6 +200,15 @@ describe("a set", () => {
     }
     expect(told(world, "SuccessfulCreate")).toHaveLength(2 + 20);
     expect(told(world, "BackOff")).toEqual([]);
+  });
+
+  test("does not report an old server that returns to Ready as stuck", async () => {
+    const { gameServer } = applyAllocation(buildGameServer("a", "Ready"), {}, 0, gates);
+    const servers = [{ ...gameServer, status: { state: "RequestReady" as const } }];
+    const snapshot = { set: buildSet("set", 1), servers, rejection: undefined, backOff: undefined };
+    const now = Date.parse("2031-01-01");
+    const conditions = decideConditions({ ...snapshot, why: () => "", obstacleOf: () => undefined, now });
+    expect(conditionOf(conditions, "Available")?.reason).toBe("EnoughServers");
   });
 
   test("says that its servers start, and when it wants none", async () => {

@@ -58,11 +58,12 @@ function noticeOf(node: Node): NodeNotice | undefined {
     const { terminating, cause, deadline } = departure;
     return { kind: terminating ? "Terminating" : "Leaving", cause, deadline };
   }
-  const availability = nodeAvailability(node);
-  if (availability === "Available") return undefined;
+  if (nodeAvailability(node) === "Available") return undefined;
   return {
     kind: "Not ready",
-    cause: availability === "Unavailable" ? "stopped reporting" : "its kubelet reports a problem",
+    cause: node.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "False")
+      ? "its kubelet reports a problem"
+      : "stopped reporting",
   };
 }
 

@@ -49,7 +49,12 @@ test.each([
   ["disrupted by Karpenter", (client: Client) => taint(client, "node-1", "karpenter.sh/disrupted"), "a"],
   ["NotReady", (client: Client) => setReady(client, "node-1", "False"), "a"],
   ["interrupted", (client: Client) => taint(client, "node-1", SPOT_TAINT), "UnAllocated"],
-  ["unreachable", (client: Client) => setReady(client, "node-1", "Unknown"), "UnAllocated"],
+  ["missing heartbeats", (client: Client) => setReady(client, "node-1", "Unknown"), "a"],
+  [
+    "unreachable",
+    (client: Client) => taint(client, "node-1", "node.kubernetes.io/unreachable", { effect: "NoExecute" }),
+    "UnAllocated",
+  ],
   ["deleted", (client: Client) => client.delete(NODES, "", "node-1"), "UnAllocated"],
 ])("a node that is %s comes last or not at all", async (_, change, last) => {
   for (const scheduling of ["Packed", "Distributed"] as const) {

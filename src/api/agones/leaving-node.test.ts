@@ -19,7 +19,13 @@ test.each([
   ["an interrupted node", tainted({ key: "karpenter.sh/disrupted" }, { key: SPOT }), `taint ${SPOT}`, "Unavailable"],
   ["a NotReady node", ready("False", "PLEG is not healthy"), undefined, "LastResort"],
   ["a node that shuts down", ready("False", "node is shutting down"), "shutting down", "Unavailable"],
-  ["an unreachable node", ready("Unknown"), undefined, "Unavailable"],
+  ["a node that misses heartbeats", ready("Unknown"), undefined, "LastResort"],
+  [
+    "an unreachable node",
+    node({ spec: { taints: [{ key: "node.kubernetes.io/unreachable", effect: "NoExecute" }] } }),
+    undefined,
+    "Unavailable",
+  ],
 ])("classifies %s", (_, given, cause, availability) => {
   expect(nodeDeparture(given)?.cause).toBe(cause);
   expect(nodeAvailability(given)).toBe(availability);

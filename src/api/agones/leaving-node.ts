@@ -80,14 +80,20 @@ function terminationBy(taint: Taint, { termination }: NodeTaints, seenAt?: numbe
 export type NodeAvailability = "Available" | "LastResort" | "Unavailable";
 
 /**
- * A node that has stopped reporting is unavailable: its games are probably gone, and could not learn of an allocation
- * anyway. A caller can retry a refusal or try another cluster, but cannot tell that an address is dead.
+ * True if Kubernetes has lost contact with the node and will evict its Pods. It withholds this taint when most nodes stop
+ * reporting at once, which suggests a network failure. The local cluster never sets it.
+ */
+export const isUnreachable = ({ spec }: Node): boolean =>
+  spec?.taints?.some(({ key, effect }) => key === "node.kubernetes.io/unreachable" && effect === "NoExecute") ?? false;
+
+/**
+ * An unreachable node is unavailable: its games are probably gone. A caller can retry a refusal or try another cluster, but cannot
+ * tell that an address is dead. Missed heartbeats alone only make it a last resort, so that they cannot stop all allocation.
  */
 export function nodeAvailability(node: Node, taints: NodeTaints = DEFAULT_NODE_TAINTS): NodeAvailability {
   const departure = nodeDeparture(node, taints);
-  const ready = readyCondition(node)?.status;
-  if (departure?.terminating || ready === "Unknown") return "Unavailable";
-  return departure || ready === "False" ? "LastResort" : "Available";
+  if (departure?.terminating || isUnreachable(node)) return "Unavailable";
+  return departure || (readyCondition(node)?.status ?? "True") !== "True" ? "LastResort" : "Available";
 }
 
 const readyCondition = ({ status }: Node): NodeCondition | undefined =>

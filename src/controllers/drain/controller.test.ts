@@ -137,13 +137,13 @@ test("replacements that tolerate the cordon are not replaced for ever", async ()
   expect(await placement(world)).toEqual(UNMOVED);
 });
 
-test("an unreachable node's idle servers are replaced, but its match is not warned", async () => {
-  const { world, client, drainAnnotations } = await open();
+test("missed heartbeats alone move no server and warn no match", async () => {
+  const { world, client, writes } = await open();
+  writes.length = 0;
   await setReady(client, "node-1", "Unknown");
   await taint(client, "node-1", "node.kubernetes.io/unreachable");
   await world.pass(8000, 500);
-  expect(await placement(world)).toEqual(MOVED);
-  expect(await drainAnnotations()).toEqual({});
+  expect([await placement(world), writes]).toEqual([UNMOVED, []]);
 });
 
 test("a standalone server is never marked, and is warned once it is in use", async () => {

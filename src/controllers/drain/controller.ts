@@ -11,7 +11,7 @@ import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
-import { BY_NODE, type ControllerInformers } from "../informers.ts";
+import { BY_NODE, BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import type { Consolidator } from "./consolidator.ts";
 import { decideDrain } from "./decide-drain.ts";
@@ -80,7 +80,10 @@ export function createDrainController(options: DrainOptions): Controller {
     considerNode(name);
   };
   const observeOwner = (owner: KubeObject, old?: KubeObject): void => {
-    if (!old || allowsMoves(owner) !== allowsMoves(old)) for (const name of leaving.names) considerNode(name);
+    if (leaving.isEmpty || (old && allowsMoves(owner) === allowsMoves(old))) return;
+    const setsOfFleet = informers.gameServerSets.lister.byIndex(BY_OWNER, owner.metadata.uid ?? "");
+    for (const { metadata } of [owner, ...setsOfFleet])
+      for (const server of gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "")) consider(server);
   };
 
   nodes.addHandler({ add: observeNode, update: observeNode, delete: (node) => void leaving.forget(node) });

@@ -1,5 +1,5 @@
 import type { GameServer } from "#api/agones/gameserver.ts";
-import { type Departure, type NodeTaints, nodeAvailability, nodeDeparture } from "#api/agones/leaving-node.ts";
+import { type Departure, type NodeTaints, nodeDeparture } from "#api/agones/leaving-node.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Clock } from "#runtime/clock.ts";
 
@@ -7,8 +7,7 @@ import type { Clock } from "#runtime/clock.ts";
 const SCHEDULER_LAG_MS = 10_000;
 
 interface LeavingNode {
-  /** Undefined if the node is only unreachable. */
-  readonly departure: Departure | undefined;
+  readonly departure: Departure;
   /** The node's state as far as it affects scheduling. */
   readonly signature: string;
   /** When the signature last changed, in monotonic time. */
@@ -17,7 +16,7 @@ interface LeavingNode {
   readonly terminatingSince: number | undefined;
 }
 
-/** The nodes that are leaving or unreachable, and since when. After a restart, that is the time of the restart. */
+/** The nodes that are leaving, and since when. After a restart, that is the time of the restart. */
 export class LeavingNodes {
   readonly #taints: NodeTaints | undefined;
   readonly #clock: Clock;
@@ -30,8 +29,8 @@ export class LeavingNodes {
     this.#clock = clock;
   }
 
-  get names(): Iterable<string> {
-    return this.#nodes.keys();
+  get isEmpty(): boolean {
+    return this.#nodes.size === 0;
   }
 
   departureOf(node: string): Departure | undefined {
@@ -54,10 +53,10 @@ export class LeavingNodes {
     const before = this.#nodes.get(name);
     const seenAt = before?.terminatingSince ?? this.#clock.now();
     const departure = nodeDeparture(node, this.#taints, seenAt);
-    if (!departure && nodeAvailability(node, this.#taints) !== "Unavailable") return this.forget(node);
+    if (!departure) return this.forget(node);
     const signature = JSON.stringify([departure, node.spec?.unschedulable, node.spec?.taints]);
     if (signature === before?.signature) return false;
-    const terminatingSince = departure?.terminating ? seenAt : undefined;
+    const terminatingSince = departure.terminating ? seenAt : undefined;
     this.#nodes.set(name, { departure, signature, changedAt: this.#clock.monotonic(), terminatingSince });
     return true;
   }

@@ -352,3 +352,10 @@ test("counters beyond the exact range of numbers are exact", () => {
   const policy: CapacityPolicy = { key: "key", bufferSize: 3, minCapacity: 0n, maxCapacity: 2n ** 63n - 1n };
   expect(decideCapacity("counter", policy, { ...view, fleet })).toEqual({ replicas: 4 });
 });
+
+test("free slots on a node that is out of service are not buffer", () => {
+  const view = viewOf("counter", [0, 10], times(2, [2, 10, "Allocated"]));
+  const policy = policyOf({ buffer: 15, limits: [0, 100] });
+  const nodes = new Map([["node-1", { ready: 0, allocated: 2, avoided: true }]]);
+  expect([view, { ...view, nodes }].map((each) => decideCapacity("counter", policy, each).replicas)).toEqual([2, 4]);
+});

@@ -15,7 +15,7 @@ export interface FleetView {
   readonly fleet: Fleet;
   /** The fleet's sets. Default: none is outdated. */
   readonly sets?: readonly GameServerSet[];
-  /** The fleet's servers. Called only when a policy scales down, or during a rollout. */
+  /** The fleet's servers. Called only when a policy scales down, during a rollout, or while a node is out of service. */
   readonly servers: () => readonly GameServer[];
   /** By node name. */
   readonly nodes: ReadonlyMap<string, NodeCounts>;
@@ -66,7 +66,7 @@ export function decideCapacity(kind: CapacityKind, policy: CapacityPolicy, view:
     buffer = ceilDiv(allocatedCount * 100n, 100n - percent) - allocatedCount;
   } else buffer = BigInt(bufferSize);
 
-  if (outdated.length > 0)
+  if (outdated.length > 0 || hasMatchOnAvoidedNode(view))
     return duringRollout({ ...inUse(kind, key, view, outdated, fresh), fresh, buffer, min, max });
   const leaving = () => leavingFills(kind, key, view);
   const replicas = BigInt(fleet.status?.replicas ?? 0);
@@ -78,6 +78,13 @@ export function decideCapacity(kind: CapacityKind, policy: CapacityPolicy, view:
   return free === buffer ? { replicas: replicasOf(replicas) } : grown(situation, buffer - free);
 }
 
+const isOnAvoidedNode = ({ status }: GameServer, nodes: FleetView["nodes"]): boolean =>
+  !!nodes.get(status?.nodeName ?? "")?.avoided;
+
+const hasMatchOnAvoidedNode = ({ servers, nodes }: FleetView): boolean =>
+  nodes.values().some(({ avoided }) => avoided) &&
+  servers().some((server) => !isDeletable(server) && isOnAvoidedNode(server, nodes));
+
 /** The sets that have or want servers of another template than the fleet's, or of an aborted one. */
 function outdatedSets({ fleet, sets = [] }: FleetView): readonly GameServerSet[] {
   const { abort, gameServerSet } = fleet.status?.rollout ?? {};
@@ -88,13 +95,13 @@ function outdatedSets({ fleet, sets = [] }: FleetView): readonly GameServerSet[]
 }
 
 /**
- * The totals of the servers in use, including Ready ones that have less room than a new one. An outdated server that is
- * draining counts as full, because it should get no more players.
+ * The totals of the servers in use, including Ready ones that have less room than a new one. A server that is draining,
+ * because it is outdated or its node is out of service, counts as full: it should get no more players.
  */
 function inUse(
   kind: CapacityKind,
   key: string,
-  { servers }: FleetView,
+  { servers, nodes }: FleetView,
   outdated: readonly GameServerSet[],
   fresh: Fill,
 ): Pick<Situation, "replicas" | "count" | "capacity"> {
@@ -105,7 +112,8 @@ function inUse(
     const isOccupied = isReady && count > 0n && capacity - count < fresh.capacity - fresh.count;
     if (isDeletable(server) && !isOccupied) continue;
     const set = outdated.find(({ metadata }) => metadata.uid === controllerOf(server)?.uid);
-    const isDraining = set && (set.spec.replicas < replicaCounts(set).busy || isMarked(server, set));
+    const isSurplus = set && (set.spec.replicas < replicaCounts(set).busy || isMarked(server, set));
+    const isDraining = isSurplus || isOnAvoidedNode(server, nodes);
     totals.replicas++;
     totals.count += isDraining ? capacity : count;
     totals.capacity += capacity;
@@ -114,7 +122,7 @@ function inUse(
 }
 
 /**
- * During a rollout the fleet's totals include surge servers, which may never start. The size is therefore the servers in
+ * During a rollout or a drain, the fleet's totals include capacity that cannot be used. The size is therefore the servers in
  * use, plus the new ones that the buffer needs beside them.
  */
 function duringRollout(situation: Omit<Situation, "leaving">): Size {

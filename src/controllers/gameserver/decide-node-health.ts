@@ -1,15 +1,8 @@
 import { END_REASON_ANNOTATION } from "#api/agones/constants.ts";
+import { isUnreachable } from "#api/agones/leaving-node.ts";
 import { isDeletable } from "#api/agones/predicates.ts";
-import type { Node } from "#api/core/node.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
-
-/**
- * True if Kubernetes has lost contact with the node and will evict its Pods. It withholds this taint when most nodes stop
- * reporting at once, which suggests a network failure. The local cluster never sets it.
- */
-export const isUnreachable = ({ spec }: Node): boolean =>
-  spec?.taints?.some(({ key, effect }) => key === "node.kubernetes.io/unreachable" && effect === "NoExecute") ?? false;
 
 /**
  * Marks a server Unhealthy if its node is unreachable or was deleted. No kubelet reports on such a Pod, so it would

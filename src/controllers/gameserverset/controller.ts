@@ -200,7 +200,7 @@ class SetReconciler {
       why: (server) => whyNotReady(server, podOf(server), portSetting),
       obstacleOf: (server) => obstacleOf(server, podOf(server), portSetting),
     };
-    const isExempt = (server: GameServer): boolean => endedWithNode(podOf(server));
+    const isExempt = (server: GameServer): boolean => endedWithNode(server, podOf(server));
     const [regular, replacements] = [servers.filter(isRegular), servers.filter(isReplacement)];
     replacementFailures.observe(replacements, now, isExempt);
     const failure = failures.observe(regular, now, isExempt);

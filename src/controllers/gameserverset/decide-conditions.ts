@@ -1,4 +1,5 @@
 import type { GAMESERVERSET_CONDITIONS } from "#api/agones/condition-types.ts";
+import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/predicates.ts";
@@ -57,9 +58,12 @@ interface Verdict<T extends keyof Types> {
 
 const madeAt = ({ metadata }: GameServer, now: number): number => Date.parse(metadata.creationTimestamp ?? "") || now;
 
-/** Servers that are not Ready, in use or being deleted. */
+/** Servers that are not Ready, in use, being deleted or returning to Ready after a match. */
 const starting = (servers: readonly GameServer[]): readonly GameServer[] =>
-  servers.filter((server) => !isBeingDeleted(server) && !isActive(server));
+  servers.filter((server) => !isBeingDeleted(server) && !isActive(server) && !isReturning(server));
+
+const isReturning = ({ metadata, status }: GameServer): boolean =>
+  status?.state === "RequestReady" && metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] !== undefined;
 
 /** Milliseconds until the next starting server counts as stuck; undefined if none will. */
 export function stuckAfter(servers: readonly GameServer[], now: number): number | undefined {

@@ -1,9 +1,9 @@
 /** Servers that a shutdown of their node ended are made again at once: it was no fault of their games. */
 import { expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
-import { PODS } from "#api/core/resources.ts";
+import { NODES, PODS } from "#api/core/resources.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
-import { settled, withFleet } from "#tests/world/arena.ts";
+import { inState, settled, withFleet } from "#tests/world/arena.ts";
 import { fleetOf } from "#tests/world/changes.ts";
 
 test.for([
@@ -31,3 +31,12 @@ test.for([
     expect(servers.map(({ status }) => status?.state)).toEqual(["Ready", "Ready"]);
   },
 );
+
+test("new servers on a node that is deleted are not failed starts", async () => {
+  const world = await withFleet(fleetOf("arena", 2));
+  await world.nodes.add("node-2");
+  await world.api.client.delete(NODES, "", "node-1");
+  await world.pass(3000);
+  expect(world.recorder.events.map(({ reason }) => reason)).not.toContain("BackOff");
+  expect(inState(await world.servers(), "Ready").map(({ status }) => status?.nodeName)).toEqual(["node-2", "node-2"]);
+});

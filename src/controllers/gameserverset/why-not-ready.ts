@@ -1,3 +1,4 @@
+import { END_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { needsHostPort } from "#api/agones/port-policy.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
@@ -13,8 +14,9 @@ export function obstacleOf(server: GameServer, pod: Pod | undefined, portSetting
   return message === undefined ? undefined : { reason: "ContainersWaiting", message };
 }
 
-/** True if a graceful node shutdown terminated the Pod, which is not a failure of the game. */
-export const endedWithNode = (pod: Pod | undefined): boolean => pod?.status?.reason === "Terminated";
+/** True if the server's node was lost or shut down, which is not a failure of the game. */
+export const endedWithNode = ({ metadata }: GameServer, pod: Pod | undefined): boolean =>
+  pod?.status?.reason === "Terminated" || metadata.annotations?.[END_REASON_ANNOTATION] === "NodeLost";
 
 /** The kubelet's waiting reasons that need user action. */
 const CANNOT_BE_MADE: ReadonlySet<string> = new Set([
