@@ -9,6 +9,7 @@ namespace Agones
     /// <summary>
     /// The game server lifecycle. Call it from the main thread, where all callbacks also run.
     /// A failed call raises <see cref="Failed"/> and returns false, zero, null or an empty list.
+    /// Once it has started, its health pings, watches and calls work until the game quits, even if it is destroyed.
     /// </summary>
     public class AgonesSdk : MonoBehaviour
     {
@@ -22,6 +23,7 @@ namespace Agones
 
         private readonly ConcurrentQueue<Action> mainThread = new ConcurrentQueue<Action>();
         private AgonesSDK core;
+        private bool isRunning;
         private float sincePing;
         private Task ping = Task.CompletedTask;
         private Task shutdown = Task.CompletedTask;
@@ -36,6 +38,7 @@ namespace Agones
         {
             get
             {
+                StartRunning();
                 core ??= new AgonesSDK { OnError = error => mainThread.Enqueue(() => Report(error)) };
                 core.RequestTimeoutSec = requestTimeoutSecond;
                 return core;
@@ -84,7 +87,14 @@ namespace Agones
             return subscription;
         }
 
-        protected virtual void Update()
+        // A subclass can hide Start or Update, so both start the pings, as does the first call.
+        private void Start() => StartRunning();
+
+        protected virtual void Update() => StartRunning();
+
+        protected virtual void OnDestroy() => WaitForShutdown();
+
+        internal void RunFrame()
         {
             // Ping from the game loop, so that a hung game becomes unhealthy. Unscaled time advances during a pause.
             sincePing += Time.unscaledDeltaTime;
@@ -96,11 +106,27 @@ namespace Agones
             RunCallbacks();
         }
 
-        protected virtual void OnDestroy()
+        /// <summary>Ends all calls and watches, which would outlive play mode in the editor.</summary>
+        internal void CloseClient()
         {
-            // A game that calls Shutdown from OnApplicationQuit cannot await it.
-            shutdown.Wait(TimeSpan.FromSeconds(3));
+            WaitForShutdown();
             core?.Dispose();
+            // An object that is destroyed later can still call Shutdown, with a new client.
+            core = null;
+        }
+
+        private void StartRunning()
+        {
+            if (isRunning || !Application.isPlaying) return;
+            isRunning = true;
+            AgonesRunner.Add(this);
+        }
+
+        // A game that calls Shutdown while it quits cannot await it.
+        private void WaitForShutdown()
+        {
+            shutdown.Wait(TimeSpan.FromSeconds(3));
+            shutdown = Task.CompletedTask;
         }
 
         private protected async Task<bool> Succeeds(Task call)
