@@ -75,6 +75,7 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
       },
       nodeSdkHost: nodeSdk?.current,
       serviceAccount: config.sdkServiceAccount,
+      recordOutput: config.recordOutput,
     },
     limits: {
       maxCreations: config.maxGameServerCreationsPerBatch,
@@ -90,9 +91,9 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
   const observers: Runnable[] = [];
   if (metrics) {
     const { stateMetrics } = await import("#controllers/metrics/state-metrics.ts");
-    const { informers, autoscalers } = wired;
+    const { informers, autoscalers, endings } = wired;
     observers.push(
-      stateMetrics(metrics.registry, { ...informers, autoscalers, taints: nodeTaints(config), gates, clock }),
+      stateMetrics(metrics.registry, { ...informers, autoscalers, endings, taints: nodeTaints(config), gates, clock }),
     );
   }
   watchWorkers(health, wired.controllers);

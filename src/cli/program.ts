@@ -73,6 +73,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     rollout: async () => (await import("./commands/rollout.ts")).addRollout,
     allocate: async () => (await import("./commands/allocate.ts")).addAllocate,
     logs: async () => (await import("./commands/logs.ts")).addLogs,
+    why: async () => (await import("./commands/why.ts")).addWhy,
     "pause-health": async () => (await import("./commands/pause-health.ts")).addPauseHealth,
     images: async () => (await import("./commands/images.ts")).addImages,
   },

@@ -7,6 +7,8 @@ import { createClaimController } from "#controllers/allocation/claim-controller.
 import { createExpirySweeper } from "#controllers/allocation/expiry-sweeper.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
+import { EndingObserver } from "#controllers/endings/observer.ts";
+import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
 import { createFleetAutoscalerController, hasAutoscaler } from "#controllers/fleetautoscaler/controller.ts";
@@ -16,6 +18,7 @@ import { createGameServerControllers } from "#controllers/gameserver/controller.
 import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
 import { createGameServerSetController, type GameServerSetLimits } from "#controllers/gameserverset/controller.ts";
 import { type ControllerInformers, createControllerInformers } from "#controllers/informers.ts";
+import { createLifetimeController } from "#controllers/lifetime/controller.ts";
 import type { Client } from "#kube/client.ts";
 import type { Controller } from "#kube/runtime/controller.ts";
 import { createEventRecorder, type EventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -55,6 +58,7 @@ export interface WiredControllers {
   readonly informers: ControllerInformers;
   readonly autoscalers: Informer<FleetAutoscaler>;
   readonly nodeCounts: NodeCounts;
+  readonly endings: EndingObserver;
   /** A recorder that runs with the controllers. */
   readonly recorderFor: (component: string) => EventRecorder;
   readonly controllers: readonly Controller[];
@@ -115,6 +119,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     createDrainController({ ...shared, taints, consolidator }),
     createHistoryController({ ...shared, recorder: fleetRecorder }),
     createClaimController({ ...shared, recorder: recorderFor("claim-controller") }),
+    createLifetimeController({ ...shared, recorder: recorderFor("lifetime-controller") }),
     createFleetAutoscalerController({
       ...shared,
       autoscalers,
@@ -123,8 +128,12 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       recorder: recorderFor("fleetautoscaler-controller"),
     }),
   ];
+  const endings = new EndingObserver(shared);
+  const records = new RecordKeeper({ ...shared, recordOutput: options.pod.recordOutput });
+  endings.onEnding((ended) => records.add(ended));
   return {
     informers,
+    endings,
     autoscalers,
     nodeCounts,
     recorderFor,
@@ -132,7 +141,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     groups: [
       [...Object.values(informers), autoscalers],
       recorders,
-      [...controllers, createExpirySweeper(shared), ...(consolidator ? [consolidator] : [])],
+      [endings, records, ...controllers, createExpirySweeper(shared), ...(consolidator ? [consolidator] : [])],
     ],
   };
 }

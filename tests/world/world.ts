@@ -11,6 +11,9 @@ import type { ResourceType } from "#api/meta/resource-type.ts";
 import { createScheduler } from "#cluster/scheduler/scheduler.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
+import { type EndedServer, EndingObserver } from "#controllers/endings/observer.ts";
+import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
+import { createLifetimeController } from "#controllers/lifetime/controller.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
 import { createFleetAutoscalerController, hasAutoscaler } from "#controllers/fleetautoscaler/controller.ts";
@@ -41,6 +44,8 @@ export interface WorldOptions {
   readonly gates?: FeatureGates;
   readonly ports?: { readonly min: number; readonly max: number };
   readonly log?: Logger;
+  /** Report ended servers and keep records. */
+  readonly endings?: boolean;
   readonly consolidateAfterMs?: number;
   readonly creationMetrics?: CreationMetrics;
 }
@@ -55,6 +60,7 @@ export class World {
   readonly api: EmbeddedTestApi;
   readonly nodes: Nodes;
   readonly recorder = new FakeEventRecorder();
+  readonly ended: EndedServer[] = [];
   readonly gates: FeatureGates;
   readonly #options: WorldOptions;
   readonly #random: () => number;
@@ -92,7 +98,15 @@ export class World {
     const pod = { gates, version: "0.0.0", sidecar: { image: "sdk", requestsRateLimit: "500ms" } };
     const idleMs = this.#options.consolidateAfterMs;
     const consolidator = idleMs ? new Consolidator({ ...shared, idleMs, nodeCounts, pod }) : undefined;
+    const endings = new EndingObserver(shared);
+    const records = new RecordKeeper(shared);
+    endings.onEnding((ended) => {
+      this.ended.push(ended);
+      records.add(ended);
+    });
     const controllers = [
+      ...(this.#options.endings ? [endings, records] : []),
+      createLifetimeController(shared),
       ...(consolidator ? [consolidator] : []),
       createDrainController({ ...shared, consolidator }),
       ...createGameServerControllers({ ...shared, ports, pod: { ...pod, vacatedNode: () => consolidator?.node } }),

@@ -22,6 +22,8 @@ stadion:
     priorityClassName: ""
     nodeSelector: {}
     tolerations: [{operator: Exists}]
+  # Keep a failed game's last output in its Pod's status and its GameServerRecord. See docs/guides/ended-servers.md.
+  recordOutput: true
   # See docs/guides/nodes.md.
   nodes:
     # Keys of taints that mean a node will be removed once its Pods have ended.

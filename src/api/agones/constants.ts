@@ -45,5 +45,7 @@ export const DRAIN_DEADLINE_ANNOTATION = "stadion.dev/drain-deadline";
 export const REPLACE_ANNOTATION = "stadion.dev/replace";
 /** On a server that a set started as such a replacement: the name of the marked server. */
 export const REPLACES_ANNOTATION = "stadion.dev/replaces";
+/** Added by the write that moves a server to Error: the cause. */
+export const ERROR_MESSAGE_ANNOTATION = "stadion.dev/error-message";
 /** Added by the write with which Stadion ends a server: the reason. */
 export const END_REASON_ANNOTATION = "stadion.dev/end-reason";

@@ -120,6 +120,22 @@ export const Eviction = Type.Object(
 );
 export type Eviction = Readonly<Static<typeof Eviction>>;
 
+/** A limit from one second to one year. */
+const limit = (description: string) => Type.Optional(Int32({ minimum: 1, maximum: 31_536_000, description }));
+
+const Lifetime = Type.Object(
+  {
+    maxStartingSeconds: limit("Ends a server whose game has not called Ready this long after its creation."),
+    maxReadySeconds: limit(
+      "Replaces a server that has been idle this long, plus up to 10% jitter. In a Fleet, it stays until its replacement is Ready.",
+    ),
+    maxAllocatedSeconds: limit(
+      "Shuts down a server this long after it changed to Allocated. The game is warned first through stadion.dev/drain-deadline.",
+    ),
+  },
+  { description: "Limits on the time that the server spends in each state. There are none unless they are set." },
+);
+
 const immutableReplicas = Int32({
   minimum: 1,
   maximum: 1,
@@ -161,6 +177,7 @@ export const GameServerSpec = Type.Object({
   counters: Type.Optional(countersOf("The initial counters, by name.")),
   lists: Type.Optional(listsOf("The initial lists, by name.")),
   eviction: Type.Optional(Eviction),
+  lifetime: Type.Optional(Lifetime),
   immutableReplicas: Type.Optional(immutableReplicas),
   template: PodTemplate,
 });

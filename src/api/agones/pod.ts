@@ -42,6 +42,8 @@ export interface PodOptions {
    * `agones-sdk`.
    */
   readonly serviceAccount?: string;
+  /** Whether the kubelet copies a failed game's last output into the Pod's status. Default true. */
+  readonly recordOutput?: boolean;
   /** Default `generic`. */
   readonly product?: CloudProduct;
 }
@@ -58,6 +60,7 @@ export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
   const vacated = options.vacatedNode?.();
   const steps: readonly Step[] = [
     ...(nodeSdkHost ? nodeSdkSteps(nodeSdkHost, options) : sidecarSteps(gameServer, options)),
+    (pod) => (options.recordOutput === false ? pod : reportLastOutput(pod, spec.container)),
     (pod) => (options.gates.SidecarContainers ? { ...pod, restartPolicy: pod.restartPolicy || "Never" } : pod),
     (pod) => (spec.scheduling === "Packed" ? attractToGameServers(pod) : pod),
     (pod) => (vacated ? avoidNode(pod, vacated) : pod),
@@ -178,6 +181,16 @@ function addSidecar(pod: PodSpec, sidecar: Container, { SidecarContainers }: Fea
   if (!SidecarContainers) return { ...pod, containers: [sidecar, ...pod.containers] };
   return { ...pod, initContainers: [sidecar, ...(pod.initContainers ?? [])] };
 }
+
+/** Set on the Pod and not as a default of the template, which would change the template's hash. */
+const reportLastOutput = (pod: PodSpec, game: string | undefined): PodSpec => ({
+  ...pod,
+  containers: pod.containers.map((each) =>
+    each.name === game && !each.terminationMessagePolicy
+      ? { ...each, terminationMessagePolicy: "FallbackToLogsOnError" }
+      : each,
+  ),
+});
 
 /** Packed: prefers nodes that already run game servers. */
 function attractToGameServers(pod: PodSpec): PodSpec {

@@ -7,9 +7,9 @@ import { LAST_ALLOCATED_ANNOTATION } from "./constants.ts";
 import type { GameServer } from "./gameserver.ts";
 
 /** Set when an Allocated server is allocated again, which moves `agones.dev/last-allocated`. */
-export const MATCH_START_ANNOTATION = "stadion.dev/match-start";
+const MATCH_START_ANNOTATION = "stadion.dev/match-start";
 /** Set when a server becomes Ready after a match, or with `maxReadySeconds`. */
-export const READY_SINCE_ANNOTATION = "stadion.dev/ready-since";
+const READY_SINCE_ANNOTATION = "stadion.dev/ready-since";
 
 const lastAllocated = ({ metadata }: GameServer): string => metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "";
 
@@ -37,3 +37,8 @@ export function allocationTimes(server: GameServer | undefined, time: number): R
     ...(start && { [MATCH_START_ANNOTATION]: `${new Date(start).toISOString()}/${stamp}` }),
   };
 }
+
+/** The annotation for a change of `server` to Ready at `time`. */
+export const readyTime = (server: GameServer, time: number): Record<string, string> => ({
+  [READY_SINCE_ANNOTATION]: `${new Date(time).toISOString()}/${lastAllocated(server)}`,
+});

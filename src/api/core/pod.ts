@@ -86,6 +86,7 @@ export interface Container {
   readonly readinessProbe?: Probe;
   readonly startupProbe?: Probe;
   readonly lifecycle?: { readonly postStart?: LifecycleHandler; readonly preStop?: LifecycleHandler };
+  readonly terminationMessagePolicy?: "File" | "FallbackToLogsOnError";
   readonly stdin?: boolean;
   readonly tty?: boolean;
   readonly volumeMounts?: readonly VolumeMount[];

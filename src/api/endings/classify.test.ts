@@ -71,6 +71,7 @@ test.each<[string, GameServerState | undefined, GameServer, Pod | undefined, str
   ["a drain", "Ready", server("Unhealthy"), pod(removedBy("EvictionByEvictionAPI"), deleted), "Drained"],
   ["preemption", "Ready", server("Unhealthy"), pod(removedBy("PreemptionByScheduler"), deleted), "Preempted"],
   ["a tainted node", "Ready", server("Unhealthy"), pod(removedBy("DeletionByTaintManager"), deleted), "NodeLost"],
+  ["a reboot", "Allocated", server("Unhealthy"), pod(exited(255, "Unknown")), "NodeLost"],
   ["a scale-down", "Scheduled", server("Shutdown", because("ScaledDown")), pod(), "ScaledDown"],
   ["an unknown stored reason", "Ready", server("Shutdown", because("constructor")), pod(), "Completed"],
   ["a deletion", "Allocated", server("Allocated", deleted), pod(), "Deleted"],

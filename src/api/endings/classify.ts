@@ -41,6 +41,14 @@ export function classifyEnding(before: GameServer | undefined, after: GameServer
     : "Completed";
 }
 
+/** Corrects a reason with the Pod's final status. A game may shut down or fall silent before the kubelet reports why. */
+export function reviseReason(reason: EndReason, server: GameServer, pod: Pod | undefined): EndReason {
+  if (reason !== "Completed" && reason !== "HealthTimeout" && reason !== "NeverReady") return reason;
+  if (pod?.status?.reason === "Evicted") return "Evicted";
+  const isOutOfMemory = reason !== "Completed" && gameExit(server, pod)?.reason === "OOMKilled";
+  return DISRUPTIONS.get(pod?.status?.reason) ?? (isOutOfMemory ? "OutOfMemory" : reason);
+}
+
 /** True until the game calls Ready for the first time. */
 export const isStarting = (server: GameServer): boolean =>
   isBeforeReady(server) && server.status?.state !== "RequestReady";
@@ -72,6 +80,10 @@ function disruption(server: GameServer, { pod, node }: Surroundings): EndReason 
   if (isDevelopment(server)) return undefined;
   const stated = DISRUPTIONS.get(pod?.status?.reason) ?? DISRUPTIONS.get(disruptionTarget(pod)?.reason);
   if (stated) return stated;
+  // After a reboot the node is Ready again, and the kubelet cannot tell how its containers ended.
+  const exitReason = gameExit(server, pod)?.reason;
+  const isUnexplained = !pod?.status?.reason && !pod?.metadata.deletionTimestamp;
+  if (isUnexplained && (exitReason === "Unknown" || exitReason === "ContainerStatusUnknown")) return "NodeLost";
   const address = server.status?.address;
   if (address && isLost(node, address)) return "NodeLost";
   if (pod && !pod.metadata.deletionTimestamp) return undefined;

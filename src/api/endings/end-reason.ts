@@ -48,3 +48,9 @@ export function storedEndReason({ metadata }: GameServer): EndReason | undefined
   const value = metadata.annotations?.[END_REASON_ANNOTATION] ?? "";
   return Object.hasOwn(END_REASONS, value) ? (value as EndReason) : undefined;
 }
+
+/** The update with which Stadion ends a server. */
+export function endedBy(server: GameServer, state: "Shutdown" | "Unhealthy", endReason: EndReason): GameServer {
+  const annotations = { ...server.metadata.annotations, [END_REASON_ANNOTATION]: endReason };
+  return { ...server, metadata: { ...server.metadata, annotations }, status: { ...server.status, state } };
+}

@@ -28,6 +28,10 @@ export const gamePodSettings = {
     help: "the minimum time between two GameServer updates by an SDK server",
   }),
   "always-pull-sidecar": boolean({ default: false, help: "always pull the SDK server image" }),
+  "record-output": boolean({
+    default: true,
+    help: "copy a failed game's last output into its Pod's status and its GameServerRecord",
+  }),
   "sdk-service-account": text({
     default: "agones-sdk",
     help: "the service account for Pods whose template does not set one",

@@ -9,6 +9,7 @@ import {
   pendingClaim,
 } from "#api/allocation/claim.ts";
 import { ALLOCATIONKEYS, RECLAIMED_ANNOTATION } from "#api/allocation/coordination.ts";
+import { endedBy } from "#api/endings/end-reason.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { isForbidden, isRejected, unlessGone } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
@@ -146,9 +147,7 @@ class ClaimReconciler {
   async #shutDown({ server, start, deadline }: Tracked): Promise<void> {
     const { client, recorder } = this.#options;
     await this.#markKey(server);
-    const stored = await this.#call(
-      client.update(GAMESERVERS, { ...server, status: { ...server.status, state: "Shutdown" } }),
-    );
+    const stored = await this.#call(client.update(GAMESERVERS, endedBy(server, "Shutdown", "ClaimTimeout")));
     if (stored)
       recorder.event(
         stored,

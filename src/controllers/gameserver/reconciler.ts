@@ -1,6 +1,11 @@
 import { generic } from "#api/agones/cloud-product/generic.ts";
-import { ERRORED_AT_ANNOTATION, READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
+import {
+  ERROR_MESSAGE_ANNOTATION,
+  ERRORED_AT_ANNOTATION,
+  READY_CONTAINER_ID_ANNOTATION,
+} from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
+import { withReadyStamp } from "#api/agones/lifetime.ts";
 import { buildPod, type PodOptions } from "#api/agones/pod.ts";
 import { PodBuildError } from "#api/agones/pod-build-error.ts";
 import { withStaticPortsExpanded } from "#api/agones/port-policy.ts";
@@ -105,7 +110,7 @@ export class GameServerReconciler {
         case "deleteGameServer":
           return this.#deleteGameServer(gameServer);
         case "write":
-          gameServer = await this.#write(step.gameServer, step.notes);
+          gameServer = await this.#write(withReadyStamp(step.gameServer, clock.now()), step.notes);
           break;
         case "allocatePorts":
           gameServer = await this.#allocatePorts(gameServer);
@@ -202,7 +207,11 @@ export class GameServerReconciler {
 
   async #moveToError(gameServer: GameServer, cause: string): Promise<GameServer | undefined> {
     const { clock } = this.#options;
-    const annotations = { ...gameServer.metadata.annotations, [ERRORED_AT_ANNOTATION]: rfc3339(clock.now()) };
+    const annotations = {
+      ...gameServer.metadata.annotations,
+      [ERRORED_AT_ANNOTATION]: rfc3339(clock.now()),
+      [ERROR_MESSAGE_ANNOTATION]: cause.slice(0, 512),
+    };
     const failed = withState({ ...gameServer, metadata: { ...gameServer.metadata, annotations } }, "Error");
     return this.#write(failed, [{ type: "Warning", reason: "Error", message: cause }]);
   }

@@ -2,6 +2,7 @@ import { END_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { needsHostPort } from "#api/agones/port-policy.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
+import { storedEndReason } from "#api/endings/end-reason.ts";
 import { failureOf } from "../gameserver/decide-health.ts";
 import { morePorts } from "../more-ports.ts";
 import type { Obstacle } from "./decide-conditions.ts";
@@ -77,6 +78,8 @@ const unschedulableOf = (pod: Pod | undefined): PodCondition | undefined =>
 export function whyNotReady(server: GameServer, pod: Pod | undefined, portSetting?: string): string {
   const { status } = server;
   const state = status?.state ?? "new";
+  if (storedEndReason(server) === "MaxStartingSeconds")
+    return heldUpBy(pod) ?? "the game did not call the SDK's Ready() within lifetime.maxStartingSeconds";
   if (pod?.status?.message) return pod.status.message;
   const failure = pod?.status?.containerStatuses?.map(failureOf).find((each) => each !== undefined);
   if (failure) return failure;

@@ -13,6 +13,7 @@ import { decideRevision } from "../fleet/decide-revision.ts";
 import { BY_OWNER } from "../informers.ts";
 import { bufferLimitSamples, bufferSizeSamples, statusSamples } from "./autoscaler-samples.ts";
 import { drainMetrics } from "./drain-metrics.ts";
+import { type EndingMetricsSources, endingMetrics } from "./ending-metrics.ts";
 import { aggregateSamples, replicaSamples, rolloutSamples } from "./fleet-samples.ts";
 import { fleetOf, GameServerCounts, nodeSamples, playerSamples, serversPerNode } from "./game-server-samples.ts";
 import { rolloutMetrics } from "./rollout-metrics.ts";
@@ -21,7 +22,7 @@ import { StateDurations } from "./state-durations.ts";
 
 /** Import this module lazily: its metrics library takes about 100 ms to load. */
 
-export interface StateMetricsSources {
+export interface StateMetricsSources extends EndingMetricsSources {
   readonly gameServers: Informer<GameServer>;
   readonly gameServerSets: Informer<GameServerSet>;
   readonly fleets: Informer<Fleet>;
@@ -67,6 +68,7 @@ export function stateMetrics(registry: Registry, sources: StateMetricsSources): 
   drainMetrics(registry, sources);
   countTransitions(registry, gameServers, sources.clock);
   countAllocations(registry, sources);
+  endingMetrics(registry, sources);
   return nodeSampler(registry, sources);
 }
 

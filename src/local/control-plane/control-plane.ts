@@ -93,6 +93,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
   const state = stateMetrics(registry, {
     ...controllers.informers,
     autoscalers: controllers.autoscalers,
+    endings: controllers.endings,
     gates,
     clock,
   });

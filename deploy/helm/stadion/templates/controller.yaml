@@ -27,6 +27,9 @@ env:
   {{- with (.Values.stadion.nodes | default dict).consolidateAfter }}
   CONSOLIDATE_AFTER: {{ . }}
   {{- end }}
+  {{- if eq (toString .Values.stadion.recordOutput) "false" }}
+  RECORD_OUTPUT: false
+  {{- end }}
   NUM_WORKERS: {{ $values.numWorkers }}
   MAX_CREATION_PARALLELISM: {{ $values.maxCreationParallelism }}
   MAX_DELETION_PARALLELISM: {{ $values.maxDeletionParallelism }}

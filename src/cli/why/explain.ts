@@ -1,0 +1,151 @@
+/** Gathers what the cluster knows about a game server or a fleet. The results are the JSON output of `stadion why`. */
+import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
+import { drainWarning } from "#api/agones/drain.ts";
+import type { GameServer } from "#api/agones/gameserver.ts";
+import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { matchStart } from "#api/agones/state-times.ts";
+import type { Pod } from "#api/core/pod.ts";
+import { EVENTS, PODS } from "#api/core/resources.ts";
+import { hasEnded, isStarting } from "#api/endings/classify.ts";
+import { END_REASONS, isFailure, storedEndReason } from "#api/endings/end-reason.ts";
+import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
+import { isForbidden, isNotFound, unlessGone } from "#api/meta/status.ts";
+import type { Reader } from "#kube/client.ts";
+import { ADVICE } from "./advice.ts";
+
+export interface TimelineEntry {
+  readonly time: string;
+  readonly message: string;
+}
+
+interface Explanation {
+  readonly name: string;
+  readonly namespace: string;
+  readonly summary: string;
+  readonly advice?: string | undefined;
+}
+
+export interface ServerExplanation extends Explanation {
+  readonly kind: "GameServer";
+  /** Absent once the server has been deleted. */
+  readonly state?: string | undefined;
+  readonly timeline: readonly TimelineEntry[];
+  readonly ending?: Ending | undefined;
+}
+
+export interface FleetExplanation extends Explanation {
+  readonly kind: "Fleet";
+  readonly problems: readonly string[];
+  /** Failures during a match first, then the newest first. */
+  readonly failures: readonly Ending[];
+}
+
+export interface Source {
+  readonly client: Reader;
+  readonly namespace: string;
+  /** Reports evidence that could not be read. */
+  readonly warn: (message: string) => void;
+}
+
+/** Undefined if there is no trace of the server. */
+export async function explainServer(source: Source, name: string): Promise<ServerExplanation | undefined> {
+  const { client, namespace } = source;
+  const [server, endings, events] = await Promise.all([
+    unlessGone(client.get(GAMESERVERS, namespace, name)),
+    recordedEndings(source, `${GAMESERVER_LABEL}=${name}`),
+    optional(source, "events", client.list(EVENTS, { namespace, fieldSelector: `involvedObject.name=${name}` })),
+  ]);
+  // A name can be used again.
+  const ending = endings.find(({ gameServerUID }) => !server || gameServerUID === server.metadata.uid);
+  const uid = server?.metadata.uid ?? ending?.gameServerUID;
+  const fromEvents = events
+    .filter(({ involvedObject }) => involvedObject.kind === "GameServer" && (!uid || involvedObject.uid === uid))
+    .flatMap(({ lastTimestamp, reason, message }) => entry(lastTimestamp, `${reason}: ${message}`));
+  if (!server && !ending && fromEvents.length === 0) return undefined;
+  const started = server?.status?.state === "Allocated" && matchStart(server);
+  const timeline = [
+    ...entry(server?.metadata.creationTimestamp ?? ending?.createdAt, "Created"),
+    ...fromEvents,
+    ...entry(started ? new Date(started).toISOString() : ending?.matchStartedAt, "Match started"),
+    ...entry(ending?.endedAt, `Ended: ${ending?.reason}`),
+  ].sort((a, b) => Math.floor(Date.parse(a.time) / 1000) - Math.floor(Date.parse(b.time) / 1000));
+  const known = { kind: "GameServer", name, namespace, state: server?.status?.state, timeline } as const;
+  if (ending) return { ...known, summary: describeCause(ending), advice: ADVICE[ending.reason], ending };
+  if (!server) return { ...known, summary: "It has ended without a record: normally, or its record was dropped" };
+  const fieldSelector = `metadata.name=${name}`;
+  const [pod] = isStarting(server) ? await optional(source, "Pods", client.list(PODS, { namespace, fieldSelector })) : [];
+  return { ...known, ...describeServer(server, pod) };
+}
+
+/** Undefined if the fleet neither exists nor has records. */
+export async function explainFleet(source: Source, name: string): Promise<FleetExplanation | undefined> {
+  const { client, namespace } = source;
+  const [fleet, endings] = await Promise.all([
+    unlessGone(client.get(FLEETS, namespace, name)),
+    recordedEndings(source, `${FLEET_LABEL}=${name}`),
+  ]);
+  if (!fleet && endings.length === 0) return undefined;
+  const { readyReplicas = 0, allocatedReplicas = 0, conditions = [] } = fleet?.status ?? {};
+  const problems = conditions
+    .filter(({ type, status }) => status === (type === "Available" || type === "Progressing" ? "False" : "True"))
+    .map(({ reason, message }) => `${reason}: ${message}`);
+  const failures = endings.toSorted((a, b) => Number(b.inMatch) - Number(a.inMatch));
+  const summary = fleet
+    ? `${readyReplicas} Ready and ${allocatedReplicas} Allocated of ${fleet.spec.replicas ?? 0} desired`
+    : "The fleet has been deleted";
+  const advice = failures[0] && ADVICE[failures[0].reason];
+  return { kind: "Fleet", name, namespace, summary, problems, failures, advice };
+}
+
+export function describeCause({ reason, inMatch, exitCode, signal }: Ending): string {
+  // A newer controller may know more reasons.
+  const summary = Object.hasOwn(END_REASONS, reason) ? END_REASONS[reason].summary : reason;
+  const exit = exitCode === undefined ? "" : ` (exit code ${exitCode}${signal ? `, ${signal}` : ""})`;
+  return `${summary}${inMatch && reason !== "MaxAllocatedSeconds" ? " during a match" : ""}${exit}`;
+}
+
+function describeServer(server: GameServer, pod: Pod | undefined): Pick<Explanation, "summary" | "advice"> {
+  const { state = "new", nodeName } = server.status ?? {};
+  if (hasEnded(server)) {
+    const reason = storedEndReason(server);
+    if (reason) return { summary: END_REASONS[reason].summary, advice: isFailure(reason) ? ADVICE[reason] : undefined };
+    const ending = state === "Unhealthy" ? "It has failed and has no record yet" : "It is shutting down";
+    return { summary: server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION] ?? ending };
+  }
+  if (isStarting(server)) return { summary: `It is ${state}: ${describeStart(pod)}` };
+  const warning = drainWarning(server);
+  const deadline = warning?.deadline ? ` by ${new Date(warning.deadline).toISOString()}` : "";
+  const warned = warning ? `, and has been asked to finish${deadline} (${warning.reason})` : "";
+  return { summary: `It is ${state}${nodeName ? ` on ${nodeName}` : ""}${warned}` };
+}
+
+function describeStart(pod: Pod | undefined): string {
+  if (!pod) return "no Pod was found";
+  const { conditions, initContainerStatuses = [], containerStatuses = [], phase } = pod.status ?? {};
+  const unschedulable = conditions?.find(({ reason }) => reason === "Unschedulable");
+  if (unschedulable) return `its Pod is unschedulable: ${unschedulable.message}`;
+  const blocked = [...initContainerStatuses, ...containerStatuses].find(({ state }) => state?.waiting?.reason);
+  const { reason, message } = blocked?.state?.waiting ?? {};
+  if (blocked) return `container ${blocked.name} is waiting: ${reason}${message ? `: ${message}` : ""}`;
+  return phase === "Running" ? "the game is running but has not called Ready()" : `its Pod is ${phase ?? "new"}`;
+}
+
+const entry = (time: string | null | undefined, message: string): TimelineEntry[] => (time ? [{ time, message }] : []);
+
+/** Newest first. */
+async function recordedEndings(source: Source, labelSelector: string): Promise<Ending[]> {
+  const { client, namespace } = source;
+  const records = await optional(source, "GameServerRecords", client.list(GAMESERVERRECORDS, { namespace, labelSelector }));
+  return records.map(({ spec }) => spec).sort((a, b) => Date.parse(b.endedAt) - Date.parse(a.endedAt));
+}
+
+/** A missing CRD or permission leaves the rest of the explanation intact. */
+async function optional<T>({ warn }: Source, what: string, list: Promise<{ items: readonly T[] }>): Promise<readonly T[]> {
+  try {
+    return (await list).items;
+  } catch (error) {
+    if (!isForbidden(error) && !isNotFound(error)) throw error;
+    warn(`cannot read ${what}: ${isForbidden(error) ? "permission denied" : "the CRD is not installed"}`);
+    return [];
+  }
+}

@@ -1,0 +1,114 @@
+/** Collects the facts about an ended server. */
+import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet.ts";
+import type { GameServer } from "#api/agones/gameserver.ts";
+import { matchStart, readySince } from "#api/agones/state-times.ts";
+import { templateHash } from "#api/agones/template-hash.ts";
+import type { Pod } from "#api/core/pod.ts";
+import { disruptionTarget } from "#api/endings/classify.ts";
+import { type EndReason, isFailure } from "#api/endings/end-reason.ts";
+import { type GameExit, gameExit, signalOf } from "#api/endings/game-exit.ts";
+import type { Ending } from "#api/endings/record.ts";
+import { obstacleOf } from "../gameserverset/why-not-ready.ts";
+
+const MAX_MESSAGE_LENGTH = 512;
+/** Of all keys and values together. */
+const MAX_LABELS_LENGTH = 2048;
+/** The kubelet's limit for a termination message. */
+const MAX_OUTPUT_BYTES = 4096;
+
+export interface EndingSnapshot {
+  readonly reason: EndReason;
+  /** The last version before the server ended, if it was seen. */
+  readonly before: GameServer | undefined;
+  readonly server: GameServer;
+  readonly pod: Pod | undefined;
+  readonly set: GameServerSet | undefined;
+  readonly fleet: Fleet | undefined;
+  readonly stateSeconds: Ending["stateSeconds"];
+  /** Milliseconds since the epoch. */
+  readonly now: number;
+}
+
+/** Everything that is known at the moment a server ends. Its exit often follows later. */
+export function describeEnding(snapshot: EndingSnapshot): Ending {
+  const { reason, before, server, pod, set, fleet, now } = snapshot;
+  const { name = "", uid = "", labels, creationTimestamp } = server.metadata;
+  const started = matchStart(server);
+  const inMatch = before ? before.status?.state === "Allocated" : wasInMatch(server);
+  // A game that exited while no controller was running ended before this was noticed.
+  const exited = Date.parse(gameExit(server, pod)?.finishedAt ?? "");
+  const endedAt = now - exited > 5000 && exited > 0 ? exited : now;
+  const matchSeconds = inMatch && started ? { allocated: Math.max(0, Math.round((endedAt - started) / 1000)) } : {};
+  return {
+    gameServerName: name,
+    gameServerUID: uid,
+    fleetName: labels?.[FLEET_LABEL] || undefined,
+    gameServerSetName: labels?.[GAMESERVERSET_LABEL],
+    revision: set && revisionOf(set, fleet),
+    templateHash: set && hashOf(set),
+    nodeName: server.status?.nodeName || pod?.spec.nodeName,
+    reason,
+    message: isFailure(reason) ? messageOf(server, pod) : undefined,
+    inMatch,
+    lastState: before?.status?.state,
+    createdAt: creationTimestamp ?? undefined,
+    matchStartedAt: inMatch && started ? new Date(started).toISOString() : undefined,
+    endedAt: new Date(endedAt).toISOString(),
+    stateSeconds: { ...snapshot.stateSeconds, ...((!before || endedAt < now) && matchSeconds) },
+    labels: addedLabels(server, set),
+  };
+}
+
+export const describeExit = (exit: GameExit | undefined): Pick<Ending, "exitCode" | "signal"> =>
+  exit ? { exitCode: exit.exitCode, signal: signalOf(exit) } : {};
+
+/** The end of the game's output, unless its container opts out with `terminationMessagePolicy: File`. */
+export function outputOf({ spec }: GameServer, exit: GameExit | undefined): string | undefined {
+  const game = spec.template.spec?.containers?.find(({ name }) => name === spec.container);
+  if (!exit?.message || game?.terminationMessagePolicy === "File") return undefined;
+  // Cutting inside a character leaves replacement characters at the start.
+  return Buffer.from(exit.message)
+    .subarray(-MAX_OUTPUT_BYTES)
+    .toString()
+    .replace(/^\uFFFD+/, "");
+}
+
+/** For a server whose previous state was not seen. */
+const wasInMatch = (server: GameServer): boolean =>
+  server.status?.state === "Allocated" || (matchStart(server) !== undefined && readySince(server) === undefined);
+
+export function messageOf(server: GameServer, pod: Pod | undefined): string | undefined {
+  const message =
+    server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION] ??
+    // Without a reason, the cached message quotes the game's output.
+    (pod?.status?.reason ? pod.status.message : undefined) ??
+    disruptionTarget(pod)?.message ??
+    obstacleOf(server, pod)?.message;
+  return message?.slice(0, MAX_MESSAGE_LENGTH).toWellFormed();
+}
+
+function revisionOf({ metadata: { name } }: GameServerSet, fleet: Fleet | undefined): number | undefined {
+  const rollout = fleet?.status?.rollout;
+  if (rollout?.gameServerSet === name) return rollout?.revision;
+  return rollout?.stableGameServerSet === name ? rollout?.stableRevision : undefined;
+}
+
+const hashes = new WeakMap<GameServerSet, string>();
+
+function hashOf(set: GameServerSet): string {
+  const hash = hashes.get(set) ?? templateHash(set.spec.template);
+  hashes.set(set, hash);
+  return hash;
+}
+
+function addedLabels({ metadata }: GameServer, set: GameServerSet | undefined): Ending["labels"] {
+  const template = set?.spec.template.metadata?.labels;
+  let length = 0;
+  const added = Object.entries(metadata.labels ?? {}).filter(([key, value]) => {
+    if (key === FLEET_LABEL || key === GAMESERVERSET_LABEL || template?.[key] === value) return false;
+    length += key.length + value.length;
+    return length <= MAX_LABELS_LENGTH;
+  });
+  return added.length > 0 ? Object.fromEntries(added) : undefined;
+}

@@ -1,0 +1,94 @@
+import { expect, onTestFinished, test } from "vitest";
+import type { GameServerRecord } from "#api/endings/record.ts";
+import { notFound } from "#api/meta/status.ts";
+import { silentLogger as log } from "#runtime/logger.ts";
+import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { MAX_RECORD_AGE_MS, RECORD_LIMITS } from "./decide-retention.ts";
+import { RecordKeeper } from "./record-keeper.ts";
+
+function start(recordOutput = true) {
+  const clock = new FakeClock();
+  const api = { records: new Map<string, GameServerRecord>(), requests: 0, peak: 0, hasCrd: true };
+  const client = {
+    list: async () => {
+      api.requests++;
+      if (!api.hasCrd) throw notFound("stadion.dev", "gameserverrecords", "");
+      return { metadata: {}, items: [...api.records.values()] };
+    },
+    create: async (_: unknown, record: GameServerRecord) => {
+      api.requests++;
+      api.peak = Math.max(api.peak, api.records.set(record.metadata.name ?? "", record).size);
+    },
+    delete: async (_: unknown, __: string, name: string) => {
+      api.requests++;
+      api.records.delete(name);
+    },
+  };
+  const keeper = new RecordKeeper({ client: client as never, clock, log, recordOutput });
+  const stop = new AbortController();
+  const running = Promise.resolve().then(() => keeper.run(stop.signal));
+  onTestFinished(() => {
+    stop.abort();
+    return running;
+  });
+  const end = (name: string, more = {}) => {
+    const endedAt = new Date(clock.now()).toISOString();
+    const ending = { gameServerName: name, gameServerUID: name, fleetName: "arena", inMatch: false, endedAt };
+    keeper.add({ namespace: "default", output: "secret", ending: { ...ending, reason: "Crashed", ...more } });
+  };
+  const names = () => [...api.records.values()].map(({ spec }) => spec.gameServerName);
+  return { clock, api, end, names };
+}
+
+test("a crash loop of 10,000 servers makes few requests and keeps the crash in a match", async () => {
+  const { clock, api, end, names } = start();
+  end("match", { inMatch: true });
+  for (let server = 0; server < 10_000; server++) {
+    end(`loop-${server}`);
+    if (server % 20 === 19) await clock.advance(1000);
+  }
+  await clock.advance(600_000);
+  expect(names()).toEqual(expect.arrayContaining(["match", "loop-9999"]));
+  expect([api.records.size, api.peak]).toEqual([11, 12]);
+  expect(api.requests).toBeLessThan(80);
+  await clock.advance(MAX_RECORD_AGE_MS);
+  expect(names()).toEqual([]);
+});
+
+test("a flood of failed matches displaces neither another fleet's nor a rarer reason", async () => {
+  const { clock, api, end, names } = start();
+  end("rare", { inMatch: true, reason: "OutOfMemory" });
+  end("quiet", { inMatch: true, fleetName: "quiet" });
+  for (let server = 0; server < 600; server++) {
+    end(`flood-${server}`, { inMatch: true });
+    if (server % 10 === 9) await clock.advance(1000);
+  }
+  expect(api.requests).toBeLessThanOrEqual(1 + 2 * (20 + 60));
+  await clock.advance(120_000);
+  expect(names()).toEqual(expect.arrayContaining(["rare", "quiet"]));
+  expect(api.records.size).toBe(RECORD_LIMITS.inMatch.perFleet + 1);
+});
+
+test("the total is limited across fleets", async () => {
+  const { clock, api, end } = start();
+  for (let fleet = 0; fleet < 220; fleet++) {
+    end(`server-${fleet}`, { fleetName: `fleet-${fleet}` });
+    await clock.advance(1000);
+  }
+  expect(api.records.size).toBe(RECORD_LIMITS.other.total);
+});
+
+test("records wait for a late CRD, normal endings cost nothing, and output can be left out", async () => {
+  const { clock, api, end } = start(false);
+  api.hasCrd = false;
+  end("early");
+  await clock.advance(120_000);
+  api.hasCrd = true;
+  await clock.advance(60_000);
+  expect([...api.records.values()].map(({ spec }) => [spec.gameServerName, spec.output])).toEqual([["early", undefined]]);
+  const { requests } = api;
+  end("done", { reason: "Completed", inMatch: true });
+  end("idle", { reason: "ScaledDown" });
+  await clock.advance(3_600_000);
+  expect(api.requests).toBe(requests);
+});
