@@ -13,7 +13,6 @@ import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
 import { type EndedServer, EndingObserver } from "#controllers/endings/observer.ts";
 import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
-import { createLifetimeController } from "#controllers/lifetime/controller.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
 import { createFleetAutoscalerController, hasAutoscaler } from "#controllers/fleetautoscaler/controller.ts";
@@ -22,6 +21,7 @@ import { createGameServerControllers } from "#controllers/gameserver/controller.
 import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
 import { createGameServerSetController } from "#controllers/gameserverset/controller.ts";
 import { createControllerInformers } from "#controllers/informers.ts";
+import { createLifetimeController } from "#controllers/lifetime/controller.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";

@@ -26,11 +26,20 @@ test("nothing more is in the Pod of the smallest template", () => {
     "affinity containers hostname initContainers restartPolicy serviceAccountName volumes".split(" "),
   );
   expect(Object.keys(built.spec.containers[0] ?? {}).toSorted()).toEqual(
-    "env image livenessProbe name volumeMounts".split(" "),
+    "env image livenessProbe name terminationMessagePolicy volumeMounts".split(" "),
   );
   expect(Object.keys(built.metadata).toSorted()).toEqual(
     "annotations labels name namespace ownerReferences".split(" "),
   );
+});
+
+test("the installation or the template can keep the game's output out of the Pod's status", () => {
+  const options = { gates: featureGates(), version: "1", sidecar };
+  const policyOf = ({ spec }: ReturnType<typeof buildPod>) => spec.containers[0]?.terminationMessagePolicy;
+  const server = stored();
+  const containers = server.spec.template.spec.containers.map((each) => ({ ...each, terminationMessagePolicy: "File" as const }));
+  expect(policyOf(buildPod(server, { ...options, recordOutput: false }))).toBeUndefined();
+  expect(policyOf(buildPod({ ...server, spec: { ...server.spec, template: { spec: { containers } } } }, options))).toBe("File");
 });
 
 describe("no Pod can be built", () => {
@@ -60,7 +69,7 @@ describe("with the node SDK server", () => {
       { name: "AGONES_SDK_GRPC_PORT", value: "9357" },
       { name: "AGONES_SDK_HTTP_PORT", value: "9358" },
     ];
-    expect(spec.containers).toEqual([{ ...optedIn.spec.template.spec?.containers[0], env }]);
+    expect(spec.containers).toEqual([{ ...optedIn.spec.template.spec?.containers[0], env, terminationMessagePolicy: "FallbackToLogsOnError" }]);
   });
 
   test("the sidecar stays unless the server is both installed and requested", () => {

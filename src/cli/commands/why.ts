@@ -44,7 +44,10 @@ async function why(session: Session, word: string, { namespace, output }: WhyOpt
   for (const warning of warnings) session.terminal.err(`Warning: ${warning}`);
   if (!found) {
     const hint = "a server that ended normally leaves only a line in the controller's log";
-    throw new StadionError("Refused", `found no game server, fleet or record ${word} in namespace ${namespace}; ${hint}`);
+    throw new StadionError(
+      "Refused",
+      `found no game server, fleet or record ${word} in namespace ${namespace}; ${hint}`,
+    );
   }
   if (output !== "table") return session.terminal.out(await formatted(found as unknown as JsonValue, output));
   const body = found.kind === "Fleet" ? fleetLines(found) : serverLines(found);
@@ -70,7 +73,9 @@ function factLines({ message, fleetName, revision, nodeName, labels = {}, stateS
       .join(", "),
     Time: times.join(", "),
   };
-  return Object.entries(facts).flatMap(([name, value]) => (value ? [`  ${`${name}:`.padEnd(9)}${oneLine(value)}`] : []));
+  return Object.entries(facts).flatMap(([name, value]) =>
+    value ? [`  ${`${name}:`.padEnd(9)}${oneLine(value)}`] : [],
+  );
 }
 
 function fleetLines({ problems, failures }: FleetExplanation): string[] {

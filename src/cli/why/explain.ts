@@ -73,7 +73,9 @@ export async function explainServer(source: Source, name: string): Promise<Serve
   if (ending) return { ...known, summary: describeCause(ending), advice: ADVICE[ending.reason], ending };
   if (!server) return { ...known, summary: "It has ended without a record: normally, or its record was dropped" };
   const fieldSelector = `metadata.name=${name}`;
-  const [pod] = isStarting(server) ? await optional(source, "Pods", client.list(PODS, { namespace, fieldSelector })) : [];
+  const [pod] = isStarting(server)
+    ? await optional(source, "Pods", client.list(PODS, { namespace, fieldSelector }))
+    : [];
   return { ...known, ...describeServer(server, pod) };
 }
 
@@ -135,12 +137,20 @@ const entry = (time: string | null | undefined, message: string): TimelineEntry[
 /** Newest first. */
 async function recordedEndings(source: Source, labelSelector: string): Promise<Ending[]> {
   const { client, namespace } = source;
-  const records = await optional(source, "GameServerRecords", client.list(GAMESERVERRECORDS, { namespace, labelSelector }));
+  const records = await optional(
+    source,
+    "GameServerRecords",
+    client.list(GAMESERVERRECORDS, { namespace, labelSelector }),
+  );
   return records.map(({ spec }) => spec).sort((a, b) => Date.parse(b.endedAt) - Date.parse(a.endedAt));
 }
 
 /** A missing CRD or permission leaves the rest of the explanation intact. */
-async function optional<T>({ warn }: Source, what: string, list: Promise<{ items: readonly T[] }>): Promise<readonly T[]> {
+async function optional<T>(
+  { warn }: Source,
+  what: string,
+  list: Promise<{ items: readonly T[] }>,
+): Promise<readonly T[]> {
   try {
     return (await list).items;
   } catch (error) {

@@ -85,7 +85,9 @@ test("records wait for a late CRD, normal endings cost nothing, and output can b
   await clock.advance(120_000);
   api.hasCrd = true;
   await clock.advance(60_000);
-  expect([...api.records.values()].map(({ spec }) => [spec.gameServerName, spec.output])).toEqual([["early", undefined]]);
+  expect([...api.records.values()].map(({ spec }) => [spec.gameServerName, spec.output])).toEqual([
+    ["early", undefined],
+  ]);
   const { requests } = api;
   end("done", { reason: "Completed", inMatch: true });
   end("idle", { reason: "ScaledDown" });

@@ -27,7 +27,7 @@ async function allocate(world: World, skewMs = 0) {
       labels: { ...server.metadata.labels, match: "m1" },
       annotations: { ...server.metadata.annotations, ...allocationTimes(server, world.clock.now() + skewMs) },
     },
-    status: { ...server.status, state: "Allocated" },
+    status: { ...server.status, state: "Allocated" as const },
   }));
 }
 

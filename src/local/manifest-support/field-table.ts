@@ -155,7 +155,10 @@ export const CONTAINER_FIELDS: readonly FieldRule[] = [
   ),
   harmless("resources.*.ephemeral-storage", "Disk use is not counted."),
   harmless("imagePullPolicy resizePolicy stdinOnce", "Nothing is pulled, resized or attached."),
-  harmless("terminationMessagePath terminationMessagePolicy", "A failed container's message is the tail of its log. The policy File keeps it out of records."),
+  harmless(
+    "terminationMessagePath terminationMessagePolicy",
+    "A failed container's message is the tail of its log. The policy File keeps it out of records.",
+  ),
   warning(
     "volumeMounts.*",
     "`mountPath` cannot be provided. Use the folder in `$(STADION_VOLUME_<NAME>)`.",

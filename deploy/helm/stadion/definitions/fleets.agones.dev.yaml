@@ -407,6 +407,28 @@ spec:
                                 - Never
                               description: "Always allows eviction; OnUpgrade allows it during node upgrades; Never prevents it. Default: Never."
                           description: Whether the cluster may evict the Pod.
+                        lifetime:
+                          type: object
+                          properties:
+                            maxStartingSeconds:
+                              type: integer
+                              format: int32
+                              minimum: 1
+                              maximum: 31536000
+                              description: Ends a server whose game has not called Ready this long after its creation.
+                            maxReadySeconds:
+                              type: integer
+                              format: int32
+                              minimum: 1
+                              maximum: 31536000
+                              description: Replaces a server that has been idle this long, plus up to 10% jitter. In a Fleet, it stays until its replacement is Ready.
+                            maxAllocatedSeconds:
+                              type: integer
+                              format: int32
+                              minimum: 1
+                              maximum: 31536000
+                              description: Shuts down a server this long after it changed to Allocated. The game is warned first through stadion.dev/drain-deadline.
+                          description: Limits on the time that the server spends in each state. There are none unless they are set.
                         immutableReplicas:
                           type: integer
                           format: int32

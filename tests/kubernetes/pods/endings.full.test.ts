@@ -1,0 +1,59 @@
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { startCommand } from "#tests/command-line/command-line.ts";
+import { failingFleet } from "#tests/harness/failing-game.ts";
+import { PodCluster } from "../pod-cluster/cluster.ts";
+import { retry } from "../pod-cluster/commands.ts";
+import { apiAllocator, fleet, type Match, send, untilReady } from "../pod-cluster/games.ts";
+
+const cluster = await PodCluster.connect();
+const image = /"image":"([^"]+)"/.exec(JSON.stringify(fleet("example", 1)))?.[1];
+
+beforeAll(async () => {
+  await cluster.reset();
+  await cluster.install("agones.ping.install=false,agones.allocator.install=false,agones.controller.replicas=1");
+});
+afterAll(() => cluster.reset());
+
+async function startMatches(name: string, replicas: number, spec: object): Promise<Match[]> {
+  const container = { image, command: ["node"], resources: { limits: { memory: "128Mi" } } };
+  // Process 1 ignores a signal that it sends to itself.
+  await cluster.apply(failingFleet(name, { replicas, container, pod: { shareProcessNamespace: true }, spec }));
+  await untilReady(cluster, name, replicas);
+  return Promise.all(Array.from({ length: replicas }, () => retry(() => apiAllocator(cluster)(name))));
+}
+
+const scaleController = (replicas: number) =>
+  cluster.kubectl("-n", "agones-system", "scale", "deployment/agones-controller", `--replicas=${replicas}`);
+
+async function why(match: Match | undefined) {
+  const command = `--kubeconfig ${cluster.sandbox.path("kubeconfig")} why ${match?.gameServerName} -o json`;
+  return JSON.parse((await startCommand(command).ended).out).ending;
+}
+
+test("each failure gets its reason although no controller was running when it happened", async () => {
+  const health = { initialDelaySeconds: 20, periodSeconds: 5, failureThreshold: 3 };
+  const [exit, segfault, leak, hang, deleted] = await startMatches("arena", 5, { health });
+  const [limited] = await startMatches("limited", 1, { health, lifetime: { maxAllocatedSeconds: 30 } });
+  await scaleController(0);
+  await retry(async () => expect(await cluster.podsOf("controller")).toEqual([]));
+  for (const [failure, match] of Object.entries({ exit, segfault, leak, hang })) await send(match as Match, failure);
+  await cluster.kubectl("delete", "pod", deleted?.gameServerName ?? "");
+  // The liveness probe stops the hung game, which must not look like a crash.
+  const phase = ["get", "pod", hang?.gameServerName ?? "", "-o", "jsonpath={.status.phase}"];
+  await retry(async () => expect(await cluster.kubectl(...phase)).toContain("Failed"));
+  await scaleController(1);
+
+  await retry(async () =>
+    expect(await Promise.all([exit, segfault, leak, hang, deleted, limited].map(why))).toMatchObject([
+      { reason: "Crashed", inMatch: true, exitCode: 3, output: expect.stringContaining("about to exit") },
+      { reason: "Crashed", inMatch: true, signal: "SIGSEGV" },
+      { reason: "OutOfMemory", inMatch: true },
+      { reason: "HealthTimeout", inMatch: true, output: expect.stringContaining("about to hang") },
+      { reason: "PodDeleted", inMatch: true },
+      { reason: "MaxAllocatedSeconds", inMatch: true },
+    ]),
+  );
+  const log = await cluster.logsOf("controller");
+  expect(log.match(/"inMatch":true/g)).toHaveLength(6);
+  expect(log).not.toContain("about to");
+});
