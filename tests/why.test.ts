@@ -8,7 +8,7 @@ import { failingFleet } from "./harness/failing-game.ts";
 const cluster = useCluster("--no-quick-start");
 
 async function startMatches(fleet: string, replicas: number, spec: object) {
-  const container = { image: "game", command: [process.execPath] };
+  const container = { image: "node" };
   await cluster.stadion("apply -f -", { input: JSON.stringify(failingFleet(fleet, { replicas, container, spec })) });
   await cluster.servers(fleet, replicas);
   const allocate = async () => JSON.parse(await cluster.stadion(`allocate ${fleet} -o json`)).status;
@@ -16,6 +16,7 @@ async function startMatches(fleet: string, replicas: number, spec: object) {
 }
 
 test("each failure gets its reason although the control plane was down when it happened", async () => {
+  await cluster.stadion(["images", "add", "node", "--", process.execPath]);
   const health = { initialDelaySeconds: 3, periodSeconds: 2, failureThreshold: 2 };
   const [exit, segfault, hang, deleted] = await startMatches("arena", 4, { health });
   expect(await cluster.stadion(`why ${exit.gameServerName}`)).toContain("It is Allocated on ");
@@ -48,9 +49,10 @@ test("each failure gets its reason although the control plane was down when it h
     { every: 2000, within: 45_000 },
   );
   const text = await cluster.stadion(`why ${segfault.gameServerName}`);
-  console.log(text, await cluster.stadion("why arena"), await cluster.stadion(`why ${hang.gameServerName}`), await cluster.stadion("get gsr")); // TEMP
   expect(text).toContain("The game crashed during a match (exit code 139, SIGSEGV)");
   expect(text).toContain("about to segfault");
   expect(text).not.toContain("\x1b");
-  expect(await cluster.tryStadion("why nobody")).toMatchObject({ err: expect.stringContaining("found no game server") });
+  expect(await cluster.tryStadion("why nobody")).toMatchObject({
+    err: expect.stringContaining("found no game server"),
+  });
 }, 120_000);

@@ -37,9 +37,14 @@ test("the installation or the template can keep the game's output out of the Pod
   const options = { gates: featureGates(), version: "1", sidecar };
   const policyOf = ({ spec }: ReturnType<typeof buildPod>) => spec.containers[0]?.terminationMessagePolicy;
   const server = stored();
-  const containers = server.spec.template.spec.containers.map((each) => ({ ...each, terminationMessagePolicy: "File" as const }));
+  const containers = server.spec.template.spec.containers.map((each) => ({
+    ...each,
+    terminationMessagePolicy: "File" as const,
+  }));
   expect(policyOf(buildPod(server, { ...options, recordOutput: false }))).toBeUndefined();
-  expect(policyOf(buildPod({ ...server, spec: { ...server.spec, template: { spec: { containers } } } }, options))).toBe("File");
+  expect(policyOf(buildPod({ ...server, spec: { ...server.spec, template: { spec: { containers } } } }, options))).toBe(
+    "File",
+  );
 });
 
 describe("no Pod can be built", () => {
@@ -69,7 +74,9 @@ describe("with the node SDK server", () => {
       { name: "AGONES_SDK_GRPC_PORT", value: "9357" },
       { name: "AGONES_SDK_HTTP_PORT", value: "9358" },
     ];
-    expect(spec.containers).toEqual([{ ...optedIn.spec.template.spec?.containers[0], env, terminationMessagePolicy: "FallbackToLogsOnError" }]);
+    expect(spec.containers).toEqual([
+      { ...optedIn.spec.template.spec?.containers[0], env, terminationMessagePolicy: "FallbackToLogsOnError" },
+    ]);
   });
 
   test("the sidecar stays unless the server is both installed and requested", () => {

@@ -4,6 +4,7 @@ import { formatDuration } from "#api/meta/duration.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { StadionError } from "#client/errors.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, withoutKind } from "../arguments.ts";
+import { namespaceFlag } from "../hints.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 import { explainFleet, explainServer, type FleetExplanation, type ServerExplanation } from "../why/explain.ts";
@@ -33,7 +34,7 @@ export function addWhy(program: Command, session: Session): void {
 async function why(session: Session, word: string, { namespace, output }: WhyOptions): Promise<void> {
   const name = withoutKind(word, [...GAME_SERVER_KINDS, ...FLEET_KINDS]);
   if (!NAME.test(name)) throw new StadionError("Usage", `${JSON.stringify(word)} is not a game server or fleet name`);
-  const kind = word === name ? undefined : word.slice(0, word.indexOf("/")).toLowerCase();
+  const kind = word === name ? undefined : word.slice(0, word.indexOf("/"));
   const isFleet = kind !== undefined && FLEET_KINDS.includes(kind);
   await using connection = session.connect();
   const warnings = new Set<string>();
@@ -52,6 +53,9 @@ async function why(session: Session, word: string, { namespace, output }: WhyOpt
   if (output !== "table") return session.terminal.out(await formatted(found as unknown as JsonValue, output));
   const body = found.kind === "Fleet" ? fleetLines(found) : serverLines(found);
   const advice = found.advice ? ["", `Try: ${found.advice}`] : [];
+  // The local cluster keeps the logs of ended servers.
+  if (found.kind === "GameServer" && found.ending && !session.kubernetes)
+    advice.push(`Full log: ${session.commandPrefix} logs ${name}${namespaceFlag(namespace)}`);
   session.terminal.out([`${found.kind} ${name}: ${oneLine(found.summary)}`, ...body, ...advice].join("\n"));
 }
 
@@ -78,8 +82,8 @@ function factLines({ message, fleetName, revision, nodeName, labels = {}, stateS
   );
 }
 
-function fleetLines({ problems, failures }: FleetExplanation): string[] {
-  const lines = problems.map((problem) => `  ${oneLine(problem)}`);
+function fleetLines({ conditions, failures }: FleetExplanation): string[] {
+  const lines = conditions.map((condition) => `  ${oneLine(condition)}`);
   const [first] = failures;
   if (!first) return [...lines, "", "No failures are recorded."];
   const rows = failures

@@ -35,7 +35,8 @@ export interface ServerExplanation extends Explanation {
 
 export interface FleetExplanation extends Explanation {
   readonly kind: "Fleet";
-  readonly problems: readonly string[];
+  /** What its conditions say, unless they are at rest. */
+  readonly conditions: readonly string[];
   /** Failures during a match first, then the newest first. */
   readonly failures: readonly Ending[];
 }
@@ -79,6 +80,8 @@ export async function explainServer(source: Source, name: string): Promise<Serve
   return { ...known, ...describeServer(server, pod) };
 }
 
+const HEALTHY_REASONS: ReadonlySet<string> = new Set(["ServersReady", "NoServersWanted", "UpToDate", "NotBlocked"]);
+
 /** Undefined if the fleet neither exists nor has records. */
 export async function explainFleet(source: Source, name: string): Promise<FleetExplanation | undefined> {
   const { client, namespace } = source;
@@ -88,15 +91,15 @@ export async function explainFleet(source: Source, name: string): Promise<FleetE
   ]);
   if (!fleet && endings.length === 0) return undefined;
   const { readyReplicas = 0, allocatedReplicas = 0, conditions = [] } = fleet?.status ?? {};
-  const problems = conditions
-    .filter(({ type, status }) => status === (type === "Available" || type === "Progressing" ? "False" : "True"))
+  const notable = conditions
+    .filter(({ reason }) => !HEALTHY_REASONS.has(reason))
     .map(({ reason, message }) => `${reason}: ${message}`);
   const failures = endings.toSorted((a, b) => Number(b.inMatch) - Number(a.inMatch));
   const summary = fleet
     ? `${readyReplicas} Ready and ${allocatedReplicas} Allocated of ${fleet.spec.replicas ?? 0} desired`
     : "The fleet has been deleted";
   const advice = failures[0] && ADVICE[failures[0].reason];
-  return { kind: "Fleet", name, namespace, summary, problems, failures, advice };
+  return { kind: "Fleet", name, namespace, summary, conditions: notable, failures, advice };
 }
 
 export function describeCause({ reason, inMatch, exitCode, signal }: Ending): string {

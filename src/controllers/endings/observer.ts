@@ -14,7 +14,7 @@ import { describeEnding, describeExit, messageOf, outputOf } from "./describe-en
 import { StateTimer, type Timing } from "./state-timer.ts";
 
 /** How long a report waits for the game's exit. It exceeds a Pod's default grace period of 30 s. */
-export const EXIT_WAIT_MS = 45_000;
+const EXIT_WAIT_MS = 45_000;
 
 export interface EndedServer {
   readonly namespace: string;

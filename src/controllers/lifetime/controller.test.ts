@@ -72,6 +72,20 @@ test("a reused server loses its warning and starts again", async () => {
   expect([await warning(world), reasons(world)]).toEqual([undefined, []]);
 });
 
+test("raising the limit of a running match withdraws its warning", async () => {
+  const world = await open({ maxAllocatedSeconds: 100 });
+  await allocate(world);
+  await pass(world, 95);
+  await changeObject(world.api.client, GAMESERVERS, (await first(world)).metadata.name ?? "", (server) => ({
+    ...server,
+    spec: { ...server.spec, lifetime: { maxAllocatedSeconds: 200 } },
+  }));
+  await pass(world, 80);
+  expect([await warning(world), reasons(world)]).toEqual([undefined, []]);
+  await pass(world, 30);
+  expect(reasons(world)).toEqual(["MaxAllocatedSeconds"]);
+});
+
 test("idle servers are replaced without shrinking the buffer, and leave no record", async () => {
   const world = await open({ maxReadySeconds: 60 }, 4);
   await pass(world, 55);

@@ -35,7 +35,9 @@ test("each failure gets its reason although no controller was running when it ha
   const [exit, segfault, leak, hang, deleted] = await startMatches("arena", 5, { health });
   const [limited] = await startMatches("limited", 1, { health, lifetime: { maxAllocatedSeconds: 30 } });
   await scaleController(0);
-  await retry(async () => expect(await cluster.podsOf("controller")).toEqual([]));
+  await retry(async () =>
+    expect(await cluster.kubectl("-n", "agones-system", "get", "pods")).not.toContain("controller"),
+  );
   for (const [failure, match] of Object.entries({ exit, segfault, leak, hang })) await send(match as Match, failure);
   await cluster.kubectl("delete", "pod", deleted?.gameServerName ?? "");
   // The liveness probe stops the hung game, which must not look like a crash.
