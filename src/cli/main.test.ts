@@ -28,6 +28,7 @@ const COMMANDS = [
     "sdk-server",
     "allocate",
     "logs",
+    "why",
     "pause-health",
     "images add",
     "images list",
