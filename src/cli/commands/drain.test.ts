@@ -35,7 +35,10 @@ test("refuses allocations on a single host, waits for its matches, and can be un
     taints: [GPU, { key: "stadion.dev/maintenance", effect: "NoSchedule" }],
   });
   await client.delete(GAMESERVERS, "default", "match");
-  expect(await running.ended).toMatchObject({ code: 0, out: expect.stringContaining("Node host is drained") });
+  expect(await running.ended).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/Node host is drained.*\nIdle servers still running: 1/),
+  });
   expect(await run("drain node/host --undo")).toMatchObject({ code: 0, out: "Node host is back in service" });
   expect(await spec()).toEqual({ taints: [GPU] });
 });
@@ -54,7 +57,8 @@ test("a timeout reports the remaining matches, and a repeat cannot postpone the 
   });
   const first = await spec();
   expect(Number(first?.taints?.[1]?.value) - Date.now() / 1000).toBeCloseTo(600, -2);
-  await run("drain host --deadline 1h --timeout 1ms");
+  const deadline = rfc3339(Number(first?.taints?.[1]?.value) * 1000);
+  expect((await run("drain host --deadline 1h --timeout 1ms")).out).toContain(`finish by ${deadline}. To postpone`);
   expect(await spec()).toEqual(first);
 });
 

@@ -1,6 +1,7 @@
 import { type Command, Option } from "commander";
 import { nodeDeparture } from "#api/agones/leaving-node.ts";
 import { NODES } from "#api/core/resources.ts";
+import { timeText } from "#api/meta/time.ts";
 import { StadionError } from "#client/errors.ts";
 import type { Reader } from "#kube/client.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
@@ -66,15 +67,23 @@ async function drain(session: Session, word: string | undefined, options: DrainO
   if (options.undo) {
     const leaving = nodeDeparture(await uncordon(client, name))?.cause;
     say(leaving ? `Node ${name} is uncordoned, but still leaving: ${leaving}` : `Node ${name} is back in service`);
-    if (output !== "table") terminal.out(await formatted({ node: name, ...(leaving && { leaving }) }, output));
+    if (output !== "table")
+      terminal.out(await formatted({ node: name, inService: !leaving, ...(leaving && { leaving }) }, output));
     return;
   }
   // A single host has no other node, so its last resort would keep starting matches.
   const refuses = !kubernetes || !!options.refuseAllocations || deadline !== undefined;
-  await cordon(client, name, refuses ? { deadline: deadline && clock.now() + deadline } : undefined);
+  const wanted = deadline && clock.now() + deadline;
+  const inEffect = nodeDeparture(await cordon(client, name, refuses ? { deadline: wanted } : undefined))?.deadline;
   say(
     `Node ${name} is cordoned${refuses ? " and refuses allocations" : ""}. To undo: ${commandPrefix} drain ${name} --undo`,
   );
+  if (inEffect !== undefined) {
+    const isEarlier = wanted !== undefined && inEffect < wanted - 1000;
+    say(
+      `Games are told to finish by ${timeText(inEffect)}${isEarlier ? ". To postpone that, undo the drain first." : ""}`,
+    );
+  }
   // Closing the output must not look like a finished drain, so only Ctrl-C ends the wait.
   await followDrain({ client, terminal, clock, signal: interrupted, say }, name, options);
 }

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { GameServer } from "#api/agones/gameserver.ts";
-import { nodeDeparture } from "#api/agones/leaving-node.ts";
+import { MAINTENANCE_TAINT, nodeDeparture } from "#api/agones/leaving-node.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { ABANDONED_LABEL, isAbandoned } from "#api/allocation/abandoned.ts";
 import { NODES } from "#api/core/resources.ts";
@@ -9,6 +9,7 @@ import type { KubeObject } from "#api/meta/object.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
 import type { ResourceType } from "#api/meta/resource-type.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
+import { timeText } from "#api/meta/time.ts";
 import { StadionError } from "#client/errors.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { type AgentIdentity, type AgentPort, isSilent } from "#local/agent.ts";
@@ -104,8 +105,10 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
     .filter(isAbandoned)
     .map(({ metadata: { namespace = "", name = "" } }) => ({ namespace, name }));
   const leaving = nodes.flatMap((node) => {
-    const cause = nodeDeparture(node)?.cause;
-    return cause ? { name: node.metadata.name ?? "", cause } : [];
+    const departure = nodeDeparture(node);
+    if (!departure) return [];
+    const { cause, terminating, deadline } = departure;
+    return { name: node.metadata.name ?? "", cause, terminating, ...(deadline && { deadline: timeText(deadline) }) };
   });
   const report = {
     ...(kubernetes ? { server: kubernetes.server } : { dataDir }),
@@ -188,8 +191,11 @@ function printReport({ terminal, kubernetes, commandPrefix }: Session, report: R
       ]),
     ),
   );
-  for (const { name, cause } of report.leavingNodes ?? [])
-    terminal.out(`Node ${name} is leaving (${cause})${kubernetes ? "" : `. To undo: ${commandPrefix} drain --undo`}`);
+  for (const { name, cause, terminating, deadline } of report.leavingNodes ?? []) {
+    const state = `${terminating ? "refuses allocations" : "is leaving"} (${cause}${deadline ? `, deadline ${deadline}` : ""})`;
+    const canUndo = !kubernetes && (cause === "cordoned" || cause.endsWith(MAINTENANCE_TAINT));
+    terminal.out(`Node ${name} ${state}${canUndo ? `. To undo: ${commandPrefix} drain --undo` : ""}`);
+  }
   if (fleets.length > 0) printFleets(terminal, fleets);
   if (report.abandonedGameServers) printAbandoned(terminal, report.abandonedGameServers);
   if (report.warnings.length > 0) terminal.out("");
@@ -248,6 +254,11 @@ interface Report extends Partial<ServiceEndpoints> {
     readonly progress: string;
   }[];
   readonly gameServers: Readonly<Record<string, number>>;
-  readonly leavingNodes?: readonly { readonly name: string; readonly cause: string }[];
+  readonly leavingNodes?: readonly {
+    readonly name: string;
+    readonly cause: string;
+    readonly terminating: boolean;
+    readonly deadline?: string;
+  }[];
   readonly abandonedGameServers?: readonly { readonly namespace: string; readonly name: string }[];
 }

@@ -1,4 +1,4 @@
-/** Waits until no match runs on a node and none can start there. */
+/** Waits until no match runs on a node and none can be allocated there. */
 import { FLEET_LABEL, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { nodeDeparture } from "#api/agones/leaving-node.ts";
@@ -70,7 +70,7 @@ export async function followDrain(
     printed = state;
     if (ends) {
       if (output !== "table") terminal.out(await formatted(report, output));
-      if (report.drained) return say(`Node ${node} is drained: no match is running, and none can start`);
+      if (report.drained) return say(describeDrained(report));
       throw new StadionError(
         "TimedOut",
         `node ${node} is not drained after ${formatDuration(timeout ?? 0)}, and stays cordoned`,
@@ -139,6 +139,12 @@ const listed = ({ metadata: { namespace = "", name = "", labels }, status }: Gam
   fleet: labels?.[FLEET_LABEL] ?? "",
   state: status?.state ?? "",
 });
+
+function describeDrained({ node, idle }: Report): string {
+  const drained = `Node ${node} is drained: no match is running, and none can be allocated`;
+  if (idle.length === 0) return drained;
+  return `${drained}\nIdle servers still running: ${idle.length}. A game can still call Allocate() or Reserve() itself.`;
+}
 
 function describe({ matches, idle, refusesAllocations }: Report): string {
   const lines: string[] = [];
