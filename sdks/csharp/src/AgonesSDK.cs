@@ -85,7 +85,7 @@ namespace Agones
         {
             var source = CancellationTokenSource.CreateLinkedTokenSource(client.Lifetime);
             var token = source.Token;
-            _ = client.Transport.Track(Task.Run(() => client.WatchAsync(Deliver, Report, token)));
+            _ = Task.Run(() => client.WatchAsync(Deliver, Report, token));
             return new Subscription(source);
 
             void Deliver(GameServer gameServer)
@@ -101,7 +101,7 @@ namespace Agones
 
         public IAgonesBetaSDK Beta() => new Beta(client);
 
-        /// <summary>Cancels all calls and watches, and waits up to 1 s for them. The GameServer does not change.</summary>
+        /// <summary>Cancels all calls and watches. The GameServer's state does not change.</summary>
         public void Dispose() => client.Dispose();
 
         private Task<Status> PingAsync()

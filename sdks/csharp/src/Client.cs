@@ -1,6 +1,7 @@
 #nullable enable
 using System;
 using System.Diagnostics;
+using System.Net.Http;
 using System.Threading;
 using System.Threading.Tasks;
 using Agones.Dev.Sdk;
@@ -23,7 +24,7 @@ namespace Agones
         public void Dispose()
         {
             lifetime.Cancel();
-            Transport.WaitUntilIdle();
+            Transport.Dispose();
         }
 
         public static async Task<Status> StatusOf(Task call)
@@ -40,10 +41,10 @@ namespace Agones
         }
 
         public async Task<T> GetAsync<T>(string path, Func<Json, T> read, double? timeoutSec = null) =>
-            read(await Transport.Track(RetryAsync("GET", path, null, timeoutSec ?? TimeoutSec)).ConfigureAwait(false));
+            read(await RetryAsync(HttpMethod.Get, path, null, timeoutSec ?? TimeoutSec).ConfigureAwait(false));
 
         public Task<Json> SendAsync(string method, string path, params (string, object)[] fields) =>
-            Transport.Track(RetryAsync(method, path, Json.Encode(fields), TimeoutSec));
+            RetryAsync(new HttpMethod(method), path, Json.Encode(fields), TimeoutSec);
 
         /// <summary>Keeps a watch open until <paramref name="token"/> is cancelled.</summary>
         public async Task WatchAsync(Action<GameServer> callback, Action<Exception> report, CancellationToken token)
@@ -54,7 +55,7 @@ namespace Agones
                 try
                 {
                     await Transport
-                        .ExchangeAsync("GET", "/watch/gameserver", null, Seconds(TimeoutSec), Deliver, token)
+                        .ExchangeAsync(HttpMethod.Get, "/watch/gameserver", null, Seconds(TimeoutSec), Deliver, token)
                         .ConfigureAwait(false);
                 }
                 catch (RpcException error)
@@ -84,9 +85,9 @@ namespace Agones
             }
         }
 
-        private async Task<Json> RetryAsync(string method, string path, byte[]? body, double timeoutSec)
+        private async Task<Json> RetryAsync(HttpMethod method, string path, byte[]? body, double timeoutSec)
         {
-            var idempotent = method == "GET" || path == "/health";
+            var idempotent = method == HttpMethod.Get || path == "/health";
             var clock = Stopwatch.StartNew();
             TimeSpan Remaining() => Seconds(timeoutSec - clock.Elapsed.TotalSeconds);
             for (var backoffMs = MinBackoffMs; ; backoffMs = Math.Min(backoffMs * 2, MaxBackoffMs))

@@ -9,7 +9,6 @@ namespace Agones
     /// <summary>
     /// The game server lifecycle. Call it from the main thread, where all callbacks also run.
     /// A failed call raises <see cref="Failed"/> and returns false, zero, null or an empty list.
-    /// Once it has started, its health pings, watches and calls work until the game quits, even if it is destroyed.
     /// </summary>
     public class AgonesSdk : MonoBehaviour
     {
@@ -23,7 +22,6 @@ namespace Agones
 
         private readonly ConcurrentQueue<Action> mainThread = new ConcurrentQueue<Action>();
         private AgonesSDK core;
-        private bool isRunning;
         private float sincePing;
         private Task ping = Task.CompletedTask;
         private Task shutdown = Task.CompletedTask;
@@ -38,7 +36,6 @@ namespace Agones
         {
             get
             {
-                StartRunning();
                 core ??= new AgonesSDK { OnError = error => mainThread.Enqueue(() => Report(error)) };
                 core.RequestTimeoutSec = requestTimeoutSecond;
                 return core;
@@ -87,14 +84,7 @@ namespace Agones
             return subscription;
         }
 
-        // A subclass can hide Start or Update, so both start the pings, as does the first call.
-        private void Start() => StartRunning();
-
-        protected virtual void Update() => StartRunning();
-
-        protected virtual void OnDestroy() => WaitForShutdown();
-
-        internal void RunFrame()
+        protected virtual void Update()
         {
             // Ping from the game loop, so that a hung game becomes unhealthy. Unscaled time advances during a pause.
             sincePing += Time.unscaledDeltaTime;
@@ -106,27 +96,11 @@ namespace Agones
             RunCallbacks();
         }
 
-        /// <summary>Ends all calls and watches, which would outlive play mode in the editor.</summary>
-        internal void CloseClient()
+        protected virtual void OnDestroy()
         {
-            WaitForShutdown();
-            core?.Dispose();
-            // An object that is destroyed later can still call Shutdown, with a new client.
-            core = null;
-        }
-
-        private void StartRunning()
-        {
-            if (isRunning || !Application.isPlaying) return;
-            isRunning = true;
-            AgonesRunner.Add(this);
-        }
-
-        // A game that calls Shutdown while it quits cannot await it.
-        private void WaitForShutdown()
-        {
+            // A game that calls Shutdown from OnApplicationQuit cannot await it.
             shutdown.Wait(TimeSpan.FromSeconds(3));
-            shutdown = Task.CompletedTask;
+            core?.Dispose();
         }
 
         private protected async Task<bool> Succeeds(Task call)

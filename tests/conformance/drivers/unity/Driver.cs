@@ -1,5 +1,5 @@
 // Runs the conformance harness's commands with the Unity components.
-// The argument "example" runs the sample game instead, "quit" runs ShutDownAndQuit, and "game NAME" one of Games.
+// The argument "example" runs the sample game instead, and "quit" runs ShutDownAndQuit.
 using System;
 using System.Collections.Generic;
 using System.Threading.Tasks;
@@ -7,7 +7,6 @@ using Agones;
 using UnityEngine;
 
 if (args.Length > 0 && args[0] == "example") return PlayerLoop.Run(null, new AgonesSdk(), new EchoGame());
-if (args.Length > 0 && args[0] == "game") return PlayerLoop.Run(() => Games.Play(args[1]));
 
 var alpha = new AgonesAlphaSdk { healthEnabled = false };
 var beta = new AgonesBetaSdk { healthEnabled = false };
