@@ -6,7 +6,7 @@ import { TokenBucket } from "#runtime/token-bucket.ts";
 export type DropCause = "budget" | "object" | "queue";
 
 /** Enough to start about 40 servers at once, and then to replace one every few seconds, without losing an event. */
-const RATE = { burst: 200, refillMs: 500 };
+const RATE = { burst: 120, refillMs: 500 };
 
 /** Limits the Normal events of GameServers, which would otherwise add several API requests to every match. */
 export interface EventBudget {
