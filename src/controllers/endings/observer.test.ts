@@ -1,0 +1,135 @@
+import { Registry } from "prom-client";
+import { expect, onTestFinished, test } from "vitest";
+import { controllerReference } from "#api/agones/controller-reference.ts";
+import type { GameServer, GameServerState } from "#api/agones/gameserver.ts";
+import { type KubeObject, objectKey } from "#api/meta/object.ts";
+import type { InformerHandler } from "#kube/runtime/informer.ts";
+import { silentLogger } from "#runtime/logger.ts";
+import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { endingMetrics } from "../metrics/ending-metrics.ts";
+import { buildGameServer } from "../testing/fixtures.ts";
+import { type EndedServer, EndingObserver } from "./observer.ts";
+
+/** A cache whose events the test orders. */
+function cache() {
+  const lister = new Map<string, KubeObject>();
+  let handler: InformerHandler<KubeObject> = {};
+  return {
+    lister,
+    addHandler: (added: typeof handler) => {
+      handler = added;
+      for (const object of lister.values()) added.add?.(object);
+      return () => {};
+    },
+    put: (object: KubeObject) => {
+      const old = lister.get(objectKey(object));
+      lister.set(objectKey(object), object);
+      if (old) handler.update?.(object, old);
+      else handler.add?.(object);
+    },
+    remove: (name: string) => {
+      const old = lister.get(`default/${name}`);
+      lister.delete(`default/${name}`);
+      if (old) handler.delete?.(old);
+    },
+  };
+}
+
+const server = (name: string, state: GameServerState, metadata = {}): GameServer =>
+  buildGameServer(name, state, { metadata: { labels: { "agones.dev/fleet": "arena" }, ...metadata } });
+const pod = (name: string, status = {}) => ({
+  apiVersion: "v1",
+  kind: "Pod",
+  metadata: { name, namespace: "default", ownerReferences: [controllerReference(server(name, "Ready"))] },
+  spec: { containers: [] },
+  status,
+});
+const exited = (exitCode: number) => ({
+  phase: "Failed",
+  containerStatuses: [{ name: "game", state: { terminated: { exitCode, message: "secret" } } }],
+});
+
+function start(...existing: GameServer[]) {
+  const clock = new FakeClock();
+  const informers = { gameServers: cache(), pods: cache(), nodes: cache(), gameServerSets: cache(), fleets: cache() };
+  const { gameServers: servers, pods } = informers;
+  const lines: object[] = [];
+  const log = { ...silentLogger, info: (fields: object) => lines.push(fields) };
+  const endings = new EndingObserver({ informers: informers as never, clock, log });
+  const ended: EndedServer[] = [];
+  endings.onEnding((each) => ended.push(each));
+  const registry = new Registry();
+  endingMetrics(registry, { endings, fleets: informers.fleets as never, clock });
+  for (const each of existing) servers.put(each);
+  const stop = new AbortController();
+  void endings.run(stop.signal);
+  onTestFinished(() => stop.abort());
+  const add = (name: string, state: GameServerState) => {
+    servers.put(server(name, state));
+    pods.put(pod(name));
+  };
+  return { clock, servers, pods, lines, ended, registry, add };
+}
+
+test("a hung game is reported once, with its times and the exit that follows, and its output is not logged", async () => {
+  const { clock, servers, pods, lines, ended, add } = start();
+  add("a", "Scheduled");
+  for (const state of ["Ready", "Allocated", "RequestReady", "Allocated", "Unhealthy", "Shutdown"] as const) {
+    await clock.advance(2000);
+    servers.put(server("a", state));
+  }
+  expect(ended).toEqual([]);
+  pods.put(pod("a", exited(137)));
+  pods.remove("a");
+  servers.remove("a");
+  const stateSeconds = { starting: 2, ready: 4, allocated: 4 };
+  expect(ended).toMatchObject([{ output: "secret", ending: { reason: "HealthTimeout", exitCode: 137, stateSeconds } }]);
+  expect(lines).toEqual([{ gsKey: "default/a", ending: ended[0]?.ending }]);
+  expect(JSON.stringify(lines)).not.toContain("secret");
+});
+
+test("evidence counts whether it arrives before or after the server's end, and a missing exit is not awaited for ever", async () => {
+  const { clock, servers, pods, ended, add } = start();
+  for (const name of ["drained", "evicted", "stuck"]) add(name, "Allocated");
+  pods.put(
+    pod("drained", { conditions: [{ type: "DisruptionTarget", status: "True", reason: "EvictionByEvictionAPI" }] }),
+  );
+  pods.remove("drained");
+  servers.put(server("drained", "Unhealthy"));
+  servers.put(server("evicted", "Shutdown"));
+  pods.put(pod("evicted", { ...exited(143), reason: "Evicted", message: "low on memory" }));
+  servers.put(server("stuck", "Shutdown"));
+  await clock.advance(45_000);
+  expect(ended.map(({ ending }) => [ending.reason, ending.message])).toEqual([
+    ["Drained", undefined],
+    ["Evicted", "low on memory"],
+    ["Completed", undefined],
+  ]);
+});
+
+test("a server that ended before startup was in a match unless it had returned to Ready", () => {
+  const time = "2030-01-01T00:00:00.000Z";
+  const used = { "agones.dev/last-allocated": time };
+  const { ended } = start(
+    server("playing", "Shutdown", { annotations: used }),
+    server("reused", "Shutdown", { annotations: { ...used, "stadion.dev/ready-since": `${time}/${time}` } }),
+  );
+  expect(ended.map(({ ending }) => ending.inMatch)).toEqual([true, false]);
+});
+
+test("10,000 crashes give 10,000 lines and one series, which ends after its fleet", async () => {
+  const { clock, servers, pods, lines, registry, add } = start();
+  for (let count = 0; count < 10_000; count++) {
+    const name = `s${count}`;
+    add(name, "Scheduled");
+    pods.put(pod(name, exited(1)));
+    for (const state of ["Unhealthy", "Shutdown"] as const) servers.put(server(name, state));
+    pods.remove(name);
+    servers.remove(name);
+  }
+  const series = async () => (await registry.getMetricsAsJSON())[0]?.values;
+  expect([lines.length, clock.pending]).toEqual([10_000, 0]);
+  expect(await series()).toMatchObject([{ value: 10_000, labels: { reason: "Crashed", in_match: "false" } }]);
+  await clock.advance(600_000);
+  expect(await series()).toEqual([]);
+});
