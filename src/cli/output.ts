@@ -104,5 +104,6 @@ export async function formatted(value: JsonValue, format: Output): Promise<strin
     const { stringify } = await import("yaml");
     return stringify(value, { version: "1.1", lineWidth: 0 }).trimEnd();
   }
-  return stringifyJson(value, 2);
+  // JSON allows these control characters unescaped, but a terminal acts on them.
+  return stringifyJson(value, 2).replace(/[\x7f-\x9f]/g, (found) => `\\u00${found.charCodeAt(0).toString(16)}`);
 }

@@ -1,6 +1,9 @@
 /** Derives values.schema.json from values.yaml. A value has the type of its default unless a rule below narrows it. */
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 
+/** `helm upgrade --reuse-values` lacks the values that an earlier release did not have, such as `recordOutput`. */
+const MAY_BE_ABSENT = ["minAvailable", "recordOutput"];
+
 /** Values of the Agones chart that are accepted with a warning, each with a sample of its type. */
 export const IGNORED_VALUES: JsonObject = {
   "agones.metrics.stackdriverEnabled": false,
@@ -115,7 +118,7 @@ function schemaAt(path: string, sample: JsonValue | undefined): JsonObject {
   const children = [...Object.entries(sample), ...optional, ...ignored];
   // Setting a value to null removes its default, which the templates allow only where that default is empty or a collection.
   const required = Object.entries(sample)
-    .filter(([key, value]) => value !== "" && typeof value !== "object" && key !== "minAvailable")
+    .filter(([key, value]) => value !== "" && typeof value !== "object" && !MAY_BE_ABSENT.includes(key))
     .map(([key]) => key);
   return {
     ...closed(Object.fromEntries(children.map(([key, value]) => [key, schemaAt(prefix + key, value)]))),

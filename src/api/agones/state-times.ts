@@ -20,9 +20,14 @@ function storedTime(server: GameServer, annotation: string): string | undefined 
 
 const parseTime = (text: string | undefined): number | undefined => Date.parse(text ?? "") || undefined;
 
-/** When the server last changed to Allocated, in milliseconds since the epoch by the clock of whoever allocated it. */
+/**
+ * When the server last changed to Allocated, in milliseconds since the epoch by the clock of whoever allocated it. Undefined if it has
+ * been Ready since the last stamp, as when a direct update allocates a reused server.
+ */
 export const matchStart = (server: GameServer): number | undefined =>
-  parseTime(storedTime(server, MATCH_START_ANNOTATION) ?? lastAllocated(server));
+  readySince(server) === undefined
+    ? parseTime(storedTime(server, MATCH_START_ANNOTATION) ?? lastAllocated(server))
+    : undefined;
 
 /** When the server became Ready, if that was stored and it has not been allocated since. */
 export const readySince = (server: GameServer): number | undefined =>

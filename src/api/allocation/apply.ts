@@ -11,7 +11,7 @@ import {
 import type { FeatureGates } from "../agones/feature-gates.ts";
 import type { GameServer } from "../agones/gameserver.ts";
 import { allocationTimes } from "../agones/state-times.ts";
-import { withAbandoned } from "./abandoned.ts";
+import { isAbandoned, withAbandoned } from "./abandoned.ts";
 import { claimAnnotations } from "./claim.ts";
 import { keyRecordName } from "./coordination.ts";
 import type { GameServerAllocationSpec } from "./gameserverallocation.ts";
@@ -48,7 +48,8 @@ export function applyAllocation(
       annotations: {
         ...claimAnnotations(gameServer, claimTimeoutSeconds, now, keyRecord),
         ...spec.metadata?.annotations,
-        ...allocationTimes(gameServer, now),
+        // No match has begun on an abandoned server.
+        ...allocationTimes(isAbandoned(gameServer) ? undefined : gameServer, now),
       },
     },
     status: { ...status, state: "Allocated" },

@@ -34,3 +34,7 @@ test.each([
 test("a long line is cut", () => {
   expect(failureLine("x".repeat(1000))).toBe(`${"x".repeat(200)}…`);
 });
+
+test("removes colours and control characters", () => {
+  expect(failureLine("\x1b[31mfatal: no map\x1b[0m\x1b[2J\x9b\nbye")).toBe("fatal: no map [2J");
+});

@@ -7,14 +7,22 @@ const CAUSE = /^\s*(?:Unhandled exception|panic|fatal|thread '.*' panicked|(?:[\
 /** The wrapper's progress messages, which would hide the game's own last line. */
 const WRAPPER_PROGRESS = /^stadion wrap: the (?:game|server) /;
 
+// biome-ignore lint/suspicious/noControlCharactersInRegex: matches colour sequences
+const COLOUR = /\x1b\[[\d;]{0,64}m/g;
+
 /**
  * The line of output that best explains a failure: the last that looks like a runtime error, or else the last line.
- * Empty if there is no output.
+ * Empty if there is no output. It has no control characters, since events and conditions pass it to any terminal.
  */
 export function failureLine(text: string): string {
   const lines = text
     .split("\n")
-    .map((line) => line.trim())
+    .map((line) =>
+      line
+        .replace(COLOUR, "")
+        .replace(/\p{Cc}/gu, " ")
+        .trim(),
+    )
     .filter((line) => line !== "" && !WRAPPER_PROGRESS.test(line));
   const line = lines.findLast((each) => CAUSE.test(each)) ?? lines.at(-1) ?? "";
   return line.length > LONGEST ? `${line.slice(0, LONGEST)}…` : line;

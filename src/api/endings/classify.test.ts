@@ -3,7 +3,7 @@ import { controllerReference } from "../agones/controller-reference.ts";
 import type { GameServer, GameServerState } from "../agones/gameserver.ts";
 import type { Node } from "../core/node.ts";
 import type { Pod } from "../core/pod.ts";
-import { classifyEnding } from "./classify.ts";
+import { classifyEnding, reviseReason } from "./classify.ts";
 import { signalOf } from "./game-exit.ts";
 
 const server = (state: GameServerState, metadata = {}): GameServer => ({
@@ -89,4 +89,8 @@ test("a server that was never placed has not lost its node", () => {
 test("names the signal behind an exit code", () => {
   const signals = [0, 1, 128, 134, 139, 143, 255].map((exitCode) => signalOf({ exitCode }));
   expect(signals).toEqual([undefined, undefined, undefined, "SIGABRT", "SIGSEGV", "SIGTERM", undefined]);
+});
+
+test("a shutdown is revised if the Pod's later status shows that it was preempted", () => {
+  expect(reviseReason("Completed", server("Shutdown"), pod(removedBy("PreemptionByScheduler")))).toBe("Preempted");
 });

@@ -46,7 +46,7 @@ export function reviseReason(reason: EndReason, server: GameServer, pod: Pod | u
   if (reason !== "Completed" && reason !== "HealthTimeout" && reason !== "NeverReady") return reason;
   if (pod?.status?.reason === "Evicted") return "Evicted";
   const isOutOfMemory = reason !== "Completed" && gameExit(server, pod)?.reason === "OOMKilled";
-  return DISRUPTIONS.get(pod?.status?.reason) ?? (isOutOfMemory ? "OutOfMemory" : reason);
+  return statedDisruption(pod) ?? (isOutOfMemory ? "OutOfMemory" : reason);
 }
 
 /** True until the game calls Ready for the first time. */
@@ -75,10 +75,13 @@ const DISRUPTIONS: ReadonlyMap<string | undefined, EndReason> = new Map([
   ["PreemptionByScheduler", "Preempted"],
 ]);
 
+const statedDisruption = (pod: Pod | undefined): EndReason | undefined =>
+  DISRUPTIONS.get(pod?.status?.reason) ?? DISRUPTIONS.get(disruptionTarget(pod)?.reason);
+
 /** The cause outside the game, if there is one. */
 function disruption(server: GameServer, { pod, node }: Surroundings): EndReason | undefined {
   if (isDevelopment(server)) return undefined;
-  const stated = DISRUPTIONS.get(pod?.status?.reason) ?? DISRUPTIONS.get(disruptionTarget(pod)?.reason);
+  const stated = statedDisruption(pod);
   if (stated) return stated;
   // After a reboot the node is Ready again, and the kubelet cannot tell how its containers ended.
   const exitReason = gameExit(server, pod)?.reason;

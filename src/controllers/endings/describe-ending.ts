@@ -2,7 +2,7 @@
 import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
-import { matchStart, readySince } from "#api/agones/state-times.ts";
+import { matchStart } from "#api/agones/state-times.ts";
 import { templateHash } from "#api/agones/template-hash.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { disruptionTarget } from "#api/endings/classify.ts";
@@ -63,10 +63,13 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
 export const describeExit = (exit: GameExit | undefined): Pick<Ending, "exitCode" | "signal"> =>
   exit ? { exitCode: exit.exitCode, signal: signalOf(exit) } : {};
 
-/** The end of the game's output, unless its container opts out with `terminationMessagePolicy: File`. */
+/** The end of the game's output, unless its container or an init container opts out with `terminationMessagePolicy: File`. */
 export function outputOf({ spec }: GameServer, exit: GameExit | undefined): string | undefined {
-  const game = spec.template.spec?.containers?.find(({ name }) => name === spec.container);
-  if (!exit?.message || game?.terminationMessagePolicy === "File") return undefined;
+  const { containers = [], initContainers = [] } = spec.template.spec ?? {};
+  // The exit may be that of an init container.
+  const sources = [...initContainers, ...containers.filter(({ name }) => name === spec.container)];
+  if (!exit?.message || sources.some(({ terminationMessagePolicy }) => terminationMessagePolicy === "File"))
+    return undefined;
   // Cutting inside a character leaves replacement characters at the start.
   return Buffer.from(exit.message)
     .subarray(-MAX_OUTPUT_BYTES)
@@ -76,7 +79,7 @@ export function outputOf({ spec }: GameServer, exit: GameExit | undefined): stri
 
 /** For a server whose previous state was not seen. */
 const wasInMatch = (server: GameServer): boolean =>
-  server.status?.state === "Allocated" || (matchStart(server) !== undefined && readySince(server) === undefined);
+  server.status?.state === "Allocated" || matchStart(server) !== undefined;
 
 export function messageOf(server: GameServer, pod: Pod | undefined): string | undefined {
   const message =

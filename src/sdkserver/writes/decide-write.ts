@@ -23,6 +23,8 @@ export interface StateChange {
   readonly seenAllocation?: string;
   /** Duration of a reservation in milliseconds, counted from the write. Absent means indefinite. */
   readonly reservedForMs?: number;
+  /** An allocation that replaced a pending Ready or Reserved, and so starts another match. */
+  readonly startsMatch?: boolean;
   /** Written only while this is the stored state. */
   readonly onlyFrom?: GameServerState;
 }
@@ -130,7 +132,7 @@ export function decideWrite(
 /** The annotations that record a change to Allocated; otherwise empty. */
 export function allocationStamp(stored: GameServer | undefined, change: StateChange | undefined): Entries {
   if (change?.state !== "Allocated") return {};
-  const stamp = allocationTimes(stored, change.at);
+  const stamp = allocationTimes(change.startsMatch ? undefined : stored, change.at);
   return { ...stamp, [SDK_ALLOCATION_ANNOTATION]: allocationIdOf({ ...stored?.metadata.annotations, ...stamp }) };
 }
 

@@ -41,6 +41,8 @@ export class PendingChanges {
   /** Combines the change with the unsealed one of the same type and key. */
   merged(change: PendingChange): PendingChange {
     const older = this.#newest.get(slotOf(change));
+    if (older?.type === "state" && change.type === "state" && change.state === "Allocated")
+      return older.state !== "Allocated" || older.startsMatch ? { ...change, startsMatch: true } : change;
     return older && isCountsChange(older) && isCountsChange(change) ? mergeCounts(older, change) : change;
   }
 

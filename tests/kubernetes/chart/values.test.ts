@@ -80,3 +80,9 @@ describe.each(["helm3", "helm"])("%s", (helm) => {
     );
   });
 });
+
+test("renders without the values that the first chart lacked, as `helm upgrade --reuse-values` does", async () => {
+  expect(await render(["stadion.recordOutput=null", "stadion.nodes=null"])).toHaveProperty([
+    "Deployment/agones-controller",
+  ]);
+});
