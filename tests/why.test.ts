@@ -52,6 +52,11 @@ test("each failure gets its reason although the control plane was down when it h
   expect(text).toContain("The game crashed during a match (exit code 139, SIGSEGV)");
   expect(text).toContain("about to segfault");
   expect(text).not.toContain("\x1b");
+  const { items } = JSON.parse(await cluster.stadion("get gameserverrecords -o json"));
+  const names: string[] = items.map(({ metadata }: { metadata: { name: string } }) => metadata.name);
+  expect(await cluster.stadion(`why ${names.find((name) => name.startsWith(segfault.gameServerName))}`)).toContain(
+    "SIGSEGV",
+  );
   expect(await cluster.tryStadion("why nobody")).toMatchObject({
     err: expect.stringContaining("found no game server"),
   });

@@ -10,6 +10,9 @@ const WRAPPER_PROGRESS = /^stadion wrap: the (?:game|server) /;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: matches colour sequences
 const COLOUR = /\x1b\[[\d;]{0,64}m/g;
 
+/** Removes colour sequences, and replaces other control characters with spaces. */
+export const withoutControls = (line: string): string => line.replace(COLOUR, "").replace(/\p{Cc}/gu, " ");
+
 /**
  * The line of output that best explains a failure: the last that looks like a runtime error, or else the last line.
  * Empty if there is no output. It has no control characters, since events and conditions pass it to any terminal.
@@ -17,12 +20,7 @@ const COLOUR = /\x1b\[[\d;]{0,64}m/g;
 export function failureLine(text: string): string {
   const lines = text
     .split("\n")
-    .map((line) =>
-      line
-        .replace(COLOUR, "")
-        .replace(/\p{Cc}/gu, " ")
-        .trim(),
-    )
+    .map((line) => withoutControls(line).trim())
     .filter((line) => line !== "" && !WRAPPER_PROGRESS.test(line));
   const line = lines.findLast((each) => CAUSE.test(each)) ?? lines.at(-1) ?? "";
   return line.length > LONGEST ? `${line.slice(0, LONGEST)}…` : line;

@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { withoutControls } from "#api/core/failure-line.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import type { JsonValue } from "#api/meta/json.ts";
@@ -54,9 +55,9 @@ async function why(session: Session, word: string, { namespace, output }: WhyOpt
   const body = found.kind === "Fleet" ? fleetLines(found) : serverLines(found);
   const advice = found.advice ? ["", `Try: ${found.advice}`] : [];
   // The local cluster keeps the logs of ended servers.
-  if (found.kind === "GameServer" && found.ending && !session.kubernetes)
-    advice.push(`Full log: ${session.commandPrefix} logs ${name}${namespaceFlag(namespace)}`);
-  session.terminal.out([`${found.kind} ${name}: ${oneLine(found.summary)}`, ...body, ...advice].join("\n"));
+  if (found.kind === "GameServer" && (found.ending || !found.state) && !session.kubernetes)
+    advice.push(`Full log: ${session.commandPrefix} logs ${found.name}${namespaceFlag(namespace)}`);
+  session.terminal.out([`${found.kind} ${found.name}: ${oneLine(found.summary)}`, ...body, ...advice].join("\n"));
 }
 
 const second = (time: string): string => oneLine(time).replace(/\.\d+/, "");
@@ -100,5 +101,5 @@ function fleetLines({ conditions, failures }: FleetExplanation): string[] {
 function outputLines(title: string, ending: Ending | undefined): string[] {
   if (!ending?.output) return [];
   const lines = ending.output.trimEnd().split("\n").slice(-MAX_OUTPUT_LINES);
-  return ["", title, ...lines.map((line) => `  ${line.replace(/\p{Cc}/gu, " ").trimEnd()}`)];
+  return ["", title, ...lines.map((line) => `  ${withoutControls(line).trimEnd()}`)];
 }

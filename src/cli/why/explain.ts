@@ -62,22 +62,34 @@ export async function explainServer(source: Source, name: string): Promise<Serve
   const fromEvents = events
     .filter(({ involvedObject }) => involvedObject.kind === "GameServer" && (!uid || involvedObject.uid === uid))
     .flatMap(({ lastTimestamp, reason, message }) => entry(lastTimestamp, `${reason}: ${message}`));
-  if (!server && !ending && fromEvents.length === 0) return undefined;
+  if (!server && !ending && fromEvents.length === 0) return explainRecord(source, name);
   const started = server?.status?.state === "Allocated" && matchStart(server);
   const timeline = [
     ...entry(server?.metadata.creationTimestamp ?? ending?.createdAt, "Created"),
-    ...fromEvents,
+    // Events have whole seconds, so the order of the lifecycle decides within one.
+    ...fromEvents.filter(({ message }) => !ENDING_EVENT.test(message)),
     ...entry(started ? new Date(started).toISOString() : ending?.matchStartedAt, "Match started"),
+    ...fromEvents.filter(({ message }) => ENDING_EVENT.test(message)),
     ...entry(ending?.endedAt, `Ended: ${ending?.reason}`),
   ].sort((a, b) => Math.floor(Date.parse(a.time) / 1000) - Math.floor(Date.parse(b.time) / 1000));
   const known = { kind: "GameServer", name, namespace, state: server?.status?.state, timeline } as const;
   if (ending) return { ...known, summary: describeCause(ending), advice: ADVICE[ending.reason], ending };
-  if (!server) return { ...known, summary: "It has ended without a record: normally, or its record was dropped" };
+  if (!server)
+    return { ...known, summary: "It has ended without a record: it finished, was removed, or its record was dropped" };
   const fieldSelector = `metadata.name=${name}`;
   const [pod] = isStarting(server)
     ? await optional(source, "Pods", client.list(PODS, { namespace, fieldSelector }))
     : [];
   return { ...known, ...describeServer(server, pod) };
+}
+
+const ENDING_EVENT = /^(Unhealthy|Error|Shutdown):/;
+
+/** `kubectl get gameserverrecords` shows the name of the record, which is the server's with a suffix. */
+async function explainRecord(source: Source, name: string): Promise<ServerExplanation | undefined> {
+  const server = /^(.+)-[0-9a-f]{8}$/.exec(name)?.[1];
+  const isRecorded = server && (await recordedEndings(source, `${GAMESERVER_LABEL}=${server}`)).length > 0;
+  return isRecorded ? explainServer(source, server) : undefined;
 }
 
 const HEALTHY_REASONS: ReadonlySet<string> = new Set(["ServersReady", "NoServersWanted", "UpToDate", "NotBlocked"]);

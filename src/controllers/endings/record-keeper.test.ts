@@ -94,3 +94,12 @@ test("records wait for a late CRD, normal endings cost nothing, and output can b
   await clock.advance(3_600_000);
   expect(api.requests).toBe(requests);
 });
+
+test("an idle server that stops cleanly with its node leaves no record", async () => {
+  const { clock, end, names } = start();
+  end("idle", { reason: "NodeLost", exitCode: 143, signal: "SIGTERM" });
+  end("match", { reason: "NodeLost", exitCode: 0, inMatch: true });
+  end("lost", { reason: "NodeLost" });
+  await clock.advance(1000);
+  expect(names()).toEqual(["match", "lost"]);
+});

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
 import { isFailure } from "#api/endings/end-reason.ts";
-import { GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
+import { type Ending, GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
 import { isAlreadyExists, isNamespaceTerminating, isRejected, isThrottled, unlessGone } from "#api/meta/status.ts";
 import { Backoff } from "#kube/backoff.ts";
 import type { Client } from "#kube/client.ts";
@@ -54,7 +54,7 @@ export class RecordKeeper implements Runnable {
   }
 
   add(ended: EndedServer): void {
-    if (!isFailure(ended.ending.reason)) return;
+    if (!isFailure(ended.ending.reason) || wasStoppedIdle(ended.ending)) return;
     const { recordOutput = true, clock } = this.#options;
     const record = recordOf(recordOutput ? ended : { ...ended, output: undefined });
     this.#waiting = decideRetention([...this.#waiting, { ...refOf(record), record }], clock.now());
@@ -149,6 +149,10 @@ export class RecordKeeper implements Runnable {
     cancel();
   }
 }
+
+/** An orderly shutdown of a node, or of the local cluster, does no harm to an idle server. Its records would only hide real failures. */
+const wasStoppedIdle = ({ reason, inMatch, exitCode, signal }: Ending): boolean =>
+  reason === "NodeLost" && !inMatch && (exitCode === 0 || signal === "SIGTERM");
 
 /** The name depends only on the server, so a second leader cannot create a duplicate. */
 const recordOf = ({ namespace, ending, output }: EndedServer): GameServerRecord => ({

@@ -5,8 +5,8 @@ import { TokenBucket } from "#runtime/token-bucket.ts";
 /** The limit that an event exceeded: the shared budget, its object's rate, or its recorder's queue. */
 export type DropCause = "budget" | "object" | "queue";
 
-/** Enough to start about 40 servers at once, and then to replace one every few seconds, without losing an event. */
-const RATE = { burst: 120, refillMs: 500 };
+/** Enough to start 25 servers at once, and then to replace one every five seconds, without losing an event. */
+const RATE = { burst: 75, refillMs: 1000 };
 
 /** Limits the Normal events of GameServers, which would otherwise add several API requests to every match. */
 export interface EventBudget {

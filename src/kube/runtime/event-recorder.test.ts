@@ -298,9 +298,9 @@ test("the recorders of one client share a budget for Normal GameServer events, a
   for (const reason of ["First", "Second", "Third"]) recorder.event(server, "Normal", reason, "");
   await clock.advance(1000);
   const reasons = events().map(({ reason }) => reason);
-  expect(reasons.filter((reason) => reason === "Ready")).toHaveLength(120);
-  expect(reasons.filter((reason) => reason !== "Ready")).toEqual(["Unhealthy", "NotPerServer", "First", "Second"]);
-  expect(dropped.mock.calls).toEqual(Array(181).fill(["Normal", "budget"]));
+  expect(reasons.filter((reason) => reason === "Ready")).toHaveLength(75);
+  expect(reasons.filter((reason) => reason !== "Ready")).toEqual(["Unhealthy", "NotPerServer", "First"]);
+  expect(dropped.mock.calls).toEqual(Array(227).fill(["Normal", "budget"]));
 });
 
 test("a Warning is retried even if thousands of events were recorded during its slow write", async () => {

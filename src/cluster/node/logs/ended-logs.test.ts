@@ -123,6 +123,8 @@ test("classifies an ending by what was saved before the server was deleted", asy
   await node.run("crashed", "x", { containers: exit(139) });
   await node.run("stopped", "x", { containers: exit(143), stoppingSince: 1 });
   await node.run("reused", "x");
+  node.servers.set("idle", facts(false, true));
+  await node.run("idle", "x", { containers: exit(143), nodeStopped: true });
   // Saved without facts, as by an earlier release, and Allocated when the next agent starts.
   await node.run("rebooted", "x", { containers: exit(137) });
   await node.restart();
@@ -136,6 +138,7 @@ test("classifies an ending by what was saved before the server was deleted", asy
     crashed: "failedMatch",
     stopped: "match",
     reused: "failedMatch",
+    idle: "other",
     rebooted: "failedMatch",
   });
 });

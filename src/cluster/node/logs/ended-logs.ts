@@ -228,7 +228,8 @@ function kindOf({ server, containers, stoppingSince, nodeStopped }: PodRecord): 
   const exitedWithError = Object.values(containers).some(({ end }) => end?.exitCode);
   const failed = server?.failed || (exitedWithError && !wasStopped);
   if (server?.inMatch) return failed ? "failedMatch" : "match";
-  return failed ? "failed" : "other";
+  // An idle server also becomes Unhealthy when the cluster is stopped.
+  return failed && !nodeStopped ? "failed" : "other";
 }
 
 const OMISSION = Buffer.from("(earlier output was not kept)\n");
