@@ -17,6 +17,7 @@ async function setTaints(rig: GameServerRig, ...taints: { key: string; effect: s
 async function deleteNode(rig: GameServerRig) {
   await rig.api.client.delete(NODES, "", "node-1");
   await rig.settle();
+  await rig.clock.advance(10_000);
 }
 
 const LOSSES = [
@@ -24,7 +25,7 @@ const LOSSES = [
   { message: "Node node-1 was deleted", lose: deleteNode },
 ];
 
-test.for(LOSSES)("$message: only its idle servers in a set become Unhealthy at once", async ({ message, lose }) => {
+test.for(LOSSES)("$message: only its idle servers in a set become Unhealthy", async ({ message, lose }) => {
   const rig = await GameServerRig.open();
   await rig.addNode("node-2");
   for (const name of ["ready", "allocated", "reserved"]) await rig.ready({}, inSet(name));
@@ -53,6 +54,16 @@ test.for(LOSSES)("$message: a match is Unhealthy when its Pod's grace period is 
   expect(await rig.state()).toBe("Allocated");
   await rig.clock.advance(3000);
   expect(await rig.state()).toBe("Unhealthy");
+});
+
+test("idle servers survive if their deleted node registers again", async () => {
+  const rig = await GameServerRig.open();
+  await rig.ready({}, inSet());
+  await rig.api.client.delete(NODES, "", "node-1");
+  await rig.clock.advance(5000);
+  await rig.addNode("node-1");
+  await rig.clock.advance(60_000);
+  expect(await rig.state()).toBe("Ready");
 });
 
 test("a match is left to its kubelet if the node returns during the grace period", async () => {

@@ -49,6 +49,9 @@ interface Follower {
   readonly nodeChanged?: (node: Node, old: Node) => boolean;
 }
 
+/** A running kubelet or local node agent may register a deleted Node again, with its games unharmed. */
+const NODE_RETURN_MS = 10_000;
+
 const FOLLOWERS: readonly Follower[] = [
   {
     name: "agones.dev.HealthController",
@@ -103,6 +106,9 @@ function createFollower(
   const recorder = options.recorderFor(component);
   const caches = Object.values(informers);
 
+  /** By name, until when a deleted node may return. */
+  const returnsBy = new Map<string | undefined, number>();
+
   const snapshot = (gameServer: GameServer): PodSnapshot => {
     const pod = informers.pods.lister.get(objectKey(gameServer));
     const node = pod?.spec.nodeName ? informers.nodes.lister.get(pod.spec.nodeName) : undefined;
@@ -123,7 +129,8 @@ function createFollower(
       const seen = snapshot(gameServer);
       let verdict = decide(seen, rules);
       if (!verdict) return;
-      const waitMs = (verdict.notBefore ?? 0) - clock.now();
+      const nodeWait = seen.node ? undefined : returnsBy.get(seen.pod?.spec.nodeName);
+      const waitMs = Math.max(verdict.notBefore ?? 0, nodeWait ?? 0) - clock.now();
       if (waitMs > 0) return { requeueAfterMs: waitMs };
       if (asksBeforeAbsence) verdict = decide({ ...seen, pod: await livePod(client, key) }, rules);
       // Retry, because a Pod that never reaches the cache can be deleted without an event.
@@ -154,7 +161,12 @@ function createFollower(
       update: (node, old) => {
         if (nodeChanged(node, old)) considerServersOn(node);
       },
-      delete: considerServersOn,
+      delete: (node) => {
+        const [{ name }, until] = [node.metadata, clock.now() + NODE_RETURN_MS];
+        returnsBy.set(name, until);
+        clock.after(NODE_RETURN_MS, () => returnsBy.get(name) === until && returnsBy.delete(name));
+        considerServersOn(node);
+      },
     });
   }
   return controller;

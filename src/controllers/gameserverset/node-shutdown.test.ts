@@ -1,10 +1,11 @@
 /** Servers that a shutdown of their node ended are made again at once: it was no fault of their games. */
 import { expect, test } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
-import { NODES, PODS } from "#api/core/resources.ts";
+import { PODS } from "#api/core/resources.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { inState, settled, withFleet } from "#tests/world/arena.ts";
 import { fleetOf } from "#tests/world/changes.ts";
+import { taint } from "#tests/world/node-changes.ts";
 
 test.for([
   ["Terminated", "False", 0],
@@ -32,10 +33,10 @@ test.for([
   },
 );
 
-test("new servers on a node that is deleted are not failed starts", async () => {
+test("new servers on a node that is lost are not failed starts", async () => {
   const world = await withFleet(fleetOf("arena", 2));
   await world.nodes.add("node-2");
-  await world.api.client.delete(NODES, "", "node-1");
+  await taint(world.api.client, "node-1", "node.kubernetes.io/unreachable", { effect: "NoExecute" });
   await world.pass(3000);
   expect(world.recorder.events.map(({ reason }) => reason)).not.toContain("BackOff");
   expect(inState(await world.servers(), "Ready").map(({ status }) => status?.nodeName)).toEqual(["node-2", "node-2"]);

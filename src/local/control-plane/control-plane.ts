@@ -17,6 +17,7 @@ import { stateMetrics } from "#controllers/metrics/state-metrics.ts";
 import { agonesAdmission } from "#extensions/admission.ts";
 import { allocationGroup } from "#extensions/allocation-group.ts";
 import { createClient } from "#kube/api-client.ts";
+import { eventBudgetOf } from "#kube/runtime/event-budget.ts";
 import { measuredTransport } from "#kube/transport/measured-transport.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
 import { wireControllers } from "#manager/controllers.ts";
@@ -24,7 +25,7 @@ import { portRanges } from "#ports/port-range.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { ConfigError } from "#runtime/config.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { cacheMetrics, clientMetrics, workQueueMetrics } from "#runtime/prometheus.ts";
+import { cacheMetrics, clientMetrics, droppedEventsMetric, workQueueMetrics } from "#runtime/prometheus.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
 import { localWarningsAdmission } from "../manifest-support/admission.ts";
 import { createServerWarnings } from "../manifest-support/server-events.ts";
@@ -64,6 +65,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
   // The default precision would wake an idle cluster a hundred times a second.
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 1000 });
   const client = createClient(measuredTransport(transport, clientMetrics(registry), clock));
+  eventBudgetOf(client, clock).onDropped = droppedEventsMetric(registry);
   const controllers = wireControllers({
     client,
     gates,
