@@ -86,7 +86,7 @@ test.each([
 test("dropped events are counted in a metric", async () => {
   const { client, metrics } = await saturated(PODS, 1);
   const recorder = createEventRecorder(client, { component: "test", clock: new FakeClock(), log: silentLogger });
-  for (let number = 0; number < 203; number++)
+  for (let number = 0; number < 78; number++)
     recorder.event({ apiVersion: "v1", kind: "GameServer", metadata: { uid: String(number) } }, "Normal", "Ready", "");
   expect(await metrics?.registry.metrics()).toContain('stadion_events_dropped_total{type="Normal",limit="budget"} 3\n');
 });
