@@ -29,7 +29,7 @@ async function quietGame(name: string) {
 async function killControlPlane(): Promise<void> {
   killAll([cluster.supervisor, cluster.part("control-plane")]);
   await cluster.supervisor.ended;
-  expect(() => cluster.part("control-plane")).toThrow("no control-plane");
+  await eventually(() => expect(() => cluster.part("control-plane")).toThrow("no control-plane"));
 }
 
 /** What the node agent keeps of the SDK server of the only game, as it was last written. */
