@@ -17,6 +17,7 @@ const CHECKS: Readonly<Record<string, readonly string[]>> = {
   "stadion.dev.ClaimController": ["claim-workerqueue"],
   "stadion.dev.DrainController": ["drain-workerqueue"],
   "stadion.dev.FleetHistoryController": ["fleet-history-workerqueue"],
+  "stadion.dev.LifetimeController": ["lifetime-workerqueue"],
 };
 
 /** Adds a liveness check per controller, which fails if workers are missing. It passes before the controller starts. */

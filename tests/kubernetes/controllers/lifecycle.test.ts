@@ -161,6 +161,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
       "gameserver-workerqueue",
       "gameserverset-allocationoverflow-workerqueue",
       "gameserverset-workerqueue",
+      "lifetime-workerqueue",
     ]);
     expect(new Set(Object.values(checks))).toEqual(new Set(["OK"]));
     const lines = controller.process.output
