@@ -1,6 +1,6 @@
 import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/resource-version.ts";
-import { isAlreadyExists, isObjectNotFound, isRejected } from "#api/meta/status.ts";
+import { isAlreadyExists, isObjectNotFound, isRejected, unlessDeleted } from "#api/meta/status.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { forEachConcurrently } from "./for-each-concurrently.ts";
 import { BY_OWNER } from "./informers.ts";
@@ -152,11 +152,9 @@ export class OwnWrites<T extends KubeObject> {
     const name = key.slice(key.indexOf("/") + 1);
     const isOwned = (object: T): boolean => ownerOf(object) === owner.metadata.uid;
     const cached = this.#informer.lister.get(key);
-    const exists = await this.#fetch(key, () => read(name), isOwned).then(isOwned, (error: unknown) =>
-      isObjectNotFound(error) ? false : Promise.reject(error),
-    );
+    const found = await unlessDeleted(this.#fetch(key, () => read(name), isOwned));
     this.#unknown.delete(key);
-    if (exists) return true;
+    if (found && isOwned(found)) return true;
     onMissing?.(name);
     const latest = cached && this.newest(cached);
     this.#entries.delete(key);

@@ -3,10 +3,10 @@ import type { GameServer } from "#api/agones/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { withAbandoned } from "#api/allocation/abandoned.ts";
 import { isNewerVersion } from "#api/meta/resource-version.ts";
-import { isConflict } from "#api/meta/status.ts";
+import { isConflict, unlessDeleted } from "#api/meta/status.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { AllocationCache, Entry } from "./allocation-cache.ts";
-import { retryDelayMs, unlessDeleted, type WriteContext } from "./guarded-write.ts";
+import { retryDelayMs, type WriteContext } from "./guarded-write.ts";
 
 /** About a minute of retries. */
 const MAX_TRIES = 64;

@@ -1,7 +1,7 @@
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { isNewerVersion } from "#api/meta/resource-version.ts";
-import { isConflict, isObjectNotFound, isRejected, type StatusError } from "#api/meta/status.ts";
+import { isConflict, isObjectNotFound, isRejected, type StatusError, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { includesWrite } from "./write-marks.ts";
@@ -33,10 +33,6 @@ export interface WriteContext {
   readonly client: Pick<Client, "get" | "update">;
   readonly clock: Clock;
 }
-
-/** Resolves to undefined if the object does not exist. A 404 from a proxy or a restarting API server is still an error. */
-export const unlessDeleted = <T>(request: Promise<T>): Promise<T | undefined> =>
-  request.catch((error: unknown) => (isObjectNotFound(error) ? undefined : Promise.reject(error)));
 
 /** The delay before the next try, after this many consecutive failures. */
 export const retryDelayMs = (failures: number): number => Math.min(1000, 5 * 2 ** failures);

@@ -14,13 +14,13 @@ import { stringifyJson } from "#api/meta/json.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import { order } from "#api/meta/object-order.ts";
 import { quoted } from "#api/meta/quote.ts";
-import { isAlreadyExists, isConflict, isNotFound, isRejected } from "#api/meta/status.ts";
+import { isAlreadyExists, isConflict, isNotFound, isRejected, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { Semaphore } from "#kube/transport/semaphore.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
 import { AllocationError, refusal, tooMany } from "../allocation-error.ts";
-import { retryDelayMs, unlessDeleted } from "./guarded-write.ts";
+import { retryDelayMs } from "./guarded-write.ts";
 
 export interface KeyContext {
   readonly client: Client;

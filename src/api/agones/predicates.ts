@@ -38,6 +38,9 @@ export const isDeletable = ({ metadata, status }: GameServer): boolean =>
 export const isDevelopment = ({ metadata }: GameServer): boolean =>
   metadata.annotations?.[DEV_ADDRESS_ANNOTATION] !== undefined;
 
+/** Controlled by a GameServerSet, which replaces it when it ends. */
+export const isInSet = (server: GameServer): boolean => controllerOf(server)?.kind === "GameServerSet";
+
 /** A Pod made for a GameServer, by its role label and the kind of its controller (the UID is not compared). */
 export function isGameServerPod(pod: Pod): boolean {
   const owner = controllerOf(pod);

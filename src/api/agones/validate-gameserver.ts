@@ -3,7 +3,6 @@ import type { Container } from "../core/pod.ts";
 import { quantityErrors } from "../core/quantities.ts";
 import { child, duplicate, type FieldError, forbidden, index, invalid, required } from "../meta/field.ts";
 import type { JsonObject } from "../meta/json.ts";
-import { controllerOf } from "../meta/object.ts";
 import { isIpAddress } from "./address.ts";
 import type { CloudProduct } from "./cloud-product/cloud-product.ts";
 import { generic } from "./cloud-product/generic.ts";
@@ -12,6 +11,7 @@ import { findContainer, podSpecOf, portContainerNames } from "./containers.ts";
 import type { FeatureGates } from "./feature-gates.ts";
 import type { GameServer, GameServerPort, GameServerSpec } from "./gameserver.ts";
 import { needsHostPort } from "./port-policy.ts";
+import { isInSet } from "./predicates.ts";
 import { validateMetadata, validateName } from "./validate-metadata.ts";
 import { validateResources } from "./validate-resources.ts";
 
@@ -39,7 +39,7 @@ function withoutAssignedPorts(gameServer: GameServer): GameServerSpec {
   const { spec, status } = gameServer;
   const isAssigned =
     status?.state === "Creating" &&
-    controllerOf(gameServer)?.kind === "GameServerSet" &&
+    isInSet(gameServer) &&
     spec.ports?.every((port) => !needsHostPort(port) || port.hostPort);
   if (!isAssigned) return spec;
   const ports = spec.ports?.map((port) => {

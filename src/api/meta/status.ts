@@ -195,3 +195,7 @@ export const unlessGone = <T>(request: Promise<T>): Promise<T | undefined> =>
     if (isNotFound(error)) return undefined;
     throw error;
   });
+
+/** Like `unlessGone`, but a 404 from a proxy or a restarting API server is still an error. */
+export const unlessDeleted = <T>(request: Promise<T>): Promise<T | undefined> =>
+  request.catch((error: unknown) => (isObjectNotFound(error) ? undefined : Promise.reject(error)));

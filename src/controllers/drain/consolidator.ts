@@ -10,6 +10,7 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import type { NodeCounts } from "#views/node-counts.ts";
+import { isUnschedulable } from "../gameserver/decide-step.ts";
 import { BY_NODE, type ControllerInformers } from "../informers.ts";
 import { isMovable } from "./movable.ts";
 import { type Occupied, Room } from "./room.ts";
@@ -188,7 +189,8 @@ export class Consolidator implements Runnable {
   /** Why the cluster needs the room that it has, if it does. */
   #shortage(): string | undefined {
     const { pods, gameServers } = this.#options.informers;
-    if (pods.lister.list().some(isUnschedulable)) return "a Pod cannot be scheduled";
+    if (pods.lister.list().some((pod) => !pod.spec.nodeName && isUnschedulable(pod)))
+      return "a Pod cannot be scheduled";
     return gameServers.lister.list().some(isLeavingItsNode) ? "another node is leaving" : undefined;
   }
 
@@ -203,6 +205,3 @@ const nameOf = ({ metadata }: Node): string => metadata.name ?? "";
 
 const isLeavingItsNode = (server: GameServer): boolean =>
   server.metadata.annotations?.[REPLACE_ANNOTATION] === "NodeLeaving" && isDeletable(server);
-
-const isUnschedulable = ({ spec, status }: Pod): boolean =>
-  !spec.nodeName && !!status?.conditions?.some(({ reason }) => reason === "Unschedulable");

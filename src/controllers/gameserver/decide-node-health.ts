@@ -1,7 +1,6 @@
-import { END_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import { isUnreachable } from "#api/agones/leaving-node.ts";
-import { isDeletable } from "#api/agones/predicates.ts";
-import { controllerOf } from "#api/meta/object.ts";
+import { isDeletable, isInSet } from "#api/agones/predicates.ts";
+import { endedBy } from "#api/endings/end-reason.ts";
 import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
 
 /**
@@ -19,10 +18,9 @@ export function decideNodeLoss(snapshot: PodSnapshot): PodVerdict {
   if (isSettled(gameServer) || !nodeName) return undefined;
   // A new node can reach the cache after its first Pod. A server gets its node name only from a cached node.
   if (!node && gameServer.status?.nodeName !== nodeName) return undefined;
-  const annotations = { ...gameServer.metadata.annotations, [END_REASON_ANNOTATION]: "NodeLost" };
-  const lost = { ...gameServer, metadata: { ...gameServer.metadata, annotations } };
+  const lost = endedBy(gameServer, "Unhealthy", "NodeLost");
   const verdict = unhealthy(lost, `Node ${nodeName} ${node ? "is unreachable" : "was deleted"}`);
-  if (isDeletable(gameServer) && controllerOf(gameServer)?.kind === "GameServerSet") return verdict;
+  if (isDeletable(gameServer) && isInSet(gameServer)) return verdict;
   // The deletion timestamp is the end of the grace period.
   const { deletionTimestamp } = pod.metadata;
   return deletionTimestamp ? { ...verdict, notBefore: Date.parse(deletionTimestamp) } : undefined;

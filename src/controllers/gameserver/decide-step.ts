@@ -4,11 +4,10 @@ import { FINALIZER, LEGACY_FINALIZER, READY_CONTAINER_ID_ANNOTATION } from "#api
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver.ts";
 import { withStaticPortsExpanded } from "#api/agones/port-policy.ts";
-import { isDevelopment } from "#api/agones/predicates.ts";
+import { isDevelopment, isInSet } from "#api/agones/predicates.ts";
 import type { EventType } from "#api/core/event.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { controllerOf } from "#api/meta/object.ts";
 
 /** An event to record on the GameServer once its write succeeded. */
 export interface Note {
@@ -105,7 +104,7 @@ function decideDeletion({ gameServer, pod }: StepSnapshot): Step {
  * to be split.
  */
 export const maySkipStarting = (gameServer: GameServer): boolean =>
-  controllerOf(gameServer)?.kind === "GameServerSet" && withStaticPortsExpanded(gameServer) === gameServer;
+  isInSet(gameServer) && withStaticPortsExpanded(gameServer) === gameServer;
 
 /** A server that may skip Starting enters it only if its Pod is unschedulable or lost. */
 function decideCreating(snapshot: StepSnapshot, rules: PodRules): Step {

@@ -14,7 +14,7 @@ import type { Pod } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
 import { isControlledBy, objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/resource-version.ts";
-import { isAlreadyExists, isForbidden, isInvalid, isObjectNotFound } from "#api/meta/status.ts";
+import { isAlreadyExists, isForbidden, isInvalid, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { ExpectedRetry, type Outcome } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -126,7 +126,7 @@ export class GameServerReconciler {
 
   /** Returns undefined if the server no longer exists. */
   async #write(gameServer: GameServer, notes: readonly Note[]): Promise<GameServer | undefined> {
-    const written = await this.#options.client.update(GAMESERVERS, gameServer).catch(ignoreDeleted);
+    const written = await unlessDeleted(this.#options.client.update(GAMESERVERS, gameServer));
     if (!written) return undefined;
     for (const { type, reason, message } of notes) this.#options.recorder.event(written, type, reason, message);
     return this.#own.wrote(written);
@@ -221,7 +221,7 @@ export class GameServerReconciler {
     const { client, recorder } = this.#options;
     const { namespace = "", name = "", uid } = pod.metadata;
     const deletion = client.delete(PODS, namespace, name, uid ? { preconditions: { uid } } : {});
-    const existed = await deletion.then(() => true, ignoreDeleted);
+    const existed = await unlessDeleted(deletion.then(() => true));
     recorder.event(gameServer, "Normal", gameServer.status?.state ?? "", `Deleting Pod ${name}`);
     return existed ?? false;
   }
@@ -254,14 +254,10 @@ export class GameServerReconciler {
       propagationPolicy: "Background",
       ...(uid && { preconditions: { uid } }),
     });
-    await deletion.catch(ignoreDeleted);
+    await unlessDeleted(deletion);
     this.#own.removed(gameServer);
     recorder.event(gameServer, "Normal", "Shutdown", "Deletion started");
   }
-}
-
-function ignoreDeleted(error: unknown): undefined {
-  if (!isObjectNotFound(error)) throw error;
 }
 
 const newest = (written: Pod | undefined, cached: Pod | undefined): Pod | undefined =>

@@ -21,6 +21,8 @@ export interface Replacements {
 
 const markOf = ({ metadata }: GameServer): string | undefined => metadata.annotations?.[REPLACE_ANNOTATION];
 
+const isMarkedIdle = (server: GameServer): boolean => markOf(server) !== undefined && isDeletable(server);
+
 /** Why a set shuts this server down; undefined if the server has failed. */
 export const endReasonOf = (server: GameServer): string | undefined =>
   isTerminal(server) ? undefined : markOf(server) || "ScaledDown";
@@ -31,14 +33,13 @@ export const endReasonOf = (server: GameServer): string | undefined =>
  */
 export function decideReplacements(servers: readonly GameServer[]): Replacements {
   const waiting = new Map<string | undefined, GameServer>();
-  for (const server of servers)
-    if (markOf(server) !== undefined && isDeletable(server)) waiting.set(server.metadata.name, server);
+  for (const server of servers) if (isMarkedIdle(server)) waiting.set(server.metadata.name, server);
   if (waiting.size === 0) return { pairs: [], waiting: [], replaced: [] };
 
   const pairs: Pair[] = [];
   let unschedulable = 0;
   for (const server of servers) {
-    if (markOf(server) !== undefined && isDeletable(server)) continue;
+    if (isMarkedIdle(server)) continue;
     const marked = waiting.get(server.metadata.annotations?.[REPLACES_ANNOTATION]);
     if (marked) {
       waiting.delete(marked.metadata.name);

@@ -20,7 +20,7 @@ export class PassPacer {
     this.#clock = clock;
   }
 
-  /** Counts a pass over this many servers. Passes that were not delayed, as in a scale-up, never add up to a longer wait. */
+  /** Records a pass that visited this many servers. The next delay is at most one interval, even after many undelayed passes. */
   passed(servers: number): void {
     const now = this.#clock.monotonic();
     this.#intervalMs = Math.max(MIN_INTERVAL_MS, servers * INTERVAL_MS_PER_SERVER);

@@ -5,7 +5,7 @@ import type { GameServer } from "#api/agones/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { generatedName, randomSuffix } from "#api/meta/names.ts";
 import { objectKey } from "#api/meta/object.ts";
-import { isAlreadyExists, isObjectNotFound, isRejected, isThrottled } from "#api/meta/status.ts";
+import { isAlreadyExists, isRejected, isThrottled, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { PortAllocator } from "#ports/port-allocator.ts";
@@ -62,12 +62,7 @@ export class ServerRequests {
     const { client, recorder } = this.#options;
     const ended = annotated(server, END_REASON_ANNOTATION, endReasonOf(server));
     const send = () => client.update(GAMESERVERS, { ...ended, status: { ...server.status, state: "Shutdown" } });
-    try {
-      await this.#own.update(server, send);
-    } catch (error) {
-      if (isObjectNotFound(error)) return;
-      throw error;
-    }
+    if (!(await unlessDeleted(this.#own.update(server, send)))) return;
     const state = server.status?.state ?? "";
     recorder.event(set, "Normal", "SuccessfulDelete", `Deleted gameserver in state ${state}: ${server.metadata.name}`);
   }

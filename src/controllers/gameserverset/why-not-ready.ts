@@ -1,4 +1,3 @@
-import { END_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { needsHostPort } from "#api/agones/port-policy.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
@@ -16,8 +15,8 @@ export function obstacleOf(server: GameServer, pod: Pod | undefined, portSetting
 }
 
 /** True if the server's node was lost or shut down, which is not a failure of the game. */
-export const endedWithNode = ({ metadata }: GameServer, pod: Pod | undefined): boolean =>
-  pod?.status?.reason === "Terminated" || metadata.annotations?.[END_REASON_ANNOTATION] === "NodeLost";
+export const endedWithNode = (server: GameServer, pod: Pod | undefined): boolean =>
+  pod?.status?.reason === "Terminated" || storedEndReason(server) === "NodeLost";
 
 /** The kubelet's waiting reasons that need user action. */
 const CANNOT_BE_MADE: ReadonlySet<string> = new Set([

@@ -3,10 +3,10 @@ import { LAST_ALLOCATED_ANNOTATION, REPLACE_ANNOTATION } from "#api/agones/const
 import { drainWarning, withDrainWarning } from "#api/agones/drain.ts";
 import type { GameServer } from "#api/agones/gameserver.ts";
 import { isMarkedForAge, withoutAgeMark } from "#api/agones/lifetime.ts";
+import { isInSet } from "#api/agones/predicates.ts";
 import { matchStart, readySince } from "#api/agones/state-times.ts";
 import { hasEnded, isStarting } from "#api/endings/classify.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
-import { controllerOf } from "#api/meta/object.ts";
 
 /** The share of `maxReadySeconds` by which a server's limit can be extended, so that a fleet is not replaced at once. */
 const JITTER = 0.1;
@@ -82,8 +82,6 @@ export function decideLifetime(snapshot: LifetimeSnapshot): LifetimeDecision {
   if (elapsedMs < limitMs) return { waitMs: limitMs - elapsedMs };
   return kind === "idle" ? decideIdle(server) : decideStarting(server);
 }
-
-const isInSet = (server: GameServer): boolean => controllerOf(server)?.kind === "GameServerSet";
 
 /** A set counts an Unhealthy server as a failed start and deletes it. Nothing would delete one without a set. */
 function decideStarting(server: GameServer): LifetimeDecision {
