@@ -43,11 +43,16 @@ test.each([
     (name: string) => name.startsWith("sasecret"),
     "gke-autopilot",
   ],
-  ["no such webhook", google, () => false, "generic"],
-  ["the webhook on other nodes", [node("a", "aws:///a"), node("b")], () => true, "generic"],
-  ["forbidden webhooks and an Autopilot node", [node("gk3-a", "gce://p/z/a")], () => forbidden, "gke-autopilot"],
-  ["forbidden webhooks and another node", google, () => forbidden, "generic"],
-  ["no nodes", [], () => true, "generic"],
+  ["Google Cloud nodes without an Autopilot webhook", google, () => false, "generic"],
+  ["an Autopilot webhook on nodes outside Google Cloud", [node("a", "aws:///a"), node("b")], () => true, "generic"],
+  [
+    "an Autopilot node name when reading webhooks is forbidden",
+    [node("gk3-a", "gce://p/z/a")],
+    () => forbidden,
+    "gke-autopilot",
+  ],
+  ["a standard GKE node name when reading webhooks is forbidden", google, () => forbidden, "generic"],
+  ["a cluster without nodes", [], () => true, "generic"],
 ] as const)("auto detects the product from %s", async (_what, nodes, webhooks, product) => {
   expect(await chosen(nodes, webhooks)).toBe(product);
 });
@@ -62,7 +67,7 @@ test("an explicit product is used without querying the cluster", async () => {
   expect((await cloudProduct("generic", silent)).name).toBe("generic");
 });
 
-test("the embedded cluster is generic", async () => {
+test("auto detects the embedded cluster as generic", async () => {
   const { handler } = await startTestServer();
   const client = createClient(inProcessTransport(handler, { username: "a", groups: ["system:masters"] }));
   await client.create(NODES, node("here"));

@@ -7,7 +7,7 @@ import { nodeTaints, taintSettings } from "./settings-nodes.ts";
 
 const read = (env: Record<string, string>) => nodeTaints(readConfig(taintSettings, { argv: [], env }));
 
-test("the chart's defaults equal the programs'", () => {
+test("the chart's default taint lists equal DEFAULT_NODE_TAINTS", () => {
   const values = parse(readFileSync(new URL("../../../deploy/helm/stadion/values.yaml", import.meta.url), "utf8"));
   const { leavingTaints, terminationTaints } = values.stadion.nodes;
   expect(read({ LEAVING_TAINTS: leavingTaints.join(), TERMINATION_TAINTS: terminationTaints.join() })).toEqual(
@@ -15,7 +15,7 @@ test("the chart's defaults equal the programs'", () => {
   );
 });
 
-test("a list can be replaced or emptied", () => {
+test("LEAVING_TAINTS and TERMINATION_TAINTS replace the default lists, and an empty value clears one", () => {
   expect(read({ LEAVING_TAINTS: "", TERMINATION_TAINTS: "example.com/a=30s, b" })).toEqual({
     leaving: [],
     termination: [{ key: "example.com/a", noticeMs: 30_000 }, { key: "b" }],

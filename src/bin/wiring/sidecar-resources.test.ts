@@ -11,7 +11,7 @@ const resources = (
   return sidecarResources({ sidecarCpuRequest, sidecarCpuLimit, sidecarMemoryRequest, sidecarMemoryLimit });
 };
 
-test("sets the given requests and limits, and omits a limit of zero", () => {
+test("sets the given requests and limits, and accepts a request above a limit of zero", () => {
   expect(resources(["30m", "", "", "64Mi"])).toEqual({ requests: { cpu: "30m" }, limits: { memory: "64Mi" } });
   expect(resources(["2", "0", "", ""]).requests).toEqual({ cpu: "2" });
 });
