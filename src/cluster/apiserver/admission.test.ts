@@ -95,7 +95,7 @@ it("returns a plugin's denial with its causes", async () => {
   expect((await server.call("GET", `${WIDGETS}/a`)).status).toBe(404);
 });
 
-it("passes both objects on update and the old one on delete, and skips status and scale", async () => {
+it("passes object and oldObject on update and only oldObject on delete, and skips the status and scale subresources", async () => {
   const requests: AdmissionRequest[] = [];
   const server = await withPlugins({
     name: "watch",

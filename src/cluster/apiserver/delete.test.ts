@@ -93,7 +93,7 @@ describe("deletion", () => {
 });
 
 describe("deletion of a pod", () => {
-  it("uses the pod's grace period, which can only be shortened, until it is deleted with 0", async () => {
+  it("starts the pod's grace period, which a later delete can only shorten, and completes with gracePeriodSeconds 0", async () => {
     const server = await startTestServer();
     await scheduledPod(server, { terminationGracePeriodSeconds: 10 });
     const marked = await server.call("DELETE", `${PODS}/p`);

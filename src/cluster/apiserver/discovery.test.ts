@@ -150,7 +150,7 @@ describe("groups with their own handler", () => {
   });
 });
 
-describe("reviews", () => {
+describe("access reviews and SelfSubjectReview", () => {
   it("allow the administrator everything and other users nothing", async () => {
     const server = await startTestServer();
     const path = "/apis/authorization.k8s.io/v1";

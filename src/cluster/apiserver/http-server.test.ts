@@ -63,12 +63,12 @@ async function send(
 describe("authentication", () => {
   it.each([
     ["no token", {}, 401, "Unauthorized"],
-    ["another token", { authorization: "Bearer wrong" }, 401, "Unauthorized"],
+    ["a wrong token", { authorization: "Bearer wrong" }, 401, "Unauthorized"],
     ["a token of another length", { authorization: `Bearer ${TOKEN}x` }, 401, "Unauthorized"],
-    ["another scheme", { authorization: `Digest ${TOKEN}` }, 401, "Unauthorized"],
-    ["a foreign host", { ...bearer, host: "evil.example" }, 403, "Forbidden"],
-    ["a foreign origin", { ...bearer, origin: "http://evil.example" }, 403, "Forbidden"],
-    ["a page of another local port", { ...bearer, origin: "http://127.0.0.1:1" }, 403, "Forbidden"],
+    ["the token in a non-Bearer scheme", { authorization: `Digest ${TOKEN}` }, 401, "Unauthorized"],
+    ["a non-loopback Host header", { ...bearer, host: "evil.example" }, 403, "Forbidden"],
+    ["a non-loopback Origin header", { ...bearer, origin: "http://evil.example" }, 403, "Forbidden"],
+    ["an Origin with another loopback port", { ...bearer, origin: "http://127.0.0.1:1" }, 403, "Forbidden"],
     ["an opaque origin", { ...bearer, origin: "null" }, 403, "Forbidden"],
     ["impersonation", { ...bearer, "impersonate-user": "root" }, 403, "Forbidden"],
   ])("refuses %s with a Status", async (_name, headers, status, reason) => {
@@ -136,7 +136,7 @@ describe("request parsing", () => {
   ) =>
     send(listener, { method: "POST", path: MAPS, headers: { ...bearer, "content-type": contentType, ...more }, body });
 
-  it("reads JSON and YAML, and nothing else", async () => {
+  it("accepts JSON and YAML, and returns 415 for text, form, XML and gzip bodies", async () => {
     const listener = await openHttpListener();
     expect((await post(listener, "application/json", '{"metadata":{"name":"a"}}')).status).toBe(201);
     const yaml = await post(listener, "application/yaml; charset=utf-8", "metadata:\n  name: b\ndata:\n  n: 'yes'\n");

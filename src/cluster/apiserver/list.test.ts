@@ -65,7 +65,7 @@ it("returns 400 for an unsupported or malformed selector", async () => {
   expect(await refusal("labelSelector=a%3D%3D%3Db")).toMatchObject({ code: 400 });
 });
 
-it("selects pods and events by the fields clients use", async () => {
+it("selects pods by spec.nodeName and status.phase, and events by involvedObject, reason and type", async () => {
   const server = await startTestServer();
   const pods = "/api/v1/namespaces/default/pods";
   const spec = { containers: [{ name: "c", image: "i" }] };

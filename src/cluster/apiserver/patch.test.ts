@@ -42,7 +42,7 @@ it("treats resourceVersion in a merge patch as a precondition", async () => {
   expect(response.status).toBe(409);
 });
 
-it("names the patch when Strict finds unknown fields in it", async () => {
+it("returns 422 and quotes the patch when fieldValidation=Strict finds an unknown field", async () => {
   const { server } = await withWidget();
   const response = await server.patch(`${WIDGETS}/a?fieldValidation=Strict`, "merge", { spec: { foo: 1 } });
   expect(response.status).toBe(422);
@@ -79,7 +79,7 @@ it("merges lists of built-ins by their keys in a strategic merge patch", async (
   expect(containers.map(({ name, image }) => `${name} ${image}`)).toEqual(["a a:1", "b b:2"]);
 });
 
-it("patches status without touching the rest", async () => {
+it("ignores spec in a patch of the status subresource", async () => {
   const { server } = await withWidget();
   const response = await server.patch(`${WIDGETS}/a/status`, "merge", { spec: { size: 7 }, status: { replicas: 2 } });
   expect([response.body.spec, response.body.status]).toEqual([{ size: 1, color: "red" }, { replicas: 2 }]);

@@ -14,7 +14,7 @@ const makePod = (server: TestServer, name: string, labels: JsonObject = {}, spec
   server.make(PODS, { metadata: { name, labels }, spec: { containers: [container], ...spec } });
 
 describe("scale", () => {
-  it("is read through the definition's paths", async () => {
+  it("returns the replicas and selector at the paths that the CRD declares", async () => {
     const server = await startTestServer();
     await serveWidgets(server);
     const created = await server.make(WIDGETS, widget("a", { size: 1, replicas: 3 }));
@@ -75,7 +75,7 @@ describe("scale", () => {
 });
 
 describe("pods", () => {
-  it("are bound once", async () => {
+  it("are bound to a node once, and a second binding returns 409", async () => {
     const server = await startTestServer();
     await makePod(server, "p");
     const bind = (name: string) => server.call("POST", `${PODS}/p/binding`, { target: { name } });
@@ -91,7 +91,7 @@ describe("pods", () => {
     expect((await bind("")).status).toBe(422);
   });
 
-  it("are evicted unless a disruption budget needs them", async () => {
+  it("are evicted, or return 429 when eviction would violate a disruption budget", async () => {
     const server = await startTestServer();
     for (const name of ["a", "b"]) {
       await makePod(server, name, { app: "x" }, { nodeName: "n" });
@@ -368,8 +368,8 @@ describe("pods", () => {
   });
 });
 
-describe("secrets", () => {
-  it("merge stringData into data", async () => {
+describe("Secrets and ConfigMaps", () => {
+  it("a Secret's stringData is merged into data", async () => {
     const server = await startTestServer();
     const created = await server.make("/api/v1/namespaces/default/secrets", {
       metadata: { name: "s" },
@@ -383,7 +383,7 @@ describe("secrets", () => {
     ]);
   });
 
-  it("and config maps reject changes when immutable", async () => {
+  it("an immutable ConfigMap rejects changes to data", async () => {
     const server = await startTestServer();
     const maps = "/api/v1/namespaces/default/configmaps";
     await server.make(maps, { metadata: { name: "m" }, data: { a: "1" }, immutable: true });

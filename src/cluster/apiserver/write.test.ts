@@ -197,7 +197,7 @@ describe("update", () => {
     expect(metaOf(status).uid).toBe(metaOf(created).uid);
   });
 
-  it("keeps the version when nothing changes", async () => {
+  it("keeps the resourceVersion when nothing changes", async () => {
     const server = await widgetServer();
     const created = await server.make(WIDGETS, widget("a"));
     const same = await server.call("PUT", `${WIDGETS}/a`, created);

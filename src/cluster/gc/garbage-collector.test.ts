@@ -73,16 +73,16 @@ describe("the garbage collector", () => {
   });
 
   test("collects objects whose owner was deleted before discovery succeeded", async () => {
-    let blind = true;
+    let discoveryFails = true;
     const { add, remove, advanceTime, names } = await startCluster(({ verb }) =>
-      verb === "raw" && blind ? { type: "refuse" } : undefined,
+      verb === "raw" && discoveryFails ? { type: "refuse" } : undefined,
     );
     const owner = await add("owner");
     await add("left", [ownedBy(owner)]);
     await remove("owner");
     await advanceTime();
     expect(await names()).toEqual(["left"]);
-    blind = false;
+    discoveryFails = false;
     await advanceTime(40_000);
     expect(await names()).toEqual([]);
   });
@@ -107,7 +107,7 @@ describe("the garbage collector", () => {
     expect((await find("dependent"))?.metadata.ownerReferences).toEqual([ownedBy(b)]);
   });
 
-  test("Orphan keeps the dependents, without their owner", async () => {
+  test("propagationPolicy Orphan keeps the dependents and removes their owner references", async () => {
     const { add, remove, advanceTime, names, find } = await startCluster();
     const owner = await add("owner");
     await add("dependent", [ownedBy(owner)]);
@@ -138,9 +138,9 @@ describe("the garbage collector", () => {
   });
 
   test("does not delete a dependent whose owner is only missing from the cache", async () => {
-    const blind = Promise.withResolvers<void>();
+    const secretsListed = Promise.withResolvers<void>();
     const { client, add, advanceTime, names } = await startCluster(({ verb, resource }) =>
-      verb === "list" && resource === "secrets" ? { type: "delay", until: blind.promise } : undefined,
+      verb === "list" && resource === "secrets" ? { type: "delay", until: secretsListed.promise } : undefined,
     );
     const owner = await client.create(SECRETS, {
       apiVersion: "v1",
@@ -153,7 +153,7 @@ describe("the garbage collector", () => {
     await client.delete(SECRETS, "default", "owner");
     await advanceTime(60_000);
     expect(await names()).toEqual([]);
-    blind.resolve();
+    secretsListed.resolve();
   });
 
   test("keeps objects whose owner is of an unserved kind or cannot be resolved", async () => {

@@ -115,7 +115,7 @@ describe("a pod", () => {
     expect(await names()).toEqual(["here", "nowhere"]);
   });
 
-  test("keeps running when its node comes back in time", async () => {
+  test("is not deleted if its node is created before the delay ends", async () => {
     const { addNode, addPod, client, renewLease, advanceSeconds } = await startCluster();
     await addPod("p", "a");
     await advanceSeconds(30);

@@ -204,7 +204,7 @@ describe.skipIf(process.platform !== "linux")("a node agent", () => {
     ["was not found in PATH", { command: ["no-such-program"] }],
     ["is not executable", { command: ["/etc/passwd"] }],
     ["working directory", { command: ["sh"], cwd: "/no/such/folder" }],
-  ])("reports a StartError that mentions '%s'", async (text, mapping) => {
+  ])("reports a StartError that mentions '%s' when the mapped command cannot start", async (text, mapping) => {
     images.set("game", mapping);
     await start();
     await create({ containers: [container("game")] });
@@ -232,7 +232,7 @@ describe.skipIf(process.platform !== "linux")("a node agent", () => {
     expect(gameStatus()?.state?.terminated?.exitCode).toBe(137);
   });
 
-  test("stops a game whose handler fails its liveness probe", async () => {
+  test("stops a game when its liveness probe, served by the handler, fails", async () => {
     await start();
     const livenessProbe = { httpGet: { path: "/health", port: 8080 }, periodSeconds: 1, failureThreshold: 1 };
     const server = container("sdk", {
@@ -371,7 +371,7 @@ describe.skipIf(process.platform !== "linux")("the agent's socket", () => {
     await expect(log(query)).rejects.toMatchObject({ message, status: { code } });
   });
 
-  test("stops the agent and keeps the servers", async () => {
+  test("stops the agent and leaves game servers running when asked to keep servers", async () => {
     await start();
     await create({ containers: [game("exec sleep 100")] });
     await phase("Running");
@@ -382,7 +382,7 @@ describe.skipIf(process.platform !== "linux")("the agent's socket", () => {
     expect(await agent.client.identity()).toBeUndefined();
   });
 
-  test("stops the agent and the servers with it", async () => {
+  test("stops the agent and its game servers when asked to keep none", async () => {
     await start({ stopGraceMs: 300 });
     await create({ containers: [game('trap "" TERM; echo up; while :; do sleep 0.05; done')] });
     await eventually(async () => expect(await log()).toBe("up\n"));

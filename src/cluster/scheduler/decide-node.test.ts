@@ -48,7 +48,7 @@ const messageOf = (pod: Pod, ...candidates: ReturnType<typeof at>[]) => {
 };
 
 describe("chooseNode refuses", () => {
-  test("without nodes", () => {
+  test("a pod when there are no nodes", () => {
     expect(messageOf(buildPod())).toBe("no nodes available to schedule pods");
   });
 
@@ -87,7 +87,7 @@ describe("chooseNode refuses", () => {
     );
   });
 
-  test("a limit without a request, and an init container that needs more than all others", () => {
+  test("a pod whose CPU limit, init container, or init container plus sidecar exceeds the node's CPU", () => {
     const node = at(buildNode("a"));
     const limited = buildPod({ containers: [{ name: "game", resources: { limits: { cpu: "3" } } }] });
     const initial = buildPod({ initContainers: [requesting({ cpu: "3" })] });
@@ -138,7 +138,7 @@ describe("chooseNode allows", () => {
     [{ operator: "Exists" as const }, true],
     [{ key: "gpu", operator: "Exists" as const, effect: "NoExecute" as const }, false],
     [{ key: "gpu", value: "yes", effect: "NoSchedule" as const }, true],
-  ])("a taint by the toleration %j: %s", (toleration, allowed) => {
+  ])("a node with a NoSchedule taint, given the toleration %j: %s", (toleration, allowed) => {
     const node = at(buildNode("a", { spec: { taints: [{ key: "gpu", value: "yes", effect: "NoSchedule" }] } }));
     expect(messageOf(buildPod({ tolerations: [toleration] }), node) === "on a").toBe(allowed);
   });
@@ -152,7 +152,7 @@ describe("chooseNode allows", () => {
     ["Gt", ["4"], false],
     ["Lt", ["5"], true],
     ["Lt", ["many"], false],
-  ])("required node affinity by cores %s %j: %s", (operator, values, allowed) => {
+  ])("a node labelled cores=4, given required node affinity %s %j: %s", (operator, values, allowed) => {
     const terms = [{}, { matchExpressions: [{ key: "cores", operator, values }] }];
     const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms } };
     const node = at(buildNode("a", { labels: { cores: "4" } }));
@@ -174,7 +174,7 @@ describe("chooseNode prefers", () => {
   const packed = (): Pod =>
     buildPod({ affinity: { podAffinity: { preferredDuringSchedulingIgnoredDuringExecution: preferred } } }, labels);
 
-  test("the node with most game servers when packing, until it is full", () => {
+  test("the node with the most game servers when packing, unless it is full", () => {
     const a = at(buildNode("a", { allocatable: { pods: "3" } }), buildPod(), buildPod(), packed());
     const b = at(buildNode("b"), packed(), packed());
     expect(messageOf(packed(), a, b)).toBe("on b");

@@ -95,7 +95,7 @@ describe("the scheduler", () => {
     expect(await conditionOf("second")).toMatchObject({ status: "True" });
   });
 
-  test("uses a node as soon as there is one, and not while it is cordoned", async () => {
+  test("marks a pod unschedulable while there is no node or it is cordoned, and binds it once it is uncordoned", async () => {
     const { client, advanceTime, nodeOf, conditionOf } = await startCluster();
     await client.create(PODS, pod("p"));
     await advanceTime();
@@ -126,7 +126,7 @@ describe("the scheduler", () => {
     expect(recorder.events).toEqual([]);
   });
 
-  test("counts its own bindings before they appear in its cache", async () => {
+  test("counts the host ports of its own bindings before they appear in its cache", async () => {
     const { client, advanceTime, addNode, nodeOf } = await startCluster();
     await addNode("a");
     await addNode("b");
@@ -137,7 +137,7 @@ describe("the scheduler", () => {
     expect(nodes.filter((name) => name !== undefined).sort()).toEqual(["a", "b"]);
   });
 
-  test("counts pods that are already bound", async () => {
+  test("does not bind a pod to a host port that an already bound pod uses", async () => {
     const first = await startCluster();
     await first.addNode("a");
     await first.client.create(PODS, pod("old", 7000, { nodeName: "a" }));

@@ -78,7 +78,7 @@ describe("ObjectStore.watch", () => {
     expect((await first)?.map(shown)).toEqual(["ADDED default/a ->1", "ADDED default/b ->1", "ADDED default/c ->1"]);
   });
 
-  test("since 0 shows later changes only", async () => {
+  test("delivers only later changes when since is 0", async () => {
     const objects = await open();
     await put(objects, "default/a", 1);
     const watcher = watch(objects);

@@ -123,7 +123,7 @@ describe("ObjectStore", () => {
     expect((await second).stored?.object.spec).toBe((await first).stored?.revision);
   });
 
-  test("writes everything that was queued meanwhile as one batch", async () => {
+  test("commits all writes queued during a commit as one batch", async () => {
     const disk = gate();
     const batches: number[] = [];
     const store = new MemoryStore({ ...disk, afterCommit: (writes) => void batches.push(writes.length) });
@@ -194,7 +194,7 @@ describe("ObjectStore", () => {
     expect(names(objects.list(pods))).toEqual(["a", "b"]);
   });
 
-  test("an object that cannot be encoded fails alone and uses no revision", async () => {
+  test("rejects a write with TypeError when the object cannot be encoded", async () => {
     const objects = await open();
     const cyclic: Record<string, JsonObject> = {};
     cyclic.self = cyclic;
@@ -261,7 +261,7 @@ describe("a write that conflicts with an uncommitted version", () => {
     return { disk, objects, second: create("second") };
   }
 
-  test("is rejected only when a read shows that version", async () => {
+  test("is rejected only after that version is committed and readable", async () => {
     const { disk, objects, second } = await race();
     const seen = second.catch(() => names(objects.list(pods)));
     await disk.pass();

@@ -172,7 +172,7 @@ describe("a damaged data folder", () => {
     expect(outcomes.damaged).toBeGreaterThan(10);
   });
 
-  test("opens to the last checkpoint when its log is missing", () => {
+  test("opens to the last checkpoint when its write-ahead log is missing", () => {
     const { folder, states, checkpointed } = images[1]!;
     copy(folder, join(root, "lost"));
     rmSync(join(root, "lost", "objects.db-wal"));

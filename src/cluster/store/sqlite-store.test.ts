@@ -75,7 +75,7 @@ describe("openSqliteStore", () => {
     expect(await rowsOf(await open(folder))).toEqual(writes);
   });
 
-  test("starts above every revision that may have been issued before a commit", async () => {
+  test("reopens with a firstRevision above the revisionHeadroom that the previous run could have used", async () => {
     const folder = newFolder();
     const first = await open(folder);
     const ahead = first.firstRevision + revisionHeadroom - 1;
@@ -116,7 +116,7 @@ describe("openSqliteStore", () => {
     expect(await rowsOf(await open(folder))).toMatchObject([{ key: "/pods/default/held" }]);
   });
 
-  test("refuses a folder of a newer version", async () => {
+  test("fails with StoreTooNew for a folder of a newer format", async () => {
     const folder = newFolder();
     writeFileSync(join(folder, "objects.marker"), '{"format":2,"reserved":7,"checksum":4120340801}');
     await expect(open(folder)).rejects.toMatchObject({ code: "StoreTooNew", message: expect.stringContaining(folder) });
@@ -148,7 +148,7 @@ describe("openSqliteStore", () => {
     ["not a database", (file: string) => writeFileSync(file, "x".repeat(8192))],
     ["truncated", (file: string) => truncateSync(file, statSync(file).size - 4096)],
     ["a database without tables", (file: string) => truncateSync(file, 4096)],
-  ])("reports a main file that is %s, by name and at each attempt", async (_, damage) => {
+  ])("fails every open with StoreDamaged, naming objects.db, when that file is %s", async (_, damage) => {
     const folder = newFolder();
     const store = await open(folder);
     await store.commit([{ key: "/pods/default/a", revision: store.firstRevision, value: bytes("A".repeat(20_000)) }]);
@@ -227,7 +227,7 @@ describe("openSqliteStore", () => {
     expect(turns).toBeGreaterThanOrEqual(9);
   });
 
-  test("refuses commits after its thread ended", async () => {
+  test("refuses commits after close", async () => {
     const store = await open(newFolder());
     await store.close();
     await expect(store.commit([])).rejects.toMatchObject({ code: "StoreWriteFailed" });

@@ -35,7 +35,7 @@ test("removes an omitted field only when its last owner drops it", async () => {
   expect((await apply("two", widget("a"))).body.spec).toEqual({ size: 1, color: "red" });
 });
 
-test("conflicts with a later update until forced", async () => {
+test("returns 409 for a field that another manager has updated, unless force=true", async () => {
   await apply("one", widget("a"));
   await server.patch(`${WIDGET}?fieldManager=edit`, "merge", { spec: { size: 2 } });
   expect((await apply("one", widget("a"))).body).toMatchObject({

@@ -76,7 +76,7 @@ describe("a definition", () => {
       'spec.scope: Unsupported value: "Global": supported values: "Cluster", "Namespaced"',
     ],
     [
-      "equal kinds",
+      "listKind equal to kind",
       { names: { plural: "things", kind: "Thing", listKind: "Thing" } },
       'spec.names.listKind: Invalid value: "Thing": kind and listKind may not be the same',
     ],
@@ -101,18 +101,18 @@ describe("a definition", () => {
       "spec.conversion.strategy: Forbidden: conversion webhooks are not supported by this server",
     ],
     [
-      "unknown fields preserved",
+      "preserveUnknownFields: true",
       { preserveUnknownFields: true },
       "spec.preserveUnknownFields: Invalid value: true: cannot set to true, set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema instead",
     ],
     [
-      "a column without a path",
+      "a printer column that has an unknown type and no jsonPath",
       { versions: [{ ...version, additionalPrinterColumns: [{ name: "A", type: "text" }] }] },
       'spec.additionalPrinterColumns[0].type: Invalid value: "text": must be one of boolean,date,integer,number,string',
       "spec.additionalPrinterColumns[0].JSONPath: Required value",
     ],
     [
-      "a scale outside spec",
+      "a specReplicasPath outside .spec",
       {
         versions: [
           {
@@ -127,7 +127,7 @@ describe("a definition", () => {
     expect(definitionErrors(changes)).toEqual(texts);
   });
 
-  test("names must be DNS labels, and the object is named after them", () => {
+  test("is refused when its names are not DNS labels or metadata.name does not match them", () => {
     const texts = definitionErrors({ names: { plural: "Things", kind: "Th_ing", shortNames: ["T"] } });
     expect(texts.map((text) => text.slice(0, text.indexOf(":")))).toEqual([
       "metadata.name",
@@ -191,7 +191,7 @@ describe("a schema", () => {
     ["no type", {}, "@.type: Required value: must not be empty at the root"],
     ["a root that is not an object", { type: "string" }, '@.type: Invalid value: "string": must be object at the root'],
     [
-      "a map at the root",
+      "additionalProperties at the root",
       { type: "object", additionalProperties: true },
       "@.additionalProperties: Forbidden: must not be used at the root",
     ],
@@ -209,7 +209,7 @@ describe("a schema", () => {
       "@.properties[metadata].properties[name].default: Forbidden: must not be set in top-level metadata",
     ],
     [
-      "rules for other metadata",
+      "a metadata property other than name and generateName",
       { type: "object", properties: { metadata: { type: "object", properties: { labels: { type: "object" } } } } },
       "@.properties[metadata]: Forbidden: must not specify anything other than name and generateName, but metadata is implicitly specified",
     ],
@@ -235,24 +235,24 @@ describe("a schema", () => {
       { type: "map" },
       '@a.type: Unsupported value: "map": supported values: "array", "boolean", "integer", "number", "object", "string"',
     ],
-    ["a reference", { type: "object", $ref: "#/definitions/x" }, "@a.$ref: Forbidden: $ref is not supported"],
+    ["a $ref", { type: "object", $ref: "#/definitions/x" }, "@a.$ref: Forbidden: $ref is not supported"],
     [
-      "pattern properties",
+      "patternProperties",
       { type: "object", patternProperties: { "^a": {} } },
       "@a.patternProperties: Forbidden: patternProperties is not supported",
     ],
     [
-      "unique items",
+      "uniqueItems: true",
       { type: "array", items: { type: "string" }, uniqueItems: true },
       "@a.uniqueItems: Forbidden: uniqueItems cannot be set to true since the runtime complexity becomes quadratic",
     ],
     [
-      "both properties and a map",
+      "both properties and additionalProperties",
       { type: "object", properties: { b: { type: "string" } }, additionalProperties: { type: "string" } },
       "@a.additionalProperties: Forbidden: additionalProperties and properties are mutual exclusive",
     ],
     [
-      "unknown fields not preserved",
+      "x-kubernetes-preserve-unknown-fields: false",
       { type: "object", "x-kubernetes-preserve-unknown-fields": false },
       "@a.x-kubernetes-preserve-unknown-fields: Invalid value: false: must be true or undefined",
     ],
@@ -282,17 +282,17 @@ describe("a schema", () => {
       '@a.x-kubernetes-list-type: Unsupported value: "bag": supported values: "atomic", "set", "map"',
     ],
     [
-      "a set of objects",
+      "list type set and non-atomic object items",
       { type: "array", items: { type: "object" }, "x-kubernetes-list-type": "set" },
       "@a.items.x-kubernetes-map-type: Invalid value: null: must be atomic as item of a list with x-kubernetes-list-type=set",
     ],
     [
-      "a map without keys",
+      "list type map and no x-kubernetes-list-map-keys",
       { type: "array", items: { type: "object" }, "x-kubernetes-list-type": "map" },
       "@a.x-kubernetes-list-map-keys: Required value: must not be empty if x-kubernetes-list-type is map",
     ],
     [
-      "a map whose key may be absent",
+      "a list map key that is neither required nor defaulted",
       {
         type: "array",
         items: { type: "object", properties: { b: { type: "string" } } },

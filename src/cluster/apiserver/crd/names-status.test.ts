@@ -35,7 +35,7 @@ test("returns the same definition when its status is up to date", () => {
   expect(withNamesStatus(things, [things], later)).toBe(things);
 });
 
-test("a name that another definition of the group holds is not accepted", () => {
+test("a name that another definition of the group uses is not accepted until it is free", () => {
   const clash = withNamesStatus(definition("others", "Thing", ["th", "o"]), [things], first);
   expect(conditions(clash)).toEqual([
     `NamesAccepted False ListKindConflict ${first}: "ThingList" is already in use`,

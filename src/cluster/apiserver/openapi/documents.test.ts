@@ -99,7 +99,7 @@ test("writes declare fieldValidation, and patches declare the resource's support
   ]);
 });
 
-test("paths follow the scope and the subresources", () => {
+test("lists namespaced paths only for namespaced resources, and only the declared subresources", () => {
   const pathsOf = (resources: readonly ResourceDefinition[]) =>
     Object.keys(read([...openApiDocuments(resources, []).values()][0]).paths);
   expect(pathsOf(things({ type: "object" }, "Cluster"))).toEqual([
@@ -150,7 +150,7 @@ test("a custom resource is published with apiVersion, kind and metadata", () => 
   });
 });
 
-test("the hash changes with the schema, and only with it", () => {
+test("a document's hash is the same for equal schemas and differs for different ones", () => {
   const hashOf = (spec: JsonObject) => openApiDocuments(things(spec), []).get("apis/example.com/v1")?.hash;
   expect(hashOf({ type: "object" })).toMatch(/^[0-9A-F]{64}$/);
   expect(hashOf({ type: "object" })).toBe(hashOf({ type: "object" }));

@@ -177,7 +177,7 @@ describe("decodeProtobuf", () => {
       body("apps/v1", "DeleteOptions", (writer) => writer.tag(1, WireType.LengthDelimited).string("5")),
     ],
     [
-      "raw bytes that are not JSON",
+      "a RawExtension that is not JSON",
       body("v1", "List", (writer) => embedded(writer, 2, (raw) => raw.tag(1, WireType.LengthDelimited).string("{"))),
     ],
     [

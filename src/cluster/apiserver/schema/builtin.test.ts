@@ -53,7 +53,7 @@ describe("the schema of a built-in", () => {
     expect(fields(right)).toEqual(["spec.dnsPolicy", "status.phase"]);
   });
 
-  test("accepts the output of typed clients after defaulting", () => {
+  test("accepts a Pod with creationTimestamp: null only after defaulting drops the null", () => {
     const { object, unknown } = pod.prune(manifest);
     expect(unknown).toEqual([]);
     expect(object).toBe(manifest);

@@ -75,7 +75,7 @@ test("preserve-unknown-fields on an array applies to its items", () => {
   });
 });
 
-test("an embedded resource keeps its type and the known part of its metadata", () => {
+test("an embedded resource keeps apiVersion, kind and the known metadata fields", () => {
   const schema = {
     type: "object",
     "x-kubernetes-embedded-resource": true,

@@ -15,11 +15,11 @@ function row(group: string, plural: string, object: JsonObject): Record<string, 
   );
 }
 
-test("any other kind shows its name and age", () => {
+test("a kind without its own columns shows its name and age", () => {
   expect(row("", "whatevers", {})).toEqual({ Name: "n", Age: "30s" });
 });
 
-test("namespaces, leases and service accounts", () => {
+test("namespaces show their phase, leases their holder, and service accounts their secret count", () => {
   expect(row("", "namespaces", { status: { phase: "Active" } })).toEqual({ Name: "n", Status: "Active", Age: "30s" });
   expect(row("coordination.k8s.io", "leases", { spec: { holderIdentity: "me" } })).toMatchObject({ Holder: "me" });
   expect(row("coordination.k8s.io", "leases", {})).toMatchObject({ Holder: "" });
@@ -31,7 +31,7 @@ test("config maps and secrets count their entries", () => {
   expect(row("", "secrets", { type: "Opaque", data: { a: "" } })).toMatchObject({ Type: "Opaque", Data: 1 });
 });
 
-test("pods show where they run in wide output", () => {
+test("pods show their IP, node and readiness gates in wide output", () => {
   expect(row("", "pods", { spec: { containers: [{ name: "a" }] } })).toEqual({
     Name: "n",
     Ready: "0/1",

@@ -36,10 +36,10 @@ const sidecar = { initContainers: [{ name: "side", restartPolicy: "Always" as co
 const initialized = [{ type: "Initialized", status: "True" as const }];
 
 test.for<[string, string, string]>([
-  ["waits", summary({ phase: "Pending" }), "0/1 Pending 0"],
+  ["is Pending", summary({ phase: "Pending" }), "0/1 Pending 0"],
   ["runs", summary({ phase: "Running", containerStatuses: [running] }), "1/1 Running 0"],
   [
-    "is gated",
+    "has a scheduling gate",
     summary({ phase: "Pending", conditions: [{ type: "PodScheduled", status: "False", reason: "SchedulingGated" }] }),
     "0/1 SchedulingGated 0",
   ],
@@ -75,7 +75,7 @@ test.for<[string, string, string]>([
     "1/1 Terminating 0",
   ],
   [
-    "is deleted but done",
+    "is being deleted after it completed",
     summary({ phase: "Succeeded", containerStatuses: [ended(0, "Completed")] }, {}, "2030-01-01T00:00:00Z"),
     "0/1 Completed 0",
   ],

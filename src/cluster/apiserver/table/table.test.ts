@@ -45,7 +45,7 @@ test("a table has its columns, and each row its cells and the object's metadata"
   });
 });
 
-test("rows carry the whole object or nothing when asked, and columns may be left out", () => {
+test("includeObject selects the whole object or null for each row, and withColumns: false omits columnDefinitions", () => {
   const columns = printerColumns([]);
   const table = (more: Partial<TableOptions>) => renderTable({ columns }, [fleet], { ...options, ...more });
   expect(table({ includeObject: "Object" }).rows).toEqual([{ cells: ["simple", "5m"], object: fleet }]);
@@ -69,7 +69,7 @@ test.for<[PrinterColumn["type"], string, string | number | boolean | null]>([
   ["date", ".status.absent", null],
   ["date", ".spec.replicas", null],
   ["string", ".a[", null],
-])("a %s column of %s shows its value, or an empty cell", ([type, path, cell]) => {
+])("a %s column with jsonPath %s has the cell %j", ([type, path, cell]) => {
   const [, shown] = printerColumns([column(type, path)]);
   expect(shown?.cell(fleet, now)).toBe(cell);
 });

@@ -97,7 +97,7 @@ describe("a container's environment", () => {
     expect(value(valueFrom)).rejects.toMatchObject({ code: "ContainerConfigInvalid", message }),
   );
 
-  test("expands earlier entries, and gives precedence to the handler, then the pod, then the machine", async () => {
+  test("expands references to earlier entries, and ranks overrides above env and env above defaults", async () => {
     const env = [
       { name: "ONE", value: "1" },
       { name: "TWO", value: "$(ONE)$(SDK)$(THREE)" },
@@ -125,7 +125,7 @@ describe("a container's environment", () => {
     ]);
   });
 
-  test("lets envFrom override the machine's variables but not the SDK server's", async () => {
+  test("ranks envFrom above defaults and below overrides", async () => {
     const of = async (data: Record<string, string>) => {
       const reader = new FakeCluster();
       const metadata = { namespace: "ns", name: "c" };

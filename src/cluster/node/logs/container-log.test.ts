@@ -158,7 +158,7 @@ test("a follower gets a resume position before any new output", async () => {
   await seen("");
 });
 
-test("a rotation while the older part is read loses nothing", async () => {
+test("a rotation while the rotated file is being read loses no earlier line", async () => {
   write("one\n");
   await rotate();
   write("two\nthree\n");

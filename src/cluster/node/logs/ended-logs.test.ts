@@ -105,7 +105,7 @@ test("keeps only the end of a long log, in whole lines and across a rotation", a
   expect(await node.read("a")).toBe(`(earlier output was not kept)\n${"an old line\n".repeat(29)}last line\n`);
 });
 
-test("deletes expired logs while no pod ends", async () => {
+test("deletes logs after maxAgeMs even when no other pod ends", async () => {
   const node = await openNode();
   await node.end("a", "text");
   const stop = new AbortController();
@@ -117,7 +117,7 @@ test("deletes expired logs while no pod ends", async () => {
   await running;
 });
 
-test("classifies an ending by what was saved before the server was deleted", async () => {
+test("classifies a pod's logs by the GameServer state saved before the server was deleted", async () => {
   const node = await openNode();
   node.servers.set("crashed", facts(true, false)).set("stopped", facts(true, false)).set("reused", facts(true, true));
   await node.run("crashed", "x", { containers: exit(139) });

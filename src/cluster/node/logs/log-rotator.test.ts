@@ -58,7 +58,7 @@ test("keeps approximate line times across a rotation", async () => {
   expect(await since(5)).toBe("one\ntwo\nthree\nfour\n");
 });
 
-test("rotates a log that exceeds the limit while it is being written", async () => {
+test("rotates a log only once it exceeds maxBytes, and later output goes to the emptied file", async () => {
   const rotator = createRotator(new FakeClock(), 10);
   writeFileSync(file, "0123456789");
   await rotator.look();

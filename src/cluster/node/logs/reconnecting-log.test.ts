@@ -73,7 +73,7 @@ test("a followed log resumes at its last position when an agent is available aga
 
 test.each([
   ["no agent becomes available", [refuse(UNAVAILABLE)], BROKEN],
-  ["the next agent refuses", [refuse(notFound("", "pods", "a"))], notFound("", "pods", "a")],
+  ["the next agent returns NotFound", [refuse(notFound("", "pods", "a"))], notFound("", "pods", "a")],
 ])("a followed log fails when %s", async (_name, later, failure) => {
   const ended = await readAll(agentOf(() => pieces([piece("one", "1")], BROKEN), ...later));
   expect(ended).toEqual({ text: "one", failure });

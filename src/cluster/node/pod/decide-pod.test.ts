@@ -56,7 +56,7 @@ const decided = (...args: Parameters<typeof snapshot>) =>
   );
 
 describe("a running pod", () => {
-  test("starts its handler alone first", () => expect(decided(game)).toEqual(["start sdk"]));
+  test("starts its in-process handler before any other container", () => expect(decided(game)).toEqual(["start sdk"]));
   test("starts the game once the handler runs", () => expect(decided(game, { sdk: running })).toEqual(["start game"]));
   test("starts the handler first when it is a regular container too", () => {
     const flat: PodSpec = { containers: [container("sdk"), container("game")] };
@@ -94,7 +94,7 @@ describe("a running pod", () => {
     ],
   ])("%s", (_name, states, want) => expect(decided(inits, states)).toEqual(want));
 
-  test("starts nothing when its phase is final already", () =>
+  test("starts nothing when its phase is already Failed", () =>
     expect(decided(game, {}, { pod: pod(game, { phase: "Failed" }) })).toEqual([]));
 
   test.each<[PodSpec["restartPolicy"], number, string[]]>([
@@ -104,7 +104,7 @@ describe("a running pod", () => {
     ["OnFailure", 1, ["start a"]],
     ["Never", 0, []],
     ["Never", 1, []],
-  ])("with policy %s and exit code %i does %j", (restartPolicy, code, want) =>
+  ])("with restartPolicy %s and exit code %i takes the actions %j", (restartPolicy, code, want) =>
     expect(decided({ restartPolicy, containers: [container("a")] }, { a: ended(code) })).toEqual(want),
   );
 
@@ -137,7 +137,7 @@ describe("a running pod", () => {
 
 describe("a terminating pod", () => {
   const end = { mode: "delete" } as const;
-  test("keeps its handler while the game may still call it", () =>
+  test("stops the game first and keeps its handler running", () =>
     expect(decided(game, { sdk: running, game: running }, end)).toEqual(["stop game"]));
   test("waits for a stopping game until its grace period ends", () => {
     const stopping = { since: now - 1_000, graceMs: 30_000, killed: false };

@@ -174,7 +174,7 @@ describe("a pod's deletion", () => {
     expect(node.cluster.writes.at(-1)).toBe("delete pods ns/a");
   });
 
-  test("costs a single write when nothing but a handler outlives the game", async () => {
+  test("writes no status, only the final delete, when just a handler outlives the game", async () => {
     const handler: ContainerRuntime = {
       start: (request) => node.containers.start(request),
       recover: async () => ({ kind: "resumes" }),
@@ -294,7 +294,7 @@ describe("a restarted agent", () => {
     expect(node.running).toEqual([]);
   });
 
-  test("does not restart a grace period", async () => {
+  test("continues a pod's grace period instead of restarting it", async () => {
     await onNode({ stopMs: Number.POSITIVE_INFINITY });
     await node.create({ terminationGracePeriodSeconds: 10 });
     await node.cluster.delete(PODS, "ns", "a");

@@ -82,7 +82,7 @@ describe("probe scheduling", () => {
   });
 });
 
-describe("one attempt", () => {
+describe("attemptProbe", () => {
   const servers: ReturnType<typeof createServer>[] = [];
   afterEach(() => {
     for (const server of servers.splice(0)) server.close().closeAllConnections();
@@ -108,7 +108,7 @@ describe("one attempt", () => {
     [302, true, ""],
     [404, false, "HTTP probe failed with statuscode: 404"],
     [500, false, "HTTP probe failed with statuscode: 500"],
-  ])("treats status %i as success: %s", async (status, ok, message) => {
+  ])("an HTTP probe with status %i returns ok: %s", async (status, ok, message) => {
     const port = await serve(status);
     expect(await attemptProbe({ httpGet: { port } }, target())).toEqual({ ok, message });
   });

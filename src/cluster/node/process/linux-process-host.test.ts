@@ -180,7 +180,7 @@ describe.skipIf(process.platform !== "linux")("a restarted agent", () => {
     expect((await adopted?.ended)?.exitCode).toBe(143);
   });
 
-  test("reads the exit code of a process that ended without an agent, and has none for a killed group", async () => {
+  test("reads the exit code that an earlier agent's process left, and finds none for a killed process group", async () => {
     const agent = await agentProcess(["exit 42", "exec sleep 100"]);
     await eventually(() => expect(readFileSync(exitFileOf(join(folder, "run-0")), "utf8")).toBe("42\n"));
     await kill(agent);

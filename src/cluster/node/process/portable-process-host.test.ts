@@ -59,7 +59,7 @@ test("passes arguments unchanged, logs both outputs and records the exit code", 
   expect(run.mainProcess()).toBeUndefined();
 });
 
-test("gives the environment to the command alone, and adds only STADION_RUN", async () => {
+test("passes the environment to the command but not to its keeper, and adds only STADION_RUN", async () => {
   const environment = { NODE_OPTIONS: "--no-such-flag", "my.var": "a b" };
   await (await start({ ...request(""), command: ["/usr/bin/env"], environment })).ended;
   expect(log()).toBe(`NODE_OPTIONS=--no-such-flag\nmy.var=a b\nSTADION_RUN=${runFile}\n`);
@@ -82,7 +82,7 @@ test("kills the children of a command that exits", async () => {
   await exits(await loggedPid());
 });
 
-test("kills the command if its keeper is killed, and reports an unknown end", async () => {
+test("kills the command if its keeper is killed, and reports no exit code", async () => {
   const run = await start(request("echo $$; exec sleep 100"));
   const pid = await loggedPid();
   process.kill(run.identity.pid, "SIGKILL");

@@ -72,7 +72,7 @@ onLinux("a detached child", () => {
     ["too long an argument", { command: shell(":", "x".repeat(4_000_000)) }, "E2BIG"],
     ["a null byte in an argument", { command: shell(":\0rest") }, "null bytes"],
     ["a null byte in a variable", { environment: { A: "a\0b" } }, "null bytes"],
-    ["a null byte in its folder", { workingDirectory: "/\0rest" }, "null bytes"],
+    ["a null byte in the working directory", { workingDirectory: "/\0rest" }, "null bytes"],
   ])("fails to start with %s, without affecting the next spawn", async (_what, wrong, why) => {
     await expect(start(shell("echo wrong"), wrong)).rejects.toThrow(why);
     expect(await outputOf(shell("echo next"))).toBe("next\n");

@@ -61,7 +61,7 @@ test("removes all files of many pods concurrently and keeps those of other pods"
   expect(uids.filter((uid) => folder.mayHold(uid))).toEqual(["u-0"]);
 });
 
-test("lists and removes the spare folders of version 0.1.0", async () => {
+test("lists and removes the spare@N folders left by version 0.1.0", async () => {
   for (const name of ["spare@1", "spare@2"]) mkdirSync(join(folder.path, "pods", name));
   await reopen();
   for (const uid of await folder.list()) await folder.remove(uid);
@@ -108,7 +108,7 @@ test("keeps the logs of the current and the previous run", async () => {
 });
 
 test.skipIf(process.platform !== "linux")(
-  "shared folders are removed at a full stop, and created again on demand",
+  "removeSharedFolders removes group-readable scratch folders, which are recreated on demand",
   async () => {
     await folder.save(record);
     for (let start = 0; start < 2; start++) {
