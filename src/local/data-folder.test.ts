@@ -32,7 +32,7 @@ async function open(path = join(home, "d")): Promise<DataFolder> {
 }
 const modeOf = (path: string) => statSync(path).mode & 0o777;
 
-function madeByControlPlane({ path }: DataFolder): void {
+function writeCredentials({ path }: DataFolder): void {
   writeFileSync(join(path, "tls.crt"), "certificate");
   writeFileSync(join(path, "token"), "secret\n");
 }
@@ -43,7 +43,7 @@ test("a new folder is accessible only to its owner", async () => {
   expect(modeOf(folder.path)).toBe(0o700);
 });
 
-test("a failed start removes a new folder but keeps an existing one", async () => {
+test("discard removes a newly created folder but keeps an existing one", async () => {
   const made = await open(join(home, "made"));
   made.release();
   made.discard();
@@ -61,7 +61,7 @@ test("restricts the permissions of a folder that others can read", async () => {
   expect(modeOf((await open()).path)).toBe(0o700);
 });
 
-test("rejects a folder with unrelated files untouched, but accepts one from an interrupted start", async () => {
+test("rejects a folder with unrelated files without changing it, but accepts one left by an interrupted start", async () => {
   const path = join(home, "d");
   mkdirSync(join(path, "logs"), { recursive: true });
   writeFileSync(join(path, "token.123"), "");
@@ -75,30 +75,30 @@ test("rejects a folder with unrelated files untouched, but accepts one from an i
   expect(readdirSync(path)).toEqual(["logs", "thesis.odt", "token.123"]);
   rmSync(join(path, "thesis.odt"));
   const taken = await open();
-  madeByControlPlane(taken);
+  writeCredentials(taken);
   taken.release();
   writeFileSync(join(path, "thesis.odt"), "");
   expect((await open()).path).toBe(path);
 });
 
-test("the folder is new until a cluster has served from it", async () => {
+test("isNew stays true across reopens until the kubeconfig is written", async () => {
   (await open()).release();
   const second = await open();
   expect(second.isNew).toBe(true);
-  madeByControlPlane(second);
+  writeCredentials(second);
   await writeKubeconfig(second, "https://127.0.0.1:1");
   second.release();
   expect((await open()).isNew).toBe(false);
 });
 
-test("a missing kubeconfig does not make a folder new, and a database that never served does not make it used", async () => {
+test("isNew stays true with only database files, and stays false after the kubeconfig is deleted", async () => {
   const first = await open();
   mkdirSync(join(first.path, "store"));
   for (const name of ["objects.db", "objects.marker"]) writeFileSync(join(first.path, "store", name), "");
   first.release();
   const second = await open();
   expect(second).toMatchObject({ isNew: true, lostDatabase: undefined });
-  madeByControlPlane(second);
+  writeCredentials(second);
   await writeKubeconfig(second, "https://127.0.0.1:1");
   second.release();
   rmSync(second.kubeconfig);
@@ -107,7 +107,7 @@ test("a missing kubeconfig does not make a folder new, and a database that never
 
 test("the kubeconfig holds the server, certificate and token, and is readable only by its owner", async () => {
   const folder = await open();
-  madeByControlPlane(folder);
+  writeCredentials(folder);
   await writeKubeconfig(folder, "https://127.0.0.1:8643");
   expect(modeOf(folder.kubeconfig)).toBe(0o600);
   const config = JSON.parse(readFileSync(folder.kubeconfig, "utf8")) as Record<string, unknown>;
@@ -180,7 +180,7 @@ test("restores a deleted token file with the same token", async () => {
   // Before the first control plane there is none to restore.
   folder.restoreToken();
   expect(existsSync(file)).toBe(false);
-  madeByControlPlane(folder);
+  writeCredentials(folder);
   folder.restoreToken();
   rmSync(file);
   folder.restoreToken();
@@ -241,7 +241,7 @@ test.skipIf(!existsSync("/proc/self"))("fails without hanging when the folder ca
 test("reports a missing database in a folder that has served a cluster", async () => {
   const first = await open();
   expect(first.lostDatabase).toBeUndefined();
-  madeByControlPlane(first);
+  writeCredentials(first);
   await writeKubeconfig(first, "https://127.0.0.1:1");
   first.release();
   const second = await open();
@@ -252,7 +252,7 @@ test("reports a missing database in a folder that has served a cluster", async (
   expect((await open()).lostDatabase).toBeUndefined();
 });
 
-test("rejects a folder whose lock cannot be created, and names it", async () => {
+test("fails with a Usage error when the lock socket cannot be created", async () => {
   const folder = await open();
   folder.release();
   mkdirSync(join(folder.path, "supervisor.sock"));

@@ -40,7 +40,7 @@ async function oldFolder() {
   return { folder, files: () => ({ ca: read("ca.crt"), certificate: read("client.crt"), key: read("client.key") }) };
 }
 
-test("old files keep working when the CA gains a key identifier, and after a renewal", async () => {
+test("client certificates of earlier releases keep working when the CA gains a key identifier, and after a renewal", async () => {
   const { folder, files } = await oldFolder();
   const old = files();
   const tls = await allocatorTls(folder, ["127.0.0.1"], { clock, log });

@@ -53,7 +53,7 @@ test("is reissued when the key does not match the certificate", async () => {
   expect(reissued.certificate).not.toBe(certificate.toString());
 });
 
-test("reports a folder at a file's path, and leaves it untouched", async () => {
+test("fails with InvalidConfig when tls.crt is a folder, and leaves it untouched", async () => {
   mkdirSync(join(folder, "tls.crt"));
   await expect(loopback()).rejects.toMatchObject({
     code: "InvalidConfig",

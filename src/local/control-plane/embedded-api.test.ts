@@ -60,7 +60,7 @@ test("reports a port that is in use before it serves anything", async () => {
   await listeners.close();
 });
 
-test("a folder that another process serves is refused", async () => {
+test("opening a folder that is already open fails with StoreInUse", async () => {
   const folder = dataFolder();
   const { close } = await open(folder);
   await expect(open(folder)).rejects.toMatchObject({ code: "StoreInUse" });

@@ -25,7 +25,7 @@ const fleet: Fleet = {
   },
 };
 
-test("a server has the given address, and is not Ready until its game calls Ready", () => {
+test("a development server has the given address and ports, and starts in the Scheduled state", () => {
   const server = developmentServer(options);
   expect(server.metadata).toEqual({
     generateName: "arena-dev-",
@@ -42,7 +42,7 @@ test("a server has the given address, and is not Ready until its game calls Read
   expect(developmentServer({ ...options, name: "mine" }).metadata).toMatchObject({ name: "mine" });
 });
 
-test("a fleet's server gets its labels, annotations and counters, and is selected by the fleet's name", () => {
+test("a server based on a fleet gets the template's labels, annotations and counters and the fleet label, but no owner", () => {
   const { metadata, spec } = developmentServer({ ...options, fleet });
   expect(metadata.labels).toEqual({ mode: "duel", "agones.dev/fleet": "duels" });
   expect(metadata.annotations).toMatchObject({ map: "dust", "agones.dev/dev-address": "192.0.2.7" });
@@ -58,7 +58,7 @@ test("ports come from the fleet without numbers and ranges, or default to one po
   expect(portsOf(undefined, "TCP")).toEqual([{ name: "default", protocol: "TCP" }]);
 });
 
-test("a game gets the same port variables as in a Pod", () => {
+test("portVariables sets PORT to the first port and STADION_PORT_<NAME> for each named port", () => {
   const { name: _, ...unnamed } = port;
   const chat = { ...port, name: "voice-chat", hostPort: 9001 };
   expect(portVariables([port, chat, { ...unnamed, hostPort: 9002 }], undefined)).toEqual({

@@ -20,7 +20,7 @@ test.each([
   ["PodSecurityContext", POD_FIELDS, "securityContext."],
   ["Container", CONTAINER_FIELDS, ""],
   ["SecurityContext", CONTAINER_FIELDS, "securityContext."],
-])("the table classifies exactly the fields of %s", (type, rules, prefix) => {
+])("the field rules cover exactly the fields of %s", (type, rules, prefix) => {
   const paths = rules.flatMap(({ fields }) => fields).filter((path) => path.startsWith(prefix));
   const { properties } = kubernetesSchema(`io.k8s.api.core.v1.${type}`);
   expect(new Set(paths.map((path) => path.slice(prefix.length).split(".")[0]))).toEqual(

@@ -56,7 +56,7 @@ test("the simple game server is built in, under each of its names and tags, unle
 test.each([
   [false, undefined],
   [true, { LISTEN_ADDRESS: "0.0.0.0" }],
-])("the simple game server of a public node (%s) gets %j", async (isPublic, env) => {
+])("with isPublic %s, the simple game server gets the environment %j", async (isPublic, env) => {
   const { images } = await open({}, isPublic);
   expect((await images.resolve("gcr.io/agones-images/simple-game-server"))?.env).toEqual(env);
 });

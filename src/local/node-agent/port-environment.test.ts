@@ -62,12 +62,12 @@ test.each<[string, GameServer | undefined]>([
   ["nothing yet", undefined],
   ["the server before it had ports", { ...withPorts({ name: "game-udp" }), status: { state: "PortAllocation" } }],
   ["an earlier server of that name", { ...withPorts(), metadata: { ...server.metadata, uid: "0" } }],
-])("when the cache has %s, the ports are read from the API or the game does not start", async (_what, cached) => {
+])("when the cache has %s, reads the ports from the API, and rejects if that fails", async (_what, cached) => {
   expect(await environmentWith(cached, server)(podOf("1"), game)).toEqual({ STADION_PORT_GAME_UDP: "7001" });
   await expect(environmentWith(cached)(podOf("1"), game)).rejects.toBe(API_UNAVAILABLE);
 });
 
-test("a Static TCPUDP port gives two variables, even before the server's spec is split", async () => {
+test("a Static TCPUDP port gives a TCP and a UDP variable, even before it is split into two ports", async () => {
   const early = withPorts({ name: "game", portPolicy: "Static", protocol: "TCPUDP", hostPort: 7001 });
   expect(await environmentWith(early)(podOf("1"), game)).toEqual({
     STADION_PORT_GAME_TCP: "7001",

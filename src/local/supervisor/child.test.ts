@@ -34,14 +34,14 @@ const end = (pid: number): void => {
 };
 
 /** A child that runs a script, and logs `started` after its last statement. */
-function childOf(script: string, options: { readonly talks?: boolean } = {}): Child {
+function childOf(script: string, options: { readonly sendsMessages?: boolean } = {}): Child {
   const file = join(folder, "script.mjs");
   writeFileSync(file, `${script}\nconsole.log("started");\n`);
   return new Child({
     args: () => [file],
     env: { PATH: process.env.PATH },
     logFile: join(folder, "child.log"),
-    ...(options.talks && { onMessage: (message) => messages.push(message) }),
+    ...(options.sendsMessages && { onMessage: (message) => messages.push(message) }),
     onExit: (...exit) => exits.push(exit),
     clock,
   });
@@ -74,7 +74,7 @@ test("a process that exits unexpectedly is restarted with a back-off of up to te
   await child.stop(0);
 });
 
-test("a healthy run resets the back-off", async () => {
+test("a run longer than 30 s resets the back-off", async () => {
   const child = childOf(KEEP_ALIVE);
   end(await started(child));
   await expect.poll(() => exits).toEqual([["signal SIGKILL", 100]]);
@@ -87,8 +87,8 @@ test("a healthy run resets the back-off", async () => {
   await child.stop(0);
 });
 
-test("messages arrive, and both runs write into one log that only its owner reads", async () => {
-  const child = childOf(`process.send({ run: 1 }, () => process.exit(0));`, { talks: true });
+test("onMessage receives messages before and after a restart, and both runs append to one log with mode 0600", async () => {
+  const child = childOf(`process.send({ run: 1 }, () => process.exit(0));`, { sendsMessages: true });
   child.start();
   await expect.poll(() => exits.length).toBe(1);
   await clock.advance(100);
@@ -99,7 +99,7 @@ test("messages arrive, and both runs write into one log that only its owner read
   await child.stop(0);
 });
 
-test("it leads a process group of its own, which Ctrl-C at a terminal does not reach", async () => {
+test("the process leads its own process group, so Ctrl-C at a terminal does not reach it", async () => {
   const child = childOf(KEEP_ALIVE);
   const pid = await started(child);
   expect(() => process.kill(-pid, 0)).not.toThrow();

@@ -10,27 +10,27 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-const of = (text: string) => {
+const reasonFor = (text: string) => {
   writeFileSync(join(folder, "log"), text);
   return exitReason(join(folder, "log"));
 };
 
 test("an error record gives its message and its error's message", () => {
-  expect(of('{"message":"first"}\n{"severity":"error","message":"it broke","error":{"message":"no room"}}\n')).toEqual([
-    "it broke: no room",
-  ]);
+  expect(
+    reasonFor('{"message":"first"}\n{"severity":"error","message":"it broke","error":{"message":"no room"}}\n'),
+  ).toEqual(["it broke: no room"]);
 });
 
 test("an info, warn or debug record is not an exit reason", () => {
   for (const severity of ["info", "warn", "debug"])
-    expect(of(`{"severity":"error","message":"long ago"}\n{"severity":"${severity}","message":"listening"}\n`)).toEqual(
-      [],
-    );
+    expect(
+      reasonFor(`{"severity":"error","message":"long ago"}\n{"severity":"${severity}","message":"listening"}\n`),
+    ).toEqual([]);
 });
 
 test("omits a record's stack but keeps every line of its message", () => {
   expect(
-    of(
+    reasonFor(
       `${JSON.stringify({ severity: "fatal", message: "ConfigError: --a is wrong\n--b is wrong\n    at main (x.ts:1)" })}\n`,
     ),
   ).toEqual(["ConfigError: --a is wrong", "--b is wrong"]);
@@ -49,14 +49,14 @@ Error [ERR_MODULE_NOT_FOUND]: Cannot find module '/x.ts'
 
 Node.js v26.10.0
 `;
-  expect(of(printed)).toEqual(["Error [ERR_MODULE_NOT_FOUND]: Cannot find module '/x.ts'"]);
+  expect(reasonFor(printed)).toEqual(["Error [ERR_MODULE_NOT_FOUND]: Cannot find module '/x.ts'"]);
 });
 
 test("only the end of a long log is read", () => {
-  expect(of(`${"x".repeat(1_000_000)}\nthe end\n`)).toEqual(["the end"]);
+  expect(reasonFor(`${"x".repeat(1_000_000)}\nthe end\n`)).toEqual(["the end"]);
 });
 
 test("an empty or missing log gives no reason", () => {
-  expect(of("")).toEqual([]);
+  expect(reasonFor("")).toEqual([]);
   expect(exitReason(join(folder, "none"))).toEqual([]);
 });

@@ -105,14 +105,14 @@ function supervise(controlPlane: string, options: Partial<SupervisorOptions> = {
 }
 const never = () => new AbortController().signal;
 /** No second Ctrl-C. */
-const patient = never();
+const noSecondInterrupt = never();
 
 test("starts both components, reports the address, and stops the control plane before the node agent", async () => {
   const supervisor = supervise(SEND_READY);
   expect(await supervisor.start(never())).toBe("https://127.0.0.1:4321");
   await expect.poll(() => eventNames().toSorted()).toEqual(["control-plane starts", "node-agent starts"]);
   agent.identity = AGENT;
-  await supervisor.stop(false, patient);
+  await supervisor.stop(false, noSecondInterrupt);
   expect(eventNames().slice(2)).toEqual([
     "control-plane ends",
     "agent told to stop, keeping none",
@@ -125,17 +125,17 @@ test("with keep, the agent and its game servers keep running", async () => {
   const supervisor = supervise(SEND_READY);
   await supervisor.start(never());
   await expect.poll(() => eventNames()).toContain("node-agent starts");
-  await supervisor.stop(true, patient);
+  await supervisor.stop(true, noSecondInterrupt);
   expect(eventNames().slice(2)).toEqual(["control-plane ends", "lock released"]);
   expect(isAlive("node-agent")).toBe(true);
   expect(isAlive("control-plane")).toBe(false);
 });
 
-test("restarts a component that exits on the same port, and reports its last log lines", async () => {
-  const words = JSON.stringify(
+test("restarts a crashed control plane on the same port, and reports the error from its log", async () => {
+  const logLine = JSON.stringify(
     JSON.stringify({ severity: "fatal", message: "the end", error: { message: "no room" } }),
   );
-  const supervisor = supervise(`console.log(${words}); ${SEND_READY}`);
+  const supervisor = supervise(`console.log(${logLine}); ${SEND_READY}`);
   await supervisor.start(never());
   process.kill(
     Number(
@@ -161,16 +161,16 @@ test("restarts a component that exits on the same port, and reports its last log
   await expect.poll(() => reported.at(-1)).toBe("serves again at https://127.0.0.1:4321");
   expect(ports).toEqual([0, 4321]);
   agent.identity = AGENT;
-  await supervisor.stop(false, patient);
+  await supervisor.stop(false, noSecondInterrupt);
 });
 
 test("quotes no log lines for a component that was killed", async () => {
-  const words = JSON.stringify(JSON.stringify({ severity: "error", message: "no matter" }));
-  const supervisor = supervise(`console.log(${words}); process.kill(process.pid, "SIGKILL");`);
+  const logLine = JSON.stringify(JSON.stringify({ severity: "error", message: "no matter" }));
+  const supervisor = supervise(`console.log(${logLine}); process.kill(process.pid, "SIGKILL");`);
   void supervisor.start(never());
   await expect.poll(() => reported.length).toBeGreaterThan(0);
   expect(reported).toMatchObject([{ type: "restarting", reason: [] }]);
-  await supervisor.stop(true, patient);
+  await supervisor.stop(true, noSecondInterrupt);
 });
 
 test("a control plane that refuses to serve fails the start with its message, and is not restarted", async () => {
@@ -185,7 +185,7 @@ test("a control plane that refuses to serve fails the start with its message, an
   expect(eventNames().join()).not.toContain("told to stop");
 });
 
-test("a control plane that has served before is retried until it serves again", async () => {
+test("a control plane that has served before is restarted even after it refuses to serve", async () => {
   const supervisor = supervise(`
     const { readFileSync } = await import("node:fs");
     const starts = readFileSync(${JSON.stringify(events)}, "utf8").match(/^control-plane .*starts$/gm).length;
@@ -201,21 +201,21 @@ test("a control plane that has served before is retried until it serves again", 
   await clock.advance(10_000);
   await expect.poll(() => starts().length).toBe(3);
   expect(isAlive("control-plane")).toBe(true);
-  await supervisor.stop(true, patient);
+  await supervisor.stop(true, noSecondInterrupt);
 });
 
-test("Ctrl-C before the address is known ends the start without one", async () => {
+test("start returns undefined when it is interrupted before the address is known", async () => {
   const interrupt = new AbortController();
   const supervisor = supervise("");
   const starting = supervisor.start(interrupt.signal);
   await expect.poll(() => eventNames()).toContain("node-agent starts");
   interrupt.abort();
   expect(await starting).toBeUndefined();
-  await supervisor.stop(false, patient);
+  await supervisor.stop(false, noSecondInterrupt);
   expect(isAlive("control-plane") || isAlive("node-agent")).toBe(false);
 });
 
-test("adopts a running agent, and replaces it once it stops responding", async () => {
+test("adopts a running agent, and starts a new one once it has exited", async () => {
   agent.identity = AGENT;
   const supervisor = supervise(SEND_READY);
   await supervisor.start(never());
@@ -227,7 +227,7 @@ test("adopts a running agent, and replaces it once it stops responding", async (
   expect(reported.at(-1)).toEqual({ type: "adopted-agent-exited" });
   await expect.poll(() => eventNames()).toContain("node-agent starts");
   agent.identity = AGENT;
-  await supervisor.stop(false, patient);
+  await supervisor.stop(false, noSecondInterrupt);
 });
 
 test("does not start a second agent while an adopted one is alive but unreachable", async () => {
@@ -239,7 +239,7 @@ test("does not start a second agent while an adopted one is alive but unreachabl
   await clock.advance(10_000);
   expect(reported).toEqual([{ type: "agent-adopted", pid: process.pid }]);
   agent.identity = living;
-  await supervisor.stop(true, patient);
+  await supervisor.stop(true, noSecondInterrupt);
 });
 
 test.each([
@@ -255,7 +255,7 @@ test.each([
   await expect.poll(() => eventNames()).toContain("node-agent starts");
   expect(eventNames()).toContain("agent told to stop, keeping servers");
   agent.identity = AGENT;
-  await supervisor.stop(false, patient);
+  await supervisor.stop(false, noSecondInterrupt);
 });
 
 test("waits for an unresponsive agent, reports that once, and adopts it when it responds", async () => {
@@ -270,7 +270,7 @@ test("waits for an unresponsive agent, reports that once, and adopts it when it 
   await clock.advance(500);
   expect(await starting).toBe("https://127.0.0.1:4321");
   expect(reported.slice(1)).toEqual([{ type: "agent-adopted", pid: GONE }]);
-  await supervisor.stop(false, patient);
+  await supervisor.stop(false, noSecondInterrupt);
 });
 
 test("Ctrl-C ends a start that waits for an unresponsive agent, and its game servers keep running", async () => {
@@ -281,7 +281,7 @@ test("Ctrl-C ends a start that waits for an unresponsive agent, and its game ser
   await expect.poll(() => reported).toHaveLength(1);
   interrupted.abort();
   expect(await starting).toBeUndefined();
-  await supervisor.stop(false, patient);
+  await supervisor.stop(false, noSecondInterrupt);
   expect(reported[1]).toEqual({ type: "agent-not-stopped" });
   expect(eventNames()).not.toContain("node-agent starts");
   expect(eventNames()).toContain("lock released");
@@ -312,14 +312,14 @@ test("restarts an agent that stays unresponsive, but not one that recovers", asy
   expect(reported.slice(2)).toEqual([{ type: "adopted-agent-exited" }]);
   await expect.poll(() => eventNames()).toContain("node-agent starts");
   agent.identity = AGENT;
-  await supervisor.stop(false, patient);
+  await supervisor.stop(false, noSecondInterrupt);
 });
 
-test("a new agent gets time to find its game servers before it is asked to stop them", async () => {
+test("stop waits until the agent is ready before it stops the control plane and the game servers", async () => {
   const supervisor = supervise(SEND_READY);
   await supervisor.start(never());
   agent.identity = { ...AGENT, ready: false };
-  const stopping = supervisor.stop(false, patient);
+  const stopping = supervisor.stop(false, noSecondInterrupt);
   await clock.advance(2_000);
   expect(eventNames()).not.toContain("control-plane ends");
   agent.identity = AGENT;
@@ -328,19 +328,19 @@ test("a new agent gets time to find its game servers before it is asked to stop 
   expect(eventNames()).toContain("agent told to stop, keeping none");
 });
 
-test("the start completes when the control plane reports it", async () => {
+test("started() resolves once the control plane sends its started message", async () => {
   const supervisor = supervise(
     `${SEND_READY} setTimeout(() => { tell("reports"); process.send({ type: "started" }); }, 50);`,
   );
   await supervisor.start(never());
   await supervisor.started(never());
   expect(eventNames()).toContain("control-plane reports");
-  await supervisor.stop(true, patient);
+  await supervisor.stop(true, noSecondInterrupt);
 });
 
-test("an interrupted start does not wait for completion", async () => {
+test("started() resolves without waiting when its signal is aborted", async () => {
   const supervisor = supervise(SEND_READY);
   await supervisor.start(never());
   expect(await supervisor.started(AbortSignal.abort())).toBeUndefined();
-  await supervisor.stop(true, patient);
+  await supervisor.stop(true, noSecondInterrupt);
 });
