@@ -37,20 +37,20 @@ async function echo(perSecond = 20) {
 /** A client that collects the replies. */
 async function client(port: number) {
   const socket: Socket = createSocket("udp4");
-  const answers: string[] = [];
-  socket.on("message", (message) => answers.push(message.toString("latin1")));
+  const replies: string[] = [];
+  socket.on("message", (message) => replies.push(message.toString("latin1")));
   socket.connect(port, "127.0.0.1");
   await once(socket, "connect");
   ends.push(() => socket.close());
-  return { answers, send: (datagram: string | Uint8Array) => socket.send(datagram) };
+  return { replies, send: (datagram: string | Uint8Array) => socket.send(datagram) };
 }
 
 describe("over UDP", () => {
   it("echoes a datagram unchanged", async () => {
     const { it: server } = await echo();
-    const { answers, send } = await client(server.port);
+    const { replies, send } = await client(server.port);
     send("hello");
-    await expect.poll(() => answers).toEqual(["hello"]);
+    await expect.poll(() => replies).toEqual(["hello"]);
   });
 
   it.each([
@@ -62,30 +62,30 @@ describe("over UDP", () => {
     ["handles the largest possible datagram", Buffer.alloc(65_507, "y"), "y".repeat(1024)],
   ])("%s", async (_title, datagram, answer) => {
     const { it: server } = await echo();
-    const { answers, send } = await client(server.port);
+    const { replies, send } = await client(server.port);
     send(datagram);
-    await expect.poll(() => answers).toEqual([answer]);
+    await expect.poll(() => replies).toEqual([answer]);
   });
 
   it("drops datagrams only from a sender over its limit, and logs the dropped count once", async () => {
     const { it: server, clock, log } = await echo(2);
     const [greedy, modest] = [await client(server.port), await client(server.port)];
     for (let count = 0; count < 5; count++) greedy.send(`${count}`);
-    await expect.poll(() => greedy.answers).toEqual(["0", "1"]);
+    await expect.poll(() => greedy.replies).toEqual(["0", "1"]);
     modest.send("mine");
-    await expect.poll(() => modest.answers).toEqual(["mine"]);
+    await expect.poll(() => modest.replies).toEqual(["mine"]);
     expect(log.warn).not.toHaveBeenCalled();
     await clock.advance(10_000);
     expect(log.warn.mock.calls).toEqual([[{ datagrams: 3 }, "Rate limited. No response sent"]]);
     await clock.advance(60_000);
     expect(log.warn).toHaveBeenCalledTimes(1);
     greedy.send("again");
-    await expect.poll(() => greedy.answers).toEqual(["0", "1", "again"]);
+    await expect.poll(() => greedy.replies).toEqual(["0", "1", "again"]);
   });
 
   it("replies to no sender when the limit is below one a second", async () => {
     const { it: server, log, clock } = await echo(0.5);
-    const { answers, send } = await client(server.port);
+    const { replies, send } = await client(server.port);
     send("hello");
     send("hello");
     await expect
@@ -94,15 +94,15 @@ describe("over UDP", () => {
         return log.warn.mock.calls.reduce((sum, [{ datagrams }]) => sum + datagrams, 0);
       })
       .toBe(2);
-    expect(answers).toEqual([]);
+    expect(replies).toEqual([]);
   });
 
   it("ignores a datagram from source port 0", async () => {
     const { it: server } = await echo();
-    const { answers, send } = await client(server.port);
+    const { replies, send } = await client(server.port);
     server.receive(Buffer.from("forged"), { address: "127.0.0.1", family: "IPv4", port: 0, size: 6 });
     send("hello");
-    await expect.poll(() => answers).toEqual(["hello"]);
+    await expect.poll(() => replies).toEqual(["hello"]);
   });
 
   it("reports a port that is in use", async () => {
@@ -116,13 +116,13 @@ describe("over UDP", () => {
   it("also serves IPv4 when no address is given", async () => {
     const server = new UdpEcho({ port: 0, perSecond: 20, clock: new FakeClock(), log: silentLogger });
     await run(server);
-    const { answers, send } = await client(server.port);
+    const { replies, send } = await client(server.port);
     send("hello");
-    await expect.poll(() => answers).toEqual(["hello"]);
+    await expect.poll(() => replies).toEqual(["hello"]);
   });
 });
 
-async function answering(response = "ok") {
+async function httpServer(response = "ok") {
   const clock = new FakeClock();
   const health = createHealthChecks();
   const http = await run(new HttpPingServer({ host: "127.0.0.1", port: 0, response, health, clock }));
@@ -131,7 +131,7 @@ async function answering(response = "ok") {
 
 describe("over HTTP", () => {
   it("returns the configured text for every path and method", async () => {
-    const { url } = await answering("hello there");
+    const { url } = await httpServer("hello there");
     for (const [path, method] of [
       ["/", "GET"],
       ["/any/where?x=1", "GET"],
@@ -150,7 +150,7 @@ describe("over HTTP", () => {
   });
 
   it("/live reports whether the UDP listener is running", async () => {
-    const { url, health } = await answering();
+    const { url, health } = await httpServer();
     const udp = await echo();
     health.addLiveness(udp.it.name, () => udp.it.check());
     const live = async (query = "") => {
@@ -166,7 +166,7 @@ describe("over HTTP", () => {
   });
 
   it("rejects malformed HTTP and serves the next request", async () => {
-    const { url, it: server } = await answering();
+    const { url, it: server } = await httpServer();
     const socket = connect(server.port, "127.0.0.1").setEncoding("latin1");
     socket.write("\0\xff\x16\x03\x01 nonsense\r\n\r\n");
     const [answer] = await once(socket, "data");
@@ -175,13 +175,13 @@ describe("over HTTP", () => {
   });
 
   it("reports a port that is in use", async () => {
-    const { it: server, health, clock } = await answering();
+    const { it: server, health, clock } = await httpServer();
     const second = new HttpPingServer({ host: "127.0.0.1", port: server.port, response: "", health, clock });
     await expect(second.run(new AbortController().signal)).rejects.toMatchObject({ code: "PortInUse" });
   });
 
   it("shutdown waits up to ten seconds for a request in progress", async () => {
-    const { it: server, stop, clock } = await answering();
+    const { it: server, stop, clock } = await httpServer();
     const socket = connect(server.port, "127.0.0.1");
     ends.push(() => socket.destroy());
     socket.write("GET / HTTP/1.1\r\nHost: x\r\n");

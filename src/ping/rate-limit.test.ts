@@ -6,7 +6,7 @@ const allowed = (limit: RateLimit, sender: string, times: number): number =>
   Array.from({ length: times }, () => limit.allows(sender)).filter(Boolean).length;
 
 describe("a sender", () => {
-  it("gets a burst of one second's tokens, and then the refill rate", async () => {
+  it("may send a burst of perSecond datagrams, and is then limited to that rate", async () => {
     const clock = new FakeClock();
     const limit = new RateLimit({ perSecond: 20, clock });
     expect(allowed(limit, "a", 100)).toBe(20);
@@ -40,21 +40,21 @@ describe("a sender", () => {
   it("gets a fractional rate on average", async () => {
     const clock = new FakeClock();
     const limit = new RateLimit({ perSecond: 2.5, clock });
-    let answers = allowed(limit, "a", 9);
+    let allowedCount = allowed(limit, "a", 9);
     for (let tenth = 0; tenth < 100; tenth++) {
       await clock.advance(100);
-      answers += allowed(limit, "a", 9);
+      allowedCount += allowed(limit, "a", 9);
     }
-    expect(answers).toBe(27);
+    expect(allowedCount).toBe(27);
   });
 });
 
-describe("the table", () => {
+describe("the sender table", () => {
   it("stays bounded with a million senders, and keeps the most recent ones", () => {
     const limit = new RateLimit({ perSecond: 1, maxSenders: 1000, clock: new FakeClock() });
-    let answers = 0;
-    for (let sender = 0; sender < 1_000_000; sender++) if (limit.allows(`10.0.0.1 ${sender}`)) answers++;
-    expect(answers).toBe(1_000_000);
+    let allowedCount = 0;
+    for (let sender = 0; sender < 1_000_000; sender++) if (limit.allows(`10.0.0.1 ${sender}`)) allowedCount++;
+    expect(allowedCount).toBe(1_000_000);
     expect(limit.size).toBeLessThanOrEqual(1000);
     expect(limit.allows("10.0.0.1 999999")).toBe(false);
     expect(limit.allows("10.0.0.1 999501")).toBe(false);
