@@ -36,11 +36,7 @@ const cases: readonly [title: string, schema: JsonObject, value: JsonValue, ...e
     `FieldValueTypeInvalid spec.x: Invalid value: "number": spec.x in body must be of type integer: "number"`,
   ],
   ["accepts the largest int64", { type: "integer", format: "int64" }, 9223372036854775807n],
-  [
-    "accepts a bigint that meets minimum, maximum and enum",
-    { type: "integer", format: "int32", minimum: 0, maximum: 10, enum: [5] },
-    5n,
-  ],
+  ["accepts a bigint in range", { type: "integer", format: "int32", minimum: 0, maximum: 10, enum: [5] }, 5n],
   ["accepts an integer for type number", { type: "number" }, 3],
   [
     "rejects an object for type string",
@@ -269,11 +265,7 @@ const cases: readonly [title: string, schema: JsonObject, value: JsonValue, ...e
     `FieldValueInvalid <nil>: Invalid value: "": "spec.x" must validate at least one schema (anyOf)`,
     "FieldValueRequired spec.x.c: Required value",
   ],
-  [
-    "accepts a value that matches one anyOf schema",
-    { type: "object", anyOf: [{ required: ["a"] }, { required: ["c"] }] },
-    { c: 1 },
-  ],
+  ["accepts one anyOf match", { type: "object", anyOf: [{ required: ["a"] }, { required: ["c"] }] }, { c: 1 }],
   [
     "rejects a value that matches no oneOf schema",
     { type: "object", oneOf: [{ required: ["a"] }, { required: ["b"] }] },
@@ -301,11 +293,7 @@ const cases: readonly [title: string, schema: JsonObject, value: JsonValue, ...e
     `FieldValueInvalid <nil>: Invalid value: "": "spec.x" must not validate the schema (not)`,
   ],
   ["the int32 format does not enforce a range", { type: "integer", format: "int32" }, 2147483648],
-  [
-    "accepts a date-time with a fraction and an offset",
-    { type: "string", format: "date-time" },
-    "2024-02-29T23:59:59.5+02:00",
-  ],
+  ["accepts a valid date-time", { type: "string", format: "date-time" }, "2024-02-29T23:59:59.5+02:00"],
   [
     "rejects a date-time on a day that does not exist",
     { type: "string", format: "date-time" },
