@@ -18,8 +18,8 @@ import {
   sharedServer,
 } from "#tests/world/allocation.ts";
 
-describe("two engines on one API", () => {
-  test("allocate every server exactly once", async () => {
+describe("allocation with competing writers", () => {
+  test("two engines allocate every server exactly once", async () => {
     const world = await openAllocationWorld();
     await world.make(...names(60).map((name) => serverOf(name)));
     const engines = [await world.engine(), await world.engine()];
@@ -42,7 +42,7 @@ describe("two engines on one API", () => {
   test.each([
     ["taken", (world: AllocationWorld) => change(world, "a", { state: "Allocated" })],
     ["deleted", (world: AllocationWorld) => world.api.client.delete(GAMESERVERS, "default", "a")],
-  ])("the result is UnAllocated when the last match is %s during the request", async (_, interfere) => {
+  ])("the result is UnAllocated when the last matching server is %s during the request", async (_, interfere) => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"));
     const engine = await world.engine(undefined, blind);
@@ -51,7 +51,7 @@ describe("two engines on one API", () => {
     expect(nameOf(await engine.allocate("elsewhere", requestOf()))).toBe("UnAllocated");
   });
 
-  test("the result is Contention when a match still exists after the retry time", async () => {
+  test("the result is Contention when every update of a matching server conflicts", async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"));
     const engine = await world.engine((client) =>
@@ -77,7 +77,7 @@ describe("two engines on one API", () => {
     expect(nameOf(await engine.allocate("default", again))).toBe("b");
   });
 
-  test("a deleted server is skipped", async () => {
+  test("a deleted server that is still cached is skipped", async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"), serverOf("b"));
     const engine = await world.engine(undefined, blind);
@@ -199,7 +199,7 @@ describe("a request", () => {
 });
 
 describe("packing", () => {
-  test("prefers the node with the most matches, then the one with the most servers", async () => {
+  test("fills one node before the next, and starts with a node that has the most Ready servers", async () => {
     const world = await openAllocationWorld();
     const on = (node: string, count: number, from: number) =>
       names(60)
@@ -287,7 +287,7 @@ test("a request beyond the queue limit is refused at once", async () => {
   expect(nameOf(await engine.allocate("default", requestOf()))).toBe("UnAllocated");
 });
 
-test("replicas that have seen each other fill the same node without a conflict", async () => {
+test("replicas that have seen each other's allocations fill the same node without a conflict", async () => {
   const world = await openAllocationWorld();
   await world.make(...names(120).map((name, each) => serverOf(name, { nodeName: `n${each % 2}` })));
   let writes = 0;
@@ -307,7 +307,7 @@ test("replicas that have seen each other fill the same node without a conflict",
   );
 });
 
-test("replicas with more requests than Allocated servers queue for their own share instead of conflicting", async () => {
+test("replicas that share Allocated servers take one API call per request, even with more requests than servers", async () => {
   const world = await openAllocationWorld();
   await world.make(...names(12).map((name) => sharedServer(name, 1000n)));
   let calls = 0;

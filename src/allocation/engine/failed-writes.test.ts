@@ -41,7 +41,7 @@ describe("a request is not refused while a matching server is available", () => 
     expect(results.map(nameOf)).toEqual(["a", "UnAllocated"]);
   });
 
-  test("after losing 100 races for it", async () => {
+  test("after 100 consecutive updates lose to another writer", async () => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"));
     let races = 0;
@@ -111,7 +111,7 @@ describe("a request is not refused while a matching server is available", () => 
 });
 
 test.each(["lose-response", "refuse"] as const)(
-  "after %s, an increment counts once although another replica writes next",
+  "after an injected %s fault, an increment is applied once although another replica writes next",
   async (type) => {
     const world = await openAllocationWorld();
     await world.make(sharedServer("a", 10n));
@@ -133,7 +133,7 @@ test.each([
   ["TooManyRequests", "slow down", false],
   ["Forbidden", 'User "x" cannot update resource "gameservers"', false],
 ] as const)(
-  "a lasting %s is an error, and the server is available as soon as the API recovers",
+  "a persistent %s fails the request, and the server can be allocated as soon as the API recovers",
   async (code, message, outcomeUnknown) => {
     const world = await openAllocationWorld();
     await world.make(serverOf("a"));

@@ -37,7 +37,7 @@ async function sharedWorld(): Promise<AllocationWorld> {
 const usedRooms = async (world: AllocationWorld) =>
   (await Promise.all(names(4).map((name) => world.get(name)))).map(roomsOf).filter(Boolean);
 
-test("the first request takes three calls, and a repeat returns its result without waiting for a server", async () => {
+test("a request with a new idempotency key takes three API calls, and a repeat returns its result without waiting", async () => {
   const world = await openAllocationWorld();
   const counters = { rooms: { count: 0n, capacity: 2n ** 63n - 1n } };
   await world.make(serverOf("a", { counters }));
@@ -82,14 +82,14 @@ test.each([1, 2, 3])(
   },
 );
 
-test.each([1, 2, 3])("a lost response to write %i is recovered", async (call) => {
+test.each([1, 2, 3])("a request whose write %i loses its response still allocates exactly once", async (call) => {
   const world = await sharedWorld();
   const engine = await world.engine(atCall(call, { type: "lose-response" }));
   expect((await world.until(engine.allocate("default", keyedRoom))).state).toBe("Allocated");
   expect(await usedRooms(world)).toEqual([1n]);
 });
 
-test("an unreported allocation is not returned once its server hosts another match", async () => {
+test("a repeat gets a new server if the first result was never stored and its server hosts another match", async () => {
   const world = await openAllocationWorld();
   await world.make(serverOf("a"), serverOf("b"));
   void (await world.engine(atCall(3, { type: "delay", until: new Promise(() => {}) }))).allocate("default", keyed);
@@ -122,7 +122,7 @@ test("a request that found no server does not use up its key", async () => {
   expect(nameOf(await engine.allocate("default", keyed))).toBe("a");
 });
 
-test("attempt marks do not accumulate on a server", async () => {
+test("the allocation-attempts annotation has one entry after five consecutive keyed allocations", async () => {
   const world = await sharedWorld();
   const engine = await world.engine();
   for (const idempotencyKey of names(5)) await engine.allocate("default", roomRequest({ idempotencyKey }));
@@ -131,7 +131,7 @@ test("attempt marks do not accumulate on a server", async () => {
   );
 });
 
-test("beyond the limit new keys are refused, and known keys are still found", async () => {
+test("beyond the rate limit, writing a new key fails with 429 and writing an existing key throws StaleRecord", async () => {
   const { api, clock } = await openAllocationWorld();
   const context = { ...keyContext(api.client, clock), newKeys: new TokenBucket({ burst: 1, refillMs: 1000 }, clock) };
   const write = (idempotencyKey: string) => new KeyRecord(context, "server", "default", { idempotencyKey }).write({});

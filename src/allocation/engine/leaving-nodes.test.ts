@@ -42,7 +42,7 @@ async function open(servers: GameServer[], options = {}, wrapClient?: (client: C
 }
 
 /** Packed scheduling prefers node-1. */
-const usual = () => [serverOf("a"), serverOf("match", { state: "Allocated" }), on("node-2", serverOf("b"))];
+const defaultServers = () => [serverOf("a"), serverOf("match", { state: "Allocated" }), on("node-2", serverOf("b"))];
 
 test.each([
   ["cordoned", (client: Client) => cordon(client, "node-1"), "a"],
@@ -56,16 +56,16 @@ test.each([
     "UnAllocated",
   ],
   ["deleted", (client: Client) => client.delete(NODES, "", "node-1"), "UnAllocated"],
-])("a node that is %s comes last or not at all", async (_, change, last) => {
+])("a server on a node that is %s is allocated last or never", async (_, change, last) => {
   for (const scheduling of ["Packed", "Distributed"] as const) {
-    const { client, allocateMany } = await open(usual());
+    const { client, allocateMany } = await open(defaultServers());
     await change(client);
     expect(await allocateMany(3, requestOf({ scheduling }))).toEqual(["b", last, "UnAllocated"]);
   }
 });
 
-test("an engine that starts during a drain knows of it before its first allocation", async () => {
-  const { world, client } = await open(usual());
+test("a new engine avoids an interrupted node from its first allocation, even if listing nodes is slow", async () => {
+  const { world, client } = await open(defaultServers());
   await taint(client, "node-1", SPOT_TAINT);
   const slowNodes = (inner: Client): Client => ({
     ...inner,
@@ -132,7 +132,7 @@ test("a keyed request selects again if the node is interrupted while the key is 
     ...inner,
     create: (...request) => release.promise.then(() => inner.create(...request)),
   });
-  const { world, client, engine } = await open(usual(), {}, slowKeys);
+  const { world, client, engine } = await open(defaultServers(), {}, slowKeys);
   const result = engine.allocate("default", requestOf({ idempotencyKey: "match-1" }));
   await world.settle();
   await taint(client, "node-1", SPOT_TAINT);
@@ -141,7 +141,7 @@ test("a keyed request selects again if the node is interrupted while the key is 
   expect(nameOf(await world.until(result))).toBe("b");
 });
 
-test("the explanation names the nodes' state", async () => {
+test("the explanation has clauses for leaving and terminating nodes", async () => {
   const { world, client, engine } = await open([serverOf("a"), on("node-2", serverOf("b"))]);
   const explain = async () => {
     await world.settle();
@@ -159,7 +159,7 @@ test("the explanation names the nodes' state", async () => {
   ]);
 });
 
-test("a node event touches only that node's servers, and a heartbeat touches none", async () => {
+test("a cordon reindexes only that node's servers, and a heartbeat or an unrelated taint reindexes none", async () => {
   const { world, client } = await open([serverOf("a"), ...names(40).map((name) => on("node-2", serverOf(name)))]);
   using added = vi.spyOn(CandidateIndex.prototype, "add");
   await setReady(client, "node-2", "True");

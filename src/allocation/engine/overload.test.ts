@@ -25,12 +25,15 @@ async function slowApi(servers: number, ms: number, options: Partial<EngineOptio
     undefined,
     { metrics, ...options },
   );
-  const call = async (timeoutAfterMs: number, isStated: boolean, spec = {}) => {
+  const call = async (timeoutAfterMs: number, isDeadlineKnown: boolean, spec = {}) => {
     const caller = new AbortController();
     const started = clock.monotonic();
     const cancel = clock.after(timeoutAfterMs, () => caller.abort());
     const outcome = await engine
-      .allocate("default", requestOf(spec), { signal: caller.signal, timeoutMs: isStated ? timeoutAfterMs : undefined })
+      .allocate("default", requestOf(spec), {
+        signal: caller.signal,
+        timeoutMs: isDeadlineKnown ? timeoutAfterMs : undefined,
+      })
       .then(
         ({ state }) => state,
         ({ status }) => status?.reason,
@@ -47,8 +50,8 @@ async function slowApi(servers: number, ms: number, options: Partial<EngineOptio
 const count = (results: readonly { outcome: string }[], outcome: string) =>
   results.filter((result) => result.outcome === outcome).length;
 
-describe("a burst that the API cannot serve in time", () => {
-  test("with known deadlines leaks nothing, and refuses the excess at once", async () => {
+describe("a burst that exceeds the API's write capacity", () => {
+  test("with known deadlines leaks no server, and refuses most of the excess at once with TooManyRequests", async () => {
     const { world, call, taken } = await slowApi(90, 110);
     for (const _ of [1, 2]) await world.until(call(1000, true));
     const results = await world.until(Promise.all(names(300).map(() => call(1000, true))));
@@ -58,7 +61,7 @@ describe("a burst that the API cannot serve in time", () => {
     expect(await taken()).toBe(2 + 62);
   });
 
-  test("with unknown deadlines leaks only the writes in flight, and labels those", async () => {
+  test("with unknown deadlines leaks only the servers whose writes were in flight, and labels them as abandoned", async () => {
     const { world, call, taken, abandoned, counts } = await slowApi(60, 300);
     const results = await world.until(Promise.all(names(300).map(() => call(1000, false))));
     await world.clock.advance(10_000);
@@ -75,22 +78,22 @@ describe("a burst that the API cannot serve in time", () => {
 
 test.each([true, false])(
   "at five times capacity, writes go to callers that are still waiting (deadline known: %s)",
-  async (isStated) => {
+  async (isDeadlineKnown) => {
     const { world, call, taken } = await slowApi(110, 100, { maxWrites: 1 });
     const calls = [];
     for (let ms = 0; ms < 10_000; ms += 20) {
-      calls.push(call(1010, isStated));
+      calls.push(call(1010, isDeadlineKnown));
       await world.clock.advance(20);
     }
     const results = await world.until(Promise.all(calls));
     expect(count(results, "Allocated")).toBeGreaterThan(95);
     expect(count(results, "TooManyRequests")).toBeGreaterThan(380);
-    expect((await taken()) - count(results, "Allocated")).toBeLessThanOrEqual(isStated ? 0 : 2);
+    expect((await taken()) - count(results, "Allocated")).toBeLessThanOrEqual(isDeadlineKnown ? 0 : 2);
   },
 );
 
 describe("when the API server slows down", () => {
-  test("no write starts that cannot finish, until a probe shows that it has recovered", async () => {
+  test("a request whose deadline is shorter than a write is refused, until a probe write shows recovery", async () => {
     const { world, call, taken, latency } = await slowApi(5, 500);
     for (const _ of [1, 2]) await world.until(call(5000, true));
     expect(await call(400, true)).toEqual({ outcome: "TooManyRequests", ms: 0 });
@@ -119,7 +122,7 @@ describe("when the API server slows down", () => {
   });
 });
 
-test("the estimate of callers' timeouts expires on a lightly loaded replica", async () => {
+test("after callers time out, a lightly loaded replica refuses requests only temporarily", async () => {
   const { world, call } = await slowApi(12, 700);
   await world.until(Promise.all(names(4).map(() => call(600, false))));
   const outcomes = [];
@@ -170,7 +173,7 @@ test.each([0, 10_000])("a fleet whose writes fail after %i ms does not starve an
 });
 
 describe("the abandoned label", () => {
-  test("is removed by the next allocation, which does not get it if its own caller leaves", async () => {
+  test("is removed by a re-allocation of the server, even if that caller also disconnects", async () => {
     const { world, call, abandoned } = await slowApi(1, 100);
     await world.until(call(50, false));
     await world.clock.advance(1000);
@@ -193,32 +196,35 @@ describe("the abandoned label", () => {
   test.each([
     ["lose-response", true],
     ["refuse", false],
-  ] as const)("after %s with the API unreachable, follows what the watch shows", async (type, expected) => {
-    const world = await openAllocationWorld();
-    await world.make(serverOf("a"));
-    const caller = new AbortController();
-    const unreachable = (client: Client) =>
-      withFaults(failing({ type })(client), ({ verb }) => {
-        if (verb !== "get" || caller.signal.aborted) return undefined;
-        caller.abort();
-        return { type: "refuse" };
+  ] as const)(
+    "after a %s fault and a failed read-back, is set only if the watch shows the allocation",
+    async (type, expected) => {
+      const world = await openAllocationWorld();
+      await world.make(serverOf("a"));
+      const caller = new AbortController();
+      const unreachable = (client: Client) =>
+        withFaults(failing({ type })(client), ({ verb }) => {
+          if (verb !== "get" || caller.signal.aborted) return undefined;
+          caller.abort();
+          return { type: "refuse" };
+        });
+      const lagging = (client: Client): Client => ({
+        ...client,
+        watch: async (...request) => {
+          const batches = await client.watch(...request);
+          return (async function* () {
+            for await (const batch of batches) yield await world.clock.sleep(500).then(() => batch);
+          })();
+        },
       });
-    const lagging = (client: Client): Client => ({
-      ...client,
-      watch: async (...request) => {
-        const batches = await client.watch(...request);
-        return (async function* () {
-          for await (const batch of batches) yield await world.clock.sleep(500).then(() => batch);
-        })();
-      },
-    });
-    const engine = await world.engine(unreachable, lagging);
-    await world.until(engine.allocate("default", requestOf(), { signal: caller.signal }).catch(() => {}));
-    await world.clock.advance(1000);
-    expect(isAbandoned(await world.get("a"))).toBe(expected);
-  });
+      const engine = await world.engine(unreachable, lagging);
+      await world.until(engine.allocate("default", requestOf(), { signal: caller.signal }).catch(() => {}));
+      await world.clock.advance(1000);
+      expect(isAbandoned(await world.get("a"))).toBe(expected);
+    },
+  );
 
-  test("is not set when a shutdown interrupts a caller that is still there", async () => {
+  test("is not set when a shutdown aborts a request whose caller is still connected", async () => {
     const { world, engine, abandoned } = await slowApi(1, 100);
     const stop = new AbortController();
     world.clock.after(50, () => stop.abort(SHUTTING_DOWN));

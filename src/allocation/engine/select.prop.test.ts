@@ -165,7 +165,7 @@ test("packed matches use the fewest nodes that can hold them", () => {
 });
 
 test.each(["Packed", "Distributed"] as const)(
-  "%s: a repeated selector stops visiting full servers, and keeps the order",
+  "%s: repeated selections follow the priority order without rescanning full servers each time",
   (scheduling) => {
     const random = seededRandom(1);
     const index = new CandidateIndex({ nodes: new Map() });

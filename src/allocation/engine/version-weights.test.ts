@@ -43,7 +43,7 @@ test.each<GameServerAllocationSpec>([
   {},
   { scheduling: "Distributed" },
   { selectors: [{ matchLabels: { mode: "duel" } }] },
-])("the new version gets its share of %j", async (spec) => {
+])("with weight 20, the new version gets about a fifth of the requests with spec %j", async (spec) => {
   const { newOf } = await release(20, { new: 15, old: 45 });
   expect(Math.abs((await newOf(50, spec)) - 10)).toBeLessThanOrEqual(2);
 });
@@ -56,7 +56,7 @@ test.each([
   expect([await newOf(5), await newOf(5)]).toEqual([first, then]);
 });
 
-test("a selector that names a version wins, and the weight ends with its label", async () => {
+test("a selector that names a GameServerSet overrides the weight, and removing the weight label ends the weighting", async () => {
   const { newOf, sets } = await release(0, { new: 6, old: 6 });
   expect(await newOf(3, { selectors: [{ matchLabels: { [GAMESERVERSET_LABEL]: "new" } }, {}] })).toBe(3);
   sets.update?.(canarySet(), canarySet(0));

@@ -44,7 +44,7 @@ test("a request with the maximum waitSeconds is served when an Allocated server 
   expect(nameOf(await result)).toBe("a");
 });
 
-test("a caller that leaves takes no server, and its demand is withdrawn", async () => {
+test("an aborted waiting request takes no server, and is removed from the AllocationDemand", async () => {
   const world = await openAllocationWorld();
   const engine = await world.engine();
   const demand = async () => {
@@ -66,7 +66,7 @@ test("a caller that leaves takes no server, and its demand is withdrawn", async 
   expect(await demand()).toEqual([]);
 });
 
-test("the queue is bounded and does not block other requests", async () => {
+test("a waiting request beyond the limit gets TooManyRequests, while requests that do not wait are still handled", async () => {
   const world = await openAllocationWorld();
   const engine = await world.engine();
   const send = () => engine.allocate("default", waiting).catch(({ status }) => status.reason);
@@ -78,7 +78,7 @@ test("the queue is bounded and does not block other requests", async () => {
 test.each<[string, (id: string) => GameServerSelector]>([
   ["label", (id) => ({ matchLabels: { match: id } })],
   ["list value", (id) => ({ lists: { players: { containsValue: id } } })],
-])("waiting requests with their own %s do not look at unchanged servers again", async (_, own) => {
+])("waiting requests that each select a different %s do not re-examine unchanged servers", async (_, own) => {
   const world = await openAllocationWorld();
   await world.make(...names(40).map((name) => sharedServer(name, 1n)));
   let visits = 0;

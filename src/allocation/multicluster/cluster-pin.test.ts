@@ -56,7 +56,7 @@ test("after an unknown outcome, no repeat tries another cluster", async () => {
   expect(await send()).toBe("near");
 });
 
-test("a key that allocated nowhere is not pinned", async () => {
+test("a key whose request found no server is not pinned to a cluster", async () => {
   const { send } = await twoClusters();
   expect(await send({ near: EMPTY, far: EMPTY })).toBe("empty");
   expect(await send()).toBe("near");

@@ -18,7 +18,7 @@ test("clusters are ordered by priority and appear once", () => {
   expect(order(["c", 10, 1n], ["a", 1, 1n], ["b", 2, 1n], ["a", 3, 1n])).toBe("abc");
 });
 
-test("a weight of 0 is skipped, but the cluster can appear at another priority", () => {
+test("a policy with weight 0 is skipped, but its cluster can appear at another priority", () => {
   expect(order(["a", 1, 0n], ["b", 1, 1n], ["c", 2, 0n], ["a", 3, 1n])).toBe("ba");
 });
 

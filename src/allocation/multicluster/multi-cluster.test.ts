@@ -100,7 +100,7 @@ test("a cluster that is down is retried with backoff, but does not delay the nex
   expect(pauses).toEqual([100, 200, 400, 800, 1600, 3200]);
 });
 
-test("an empty cluster is not retried, whichever status it uses", async () => {
+test("a cluster without an available server is not retried, whatever its unallocated status code", async () => {
   const { allocate, pauses } = await openOrigin(
     await Promise.all([200, 409, 503, 429].map((status) => remote(empty, status))),
   );
@@ -108,7 +108,7 @@ test("an empty cluster is not retried, whichever status it uses", async () => {
   expect(pauses).toEqual([]);
 });
 
-test("the request goes to the next endpoint, in the policy's namespace, and is canceled with its caller", async () => {
+test("a request skips an unreachable endpoint, uses the policy's namespace, and is canceled with its caller", async () => {
   const held = new HeldAllocator();
   const allocationEndpoints = [at(await freePort()), await remote(held.allocate)].flatMap(
     (each) => each.allocationEndpoints ?? [],
@@ -137,7 +137,7 @@ test.each([
   expect(await allocate()).toMatchObject({ gameServerName: "home" });
 });
 
-test("a request waits only when every cluster is empty, and starts with the first", async () => {
+test("a request waits only when no cluster has a server, and waits in the highest-priority cluster first", async () => {
   const first = await remote(async (request, options) =>
     request.spec?.waitSeconds ? allocatedAs(request, "late") : empty(request, options),
   );
@@ -209,7 +209,7 @@ test("a cluster that may not store keys is called without one, and not retried a
   expect([served, pauses]).toEqual([3, []]);
 });
 
-test("an overloaded cluster is not retried, releases the key, and learns the caller's deadline", async () => {
+test("an overloaded cluster is called once with the caller's deadline, and a keyed request moves to the next cluster", async () => {
   const timeouts: (number | undefined)[] = [];
   const overloaded = await remote(async (_, { timeoutMs }) => {
     timeouts.push(timeoutMs);

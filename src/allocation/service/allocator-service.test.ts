@@ -59,7 +59,7 @@ test("gRPC selects by expressions and by the deprecated fields, and is counted i
   expect(await registry.metrics()).toMatch(/status="OK"} 2\n.*status="RESOURCE_EXHAUSTED"} 1/);
 });
 
-describe("outcomes", () => {
+describe("error responses", () => {
   test.each<[string, Allocate, number, number]>([
     [NO_SERVER, empty, 8, 429],
     [
@@ -71,7 +71,7 @@ describe("outcomes", () => {
     ["update failed", () => Promise.reject(new Error("update failed")), 2, 500],
     ["key reused", () => Promise.reject(statusError("Conflict", "key reused")), 6, 409],
     ["too many pending allocation requests: the limit is 0", limited(empty, 0), 14, 503],
-  ])("%s", async (message, allocate, code, status) => {
+  ])("have the gRPC code and HTTP status of the error %j", async (message, allocate, code, status) => {
     const { port } = await openTestService(allocate);
     using client = new GrpcClient(port);
     await expect(client.allocate()).rejects.toMatchObject({ code, details: message });
@@ -83,11 +83,11 @@ describe("outcomes", () => {
     [404, { status: 404, body: { code: 5 } }],
     [409, { status: 409, body: { code: 6 } }],
     [418, { status: 429, body: { code: 8 } }],
-  ])("the unallocated status can be set to %i", async (unallocatedStatus, expected) => {
+  ])("for UnAllocated follow the unallocatedStatus option %i", async (unallocatedStatus, expected) => {
     expect(await postAllocation((await openTestService(empty, { unallocatedStatus })).port)).toMatchObject(expected);
   });
 
-  test("an explanation is returned in the error details", async () => {
+  test("carry the explanation in their details", async () => {
     const explanation = [{ candidates: 3, clauses: [{ clause: "state Ready", removed: 3 }], matched: 0 }];
     const { port } = await openTestService(async (request) =>
       allocationResponse(request, { state: "UnAllocated", explanation }, gates),
@@ -99,7 +99,7 @@ describe("outcomes", () => {
     expect(error.findDetails(SelectorExplanationSchema)).toMatchObject(explanation);
   });
 
-  test("a client's gRPC retry policy applies to errors", async () => {
+  test("are retried under a client's gRPC retry policy", async () => {
     let calls = 0;
     const { port } = await openTestService(async (request, options) =>
       ++calls < 3 ? empty(request, options) : allocatedAs(request, "a"),
@@ -117,7 +117,7 @@ describe("outcomes", () => {
   });
 });
 
-test("bad requests are refused and take no server", async () => {
+test("invalid and oversized requests are rejected and allocate no server", async () => {
   const { port } = await openTestService((await openTestCluster([serverOf("a")])).allocate);
   const namespace = "default";
   const tooMany = { namespace, gameServerSelectors: Array(MAX_SELECTORS + 1).fill({}) };
@@ -200,7 +200,7 @@ test("both protocols pass the caller's deadline on", async () => {
   }
 });
 
-test("a drain fails health checks, ends waits and finishes running requests", async () => {
+test("a shutdown fails health checks, rejects waiting requests and finishes running ones", async () => {
   const held = new HeldAllocator();
   const draining = new AbortController();
   const { port, close } = await openTestService(held.allocate, { draining: draining.signal });

@@ -21,7 +21,7 @@ async function decode(...bodies: object[]) {
   return seen;
 }
 
-test("selectors and the Allocated state choose the server", async () => {
+test("the manifest spellings selectors and gameServerState: Allocated apply in a REST body", async () => {
   const { allocate } = await openTestCluster(["a", "b"].map((map) => serverOf(map, {}, { map })));
   const { port } = await openTestService(allocate);
   const take = async (selector: object) => {
@@ -54,7 +54,7 @@ test("a full manifest is decoded unchanged, and its own labels are not applied t
   ]);
 });
 
-test("a manifest without a namespace allocates from default, and a protocol body does not", async () => {
+test("a manifest without a namespace allocates from default, and an AllocationRequest body does not", async () => {
   const { port } = await openTestService(
     (await openTestCluster(["a", "b", "c"].map((name) => serverOf(name)))).allocate,
   );
@@ -92,7 +92,7 @@ test.each<[object, object]>([
   [{ requiredGameServerSelector: a, required: b, selectors: [b] }, { requiredGameServerSelector: a }],
   [{ scheduling: "Packed", spec: { scheduling: "Distributed" }, metadata: { namespace: "other" } }, {}],
   [{ required: true, preferred: "eu", spec: "v2", selectors: null, scheduling: "" }, {}],
-])("%j means %j", async (written, meant) => {
+])("the body %j is decoded like %j", async (written, meant) => {
   const [actual, expected] = await decode({ namespace, ...written }, { namespace, ...meant });
   expect(actual).toEqual(expected);
 });
