@@ -47,7 +47,7 @@ test("30 waiting requests on a fleet at zero are all served", async () => {
   expect(await sizeOf(world)).toBe(31);
 });
 
-test("demand stops at a fleet's maximum and moves on to the next selector", async () => {
+test("waiting requests scale the first selector's fleet to its maximum, then the next selector's fleet", async () => {
   const world = await withFleet(fleetOf("arena", 0));
   await autoscale(world, buffer(2));
   for (const fleetName of ["spare", "unrelated"]) {
@@ -59,7 +59,7 @@ test("demand stops at a fleet's maximum and moves on to the next selector", asyn
   expect(await Promise.all(["arena", "spare", "unrelated"].map((name) => sizeOf(world, name)))).toEqual([2, 3, 0]);
 });
 
-test("requests that can share a server start only as many as they fill", async () => {
+test("10 waiting requests for one list slot each scale a fleet of 4-slot servers to 3", async () => {
   const { spec } = templateOf("1");
   const world = await withFleet(
     fleetOf("arena", 0, "1", { template: { spec: { ...spec, lists: { players: { capacity: 4n } } } } }),
@@ -75,7 +75,7 @@ test("requests that can share a server start only as many as they fill", async (
   expect(await sizeOf(world)).toBe(3);
 });
 
-test("an idle fleet shrinks only after the stabilization window, which a restart begins again", async () => {
+test("an idle fleet scales to zero only after the stabilization window, which a controller restart resets", async () => {
   const world = await withFleet(fleetOf("arena", 3));
   await autoscale(world, buffer(2), { behavior: { scaleToZero: true, scaleDown: { stabilizationWindowSeconds: 60 } } });
   await world.pass(50_000, 5000);

@@ -22,7 +22,7 @@ const buffer = (bufferSize: number): FleetAutoscaler["spec"]["policy"] => ({
 });
 
 /** The values of `spec.replicas` over the given time, without consecutive duplicates. */
-async function wanted(world: World, ms: number): Promise<readonly number[]> {
+async function replicaHistory(world: World, ms: number): Promise<readonly number[]> {
   const numbers: number[] = [];
   for (let passed = 0; passed < ms; passed += 100) {
     await world.pass(100);
@@ -45,7 +45,7 @@ describe("a fleet with an autoscaler", () => {
     await autoscale(world, "first", buffer(2));
     await world.pass(3000);
     await autoscale(world, "second", buffer(5));
-    expect(await wanted(world, 20_000)).toEqual([2]);
+    expect(await replicaHistory(world, 20_000)).toEqual([2]);
   });
 
   test.each([
@@ -66,7 +66,7 @@ describe("a fleet with an autoscaler", () => {
       "auto",
       kind === "counters" ? { type: "Counter", counter: limits } : { type: "List", list: limits },
     );
-    const numbers = await wanted(world, 20_000);
+    const numbers = await replicaHistory(world, 20_000);
     expect(numbers.at(-1)).toBe(2);
     expect(Math.max(...numbers)).toBe(2);
     expect(world.recorder.events.filter(({ type }) => type === "Warning").map(({ reason }) => reason)).not.toContain(
@@ -91,7 +91,7 @@ describe("a fleet with an autoscaler", () => {
       type: "List",
       list: { key: "players", bufferSize: 120, minCapacity: 120n, maxCapacity: 300n },
     });
-    expect(await wanted(world, 30_000)).toEqual([3]);
+    expect(await replicaHistory(world, 30_000)).toEqual([3]);
     expect(inState(await world.servers(), "Allocated").map(({ metadata }) => metadata.uid)).toEqual([
       match?.metadata.uid,
     ]);

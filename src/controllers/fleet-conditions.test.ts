@@ -170,27 +170,30 @@ describe("a set", () => {
       "FailsAfterReady",
       /^container game exited with code 1; servers are failing shortly after becoming Ready; (retrying one server every \d+ s|retrying with increasing back-off)$/,
     ],
-  ] as const)("whose games end as %s at once backs off, and reports why in one event", async (how, reason, pattern) => {
-    const world = await withFleet(undefined);
-    world.nodes.gamesEnd = how;
-    await world.api.client.create(FLEETS, fleetOf("arena", 2));
-    await world.pass(120_000, 1000);
-    const condition = await conditionOfSet(world, "BackingOff");
-    expect(condition).toMatchObject({ status: "True", reason, message: expect.stringMatching(pattern) });
-    expect(eventsWithReason(world, "BackOff")).toHaveLength(1);
-    // The condition shows the current delay. Events omit it, because they are not updated.
-    expect(condition?.message).toMatch(/retrying one server every \d+ s$/);
-    for (const { message } of [...eventsWithReason(world, "BackOff"), ...eventsWithReason(world, "Stalled")]) {
-      expect(message).toMatch(pattern);
-      expect(message).toMatch(/retrying with increasing back-off$/);
-    }
-    // Two at first, two after a second, then one after pauses that double: 2 s, 4 s ... 64 s.
-    expect(eventsWithReason(world, "SuccessfulCreate").length).toBeLessThanOrEqual(2 + 2 + 6);
-    world.nodes.gamesEnd = undefined;
-    await settled(world);
-    await world.pass(15_000, 500);
-    expect(await conditionOfSet(world, "BackingOff")).toMatchObject({ status: "False", reason: "StartsSucceed" });
-  });
+  ] as const)(
+    "whose games end at once (%s) backs off with reason %s, and records one BackOff event",
+    async (how, reason, pattern) => {
+      const world = await withFleet(undefined);
+      world.nodes.gamesEnd = how;
+      await world.api.client.create(FLEETS, fleetOf("arena", 2));
+      await world.pass(120_000, 1000);
+      const condition = await conditionOfSet(world, "BackingOff");
+      expect(condition).toMatchObject({ status: "True", reason, message: expect.stringMatching(pattern) });
+      expect(eventsWithReason(world, "BackOff")).toHaveLength(1);
+      // The condition shows the current delay. Events omit it, because they are not updated.
+      expect(condition?.message).toMatch(/retrying one server every \d+ s$/);
+      for (const { message } of [...eventsWithReason(world, "BackOff"), ...eventsWithReason(world, "Stalled")]) {
+        expect(message).toMatch(pattern);
+        expect(message).toMatch(/retrying with increasing back-off$/);
+      }
+      // Two at first, two after a second, then one after pauses that double: 2 s, 4 s ... 64 s.
+      expect(eventsWithReason(world, "SuccessfulCreate").length).toBeLessThanOrEqual(2 + 2 + 6);
+      world.nodes.gamesEnd = undefined;
+      await settled(world);
+      await world.pass(15_000, 500);
+      expect(await conditionOfSet(world, "BackingOff")).toMatchObject({ status: "False", reason: "StartsSucceed" });
+    },
+  );
 
   test("does not back off when short matches end with Shutdown or exit code 0", async () => {
     const world = await withFleet(fleetOf("arena", 2));
@@ -217,7 +220,7 @@ describe("a set", () => {
     expect(conditionOf(conditions, "Available")?.reason).toBe("EnoughServers");
   });
 
-  test("reports ServersStarting, and NoServersWanted at zero replicas", async () => {
+  test("reports ServersStarting before its servers are Ready, and NoServersWanted at zero replicas", async () => {
     const world = await withFleet(undefined);
     world.nodes.gamesBecomeReady = false;
     await world.api.client.create(FLEETS, fleetOf("arena", 2));

@@ -53,18 +53,8 @@ describe("a rolling update", () => {
     expect(await world.sets()).toHaveLength(1);
   });
 
-  test("scaled to one replica during a match has no Ready server until the match ends", async () => {
-    const world = await withFleet(fleetOf("arena", 3));
-    await allocate(world, 1);
-    await world.scale("arena", 1);
-    await settled(world);
-    expect(await shown(world)).toEqual(["1 Allocated"]);
-    await end(world, (await world.servers())[0]);
-    expect(await shown(world)).toEqual(["1 Ready"]);
-  });
-
   test.each(["10%", "25%"])(
-    "in steps of %s stays within its bounds and completes while matches start and end",
+    "with maxSurge and maxUnavailable of %s limits its peak size and completes while matches start and end",
     async (share) => {
       const world = await withFleet(fleetOf("arena", 8, "1", steps(share, share)));
       const surge = share === "10%" ? 1 : 2;
@@ -231,6 +221,16 @@ describe("either strategy", () => {
   });
 });
 
+test("a fleet scaled to one replica during a match has no Ready server until the match ends", async () => {
+  const world = await withFleet(fleetOf("arena", 3));
+  await allocate(world, 1);
+  await world.scale("arena", 1);
+  await settled(world);
+  expect(await shown(world)).toEqual(["1 Allocated"]);
+  await end(world, (await world.servers())[0]);
+  expect(await shown(world)).toEqual(["1 Ready"]);
+});
+
 test("several fleets that repeatedly scale between 0 and 10 all converge", async () => {
   const world = await withFleet(fleetOf("arena", 0));
   for (const name of ["north", "south"]) await world.api.client.create(FLEETS, fleetOf(name, 0));
@@ -248,7 +248,7 @@ test("several fleets that repeatedly scale between 0 and 10 all converge", async
 });
 
 test.each([
-  ["whose Pods are deleted", "pods"],
+  ["whose Pods fail", "pods"],
   ["that shut down", "Shutdown"],
   ["that become Unhealthy", "Unhealthy"],
 ] as const)("ten servers %s are all replaced", async (_name, how) => {

@@ -113,7 +113,7 @@ describe("an update", () => {
     expect(own.ownedBy(owner)).toEqual([version("9")]);
   });
 
-  test("without a response is read once", async () => {
+  test("whose response is lost is resolved by one successful read", async () => {
     const { own, show, settle } = setUp();
     show(version("1"));
     await expect(own.update(version("1"), lost)).rejects.toThrow("connection reset");
@@ -181,14 +181,14 @@ describe("a creation", () => {
     ["exists", async () => version("1"), [version("1")]],
     ["does not exist", notFound, []],
     ["has another owner", async () => version("1", "1", "uid-other"), []],
-  ])("without a response is read: the object %s", async (_, read, owned) => {
+  ])("whose response is lost is resolved by a read when the object %s", async (_, read, owned) => {
     const { own, settle } = setUp();
     await expect(own.create(version(""), lost)).rejects.toThrow("connection reset");
     expect(await settle(0, read)).toEqual({ reads: 1, missing: owned.length > 0 ? [] : ["a"] });
     expect(own.ownedBy(owner)).toEqual(owned);
   });
 
-  test("that arrives just after the read is not hidden by it", async () => {
+  test("that reaches the cache during a read that returns 404 still counts", async () => {
     const { own, show, settle } = setUp();
     await expect(own.create(version(""), lost)).rejects.toThrow("connection reset");
     await settle(0, () => {
@@ -201,15 +201,18 @@ describe("a creation", () => {
   test.each([
     { exist: true, reads: 16, next: 10_000 },
     { exist: false, reads: 16, next: 0 },
-  ])("reads a sample of 100 overdue objects, and more only if one is missing: %j", async ({ exist, reads, next }) => {
-    const { own } = setUp();
-    const named = (name: string) => ({ ...version("1"), metadata: { ...version("1", name).metadata, name } });
-    for (let index = 0; index < 100; index++) await own.create(named(`s${index}`), async () => named(`s${index}`));
-    own.recheckAfter(owner, 0);
-    const names: string[] = [];
-    await own.settle(owner, 10_000, { read: async (name) => (names.push(name) && exist ? named(name) : notFound()) });
-    expect([names.length, own.recheckAfter(owner, 10_000)]).toEqual([reads, next]);
-  });
+  ])(
+    "is verified for 16 of 100 overdue objects, and for more at once only if some are missing: %j",
+    async ({ exist, reads, next }) => {
+      const { own } = setUp();
+      const named = (name: string) => ({ ...version("1"), metadata: { ...version("1", name).metadata, name } });
+      for (let index = 0; index < 100; index++) await own.create(named(`s${index}`), async () => named(`s${index}`));
+      own.recheckAfter(owner, 0);
+      const names: string[] = [];
+      await own.settle(owner, 10_000, { read: async (name) => (names.push(name) && exist ? named(name) : notFound()) });
+      expect([names.length, own.recheckAfter(owner, 10_000)]).toEqual([reads, next]);
+    },
+  );
 
   test("is forgotten with its owner", async () => {
     const { own } = setUp();

@@ -97,15 +97,15 @@ test("a converged fleet causes no writes", () => {
   );
 });
 
-const ours: fc.Arbitrary<Step> = fc.oneof(
+const controllerStep: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ type: fc.constantFrom("fleet" as const, "sets" as const), writes: fc.nat({ max: 6 }) }),
   fc.record({ type: fc.constantFrom("status" as const, "ready" as const), which }),
 );
 
-test("a rolling update respects maxSurge and maxUnavailable; a second template change costs at most one more server", () => {
+test("a rolling update respects maxSurge and maxUnavailable; a second template change makes at most one more server unavailable", () => {
   const scenarios = fc.tuple(
     options,
-    fc.array(fc.tuple(which, ours), { maxLength: 200, size: "max" }),
+    fc.array(fc.tuple(which, controllerStep), { maxLength: 200, size: "max" }),
     fc.array(version, { maxLength: 3 }),
   );
   fc.assert(

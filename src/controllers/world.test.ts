@@ -189,7 +189,7 @@ describe("a fleet's sets", () => {
 });
 
 describe("a server and its Pod", () => {
-  test("a Pod deleted before it is scheduled makes the server Unhealthy, and the fleet replaces it", async () => {
+  test("a server whose Pod is deleted before it is scheduled is replaced", async () => {
     const world = await withFleet(undefined);
     await world.nodes.remove("node-1");
     await world.api.client.create(FLEETS, fleetOf("arena", 1));
@@ -202,7 +202,7 @@ describe("a server and its Pod", () => {
     expect((await world.servers())[0]?.metadata.name).not.toBe(pod?.metadata.name);
   });
 
-  test("a Pod that ended while no controller ran is found by the next one", async () => {
+  test("servers whose Pods were deleted or failed while no controller ran are replaced by the next controller", async () => {
     const world = await withFleet(fleetOf("arena", 2));
     await world.stopControllers();
     const [gone, failed] = await world.nodes.pods();

@@ -59,7 +59,7 @@ test("an unconfirmed server is shut down at its deadline", async () => {
   expect(reasons()).toEqual(["Allocated", "ClaimTimeout"]);
 });
 
-test("a confirmation keeps the server, but does not count for its next match", async () => {
+test("a confirmed claim keeps the server Allocated, and its next allocation needs a new confirmation", async () => {
   const { world, engine, annotate, stateAfter } = await allocated();
   await annotate(CLAIMED_ANNOTATION);
   expect(await stateAfter(100_000)).toBe("Allocated");
@@ -96,7 +96,7 @@ test.each([
   expect(await stateAfter(2000)).toBe("Shutdown");
 });
 
-test("a controller that starts after the deadline allows the same grace", async () => {
+test("a controller that starts after the deadline waits for the outage grace period before the shutdown", async () => {
   const { stateAfter } = await allocated(60_000);
   expect(await stateAfter(OUTAGE_GRACE_MS - 1000)).toBe("Allocated");
   expect(await stateAfter(2000)).toBe("Shutdown");
@@ -147,7 +147,7 @@ describe("a repeat of a key, on a replica that has just started", () => {
 });
 
 test.each([-3_600_000, 3_600_000])(
-  "a claim lasts its length when the allocator's clock is off by %i ms",
+  "a claim times out after claimTimeoutSeconds when the allocator's clock is off by %i ms",
   async (skew) => {
     const { world, stateAfter } = await allocated();
     await change(world, "a", { state: "Ready" });

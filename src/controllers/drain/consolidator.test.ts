@@ -83,9 +83,9 @@ test.each([
     "a match starts",
     async (world: World) => world.nodes.setState((await marked(world))[0] ?? expect.unreachable(), "Allocated"),
   ],
-  ["another node leaves", (world: World) => cordon(world.api.client, "node-1")],
+  ["another node is cordoned", (world: World) => cordon(world.api.client, "node-1")],
   ["the controller restarts", (world: World) => world.stopControllers().then(() => world.startControllers())],
-])("withdraws its marks when %s", async (_, interrupt) => {
+])("removes its stadion.dev/replace annotations when %s", async (_, interrupt) => {
   const world = await spread([4, 2]);
   world.nodes.gamesBecomeReady = false;
   await untilStarted(world);

@@ -34,7 +34,7 @@ const names = async (world: World) => (await world.servers()).map(({ metadata })
 const MOVED = ["Allocated node-1", "Ready node-2", "Ready node-2", "Ready node-2"];
 const UNMOVED = ["Allocated node-1", "Ready node-1", "Ready node-1", "Ready node-1"];
 
-test("a cordon moves idle servers without reducing Ready, and warns the match until the node returns", async () => {
+test("a cordon moves idle servers without reducing Ready, and sets drain-reason on the match until it is lifted", async () => {
   const { world, client, drainAnnotations } = await open();
   await cordon(client, "node-1");
   for (let turn = 0; turn < 60; turn++) {
@@ -77,7 +77,7 @@ test("a server that returns to Ready on a leaving node is moved", async () => {
   expect(await placement(world)).toEqual(Array(4).fill("Ready node-2"));
 });
 
-test("when every node leaves, the servers stay and serve, and the surge ends when the nodes return", async () => {
+test("when every node is cordoned, servers stay allocatable, and surge servers are removed once the cordons are lifted", async () => {
   const { world, client } = await open();
   const before = await names(world);
   for (const node of ["node-1", "node-2"]) await cordon(client, node);
@@ -97,7 +97,7 @@ test("when every node leaves, the servers stay and serve, and the surge ends whe
   expect(after.filter(({ metadata }) => metadata.annotations?.["stadion.dev/replace"])).toEqual([]);
 });
 
-test("a fleet's opt-out keeps its idle servers, and changing it starts no rollout", async () => {
+test("move-idle-servers=false keeps a fleet's idle servers on a cordoned node, and changing it starts no rollout", async () => {
   const { world, client, drainAnnotations } = await open();
   const optOut = (value: string | null) =>
     client.patch(FLEETS, "default", "arena", {
@@ -146,7 +146,7 @@ test("missed heartbeats alone move no server and warn no match", async () => {
   expect([await placement(world), writes]).toEqual([UNMOVED, []]);
 });
 
-test("a standalone server is never marked, and is warned once it is in use", async () => {
+test("a standalone server on a cordoned node is unchanged while Ready, and gets drain-reason once Allocated", async () => {
   const world = await withFleet(undefined);
   const { client } = world.api;
   const server = { apiVersion: "agones.dev/v1", kind: "GameServer", metadata: { name: "solo", namespace: "default" } };
@@ -162,7 +162,7 @@ test("a standalone server is never marked, and is warned once it is in use", asy
   expect((await solo()).metadata.annotations).toMatchObject({ "stadion.dev/drain-reason": "NodeLeaving" });
 });
 
-test("changes to nodes that are not leaving cause no request", async () => {
+test("a PreferNoSchedule taint, a NotReady node and a cordon of an empty node cause no API request", async () => {
   const { world, client, writes } = await open();
   writes.length = 0;
   await taint(client, "node-1", "DeletionCandidateOfClusterAutoscaler", { effect: "PreferNoSchedule" });

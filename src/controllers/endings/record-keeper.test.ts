@@ -40,7 +40,7 @@ function start(recordOutput = true) {
   return { clock, api, end, names };
 }
 
-test("a crash loop of 10,000 servers makes few requests and keeps the crash in a match", async () => {
+test("a crash loop of 10,000 servers makes few requests and keeps the record of an earlier failed match", async () => {
   const { clock, api, end, names } = start();
   end("match", { inMatch: true });
   for (let server = 0; server < 10_000; server++) {
@@ -55,7 +55,7 @@ test("a crash loop of 10,000 servers makes few requests and keeps the crash in a
   expect(names()).toEqual([]);
 });
 
-test("a flood of failed matches displaces neither another fleet's nor a rarer reason", async () => {
+test("a flood of failed matches evicts neither another fleet's record nor one with a rarer reason", async () => {
   const { clock, api, end, names } = start();
   end("rare", { inMatch: true, reason: "OutOfMemory" });
   end("quiet", { inMatch: true, fleetName: "quiet" });
@@ -69,7 +69,7 @@ test("a flood of failed matches displaces neither another fleet's nor a rarer re
   expect(api.records.size).toBe(RECORD_LIMITS.inMatch.perFleet + 1);
 });
 
-test("the total is limited across fleets", async () => {
+test("the total number of records is limited across fleets", async () => {
   const { clock, api, end } = start();
   for (let fleet = 0; fleet < 220; fleet++) {
     end(`server-${fleet}`, { fleetName: `fleet-${fleet}` });
@@ -78,7 +78,7 @@ test("the total is limited across fleets", async () => {
   expect(api.records.size).toBe(RECORD_LIMITS.other.total);
 });
 
-test("records wait for a late CRD, normal endings cost nothing, and output can be left out", async () => {
+test("records are written once the CRD exists, without output if recordOutput is off, and normal endings cause no request", async () => {
   const { clock, api, end } = start(false);
   api.hasCrd = false;
   end("early");

@@ -1,4 +1,4 @@
-/** The last working version carries a fleet through bad releases, under the real controllers. */
+/** The last working version keeps serving during broken releases, with the real controllers. */
 import { describe, expect, test } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -23,7 +23,7 @@ describe("a build that never becomes Ready", () => {
     expect(await traffic.rollout()).toMatchObject({ phase: "Blocked", revision: 2, stableRevision: 1 });
   });
 
-  test("is survived twice in a row and across a restart, and a fix then takes over", async () => {
+  test("refuses no request when released twice with a restart in between, and a good build then replaces it", async () => {
     const { world, traffic } = await autoscaled(4, { matchMs: 6000 });
     await traffic.release("exits");
     await traffic.run(8000);
@@ -49,7 +49,7 @@ describe("a build that never becomes Ready", () => {
     expect(await conditionOfFleet(world, "RolloutBlocked")).toMatchObject(blocked);
   });
 
-  test("is not called complete as a fleet's first version", async () => {
+  test("is Blocked, with no stable revision, as a fleet's first version", async () => {
     const world = await withFleet(undefined);
     const traffic = new Traffic(world);
     await traffic.open(fleetOf("arena", 0, "exits"), 2);
@@ -57,20 +57,23 @@ describe("a build that never becomes Ready", () => {
     expect(await traffic.rollout()).not.toHaveProperty("stableRevision");
   });
 
-  test.each(["exits", "hangs"])("and %s gives way to the old version when the fleet wakes from zero", async (build) => {
-    const behavior = { scaleToZero: true, scaleDown: { stabilizationWindowSeconds: 0 } };
-    const { world, traffic } = await autoscaled(2);
-    const setBehavior = (behavior: JsonObject | null) =>
-      world.api.client.patch(FLEETAUTOSCALERS, "default", "arena", { type: "merge", patch: { spec: { behavior } } });
-    await setBehavior(behavior);
-    await traffic.idle(3000);
-    expect(await world.servers()).toEqual([]);
-    await traffic.release(build);
-    await traffic.idle(15_000, 1000);
-    await setBehavior(null);
-    await traffic.idle(8000);
-    expect(await traffic.ready()).toEqual(times(2, "good"));
-  });
+  test.each(["exits", "hangs"])(
+    "and %s leaves the old version to provide the Ready servers when the fleet scales up from zero",
+    async (build) => {
+      const behavior = { scaleToZero: true, scaleDown: { stabilizationWindowSeconds: 0 } };
+      const { world, traffic } = await autoscaled(2);
+      const setBehavior = (behavior: JsonObject | null) =>
+        world.api.client.patch(FLEETAUTOSCALERS, "default", "arena", { type: "merge", patch: { spec: { behavior } } });
+      await setBehavior(behavior);
+      await traffic.idle(3000);
+      expect(await world.servers()).toEqual([]);
+      await traffic.release(build);
+      await traffic.idle(15_000, 1000);
+      await setBehavior(null);
+      await traffic.idle(8000);
+      expect(await traffic.ready()).toEqual(times(2, "good"));
+    },
+  );
 });
 
 describe("a build that exits 3 s after Ready", () => {
@@ -88,7 +91,7 @@ describe("a build that exits 3 s after Ready", () => {
     }
   });
 
-  test("leaves the old version its whole size when the surge is one server", async () => {
+  test("leaves the old version with all its Ready servers when maxSurge is 1", async () => {
     const strategy = { rollingUpdate: { maxSurge: 1, maxUnavailable: "99%" } };
     const { traffic } = await fixed(4, { spec: { strategy }, turnMs: 1000 });
     await traffic.release("dies");
@@ -116,7 +119,7 @@ test("an undo completes although some servers are always starting", async () => 
 });
 
 describe("minReadySeconds", () => {
-  test("delays each step, and a restart keeps the servers that were available", async () => {
+  test("delays each rollout step, and available servers stay available across a controller restart", async () => {
     const { world, traffic } = await fixed(4, { spec: { minReadySeconds: 20 }, turnMs: 1000 });
     await traffic.idle(21_000);
     await traffic.release("good2");
@@ -131,7 +134,7 @@ describe("minReadySeconds", () => {
     expect([await traffic.ready(), (await traffic.rollout()).phase]).toEqual([times(4, "good2"), "Complete"]);
   });
 
-  test("does not hold up a fleet whose Ready servers are all allocated sooner", async () => {
+  test("does not block a rollout whose new servers are all allocated before it elapses", async () => {
     const { traffic } = await autoscaled(4, { spec: { minReadySeconds: 60 }, everyMs: 2000, turnMs: 1000 });
     await traffic.release("good2");
     await traffic.runUntil(({ stableRevision }) => stableRevision === 2, 55_000);
@@ -148,7 +151,7 @@ describe("a fleet with no capacity for surge servers", () => {
     expect(await traffic.ready()).toEqual(times(replicas, "good2"));
   });
 
-  test("continues after its waiting servers are reported as stuck", async () => {
+  test("completes a slow rollout in which surge servers stay unscheduled for minutes", async () => {
     const strategy = { rollingUpdate: { maxSurge: 4, maxUnavailable: 1 } };
     const { world, traffic } = await fixed(6, { spec: { strategy }, startMs: 40_000, turnMs: 10_000 });
     await patchNodeStatus(world, { allocatable: { pods: "6" } });
@@ -227,7 +230,7 @@ describe.each(["Counter", "List"] as const)("a %s autoscaler", (type) => {
     expect([closing.length, await traffic.ready()]).toEqual([1, ["good2"]]);
   });
 
-  test("counts the slots that are taken on Ready servers", async () => {
+  test("counts the slots in use on Ready servers during a blocked rollout", async () => {
     const { world, traffic } = await autoscaled(policy(8), { spec });
     const counters = { tables: { capacity: 8n, count: 1n } };
     const lists = { tables: { capacity: 8n, values: ["a"] } };
@@ -248,7 +251,7 @@ describe.each(["Counter", "List"] as const)("a %s autoscaler", (type) => {
   });
 });
 
-test("a fleet whose servers are all outdated and in use is not called up to date", async () => {
+test("a fleet whose servers are all outdated and Allocated reports RollingOut, with the rollout phase Complete", async () => {
   const { world, traffic } = await fixed(1, { matchMs: 600_000 });
   await traffic.request();
   await traffic.release("good2");
@@ -285,7 +288,7 @@ describe("a paused fleet", () => {
     expect(await traffic.ready()).toEqual(times(2, "good"));
   });
 
-  test("stops a rollout where it is, and grows the old version", async () => {
+  test("freezes a running rollout, and adds new replicas to the old version", async () => {
     const { world, traffic } = await fixed(8);
     await traffic.release("good2");
     await traffic.idle(500);
@@ -318,7 +321,7 @@ describe("a fleet without a rollout status, as after an upgrade", () => {
     expect(await traffic.rollout()).toMatchObject({ phase: "Complete", revision: 1, stableRevision: 1 });
   });
 
-  test("revives the old set that a broken rollout had already scaled to zero", async () => {
+  test("scales up the old set that a broken rollout had already scaled to zero", async () => {
     const arena = await fixed(3, { matchMs: 600_000 });
     const { world, traffic } = arena;
     await traffic.request();

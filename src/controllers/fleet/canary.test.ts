@@ -67,14 +67,14 @@ test("a build that crashes is aborted, stays aborted across a restart, and is re
   expect([traffic.refused, (await world.sets()).length]).toEqual([0, 1]);
 });
 
-describe("failures that are not the build's", () => {
+describe("failures not caused by the build", () => {
   const running = async () => {
     const arena = await withCanary([{ weight: 50, minMatches: 50 }], "good2", { matchMs: 600_000 });
     await arena.traffic.run(12_000);
     return { ...arena, matches: inState(await arena.world.servers(), "Allocated") };
   };
 
-  test("an outage is not blamed on the canary, although its matches fail first", async () => {
+  test("an outage of both versions does not abort the canary, although its matches fail first", async () => {
     const { traffic, matches } = await running();
     for (const version of ["good2", "good"]) {
       for (const server of matches) if (versionOf(server) === version) await traffic.crash(server);
@@ -98,10 +98,10 @@ describe("failures that are not the build's", () => {
   });
 });
 
-describe("requests", () => {
+describe("manual changes to a rollout", () => {
   const manual = [{ weight: 10 }, { weight: 50 }, { weight: 100 }];
 
-  test("promote ends one step, however long its annotation stays", async () => {
+  test("promote advances exactly one step, even across a restart, and promote-full completes the rollout", async () => {
     const { world, traffic } = await withCanary(manual, "good2");
     expect(await traffic.rollout()).toMatchObject({ phase: "Paused", reason: "AwaitingPromotion" });
     await traffic.ask("promote");
@@ -153,7 +153,7 @@ describe("requests", () => {
     expect(await weights(world)).toEqual([]);
   });
 
-  test("a new template starts over, and the previous canary's servers go", async () => {
+  test("a new template restarts at the first step, and the previous canary's servers are removed", async () => {
     const { world, traffic } = await withCanary(manual, "good2");
     await traffic.ask("promote");
     await traffic.idle(12_000);

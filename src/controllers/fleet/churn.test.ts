@@ -40,7 +40,7 @@ describe.each(roles)("with %s", (_, role) => {
   });
 
   test.each([{ spec: { replicas: 3 } }, { metadata: { labels: { "stadion.dev/allocation-weight": "0" } } }])(
-    "the unseen change %j is not overwritten",
+    "the concurrent set change %j is not overwritten",
     async (patch) => {
       const { client, set, stored } = await withFrozenSet(role);
       const changed = await client.patch(GAMESERVERSETS, "default", set.metadata.name ?? "", { type: "merge", patch });
@@ -51,7 +51,7 @@ describe.each(roles)("with %s", (_, role) => {
   );
 });
 
-test("a fleet's status is updated although its set cannot be", async () => {
+test("a fleet's status is updated even if the update of its set fails", async () => {
   const update = () => Promise.reject(statusError("TooManyRequests", "try later"));
   const { client, scale } = await withFrozenSet((real) => ({ ...real, update }));
   await scale(5);

@@ -69,14 +69,14 @@ describe("a rolling update", () => {
       want: { active: 50, old: [0] },
     },
     {
-      name: "counts allocated servers as healthy",
+      name: "does not count the old set's Allocated servers as unavailable",
       replicas: 100,
       ready: 10,
       old: [{ spec: 100, readyReplicas: 10, allocatedReplicas: 90 }],
       want: { active: 10, old: [97] },
     },
     {
-      name: "waits while a step is in flight",
+      name: "scales no set while the new set has not yet created all its replicas",
       replicas: 10,
       active: { spec: 3, replicas: 1, readyReplicas: 1 },
       old: [{ spec: 8 }],

@@ -6,19 +6,29 @@ const verdict = (counts: Partial<MatchCounts>, running = 0, percent = 10) =>
   decideVerdict({ ...NO_MATCHES, stableMatches: 200, ...counts }, running, percent);
 
 test.each<[string, Partial<MatchCounts>, number, string]>([
-  ["no match yet", {}, 0, "Passing"],
-  ["exactly the limit", { matches: 20, failures: 2 }, 0, "Passing"],
-  ["one failure in one match", { matches: 1, failures: 1 }, 0, "Undecided"],
+  ["Passing before any match", {}, 0, "Passing"],
+  ["Passing when the failure rate equals the limit", { matches: 20, failures: 2 }, 0, "Passing"],
+  ["Undecided after one failure in one match", { matches: 1, failures: 1 }, 0, "Undecided"],
   // At a rate of 10%, 6 or more of 20 fail with a probability of 1.13%, and 7 or more with 0.24%.
-  ["6 of 20", { matches: 20, failures: 6 }, 0, "Undecided"],
-  ["7 of 20", { matches: 20, failures: 7 }, 0, "Failing"],
-  ["only crashes have had time to end", { matches: 20, failures: 20 }, 2000, "Undecided"],
-  ["the stable version fails as often", { matches: 20, failures: 7, stableFailures: 60 }, 0, "Passing"],
-  ["one stable match sets no baseline", { matches: 9, failures: 9, stableMatches: 1, stableFailures: 1 }, 0, "Failing"],
-  ["a million matches just above the limit", { matches: 1e6, failures: 100_100 }, 0, "Undecided"],
-  ["a million matches clearly above it", { matches: 1e6, failures: 101_000 }, 0, "Failing"],
-  ["a million matches that all fail", { matches: 1e6, failures: 1e6 }, 0, "Failing"],
-])("%s", (_, counts, running, expected) => {
+  ["Undecided when 6 of 20 matches fail", { matches: 20, failures: 6 }, 0, "Undecided"],
+  ["Failing when 7 of 20 matches fail", { matches: 20, failures: 7 }, 0, "Failing"],
+  ["Undecided when 20 matches failed and 2000 are still running", { matches: 20, failures: 20 }, 2000, "Undecided"],
+  [
+    "Passing when the stable version fails about as often",
+    { matches: 20, failures: 7, stableFailures: 60 },
+    0,
+    "Passing",
+  ],
+  [
+    "Failing when all 9 matches fail, even if the only stable match failed too",
+    { matches: 9, failures: 9, stableMatches: 1, stableFailures: 1 },
+    0,
+    "Failing",
+  ],
+  ["Undecided for a million matches just above the limit", { matches: 1e6, failures: 100_100 }, 0, "Undecided"],
+  ["Failing for a million matches clearly above the limit", { matches: 1e6, failures: 101_000 }, 0, "Failing"],
+  ["Failing for a million matches that all fail", { matches: 1e6, failures: 1e6 }, 0, "Failing"],
+])("the verdict is %s", (_, counts, running, expected) => {
   expect(verdict(counts, running)).toBe(expected);
 });
 
@@ -27,7 +37,7 @@ test("a limit of 0 allows no failure, and one of 100 allows all", () => {
   expect(verdict({ matches: 500, failures: 500 }, 0, 100)).toBe("Passing");
 });
 
-test("an outage that takes the same share of both versions' matches never fails a canary", () => {
+test("the verdict is Passing when an outage ends the same share of both versions' matches", () => {
   const count = fc.integer({ min: 1, max: 200 });
   fc.assert(
     fc.property(count, count, fc.integer({ min: 1, max: 10 }), fc.nat(5000), (canary, stable, tenths, earlier) => {

@@ -18,7 +18,7 @@ const annotate = (world: World, cause: string) =>
     patch: { metadata: { annotations: { [CHANGE_CAUSE_ANNOTATION]: cause } } },
   });
 
-test("records each template with its time and cause, and renumbers one that returns", async () => {
+test("records each template with its time and cause, and gives a reapplied template a new revision number", async () => {
   const world = await withFleet(fleetOf("arena", 1));
   await update(world, "2");
   await annotate(world, "new map");

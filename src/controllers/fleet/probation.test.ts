@@ -83,7 +83,7 @@ test("a timed canary step does not pass at zero replicas", async () => {
   expect(await traffic.rollout()).toMatchObject({ stableRevision: 1, started: false, canary: { step: 0, weight: 10 } });
 });
 
-test("an undo during the rolling update keeps the stable revision", async () => {
+test("an undo just after a canary's promotion restores the old template as the new stable revision", async () => {
   const { traffic } = await fixed(4, { spec: withSteps({ weight: 10 }), startMs: 8000, turnMs: 2000 });
   await traffic.release("flaky");
   await traffic.idle(26_000);

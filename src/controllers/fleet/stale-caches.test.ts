@@ -41,7 +41,7 @@ const reportReady = async (api: EmbeddedTestApi, name: string, replicas: number)
   await api.client.updateStatus(GAMESERVERSETS, { ...set, status });
 };
 
-test("a set whose status is empty is kept while it owns a server that is not cached", async () => {
+test("an old set that reports zero replicas is kept while it owns a server that is not cached", async () => {
   const { api, clock, hide } = await withLateCache(createFleetController);
   hide(GAMESERVERS.plural);
   const fleet = await createFleet(api, 0);

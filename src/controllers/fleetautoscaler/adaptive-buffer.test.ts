@@ -6,7 +6,7 @@ const sizeFor = (load: number, missShare: number, more = {}) =>
   decideAdaptiveSize({ perSecond: load / 10, leadSeconds: 10, returnedPerSecond: 0, dispersion: 1, ...more }, missShare)
     .size;
 
-describe("the formula", () => {
+describe("decideAdaptiveSize", () => {
   test.each([
     [4.461, 0.01, 10],
     [84.064, 0.01, 100],
@@ -21,7 +21,7 @@ describe("the formula", () => {
     expect(sizeFor(0.002, 0.01, { dispersion: 5 })).toBeCloseTo(Math.log(0.01) / Math.log(2 / 3), 1);
   });
 
-  test("needs far less when capacity is returned as fast as it is taken", () => {
+  test("gives a much smaller size when capacity is returned as fast as it is taken", () => {
     expect(sizeFor(1000, 0.01)).toBeGreaterThan(1000);
     expect(sizeFor(1000, 0.01, { returnedPerSecond: 100 })).toSatisfy((size) => size > 30 && size < 100);
   });
@@ -146,7 +146,7 @@ describe("an adaptive buffer", () => {
     expect(fleet.decide().inputs.startSeconds).toSatisfy((seconds) => seconds > 390 && seconds <= 400);
   });
 
-  test("resumes a stall from the status", () => {
+  test("keeps its size and stays stalled when restored from a stalled status", () => {
     const buffer = new AdaptiveBuffer(0, {
       size: 30,
       demandPerMinute: 240,

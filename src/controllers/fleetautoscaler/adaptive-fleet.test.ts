@@ -12,9 +12,9 @@ import type { World } from "#tests/world/world.ts";
 
 const change = (world: World, spec: JsonObject) =>
   world.api.client.patch(FLEETAUTOSCALERS, "default", "arena", { type: "merge", patch: { spec } });
-const shown = async (world: World) =>
+const adaptiveStatus = async (world: World) =>
   (await world.api.client.get(FLEETAUTOSCALERS, "default", "arena")).status?.adaptiveBuffer;
-const sizeOf = async (world: World) => (await shown(world))?.size ?? Number.NaN;
+const sizeOf = async (world: World) => (await adaptiveStatus(world))?.size ?? Number.NaN;
 /** Only a drained buffer or a refusal can cause an evaluation within these tests. */
 const ADAPTIVE = { behavior: { adaptiveBuffer: {} }, sync: { fixedInterval: { seconds: 600 } } };
 
@@ -26,7 +26,7 @@ async function busy(options = {}) {
   return { world, traffic };
 }
 
-test("grows between syncs until no request is refused, and shows its inputs", async () => {
+test("grows between syncs until no request is refused, and reports its inputs in the status", async () => {
   const { world, traffic } = await autoscaled(1, { startMs: 2000, matchMs: 600_000 });
   await change(world, ADAPTIVE);
   await traffic.run(15_000);
@@ -34,7 +34,7 @@ test("grows between syncs until no request is refused, and shows its inputs", as
   expect(refused).toBeGreaterThan(0);
   await traffic.run(15_000);
   expect(traffic.refused).toBe(refused);
-  const { size, demandPerMinute, startSeconds } = (await shown(world)) ?? {};
+  const { size, demandPerMinute, startSeconds } = (await adaptiveStatus(world)) ?? {};
   expect(size).toBeLessThan(16);
   expect(demandPerMinute).toSatisfy((value) => value > 40 && value < 80);
   expect(startSeconds).toSatisfy((value) => value >= 2 && value < 4.5);
@@ -57,7 +57,7 @@ test("keeps its size through a restart and a change of the spec, and reports not
   expect(await sizeOf(world)).toBe(3);
   await change(world, { behavior: null });
   await traffic.idle(1000);
-  expect(await shown(world)).toBeUndefined();
+  expect(await adaptiveStatus(world)).toBeUndefined();
 });
 
 test("holds its size while every new server crashes and callers retry", async () => {
@@ -69,11 +69,11 @@ test("holds its size while every new server crashes and callers retry", async ()
     await traffic.run(1000);
   }
   await traffic.idle(600_000, 20_000);
-  expect(await shown(world)).toMatchObject({ stalled: true });
+  expect(await adaptiveStatus(world)).toMatchObject({ stalled: true });
   expect(await sizeOf(world)).toSatisfy((size) => size >= before - 1 && size <= before + 2);
 });
 
-test("refusals cost no write without an adaptive buffer, and at most one a second with one", async () => {
+test("refused requests write no AllocationDemand without an adaptive buffer, and about one a second with one", async () => {
   let writes = 0;
   const { world, traffic } = await autoscaled(1, {
     wrapClient: (client) =>
@@ -97,14 +97,14 @@ test("refusals cost no write without an adaptive buffer, and at most one a secon
   expect(await sizeOf(world)).toBe(1);
 });
 
-test("a refusal counts as demand", async () => {
+test("a refused request counts toward demandPerMinute", async () => {
   const demandAfter = async (requests: number) => {
     const { world, traffic } = await autoscaled(2);
     await change(world, ADAPTIVE);
     await traffic.idle(500);
     await Promise.all(Array.from({ length: requests }, () => traffic.request()));
     await traffic.idle(1500);
-    return (await shown(world))?.demandPerMinute ?? 0;
+    return (await adaptiveStatus(world))?.demandPerMinute ?? 0;
   };
   expect((await demandAfter(6)) / (await demandAfter(2))).toBeCloseTo(3, 1);
 });
@@ -115,16 +115,16 @@ test("requests that match no Ready server do not count as demand", async () => {
   await traffic.idle(500);
   await traffic.request();
   await traffic.idle(6000);
-  const before = (await shown(world))?.demandPerMinute ?? 0;
+  const before = (await adaptiveStatus(world))?.demandPerMinute ?? 0;
   await world.allocate("arena", {
     selectors: [{ matchLabels: { "agones.dev/fleet": "arena", "agones.dev/sdk-map": "rare" } }],
   });
   await traffic.idle(2000);
   expect(before).toBeGreaterThan(0);
-  expect((await shown(world))?.demandPerMinute).toBeLessThan(before);
+  expect((await adaptiveStatus(world))?.demandPerMinute).toBeLessThan(before);
 });
 
-test("a buffer that is far from drained waits for its sync", async () => {
+test("a fleet with most of its buffer left is not scaled before the next sync", async () => {
   const { world, traffic } = await autoscaled(25, { everyMs: 3000, matchMs: 600_000 });
   await change(world, ADAPTIVE);
   await traffic.run(18_000);
@@ -147,7 +147,7 @@ test("the autoscaler's write rate does not grow with the number of allocations",
   expect(writes).toSatisfy((count) => count > 0 && count <= 8);
 });
 
-test("a List policy counts slots, and slots that players free need no start", async () => {
+test("with a List policy, demand and size are in slots, and freed slots count toward returnedPerMinute", async () => {
   const { spec } = templateOf("good");
   const world = await withFleet(undefined);
   const traffic = new Traffic(world, { matchMs: 3_600_000 });
@@ -171,7 +171,7 @@ test("a List policy counts slots, and slots that players free need no start", as
       });
     await traffic.idle(500);
   }
-  const { size = 0, demandPerMinute = 0, returnedPerMinute = 0 } = (await shown(world)) ?? {};
+  const { size = 0, demandPerMinute = 0, returnedPerMinute = 0 } = (await adaptiveStatus(world)) ?? {};
   expect(demandPerMinute).toSatisfy((value) => value > 180 && value < 260);
   expect(returnedPerMinute / demandPerMinute).toSatisfy((share) => share > 0.5 && share < 1.2);
   expect(size).toBeGreaterThan(10);
@@ -179,7 +179,7 @@ test("a List policy counts slots, and slots that players free need no start", as
   expect((await traffic.fleet()).spec.replicas).toBe(Math.ceil((await sizeOf(world)) / 10));
 });
 
-test("minBufferSize and maxBufferSize bound a percentage", async () => {
+test("minBufferSize and maxBufferSize bound a percentage bufferSize", async () => {
   const { world, traffic } = await autoscaled(
     { type: "Buffer", buffer: { bufferSize: "50%", minReplicas: 1, maxReplicas: 50 } },
     { matchMs: 600_000, everyMs: 2000 },

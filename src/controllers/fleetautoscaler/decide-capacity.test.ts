@@ -132,7 +132,7 @@ const rows: readonly Row[] = [
     limit: "minimum",
   },
   {
-    name: "over the buffer, and the minimum is reached on the way",
+    name: "over the buffer, minCapacity is a whole number of servers: shrinks to it",
     fresh: [0, 10],
     servers: times(3, [0, 10]),
     buffer: 5,
@@ -141,7 +141,7 @@ const rows: readonly Row[] = [
     limit: "minimum",
   },
   {
-    name: "over the buffer, and the minimum is passed on the way",
+    name: "over the buffer, minCapacity is between two sizes: shrinks to the larger one",
     fresh: [0, 10],
     servers: times(3, [0, 10]),
     buffer: 5,
@@ -150,7 +150,7 @@ const rows: readonly Row[] = [
     limit: "minimum",
   },
   {
-    name: "over the buffer, and the buffer is met on the way",
+    name: "over the buffer, no minimum: shrinks until free capacity equals the buffer",
     fresh: [0, 10],
     servers: times(5, [0, 10]),
     buffer: 20,
@@ -193,7 +193,7 @@ const rows: readonly Row[] = [
     replicas: 3,
   },
   {
-    name: "no servers, a minimum of one server",
+    name: "no servers, minCapacity of one server: grows to one server",
     fresh: [0, 50],
     servers: [],
     buffer: 10,
@@ -212,7 +212,7 @@ const rows: readonly Row[] = [
     limit: "minimum",
   },
   {
-    name: "percentage, nothing Allocated, one server too small",
+    name: "percentage, nothing Allocated: grows to minCapacity",
     fresh: [0, 10],
     servers: times(2, [0, 10]),
     buffer: "50%",
@@ -221,7 +221,7 @@ const rows: readonly Row[] = [
     limit: "minimum",
   },
   {
-    name: "percentage of three Allocated lists",
+    name: "percentage, three Allocated servers: grows until that share is free",
     fresh: [2, 6],
     servers: times(3, [4, 6, "Allocated"]),
     buffer: "50%",
@@ -260,7 +260,7 @@ const rows: readonly Row[] = [
     limit: "maximum",
   },
   {
-    name: "one nearly full match and two idle servers keep a buffer of two",
+    name: "one nearly full match, two idle servers and a buffer of two servers' capacity: stays",
     fresh: [0, 60],
     servers: [
       [55, 60, "Allocated"],
@@ -273,7 +273,7 @@ const rows: readonly Row[] = [
   },
   // No number of servers fits.
   {
-    name: "the maximum holds where no number fits between the limits",
+    name: "maxCapacity wins when no number of servers fits between the limits",
     fresh: [0, 5],
     servers: times(2, [0, 5]),
     buffer: 1,
@@ -348,7 +348,7 @@ test("counters above Number.MAX_SAFE_INTEGER are exact", () => {
   expect(decideCapacity("counter", policy, { ...view, fleet })).toEqual({ replicas: 4 });
 });
 
-test("free slots on a node that is out of service are not buffer", () => {
+test("free slots on an avoided node do not count toward the buffer", () => {
   const view = viewOf("counter", [0, 10], times(2, [2, 10, "Allocated"]));
   const policy = policyOf({ buffer: 15, limits: [0, 100] });
   const nodes = new Map([["node-1", { ready: 0, allocated: 2, avoided: true }]]);

@@ -14,21 +14,29 @@ const at = (now: string | number, policy: LinkPolicy, some: FeatureGates = gates
 
 describe("a policy", () => {
   test.each<readonly [string, LinkPolicy, object]>([
-    ["Buffer looks at the Allocated servers", buffer, { type: "size", size: { replicas: 4 } }],
-    ["Counter looks at a counter", { type: "Counter", counter: capacity }, { type: "size", size: { replicas: 1 } }],
-    ["Webhook needs a call", { type: "Webhook", webhook: { url: "u" } }, { type: "askWebhook", webhook: { url: "u" } }],
+    ["of type Buffer computes a size from the Allocated servers", buffer, { type: "size", size: { replicas: 4 } }],
     [
-      "Wasm needs a call",
+      "of type Counter computes a size from the counter",
+      { type: "Counter", counter: capacity },
+      { type: "size", size: { replicas: 1 } },
+    ],
+    [
+      "of type Webhook returns askWebhook",
+      { type: "Webhook", webhook: { url: "u" } },
+      { type: "askWebhook", webhook: { url: "u" } },
+    ],
+    [
+      "of type Wasm returns askWasm",
       { type: "Wasm", wasm: { from: { url: {} } } },
       { type: "askWasm", wasm: { from: { url: {} } } },
     ],
     [
-      "Schedule applies another",
+      "of type Schedule applies its nested policy",
       { type: "Schedule", schedule: { policy: buffer } },
       { type: "size", size: { replicas: 4 } },
     ],
     [
-      "Schedule is inactive after its end",
+      "of type Schedule is inactive after its end",
       { type: "Schedule", schedule: { between: { end: "1969-01-01T00:00:00Z" }, policy: buffer } },
       { type: "inactive" },
     ],
@@ -38,8 +46,13 @@ describe("a policy", () => {
 
   const off = (gate: keyof FeatureGates) => ({ ...gates, [gate]: false });
   test.each<readonly [string, LinkPolicy, FeatureGates, string]>([
-    ["without its member", { type: "Buffer" }, gates, "buffer policy config params are missing"],
-    ["whose member is null", { type: "Webhook", webhook: null }, gates, "webhook policy config params are missing"],
+    ["without the parameters for its type", { type: "Buffer" }, gates, "buffer policy config params are missing"],
+    [
+      "whose parameters are null",
+      { type: "Webhook", webhook: null },
+      gates,
+      "webhook policy config params are missing",
+    ],
     [
       "Counter without its gate",
       { type: "Counter", counter: capacity },

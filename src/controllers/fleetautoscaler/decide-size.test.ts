@@ -13,8 +13,13 @@ type Row = readonly [
 
 const rows: Row[] = [
   ["is added to the Allocated servers", { bufferSize: 20, maxReplicas: 100 }, 40, 60],
-  ["as a percentage is a share of all, rounded up", { bufferSize: "20%", minReplicas: 1, maxReplicas: 100 }, 50, 63],
-  ["of 10% beside one match is one server", { bufferSize: "10%", minReplicas: 1, maxReplicas: 100 }, 1, 2],
+  [
+    "as a percentage is a share of all replicas, rounded up",
+    { bufferSize: "20%", minReplicas: 1, maxReplicas: 100 },
+    50,
+    63,
+  ],
+  ["of 10% adds one server to one Allocated server", { bufferSize: "10%", minReplicas: 1, maxReplicas: 100 }, 1, 2],
   [
     "as a percentage without Allocated servers is the minimum",
     { bufferSize: "50%", minReplicas: 3, maxReplicas: 10 },
@@ -29,7 +34,7 @@ const rows: Row[] = [
   ["exactly at the minimum is not limited", { bufferSize: 4, minReplicas: 5, maxReplicas: 10 }, 1, 5],
   ["above the maximum is the maximum", { bufferSize: 5, maxReplicas: 8 }, 4, 8, "maximum"],
   ["exactly at the maximum is not limited", { bufferSize: 5, maxReplicas: 9 }, 4, 9],
-  ["has no minimum where that is 0", { bufferSize: 1, minReplicas: 0, maxReplicas: 9 }, 0, 1],
+  ["with minReplicas 0 has no minimum", { bufferSize: 1, minReplicas: 0, maxReplicas: 9 }, 0, 1],
   [
     "with a minimum above its maximum is the maximum",
     { bufferSize: 1, minReplicas: 9, maxReplicas: 3 },

@@ -25,8 +25,8 @@ function applyFindings(...findings: readonly Finding[]) {
     status = decision.status;
     return decision.events.map(({ type, reason, message }) => `${type} ${reason} ${message}`);
   });
-  const shown = (status?.conditions ?? []).map((each) => `${each.type} ${each.status} ${each.reason}`);
-  return { status, recorded, shown };
+  const conditionSummary = (status?.conditions ?? []).map((each) => `${each.type} ${each.status} ${each.reason}`);
+  return { status, recorded, conditionSummary };
 }
 
 const sized = (replicas: number, more: object = {}): Finding =>
@@ -50,7 +50,7 @@ const ERROR = "Warning FleetAutoscaler Error calculating desired fleet size on F
 
 describe("decideStatus", () => {
   test("reports a size in status fields and conditions, without an event", () => {
-    const { status, recorded, shown } = applyFindings(sized(4, { scaledAt: NOW }));
+    const { status, recorded, conditionSummary } = applyFindings(sized(4, { scaledAt: NOW }));
     expect(status).toMatchObject({
       currentReplicas: 1,
       desiredReplicas: 4,
@@ -59,7 +59,7 @@ describe("decideStatus", () => {
       lastAppliedPolicy: "Buffer",
       lastScaleTime: "2030-01-01T00:00:00Z",
     });
-    expect(shown).toEqual([
+    expect(conditionSummary).toEqual([
       "AbleToScale True FleetFound",
       "ScalingActive True PolicyApplied",
       "ScalingLimited False WithinLimits",
@@ -94,7 +94,7 @@ describe("decideStatus", () => {
   });
 
   test("records a failure once, and again when its cause changes", () => {
-    const { recorded, status, shown } = applyFindings(
+    const { recorded, status, conditionSummary } = applyFindings(
       sized(4, { scaledAt: NOW }),
       failed("gone"),
       failed("gone"),
@@ -102,7 +102,7 @@ describe("decideStatus", () => {
     );
     expect(recorded).toEqual([[], [`${ERROR}gone`], [], [`${ERROR}late`]]);
     expect(status).toMatchObject({ ...UNABLE, lastScaleTime: "2030-01-01T00:00:00Z" });
-    expect(shown).toEqual(["AbleToScale False PolicyFailed", "ScalingActive False PolicyFailed"]);
+    expect(conditionSummary).toEqual(["AbleToScale False PolicyFailed", "ScalingActive False PolicyFailed"]);
   });
 
   test("records ChainPolicy when the applied chain entry changes", () => {
@@ -110,28 +110,28 @@ describe("decideStatus", () => {
     const { recorded, status } = applyFindings(link("a"), link("a"), link(""), failed("gone", true), link(""));
     const applied = (id: string) =>
       `Normal ChainPolicy FleetAutoscaler 'auto' successfully applied ChainPolicy | ID: ${id} | Type: Buffer`;
-    const fellOff = "Warning ChainPolicy FleetAutoscaler 'auto' failed to apply ChainPolicy | ID: Unknown | Type: ";
-    expect(recorded).toEqual([[applied("a")], [], [applied("")], [fellOff, `${ERROR}gone`], [applied("")]]);
+    const chainFailed = "Warning ChainPolicy FleetAutoscaler 'auto' failed to apply ChainPolicy | ID: Unknown | Type: ";
+    expect(recorded).toEqual([[applied("a")], [], [applied("")], [chainFailed, `${ERROR}gone`], [applied("")]]);
     expect(status?.lastAppliedPolicy).toBe("Chain::Buffer");
   });
 
   test("changes only conditions for an inactive schedule", () => {
-    const { status, recorded, shown } = applyFindings(sized(4), { type: "inactive", currentReplicas: 9 });
+    const { status, recorded, conditionSummary } = applyFindings(sized(4), { type: "inactive", currentReplicas: 9 });
     expect(status).toMatchObject({
       currentReplicas: 1,
       desiredReplicas: 4,
       ableToScale: true,
       lastAppliedPolicy: "Buffer",
     });
-    expect(shown).toEqual(["AbleToScale True FleetFound", "ScalingActive False ScheduleInactive"]);
+    expect(conditionSummary).toEqual(["AbleToScale True FleetFound", "ScalingActive False ScheduleInactive"]);
     expect(recorded).toEqual([[], []]);
   });
 
   test("reports a missing fleet once", () => {
-    const { status, recorded, shown } = applyFindings({ type: "fleetNotFound" }, { type: "fleetNotFound" });
+    const { status, recorded, conditionSummary } = applyFindings({ type: "fleetNotFound" }, { type: "fleetNotFound" });
     expect(recorded).toEqual([["Warning FailedGetFleet could not fetch fleet: arena"], []]);
     expect(status).toMatchObject(UNABLE);
-    expect(shown).toEqual(["AbleToScale False FleetNotFound"]);
+    expect(conditionSummary).toEqual(["AbleToScale False FleetNotFound"]);
   });
 
   test("keeps the sizes and records no event when the fleet is being deleted", () => {
@@ -141,24 +141,24 @@ describe("decideStatus", () => {
   });
 
   test("reports once that an older autoscaler scales the fleet", () => {
-    const { recorded, shown, status } = applyFindings(
+    const { recorded, conditionSummary, status } = applyFindings(
       { type: "fleetTaken", by: "elder" },
       { type: "fleetTaken", by: "elder" },
     );
     const message = "Warning FleetTaken FleetAutoscaler elder is older and already scales fleet arena";
     expect(recorded).toEqual([[message], []]);
-    expect(shown).toEqual(["AbleToScale False FleetTaken"]);
+    expect(conditionSummary).toEqual(["AbleToScale False FleetTaken"]);
     expect(status).toMatchObject(UNABLE);
   });
 
   test("reports a rejected scale request once", () => {
     const refused: Finding = { type: "notWritable", from: 1, to: 4, message: "no" };
-    const { recorded, shown } = applyFindings(refused, refused);
+    const { recorded, conditionSummary } = applyFindings(refused, refused);
     expect(recorded).toEqual([
       ["Warning AutoScalingFleetError Error on scaling fleet arena from 1 to 4. Error: no"],
       [],
     ]);
-    expect(shown).toEqual(["AbleToScale False FleetNotWritable"]);
+    expect(conditionSummary).toEqual(["AbleToScale False FleetNotWritable"]);
   });
 
   test("keeps ableToScale consistent with the AbleToScale condition", () => {

@@ -73,12 +73,12 @@ describe("a single policy", () => {
   test.each([
     { revision: 2, stableRevision: 2, outdatedReplicas: 1 },
     { revision: 2, stableRevision: 1 },
-  ])("that responds with scale: false keeps the desired size during the rollout %j", async (rollout) => {
+  ])("whose webhook responds with scale: false keeps spec.replicas during the rollout %j", async (rollout) => {
     const { evaluation } = await evaluated(webhook, { 0: { scale: false } }, rollout);
     expect(evaluation).toMatchObject({ size: { replicas: 1 } });
   });
 
-  test("that responds with scale: false keeps the current number of servers", async () => {
+  test("whose webhook responds with scale: false keeps status.replicas outside a rollout", async () => {
     const { evaluation } = await evaluated(webhook, { 0: { scale: false, replicas: 99 } });
     expect(evaluation).toMatchObject({ size: { replicas: 2 } });
   });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ALLOCATIONDEMANDS, COORDINATION_API_VERSION, expiryLabels } from "#api/allocation/coordination.ts";
 import { Bench } from "#tests/world/autoscaler-bench.ts";
 
-test("a webhook gets the demand of all replicas at once, until it expires", async () => {
+test("a webhook is called at once with the sum of all AllocationDemands as waitingReplicas, and again when they expire", async () => {
   const bench = await new Bench().start();
   const url = "http://scaler.test";
   bench.webhooks.responses = { [url]: async ({ request }) => request?.waitingReplicas ?? 0 };

@@ -73,10 +73,13 @@ describe("a plug-in", () => {
     expect(() => call("ask")).toThrow("HTTP requests are not allowed");
   });
 
-  test.each(["missing", "memory", "toString", "__proto__"])("has no function %s", async (name) => {
-    const { call } = await load();
-    expect(() => call(name)).toThrow(`unknown function: ${name}`);
-  });
+  test.each(["missing", "memory", "toString", "__proto__"])(
+    "throws an unknown function error when %s is called",
+    async (name) => {
+      const { call } = await load();
+      expect(() => call(name)).toThrow(`unknown function: ${name}`);
+    },
+  );
 
   test("fails to load if it is not WebAssembly or has an unknown import", async () => {
     await expect(load(new Uint8Array([1, 2, 3]))).rejects.toThrow("WebAssembly");

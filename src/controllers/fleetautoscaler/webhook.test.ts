@@ -97,14 +97,18 @@ describe("a webhook", () => {
   test.each([
     ["a status other than 200", responding(GOOD, 201), "bad status code 201 from the server"],
     ["a redirection", responding("", 302), "bad status code 302 from the server"],
-    ["no JSON", responding("nine"), "the response is not valid JSON"],
-    ["no response", responding("{}"), "the response field is missing"],
+    ["invalid JSON", responding("nine"), "the response is not valid JSON"],
+    ["no response field", responding("{}"), "the response field is missing"],
     [
-      "a negative size",
+      "negative replicas",
       responding('{"response":{"scale":true,"replicas":-1}}'),
       "response.replicas must be a whole number",
     ],
-    ["no size", responding('{"response":{"scale":true}}'), "response.replicas is required when response.scale is true"],
+    [
+      "scale: true without replicas",
+      responding('{"response":{"scale":true}}'),
+      "response.replicas is required when response.scale is true",
+    ],
     ["more than 1 MiB", responding(`${GOOD}${" ".repeat(1024 * 1024)}`), "more than 1048576 bytes from the server"],
     [
       "a connection that breaks",

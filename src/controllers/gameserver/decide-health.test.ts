@@ -201,7 +201,7 @@ describe("without sidecar containers", () => {
     expect(stateOf(health(server(state), pod({ phase: "Succeeded" }), off))).toBe("Unhealthy");
   });
 
-  test.each(afterReady)("a game that ends while its server is %s makes it Unhealthy", (state) => {
+  test.each(afterReady)("a game that exits with any code while its server is %s makes it Unhealthy", (state) => {
     for (const exitCode of [0, 1]) {
       const crashed = withGame(game(ended(exitCode)), mark("c1"), "Always");
       expect(stateOf(health(server(state, mark("c1")), crashed, off))).toBe("Unhealthy");

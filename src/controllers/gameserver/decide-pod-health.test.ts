@@ -64,7 +64,7 @@ describe("a missing Pod", () => {
 describe("migration", () => {
   const at = (address: string, nodeName = "n1") => ({ address, nodeName });
 
-  test("a server follows its node's new address until it is Ready, and is Unhealthy after", () => {
+  test("a node's new address is copied to a Scheduled server, and makes an Allocated one Unhealthy", () => {
     const early = decideMigration({
       gameServer: server("Scheduled", at("10.0.0.1")),
       pod: pod(),

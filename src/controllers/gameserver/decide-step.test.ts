@@ -43,25 +43,25 @@ describe("a GameServer's next step", () => {
     { name: "Creating creates a Pod", gameServer: server("Creating"), want: "createPod" },
     { name: "Starting waits for its Pod", gameServer: server("Starting"), want: "wait: Pod in the cache" },
     {
-      name: "Starting waits for a node",
+      name: "Starting waits for its Pod to be scheduled",
       gameServer: server("Starting"),
       pod: pod({ spec: { containers: [] } }),
       want: "wait: Pod to be scheduled",
     },
     {
-      name: "Starting waits for addresses",
+      name: "Starting waits for its Pod's IPs",
       gameServer: server("Starting"),
       pod: pod({ status: {} }),
       node,
       want: "wait: Pod IPs",
     },
     {
-      name: "Starting waits for the node to be known",
+      name: "Starting polls until its node is cached",
       gameServer: server("Starting"),
       pod: pod(),
       want: "poll: Node in the cache",
     },
-    { name: "Scheduled waits for the game", gameServer: server("Scheduled"), pod: pod(), node, want: "done" },
+    { name: "Scheduled needs no step", gameServer: server("Scheduled"), pod: pod(), node, want: "done" },
     { name: "Ready is done", gameServer: server("Ready"), pod: pod(), node, want: "done" },
     { name: "Allocated is done", gameServer: server("Allocated"), pod: pod(), node, want: "done" },
     { name: "Unhealthy needs no step", gameServer: server("Unhealthy"), want: "done" },
@@ -108,7 +108,7 @@ describe("a GameServer's next step", () => {
     });
   });
 
-  test("a server that requests Ready before its address is known gets both in one write", () => {
+  test("a server that requests Ready before its address is known gets its address and Ready in one write", () => {
     const step = decideStep({ gameServer: server("RequestReady"), pod: pod({ status: {} }), node });
     expect(step).toMatchObject({ gameServer: { status: { state: "Ready", address: "203.0.113.7", nodeName: "n1" } } });
     expect(step.type === "write" && step.notes.map(({ message }) => message)).toEqual([
@@ -193,7 +193,7 @@ describe("a GameServer's next step", () => {
     });
   });
 
-  test("fail the step when the node has none that is usable, or Autopilot's port assignment is malformed", () => {
+  test("fails when the node has no usable address, or Autopilot's port assignment is malformed", () => {
     const bare: Node = { ...node, status: { addresses: [{ type: "Hostname", address: "n1" }] } };
     expect(decideStep({ gameServer: server("Starting"), pod: pod(), node: bare })).toMatchObject({
       type: "fail",
@@ -208,7 +208,7 @@ describe("a GameServer's next step", () => {
     });
   });
 
-  test("are written together with the host ports that Autopilot assigned", () => {
+  test("writes the host ports that Autopilot assigned to the spec and the status", () => {
     const annotations = {
       "autopilot.gke.io/host-port-assignment": '{"min":7000,"max":8000,"portsAssigned":{"1":7777}}',
     };
@@ -221,7 +221,7 @@ describe("a GameServer's next step", () => {
   });
 });
 
-describe("without sidecar containers, a game that asks for Ready", () => {
+describe("a server in RequestReady (without sidecar containers unless stated)", () => {
   const off: PodRules = { ...rules, gates: { SidecarContainers: false } };
   const mark = { "agones.dev/ready-container-id": "docker://1" };
   const asks = (annotations: Readonly<Record<string, string>> = {}) =>

@@ -156,7 +156,7 @@ describe("without sidecar containers", () => {
 });
 
 describe("a node", () => {
-  test("that changes its address updates a server before Ready, and makes it Unhealthy after", async () => {
+  test("whose address changes updates a Scheduled server's address, and makes a Ready server Unhealthy", async () => {
     const rig = await GameServerRig.open();
     await rig.create();
     await rig.bind();

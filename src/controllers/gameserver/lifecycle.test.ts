@@ -51,7 +51,7 @@ describe("a Ready server", () => {
     ]);
   });
 
-  test("can have no ports", async () => {
+  test("does not need any ports", async () => {
     const rig = await GameServerRig.open();
     expect((await rig.create()).status?.state).toBe("Creating");
     await rig.bind();
@@ -79,7 +79,7 @@ describe("a Ready server", () => {
     });
   });
 
-  test("is reached even if its game starts late", async () => {
+  test("may have stayed Scheduled for a minute while its Pod was Pending", async () => {
     const rig = await GameServerRig.open();
     await rig.create({ ports: [dynamic] });
     await rig.bind();
@@ -159,7 +159,7 @@ describe("a server's Pod", () => {
     ["agones-sdk", "; add the namespace to the Helm value gameservers.namespaces"],
     ["studio", ""],
   ])(
-    "rejected for the missing account %s names gameservers.namespaces only if the chart creates it",
+    "that is rejected for the missing service account %s suggests gameservers.namespaces only for the chart's account",
     async (account, remedy) => {
       const message = `pods "duel" is forbidden: serviceaccount "${account}" not found`;
       const rig = await GameServerRig.open({

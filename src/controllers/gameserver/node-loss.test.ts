@@ -44,17 +44,20 @@ test.for(LOSSES)("$message: only its idle servers in a set become Unhealthy", as
   expect(await Promise.all(states)).toEqual(["Allocated", "Reserved", "Ready", "Scheduled"]);
 });
 
-test.for(LOSSES)("$message: a match is Unhealthy when its Pod's grace period is over", async ({ lose }) => {
-  const rig = await GameServerRig.open();
-  await rig.ready({}, inSet());
-  await rig.setState("Allocated");
-  await lose(rig);
-  await rig.deletePod("duel", 600);
-  await rig.clock.advance(598_000);
-  expect(await rig.state()).toBe("Allocated");
-  await rig.clock.advance(3000);
-  expect(await rig.state()).toBe("Unhealthy");
-});
+test.for(LOSSES)(
+  "$message: an Allocated server becomes Unhealthy when its Pod's grace period is over",
+  async ({ lose }) => {
+    const rig = await GameServerRig.open();
+    await rig.ready({}, inSet());
+    await rig.setState("Allocated");
+    await lose(rig);
+    await rig.deletePod("duel", 600);
+    await rig.clock.advance(598_000);
+    expect(await rig.state()).toBe("Allocated");
+    await rig.clock.advance(3000);
+    expect(await rig.state()).toBe("Unhealthy");
+  },
+);
 
 test("idle servers survive if their deleted node registers again", async () => {
   const rig = await GameServerRig.open();
@@ -66,7 +69,7 @@ test("idle servers survive if their deleted node registers again", async () => {
   expect(await rig.state()).toBe("Ready");
 });
 
-test("a match is left to its kubelet if the node returns during the grace period", async () => {
+test("a server stays Allocated if its node returns during its Pod's grace period", async () => {
   const rig = await GameServerRig.open();
   await rig.ready({}, inSet());
   await rig.setState("Allocated");
@@ -77,7 +80,7 @@ test("a match is left to its kubelet if the node returns during the grace period
   expect(await rig.state()).toBe("Allocated");
 });
 
-test("a server whose Pod was bound after the node died is not blamed on its game", async () => {
+test("a server whose Pod never started on an unreachable node becomes Unhealthy with the end reason NodeLost", async () => {
   const rig = await GameServerRig.open();
   await rig.create({}, inSet());
   await rig.bind();
@@ -108,17 +111,20 @@ test("a node that is not cached yet is not treated as deleted", async () => {
   expect(await rig.state()).toBe("Creating");
 });
 
-test.for(LOSSES)("$message while no controller runs: the next one notices", async ({ lose }) => {
-  const rig = await GameServerRig.open({ running: false });
-  const first = rig.start();
-  for (const name of ["idle", "match"]) await rig.ready({}, inSet(name));
-  await rig.setState("Allocated", "match");
-  await first.stop();
-  await lose(rig);
-  await rig.deletePod("match", 30);
-  rig.start();
-  await rig.settle();
-  expect([await rig.state("idle"), await rig.state("match")]).toEqual(["Unhealthy", "Allocated"]);
-  await rig.clock.advance(31_000);
-  expect(await rig.state("match")).toBe("Unhealthy");
-});
+test.for(LOSSES)(
+  "$message while no controller runs: the next controller makes its servers Unhealthy",
+  async ({ lose }) => {
+    const rig = await GameServerRig.open({ running: false });
+    const first = rig.start();
+    for (const name of ["idle", "match"]) await rig.ready({}, inSet(name));
+    await rig.setState("Allocated", "match");
+    await first.stop();
+    await lose(rig);
+    await rig.deletePod("match", 30);
+    rig.start();
+    await rig.settle();
+    expect([await rig.state("idle"), await rig.state("match")]).toEqual(["Unhealthy", "Allocated"]);
+    await rig.clock.advance(31_000);
+    expect(await rig.state("match")).toBe("Unhealthy");
+  },
+);

@@ -52,14 +52,14 @@ async function open(plan: FaultPlan = () => undefined, options: RigOptions = {})
 const [UPDATE, CREATE_POD] = ["update gameservers", "create pods"];
 
 describe("starting", () => {
-  test("a set's server skips Starting", async () => {
+  test("a set's server skips Starting, and takes three updates and one Pod creation to become Ready", async () => {
     const { rig, take } = await open();
     expect((await rig.ready({ ports }, ofSet)).status).toMatchObject({ state: "Ready", address: "10.0.0.1" });
     await rig.clock.advance(60_000);
     expect(take()).toEqual([UPDATE, CREATE_POD, UPDATE, UPDATE]);
   });
 
-  test("a standalone server passes through every state", async () => {
+  test("a standalone server takes four updates and one Pod creation to become Ready", async () => {
     const { rig, take } = await open();
     await rig.ready({ ports });
     expect(take()).toEqual([UPDATE, CREATE_POD, UPDATE, UPDATE, UPDATE]);

@@ -26,7 +26,7 @@ function decide(replicas: number, servers: readonly GameServer[], creationBudget
 }
 const nothing = { create: 0, replace: [], remove: [] };
 
-describe("marked servers", () => {
+describe("servers marked with stadion.dev/replace", () => {
   test("get replacements within the surge", () => {
     expect(decide(3, [marked("a"), marked("b"), marked("c")])).toEqual({ ...nothing, replace: ["a", "b"] });
     expect(decide(3, [marked("a"), marked("b"), marked("c"), replacing("b", "Creating")])).toEqual({
@@ -73,12 +73,15 @@ describe("marked servers", () => {
     },
   );
 
-  test.each(["Starting", "Scheduled"] as const)("outlast a server that is %s in a scale-down", (state) => {
-    const servers = [marked("a"), replacing("a", "Starting"), buildGameServer("b", state)];
-    expect(decide(1, servers)).toEqual({ ...nothing, remove: ["b"] });
-  });
+  test.each(["Starting", "Scheduled"] as const)(
+    "are kept in a scale-down that can remove a %s server instead",
+    (state) => {
+      const servers = [marked("a"), replacing("a", "Starting"), buildGameServer("b", state)];
+      expect(decide(1, servers)).toEqual({ ...nothing, remove: ["b"] });
+    },
+  );
 
-  test("go first in a scale-down, with their idle replacements", () => {
+  test("are removed before other Ready servers in a scale-down, with their idle replacements", () => {
     const servers = [buildGameServer("a", "Ready"), marked("b"), replacing("b", "Scheduled"), marked("c")];
     expect(decide(2, servers)).toEqual({ ...nothing, remove: ["c"] });
     expect(decide(1, servers)).toEqual({ ...nothing, remove: ["c", "new-b", "b"] });
@@ -86,7 +89,7 @@ describe("marked servers", () => {
   });
 });
 
-test("the end reason is the mark, or ScaledDown unless the server failed", () => {
+test("the end reason is the stadion.dev/replace value, ScaledDown without one, and undefined for an Unhealthy server", () => {
   const servers = [marked("a"), buildGameServer("b", "Ready"), marked("c", "Unhealthy")];
   expect(servers.map(endReasonOf)).toEqual(["NodeLeaving", "ScaledDown", undefined]);
 });

@@ -33,7 +33,7 @@ test.for([
   },
 );
 
-test("new servers on a node that is lost are not failed starts", async () => {
+test("new servers on an unreachable node are replaced without a back-off", async () => {
   const world = await withFleet(fleetOf("arena", 2));
   await world.nodes.add("node-2");
   await taint(world.api.client, "node-1", "node.kubernetes.io/unreachable", { effect: "NoExecute" });

@@ -19,7 +19,7 @@ const living = async (world: World) => (await world.servers()).filter((server) =
 const markedIdle = async (world: World) =>
   inState(await living(world), "Ready").filter(({ metadata }) => metadata.annotations?.["stadion.dev/replace"]);
 
-test("every marked server is replaced within the surge, and none is missing meanwhile, across a restart", async () => {
+test("every marked server is replaced within the surge and without reducing Ready, across a restart", async () => {
   const world = await withFleet(fleetOf("arena", 8));
   await mark(world, await world.servers());
   for (let turn = 0; turn < 100; turn++) {
@@ -36,7 +36,7 @@ test("every marked server is replaced within the surge, and none is missing mean
   expect(await living(world)).toHaveLength(8);
 });
 
-test("marked servers stay if replacements do not start, and the surplus goes with the mark", async () => {
+test("marked servers stay while their replacements do not start, and unmarking them removes the replacements", async () => {
   const world = await withFleet(fleetOf("arena", 4));
   const before = await world.servers();
   world.nodes.gamesBecomeReady = false;

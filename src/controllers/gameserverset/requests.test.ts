@@ -101,7 +101,7 @@ test("if admission refuses the ports, as in an upgrade, servers are created with
 test.each([
   { error: statusError("Forbidden", "exceeded quota: games"), free: 100 },
   { error: new TransportError("the connection broke"), free: 97 },
-])("after '$error.message', $free ports are free", async ({ error, free }) => {
+])("after creations fail with '$error.message', $free of 100 ports are free", async ({ error, free }) => {
   const cache = await withLateCache(createGameServerSetController, (client) => ({
     ...client,
     create: () => Promise.reject(error),

@@ -49,7 +49,7 @@ test("a scale-down spares a server that was allocated after its cached version",
   expect(await states(cache)).toEqual(["Allocated", "Shutdown", "Shutdown"]);
 });
 
-test("a failed creation that arrives late does not cause a second server", async () => {
+test("a creation that reaches the API after its connection broke does not cause a second server", async () => {
   const arrival = Promise.withResolvers<void>();
   let late: Promise<unknown> | undefined;
   const cache = await withSet(1, (client) => ({
@@ -82,7 +82,7 @@ test("a set reports its actual replicas when some creations fail", async () => {
   expect(status?.replicas).toBe(2);
 });
 
-test("a large set is created in batches even if the cache shows none of its servers", async () => {
+test("a set larger than one batch gets exactly its replicas even if the cache shows none of its servers", async () => {
   const cache = await withLateCache(createGameServerSetController);
   cache.hide(GAMESERVERS.plural);
   await createSet(cache, 70);

@@ -3,7 +3,7 @@ import type { GameServer, GameServerState } from "#api/agones/gameserver/gameser
 import { buildGameServer } from "../testing/fixtures.ts";
 import { StartFailures } from "./start-failures.ts";
 
-const madeAtZero = (name: string, state: GameServerState) =>
+const createdAtZero = (name: string, state: GameServerState) =>
   buildGameServer(name, state, { metadata: { name, creationTimestamp: "1970-01-01T00:00:00Z" } });
 
 describe("StartFailures", () => {
@@ -64,7 +64,7 @@ describe("StartFailures", () => {
 
   test.each<readonly [string, boolean, readonly (readonly [GameServerState, number])[]]>([
     [
-      "ends with Shutdown before it was Ready: a failed start",
+      "ends with Shutdown before it was Ready is a failed start",
       true,
       [
         ["Scheduled", 1],
@@ -72,7 +72,7 @@ describe("StartFailures", () => {
       ],
     ],
     [
-      "ends with Shutdown right after Ready: a short match",
+      "ends with Shutdown right after Ready is not a failed start",
       false,
       [
         ["Ready", 1],
@@ -80,7 +80,7 @@ describe("StartFailures", () => {
       ],
     ],
     [
-      "ends with Shutdown as soon as it asked to be Ready",
+      "ends with Shutdown right after RequestReady is not a failed start",
       false,
       [
         ["RequestReady", 1],
@@ -88,7 +88,7 @@ describe("StartFailures", () => {
       ],
     ],
     [
-      "fails right after Ready",
+      "fails right after Ready is a failed start",
       true,
       [
         ["Ready", 1],
@@ -96,7 +96,7 @@ describe("StartFailures", () => {
       ],
     ],
     [
-      "fails in its match right after its creation",
+      "fails while Allocated within 10 s of its creation is a failed start",
       true,
       [
         ["Ready", 1],
@@ -105,7 +105,7 @@ describe("StartFailures", () => {
       ],
     ],
     [
-      "fails later",
+      "fails 10 s after its creation is not a failed start",
       false,
       [
         ["Ready", 1],
@@ -113,7 +113,7 @@ describe("StartFailures", () => {
       ],
     ],
     [
-      "fails late, having taken its time to become Ready",
+      "becomes Ready after 30 s and fails at once is not a failed start",
       false,
       [
         ["Scheduled", 1],
@@ -121,10 +121,10 @@ describe("StartFailures", () => {
         ["Unhealthy", 30_001],
       ],
     ],
-    ["was in Shutdown when it was seen first, as after a restart", false, [["Shutdown", 1]]],
+    ["is first seen in Shutdown, as after a restart, is not a failed start", false, [["Shutdown", 1]]],
   ])("a server that %s", (_, counts, states) => {
     const failures = new StartFailures();
-    const found = states.map(([state, age]) => failures.observe([madeAtZero("a", state)], age));
+    const found = states.map(([state, age]) => failures.observe([createdAtZero("a", state)], age));
     expect(found.at(-1) !== undefined).toBe(counts);
     expect(failures.pauseMs !== undefined).toBe(counts);
   });
@@ -151,13 +151,13 @@ describe("StartFailures", () => {
       ["Shutdown", 5_000],
     ] as const) {
       const failures = new StartFailures();
-      failures.observe([madeAtZero("a", "Ready")], 1);
-      failures.observe([madeAtZero("a", "Unhealthy")], 2);
-      const others = [madeAtZero("b", "Ready")];
+      failures.observe([createdAtZero("a", "Ready")], 1);
+      failures.observe([createdAtZero("a", "Unhealthy")], 2);
+      const others = [createdAtZero("b", "Ready")];
       failures.observe(others, 3_000);
       expect(failures.pauseMs).toBe(1000);
       expect(failures.recheckAfter(others, 3_000)).toBe(7_000);
-      failures.observe([madeAtZero("b", proof[0])], proof[1]);
+      failures.observe([createdAtZero("b", proof[0])], proof[1]);
       expect(failures.pauseMs).toBeUndefined();
       expect(failures.recheckAfter(others, 3_000)).toBeUndefined();
     }
@@ -165,7 +165,7 @@ describe("StartFailures", () => {
 
   test("long-running servers do not reset the back-off of new failures", () => {
     const failures = new StartFailures();
-    const old = madeAtZero("old", "Ready");
+    const old = createdAtZero("old", "Ready");
     failures.observe([old], 1);
     const made = (state: GameServerState) =>
       buildGameServer("new", state, { metadata: { name: "new", creationTimestamp: "1970-01-01T01:00:00Z" } });
@@ -188,10 +188,12 @@ describe("StartFailures", () => {
   test("a server that ended for a reason other than its game is not a failed start", () => {
     const failures = new StartFailures();
     const excused = ({ metadata }: GameServer) => metadata.name === "a";
-    failures.observe([madeAtZero("a", "Ready"), madeAtZero("b", "Ready")], 1);
-    expect(failures.observe([madeAtZero("a", "Unhealthy"), madeAtZero("b", "Ready")], 2, excused)).toBeUndefined();
+    failures.observe([createdAtZero("a", "Ready"), createdAtZero("b", "Ready")], 1);
+    expect(
+      failures.observe([createdAtZero("a", "Unhealthy"), createdAtZero("b", "Ready")], 2, excused),
+    ).toBeUndefined();
     expect(failures.pauseMs).toBeUndefined();
-    const both = [madeAtZero("a", "Unhealthy"), madeAtZero("b", "Unhealthy")];
+    const both = [createdAtZero("a", "Unhealthy"), createdAtZero("b", "Unhealthy")];
     expect(failures.observe(both, 3, excused)).toMatchObject({ server: { metadata: { name: "b" } } });
   });
 

@@ -15,9 +15,9 @@ const pod = (status: PodStatus): Pod => ({
 const container = { name: "game", image: "", imageID: "", ready: false, restartCount: 0 };
 
 test.each<readonly [string, GameServerState, Pod | undefined, string]>([
-  ["no Pod", "Creating", undefined, "the server is Creating and has no Pod"],
+  ["a server without a Pod", "Creating", undefined, "the server is Creating and has no Pod"],
   [
-    "no node",
+    "an unschedulable Pod",
     "Starting",
     pod({
       phase: "Pending",
@@ -61,14 +61,19 @@ test.each<readonly [string, GameServerState, Pod | undefined, string]>([
     "container game exited with code 0",
   ],
   ["a Pod that failed", "Unhealthy", pod({ phase: "Failed", message: "evicted" }), "evicted"],
-  ["an Error", "Error", undefined, "the server is Error; see its events for the cause"],
+  ["a server in Error", "Error", undefined, "the server is Error; see its events for the cause"],
   [
     "a game that has not called Ready",
     "Scheduled",
     pod({ phase: "Running" }),
     "the game is running but has not called the SDK's Ready()",
   ],
-  ["anything else", "Starting", pod({ phase: "Pending" }), "the server is Starting and its Pod is Pending"],
+  [
+    "any other case by the server's state and the Pod's phase",
+    "Starting",
+    pod({ phase: "Pending" }),
+    "the server is Starting and its Pod is Pending",
+  ],
 ])("describes %s", (_name, state, itsPod, words) => {
   expect(whyNotReady(buildGameServer("a", state), itsPod)).toBe(words);
 });

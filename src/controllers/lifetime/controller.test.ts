@@ -31,7 +31,7 @@ async function allocate(world: World, skewMs = 0) {
   }));
 }
 
-test("a match is warned and then ended, counting from its start despite a backfill and a slow allocator clock", async () => {
+test("maxAllocatedSeconds warns and then ends a match, counting from its first allocation despite a slow allocator clock", async () => {
   const world = await open({ maxAllocatedSeconds: 100 });
   await allocate(world, -3_600_000);
   await pass(world, 50);
@@ -48,7 +48,7 @@ test("a match is warned and then ended, counting from its start despite a backfi
   expect(records[0]?.spec.stateSeconds?.allocated).toBeCloseTo(100.5, -0.3);
 });
 
-test("a limit survives a restart, and is not early if the allocator's clock is behind", async () => {
+test("maxAllocatedSeconds applies across a restart, and does not end a match early if the allocator's clock is behind", async () => {
   const world = await open({ maxAllocatedSeconds: 300 });
   await pass(world, 60);
   await allocate(world, -MAX_CLOCK_SKEW_MS);
@@ -61,7 +61,7 @@ test("a limit survives a restart, and is not early if the allocator's clock is b
   expect(reasons(world)).toEqual(["MaxAllocatedSeconds"]);
 });
 
-test("a reused server loses its warning and starts again", async () => {
+test("a server that returns to Ready loses its drain warning, and its next match gets the full maxAllocatedSeconds", async () => {
   const world = await open({ maxAllocatedSeconds: 100 });
   await allocate(world);
   await pass(world, 95);
@@ -86,7 +86,7 @@ test("raising the limit of a running match withdraws its warning", async () => {
   expect(reasons(world)).toEqual(["MaxAllocatedSeconds"]);
 });
 
-test("idle servers are replaced without shrinking the buffer, and leave no record", async () => {
+test("maxReadySeconds replaces idle servers without reducing Ready, and leaves no GameServerRecord", async () => {
   const world = await open({ maxReadySeconds: 60 }, 4);
   await pass(world, 55);
   expect(reasons(world)).toEqual([]);
@@ -98,7 +98,7 @@ test("idle servers are replaced without shrinking the buffer, and leave no recor
   expect(await world.all(GAMESERVERRECORDS)).toEqual([]);
 });
 
-test("a server that never calls Ready is ended", async () => {
+test("maxStartingSeconds ends a server that never calls Ready", async () => {
   const world = await withFleet(undefined, { endings: true });
   world.nodes.gamesBecomeReady = false;
   await world.api.client.create(FLEETS, fleetWith({ maxStartingSeconds: 20 }));
@@ -118,9 +118,12 @@ test("a crash while no controller runs is reported once, as a crash in a match",
   expect(world.ended.map(({ ending }) => ending)).toMatchObject([{ reason: "Crashed", inMatch: true, exitCode: 1 }]);
 });
 
-test.each([0, -1, 1.5, "10m", 31_536_001])("the limit %s is refused with its field", async (value) => {
-  const world = await withFleet(undefined);
-  await expect(world.api.client.create(FLEETS, fleetWith({ maxReadySeconds: value }))).rejects.toThrow(
-    /lifetime\.maxReadySeconds/,
-  );
-});
+test.each([0, -1, 1.5, "10m", 31_536_001])(
+  "maxReadySeconds %s is rejected with an error that names the field",
+  async (value) => {
+    const world = await withFleet(undefined);
+    await expect(world.api.client.create(FLEETS, fleetWith({ maxReadySeconds: value }))).rejects.toThrow(
+      /lifetime\.maxReadySeconds/,
+    );
+  },
+);

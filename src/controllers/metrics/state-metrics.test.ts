@@ -41,7 +41,7 @@ class FakeInformer<T extends KubeObject> implements Informer<T> {
   }
 }
 
-function opened(gates = featureGates()) {
+function setUp(gates = featureGates()) {
   const registry = new Registry();
   const sources = {
     gameServers: new FakeInformer<GameServer>(),
@@ -69,7 +69,7 @@ const inFleet = (name: string, state: GameServerState, fleet = "arena", more: Pa
   });
 
 test("game servers are counted by state, fleet and namespace, with fleet_name none for standalone ones", async () => {
-  const { gameServers, scrape } = opened();
+  const { gameServers, scrape } = setUp();
   gameServers.put(inFleet("a", "Ready"));
   gameServers.put(inFleet("b", "Ready"));
   gameServers.put(inFleet("c", "Allocated", "castle"));
@@ -81,8 +81,8 @@ test("game servers are counted by state, fleet and namespace, with fleet_name no
   ]);
 });
 
-test("an empty state stays at 0, and a fleet without servers is reported as 0 once and then dropped", async () => {
-  const { gameServers, scrape } = opened();
+test("a state without servers stays at 0, and a fleet without servers is reported as 0 once and then dropped", async () => {
+  const { gameServers, scrape } = setUp();
   gameServers.put(inFleet("a", "Ready"));
   await scrape("gameservers_count");
   gameServers.put(inFleet("a", "Allocated"));
@@ -97,7 +97,7 @@ test("an empty state stays at 0, and a fleet without servers is reported as 0 on
 });
 
 test("gameservers_total counts only state changes, by the new state", async () => {
-  const { gameServers, scrape } = opened();
+  const { gameServers, scrape } = setUp();
   gameServers.put(inFleet("a", "Creating"));
   gameServers.put(inFleet("a", "Creating"));
   gameServers.put(inFleet("a", "Ready"));
@@ -105,7 +105,7 @@ test("gameservers_total counts only state changes, by the new state", async () =
 });
 
 test("a state's duration is recorded when it ends, measured from creation or the last observed transition", async () => {
-  const { gameServers, scrape, clock } = opened();
+  const { gameServers, scrape, clock } = setUp();
   const sums = () => scrape("gameserver_state_duration_sum");
   // The fixture's server was made at 2030-01-01T00:00:00Z, a minute before the clock's time.
   gameServers.put(inFleet("a", "PortAllocation"));
@@ -117,7 +117,7 @@ test("a state's duration is recorded when it ends, measured from creation or the
 });
 
 test("no duration is recorded for a state whose start was not observed", async () => {
-  const { gameServers, scrape } = opened();
+  const { gameServers, scrape } = setUp();
   gameServers.put(inFleet("a", "Scheduled"));
   gameServers.put(inFleet("a", "Ready"));
   expect(await scrape("gameserver_state_duration_sum")).toEqual([]);
@@ -125,7 +125,7 @@ test("no duration is recorded for a state whose start was not observed", async (
 
 test("player metrics exist only with PlayerTracking", async () => {
   const playing = inFleet("a", "Allocated", "arena", { players: { count: 3n, capacity: 10n } });
-  const on = opened(featureGates({ PlayerTracking: true }));
+  const on = setUp(featureGates({ PlayerTracking: true }));
   on.gameServers.put(playing);
   expect(await on.scrape("gameserver_player_connected_total")).toEqual([
     '{fleet_name="arena",name="a",namespace="default"} 3',
@@ -133,13 +133,13 @@ test("player metrics exist only with PlayerTracking", async () => {
   expect(await on.scrape("gameserver_player_capacity_total")).toEqual([
     '{fleet_name="arena",name="a",namespace="default"} 7',
   ]);
-  const off = opened();
+  const off = setUp();
   off.gameServers.put(playing);
   expect(await off.registry.metrics()).not.toContain("gameserver_player");
 });
 
 test("a fleet's replicas, rollout, counters and lists are reported until it is deleted", async () => {
-  const { fleets, gameServerSets, scrape } = opened();
+  const { fleets, gameServerSets, scrape } = setUp();
   const fleet = buildFleet(5, {
     status: {
       replicas: 4,
@@ -191,7 +191,7 @@ test("a fleet's replicas, rollout, counters and lists are reported until it is d
 });
 
 test("an autoscaler's status is reported, with the limits and size of a Buffer policy", async () => {
-  const { autoscalers, scrape } = opened();
+  const { autoscalers, scrape } = setUp();
   const scaler = (bufferSize: number | string): FleetAutoscaler => ({
     apiVersion: "autoscaling.agones.dev/v1",
     kind: "FleetAutoscaler",
@@ -214,7 +214,7 @@ test("an autoscaler's status is reported, with the limits and size of a Buffer p
 });
 
 test("nodes are counted by whether they have game servers, excluding system nodes", async () => {
-  const { nodes, gameServers, scrape, sampler, clock } = opened();
+  const { nodes, gameServers, scrape, sampler, clock } = setUp();
   const node = (name: string, taint?: string): Node => ({
     apiVersion: "v1",
     kind: "Node",
@@ -245,7 +245,7 @@ test("nodes are counted by whether they have game servers, excluding system node
 });
 
 test("only transitions into Allocated count as allocations", async () => {
-  const { gameServers, scrape } = opened();
+  const { gameServers, scrape } = setUp();
   for (const state of ["Ready", "Allocated", "Allocated", "Ready", "Allocated"] as const)
     gameServers.put(inFleet("a", state));
   expect(await scrape("gameservers_allocations_total")).toEqual(['{fleet_name="arena",namespace="default"} 2']);
@@ -271,7 +271,7 @@ test.each<[string, FleetAutoscaler["spec"]["policy"], string[]]>([
 ])(
   "an autoscaler that applied %s reports its status, and only the buffer in effect",
   async (lastAppliedPolicy, policy, sizes) => {
-    const { autoscalers, scrape } = opened();
+    const { autoscalers, scrape } = setUp();
     const status = { desiredReplicas: 6, lastAppliedPolicy };
     autoscalers.put({
       apiVersion: "autoscaling.agones.dev/v1",
@@ -288,7 +288,7 @@ test.each<[string, FleetAutoscaler["spec"]["policy"], string[]]>([
 );
 
 test("an adaptive buffer's size and inputs are reported, without a start time that was not measured", async () => {
-  const { autoscalers, registry } = opened();
+  const { autoscalers, registry } = setUp();
   autoscalers.put({
     apiVersion: "autoscaling.agones.dev/v1",
     kind: "FleetAutoscaler",
@@ -306,7 +306,7 @@ test("an adaptive buffer's size and inputs are reported, without a start time th
 });
 
 test("a rollout's phase and canary are reported, and a fleet without a canary has only a phase", async () => {
-  const { fleets, registry } = opened();
+  const { fleets, registry } = setUp();
   const canary = { weight: 0, matches: 9, failures: 5, stableMatches: 80, stableFailures: 1 };
   fleets.put({ ...buildFleet(1), status: { rollout: { phase: "Aborted", reason: "MatchesFailed", canary } } });
   fleets.put({

@@ -136,7 +136,7 @@ describe("PortAllocator", () => {
     expect([...ports.heldBy("a")]).toEqual(both?.slice(0, 1));
   });
 
-  test("rejects an excessive number of ports immediately", () => {
+  test("rejects a server with 66,000 ports and reserves none of them", () => {
     const ports = allocator(1, 65_535);
     const many = Array.from({ length: 66_000 }, () => dynamic);
     expect(() => ports.allocate(server("a", many))).toThrow("port range default has 65535 ports");

@@ -19,7 +19,11 @@ const fixed: GameServerPort = { portPolicy: "Static", containerPort: 1, hostPort
 const none: GameServerPort = { portPolicy: "None", containerPort: 2, protocol: "TCPUDP" };
 
 export const ports: readonly PortsCase[] = [
-  { name: "a Dynamic port", ports: [dynamic], become: [{ ...dynamic, hostPort: DEFAULT }] },
+  {
+    name: "a Dynamic port gets a host port from the default range",
+    ports: [dynamic],
+    become: [{ ...dynamic, hostPort: DEFAULT }],
+  },
   {
     name: "a Passthrough port uses the same host and container port",
     ports: [passthrough],
@@ -36,7 +40,7 @@ export const ports: readonly PortsCase[] = [
     ],
   },
   {
-    name: "a Passthrough TCPUDP port",
+    name: "a Passthrough TCPUDP port becomes a TCP and a UDP port with the same number",
     ports: [{ ...passthrough, protocol: "TCPUDP" }],
     become: [
       { ...passthrough, name: "pass-tcp", protocol: "TCP", hostPort: DEFAULT, containerPort: DEFAULT },
@@ -44,7 +48,7 @@ export const ports: readonly PortsCase[] = [
     ],
   },
   {
-    name: "a port of a named range",
+    name: "a port of a named range gets a host port from that range",
     ports: [{ ...dynamic, range: "tools" }],
     become: [{ ...dynamic, range: "tools", hostPort: TOOLS }],
   },
@@ -55,7 +59,7 @@ export const ports: readonly PortsCase[] = [
     become: [{ ...dynamic, range: "tools", hostPort: DEFAULT }],
   },
   {
-    name: "a port of an unknown range gets none",
+    name: "a port of an unknown range gets no host port",
     ports: [{ ...dynamic, range: "nowhere" }],
     become: [{ ...dynamic, range: "nowhere" }],
   },
@@ -72,48 +76,48 @@ interface RangesCase extends ContractCase {
 const wide = { min: 7000, max: 8000 };
 
 export const ranges: readonly RangesCase[] = [
-  { name: "a range of one number", min: 7000, max: 7000 },
-  { name: "ranges may share an end", ...wide, additional: '{"tools":[8000,9000]}' },
-  { name: "no first port", min: 0, max: 10, error: "min Port and Max Port values are required" },
+  { name: "a range of one port is accepted", min: 7000, max: 7000 },
+  { name: "ranges that share only a boundary port are accepted", ...wide, additional: '{"tools":[8000,9000]}' },
+  { name: "a minimum port of 0 is rejected", min: 0, max: 10, error: "min Port and Max Port values are required" },
   {
-    name: "a reversed range",
+    name: "a reversed range is rejected",
     min: 10,
     max: 9,
     error: "max Port cannot be set less that the Min Port",
   },
   {
-    name: "a named range without a first port",
+    name: "a named range with a minimum port of 0 is rejected",
     ...wide,
     additional: '{"tools":[0,1]}',
     error: "min Port and Max Port values are required for port range tools",
   },
   {
-    name: "a reversed named range",
+    name: "a reversed named range is rejected",
     ...wide,
     additional: '{"tools":[9,8]}',
     error: "max Port cannot be set less that the Min Port for port range tools",
   },
   {
-    name: "a named range within the default one",
+    name: "a named range that overlaps the default one is rejected",
     ...wide,
     additional: '{"tools":[7500,9000]}',
     error: "port range tools overlaps with min/max port",
   },
   {
-    name: "two overlapping named ranges",
+    name: "two overlapping named ranges are rejected",
     min: 1,
     max: 2,
     additional: '{"a":[10,20],"b":[15,30]}',
     error: "port range b overlaps with port range of a",
   },
   {
-    name: "a range that is not a pair",
+    name: "a range that is not a pair is rejected",
     ...wide,
     additional: '{"a":[10]}',
     error: "port range a must be two whole numbers [min, max], found [10]",
   },
   {
-    name: "ranges that are not JSON",
+    name: "ranges that are not JSON are rejected",
     ...wide,
     additional: "[",
     error: "additional-port-ranges is not JSON: [",
