@@ -31,7 +31,7 @@ test("the allocator's certificate is reissued only when its hosts change", async
   expect(certificate.verify(parse((await read("allocator-tls-ca"))["tls-ca.crt"]).publicKey)).toBe(true);
 });
 
-test("certificates that something else created are kept", async () => {
+test("existing certificates that the hook did not create are kept", async () => {
   const theirs = btoa("theirs");
   const { context, read } = await setUp({ "allocator-tls": { "tls.crt": theirs }, webhook: { "server.crt": theirs } });
   await ensureAllocatorCertificate(context, ["a.example"]);

@@ -7,7 +7,7 @@ import { fleetOf, templateOf } from "#tests/world/changes.ts";
 import { openTestApi } from "#tests/world/embedded-api.ts";
 import { deleteAllGameServers } from "./cleanup.ts";
 
-test("deletes everything, including later servers, and waits for finalizers with paged reads", async () => {
+test("deletes fleets and servers, including one created meanwhile, and waits for finalizers using paged lists", async () => {
   const clock = new FakeClock();
   const api = await openTestApi({ clock, random: () => 0.5 });
   onTestFinished(() => api.close());
