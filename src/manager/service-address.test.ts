@@ -3,7 +3,7 @@ import { silentLogger as log } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { serviceAddress } from "./service-address.ts";
 
-test("gives the name until it resolves, then keeps the last address through DNS failures", async () => {
+test("returns the Service name until it resolves, then keeps the last address through DNS failures", async () => {
   const clock = new FakeClock();
   const resolve = vi.fn().mockRejectedValue(new Error("no DNS"));
   const { current, run } = serviceAddress("sdk.example", { clock, log }, resolve);
