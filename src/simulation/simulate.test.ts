@@ -37,7 +37,7 @@ function run(scaler: FleetAutoscaler, values: readonly (number | undefined)[], s
 const within = (low: number, high: number) => (value: number) => value >= low && value <= high;
 
 describe("a simulation", () => {
-  test("of a full fleet misses what Erlang's formula predicts", () => {
+  test("of a fleet at maxReplicas misses the share of requests that Erlang B predicts", () => {
     // 100 servers, each taken for 630 s, and a load of 105: the formula gives 10.5%.
     const result = run(autoscaler(buffer(100, 100)), steady(1000, 72));
     expect(result.missPercent).toSatisfy(within(9.7, 11.3));
@@ -46,7 +46,7 @@ describe("a simulation", () => {
     expect(result).toMatchObject({ hours: expect.closeTo(72), peakServers: 100, scaleWrites: 0 });
   });
 
-  test("keeps as many matches running as the trace has players for", () => {
+  test("keeps the number of servers in use at the trace's players divided by playersPerMatch", () => {
     const { series, missed } = run(autoscaler(buffer(200)), [2000, 2000, 20_000, 20_000, 2000]);
     const inUseAt = (hour: number) => series.findLast(({ time }) => time <= START + hour * HOUR)?.inUse;
     expect(missed).toBe(0);
@@ -55,7 +55,7 @@ describe("a simulation", () => {
     expect(inUseAt(3.5)).toSatisfy(within(1000, 1200));
   });
 
-  test("counts every sample of allocations, and leaves gaps out", () => {
+  test("of an allocations trace generates the requests of every sample, and skips gaps", () => {
     const result = run(autoscaler(buffer(200)), [3000, 6000, undefined, undefined, 3000, 3000], {
       unit: "allocations",
     });
@@ -89,7 +89,7 @@ describe("a simulation", () => {
     expect(run(autoscaler({ type: "Chain", chain }), steady(0, 4)).idleServerHours).toSatisfy(within(64, 65.5));
   });
 
-  test("counts free slots as fractions of a server", () => {
+  test("counts a Counter's free slots as fractions of an idle server", () => {
     const fleet = buildFleet(0, {
       spec: { template: { spec: { counters: { rooms: { capacity: 4n } }, template: { spec: { containers: [] } } } } },
     });
@@ -141,12 +141,12 @@ describe("the adaptive buffer", () => {
     [1, 1],
     [5, 1],
     [1, 4],
-  ])("stays near a target of %d%% with bursts of %d", (targetMissPercent, burstiness) => {
+  ])("misses 0.15 to 1.3 times its target of %d%% with a burstiness of %d", (targetMissPercent, burstiness) => {
     const { missPercent } = run(adaptive({ targetMissPercent }), steady(3000, 48), { burstiness });
     expect(missPercent / targetMissPercent).toSatisfy(within(0.15, 1.3));
   });
 
-  test("idles less and misses less than a fixed buffer over a daily cycle", () => {
+  test("has fewer idle server hours and fewer misses than a fixed buffer over a daily cycle", () => {
     const day = Array.from({ length: 49 }, (_, hour) => 200 + 5000 * Math.sin((Math.PI * hour) / 24) ** 4);
     const sync = { fixedInterval: { seconds: 5 } };
     const fixed = run(autoscaler(buffer(30), { sync }), day);
