@@ -8,7 +8,7 @@ import { duel, fleet, manifest } from "./testing/gameserver-fixture.ts";
 const version = "1.2.3";
 
 describe("a new GameServer", () => {
-  test("with one container and nothing else gets every default, and no more", () => {
+  test("with a minimal spec gets exactly the default fields", () => {
     expect(defaultGameServer(manifest(), { gates: featureGates(), version })).toEqual({
       apiVersion: "agones.dev/v1",
       kind: "GameServer",

@@ -23,7 +23,7 @@ test.each(titled(texts))("%s", (_name, { text, gates: given, error }) => {
   else expect(parseFeatureGates(text)).toEqual(featureGates(given));
 });
 
-test("the encoded form names all gates in order and reads back the same", () => {
+test("encodeFeatureGates sorts gates by name, and parseFeatureGates reads its output back", () => {
   const given = featureGates({ Example: true });
   const text = encodeFeatureGates(given);
   expect(text).toMatch(
@@ -32,7 +32,7 @@ test("the encoded form names all gates in order and reads back the same", () => 
   expect(parseFeatureGates(text)).toEqual(given);
 });
 
-test("accepts the gates of other Agones releases, and does not pass them on", () => {
+test("ignores the gates of other Agones releases, but still requires a boolean value", () => {
   expect(parseFeatureGates("RollingUpdateSurge=true&StateAllocationFilter=false")).toEqual(featureGates());
   expect(() => parseFeatureGates("RollingUpdateSurge=yes")).toThrow("must be true or false");
 });

@@ -16,9 +16,14 @@ test.each([
   ["a cordoned node", node({ spec: { unschedulable: true } }), "cordoned", "LastResort"],
   ["a deleted node", node({ metadata: { deletionTimestamp: "2030-05-01T12:00:00Z" } }), "being deleted", "LastResort"],
   ["a disrupted node", tainted({ key: "karpenter.sh/disrupted" }), "taint karpenter.sh/disrupted", "LastResort"],
-  ["an interrupted node", tainted({ key: "karpenter.sh/disrupted" }, { key: SPOT }), `taint ${SPOT}`, "Unavailable"],
+  [
+    "a disrupted node with a spot interruption taint",
+    tainted({ key: "karpenter.sh/disrupted" }, { key: SPOT }),
+    `taint ${SPOT}`,
+    "Unavailable",
+  ],
   ["a NotReady node", ready("False", "PLEG is not healthy"), undefined, "LastResort"],
-  ["a node that shuts down", ready("False", "node is shutting down"), "shutting down", "Unavailable"],
+  ["a node that is shutting down", ready("False", "node is shutting down"), "shutting down", "Unavailable"],
   ["a node that misses heartbeats", ready("Unknown"), undefined, "LastResort"],
   [
     "an unreachable node",
@@ -26,7 +31,7 @@ test.each([
     undefined,
     "Unavailable",
   ],
-])("classifies %s", (_, given, cause, availability) => {
+])("classifies %s as $3, with the departure cause $2", (_, given, cause, availability) => {
   expect(nodeDeparture(given)?.cause).toBe(cause);
   expect(nodeAvailability(given)).toBe(availability);
 });
@@ -44,7 +49,7 @@ test("reports the earliest deadline of several taints", () => {
   expect(nodeDeparture(given, undefined, 0)?.deadline).toBe(60_000);
 });
 
-test("configured lists replace the defaults, except for the maintenance taint", () => {
+test("configured taint lists replace the defaults, but the maintenance taint always applies", () => {
   const taints = { leaving: ["example.com/retiring"], termination: [] };
   expect(nodeAvailability(tainted({ key: SPOT }), taints)).toBe("Available");
   expect(nodeAvailability(tainted({ key: "example.com/retiring" }), taints)).toBe("LastResort");

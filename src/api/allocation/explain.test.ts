@@ -3,7 +3,7 @@ import { featureGates } from "../agones/feature-gates.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
 import { explainSelectors } from "./explain.ts";
 
-test("explains only as many selectors as the limit allows, each completely", () => {
+test("explains only 100 of 1,000 selectors against 10,000 servers, and checks every server for each", () => {
   const servers = Array(10_000).fill({ metadata: {}, status: { state: "Ready" } }) as GameServer[];
   const explanation = explainSelectors(Array(1000).fill({}), servers, featureGates());
   const entry = { candidates: 10_000, clauses: [{ clause: "state Ready", removed: 0 }], matched: 10_000 };

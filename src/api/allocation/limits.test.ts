@@ -31,6 +31,6 @@ test.each<[RegExp, GameServerAllocationSpec]>([
   [/^spec.idempotencyKey: .*"a b".*ASCII/, { idempotencyKey: "a b" }],
   [/^spec.waitSeconds: .*51.*0 to 50/, { waitSeconds: 51 }],
   [/^spec.claimTimeoutSeconds: .*-1.*0 to 86400/, { claimTimeoutSeconds: -1 }],
-])("refuses with %s", (message, spec) => {
+])("rejects an invalid request with the error %s", (message, spec) => {
   expect(errorsOf(spec)).toEqual([expect.stringMatching(message)]);
 });

@@ -18,7 +18,7 @@ const next = (cron: string, after: string, zone = "UTC") => {
       });
 };
 
-describe("a field", () => {
+describe("a cron field", () => {
   test.each([
     ["5", [5]],
     ["5,7,9", [5, 7, 9]],
@@ -31,7 +31,7 @@ describe("a field", () => {
     [",", []],
     ["+5", [5]],
     ["007", [7]],
-  ])("%s means %j", (text, values) => {
+  ])("%s expands to the minutes %j", (text, values) => {
     expect([...calendar(`${text} * * * *`).minutes]).toEqual(values);
   });
 

@@ -22,7 +22,7 @@ describe("defaulting", () => {
   });
 });
 
-describe("times", () => {
+describe("schedule times", () => {
   const schedule = (between: unknown): SchedulePolicy => ({
     between: between as SchedulePolicy["between"],
     policy: buffer as SimplePolicy,

@@ -22,7 +22,7 @@ test.each([
     { minBufferSize: 100 },
     chain(scheduled({ type: "Buffer", buffer: { bufferSize: "5%", maxReplicas: 1 } }), buffer("5%")),
   ],
-])("accepts %j", (behavior, policy) => {
+])("accepts the behavior %j with a compatible policy (case %#)", (behavior, policy) => {
   expect(errorsOf(behavior, policy)).toEqual([]);
 });
 
@@ -39,6 +39,6 @@ test.each([
   [{ minBufferSize: 3, maxBufferSize: 2 }, buffer("5%"), /^behavior.minBufferSize: .*3.*maxBufferSize \(2\)/],
   [{ minBufferSize: 101 }, buffer("5%"), /^behavior.minBufferSize: .*101.*maxReplicas \(100\)/],
   [{ minBufferSize: 101 }, rooms("5%"), /^behavior.minBufferSize: .*101.*maxCapacity \(100\)/],
-])("refuses %j", (behavior, policy, error) => {
+])("rejects the behavior %j, which conflicts with itself or its policy (case %#)", (behavior, policy, error) => {
   expect(errorsOf(behavior, policy)).toEqual([expect.stringMatching(error)]);
 });

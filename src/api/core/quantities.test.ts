@@ -32,7 +32,7 @@ test("returns the same template when its quantities are already canonical", () =
   expect(canonicalQuantities(template)).toBe(template);
 });
 
-test("values of another type are left for the schema to refuse", () => {
+test("leaves values of the wrong type for schema validation to reject", () => {
   const template = { spec: { containers: [{ resources: { limits: { cpu: { a: 1 } }, requests: "none" } }, 7] } };
   expect(canonicalQuantities(template)).toBe(template);
 });

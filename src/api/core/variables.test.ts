@@ -10,9 +10,11 @@ test.each([
   ["$(echo $$)", "$(echo $$)"],
   ["$$(PORT)", "$(PORT)"],
   ["$$$(PORT)", "$$7000"],
-])("the typed argument %s arrives as %s", (typed, expected) => expect(received(typed)).toBe(expected));
+])("the argument %s is %s after escaping and variable expansion", (typed, expected) =>
+  expect(received(typed)).toBe(expected),
+);
 
-test("an argument without a variable's name arrives as typed", () => {
+test("an argument without a variable reference is unchanged by escaping and expansion", () => {
   const text = fc.string({ unit: fc.constantFrom("$", "(", ")", "-"), maxLength: 12 });
   fc.assert(fc.property(text, (typed) => void expect(received(typed)).toBe(typed)));
 });

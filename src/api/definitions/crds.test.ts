@@ -88,7 +88,7 @@ describe("the schemas", () => {
     expect(errors).toEqual([]);
   });
 
-  test.each(titled(expected))("%s", (_name, { kind, path, expectedKeywords }) => {
+  test.each(titled(expected))("%s has the expected keywords", (_name, { kind, path, expectedKeywords }) => {
     const found = at(schemas().get(kind), path);
     expect(Object.fromEntries(Object.keys(expectedKeywords).map((keyword) => [keyword, found[keyword]]))).toEqual(
       expectedKeywords,
@@ -135,18 +135,21 @@ describe("the definitions", () => {
     ]);
   });
 
-  test.each(titled(definitions))("%s", (plural, { group, kind, singular, shortNames, subresources }) => {
-    const found = buildCustomResourceDefinitions().find(({ spec }) => spec.names.kind === kind);
-    expect(found?.metadata.labels).toEqual({ component: "crd" });
-    expect(found?.spec.names).toEqual({ kind, listKind: `${kind}List`, plural, singular, shortNames });
-    expect(found?.spec).toMatchObject({
-      group,
-      scope: "Namespaced",
-      versions: [{ name: "v1", served: true, storage: true }],
-    });
-    expect(found?.spec.versions[0]?.subresources).toEqual(subresources);
-    expect(found?.spec).not.toHaveProperty("conversion");
-  });
+  test.each(titled(definitions))(
+    "%s has the expected names, scope, version and subresources",
+    (plural, { group, kind, singular, shortNames, subresources }) => {
+      const found = buildCustomResourceDefinitions().find(({ spec }) => spec.names.kind === kind);
+      expect(found?.metadata.labels).toEqual({ component: "crd" });
+      expect(found?.spec.names).toEqual({ kind, listKind: `${kind}List`, plural, singular, shortNames });
+      expect(found?.spec).toMatchObject({
+        group,
+        scope: "Namespaced",
+        versions: [{ name: "v1", served: true, storage: true }],
+      });
+      expect(found?.spec.versions[0]?.subresources).toEqual(subresources);
+      expect(found?.spec).not.toHaveProperty("conversion");
+    },
+  );
 
   test.each(titled(columns))("%s", (_name, { kind, columns }) => {
     const found = buildCustomResourceDefinitions().find(({ spec }) => spec.names.kind === kind);

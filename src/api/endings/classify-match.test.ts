@@ -40,7 +40,7 @@ test.each<[string, Partial<Surroundings>, string]>([
   ["a missing node", { node: undefined }, "Disrupted"],
   ["an unreachable node", { node: nodeWith("Unknown") }, "Disrupted"],
   ["a node with a new address", { node: nodeWith("True", "10.0.0.2") }, "Disrupted"],
-])("Unhealthy after %s", (_, surroundings, outcome) => {
+])("the match outcome is $2 for an Allocated server that becomes Unhealthy with %s", (_, surroundings, outcome) => {
   expect(matchOutcome(server("Allocated"), server("Unhealthy"), { ...usual, ...surroundings })).toBe(outcome);
 });
 
@@ -59,11 +59,11 @@ test.each<[string, GameServer, GameServer, string | undefined]>([
     "Cancelled",
   ],
   [
-    "ends without ever being used",
+    "shuts down with the abandoned label",
     server("Allocated", { labels: { "stadion.dev/abandoned": "true" } }),
     server("Shutdown"),
     "Cancelled",
   ],
-])("a server that %s", (_, before, after, outcome) => {
+])("the match outcome is $3 for a server that %s", (_, before, after, outcome) => {
   expect(matchOutcome(before, after, usual)).toBe(outcome);
 });

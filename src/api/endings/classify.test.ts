@@ -43,7 +43,7 @@ const restarted = { containerStatuses: [{ name: "game", lastState: { terminated:
 test.each<[string, GameServerState | undefined, GameServer, Pod | undefined, string]>([
   ["a match that ends", "Allocated", server("Shutdown"), pod(), "Completed"],
   ["an error exit after Shutdown", "Allocated", server("Shutdown"), pod(exited(1)), "Completed"],
-  ["an exit code", "Allocated", server("Unhealthy"), pod(exited(3)), "Crashed"],
+  ["a non-zero exit code", "Allocated", server("Unhealthy"), pod(exited(3)), "Crashed"],
   ["SIGKILL from outside", "Allocated", server("Unhealthy"), pod(exited(137)), "Crashed"],
   ["a crash at start", "Scheduled", server("Unhealthy"), pod(exited(139)), "Crashed"],
   ["a failed init container", "Scheduled", server("Unhealthy"), pod(failedInit), "Crashed"],
@@ -59,7 +59,7 @@ test.each<[string, GameServerState | undefined, GameServer, Pod | undefined, str
     "HealthTimeout",
   ],
   [
-    "missed pings, then the probe's kill",
+    "missed pings followed by a liveness probe kill",
     undefined,
     server("Unhealthy", healthTimeout),
     pod(exited(137)),
@@ -67,7 +67,7 @@ test.each<[string, GameServerState | undefined, GameServer, Pod | undefined, str
   ],
   ["missed pings after a crash", undefined, server("Unhealthy", healthTimeout), pod(exited(139)), "Crashed"],
   [
-    "missed pings, already removed",
+    "missed pings of a server whose Pod is already deleted",
     undefined,
     server("Shutdown", { ...healthTimeout, ...deleted }),
     undefined,
@@ -89,11 +89,11 @@ test.each<[string, GameServerState | undefined, GameServer, Pod | undefined, str
   ["a deletion", "Allocated", server("Allocated", deleted), pod(), "Deleted"],
   ["a match whose cleanup has begun", undefined, server("Shutdown", deleted), pod(exited(143), deleted), "Completed"],
   ["a crash whose cleanup has begun", undefined, server("Shutdown", deleted), pod(exited(139), deleted), "Crashed"],
-])("classifies %s", (_, before, after, pod, reason) => {
+])("classifies %s as $4", (_, before, after, pod, reason) => {
   expect(classifyEnding(before && server(before), after, { pod, node })).toBe(reason);
 });
 
-test("a server that was never placed has not lost its node", () => {
+test("classifies an Unhealthy server that was never scheduled as NeverReady, not NodeLost", () => {
   const after = { ...server("Unhealthy"), status: { state: "Unhealthy" } } as const;
   expect(classifyEnding(server("Starting"), after, { pod: pod(), node: undefined })).toBe("NeverReady");
 });
@@ -103,6 +103,6 @@ test("names the signal behind an exit code", () => {
   expect(signals).toEqual([undefined, undefined, undefined, "SIGABRT", "SIGSEGV", "SIGTERM", undefined]);
 });
 
-test("a shutdown is revised if the Pod's later status shows that it was preempted", () => {
+test("reviseReason changes Completed to Preempted when the Pod later reports preemption", () => {
   expect(reviseReason("Completed", server("Shutdown"), pod(removedBy("PreemptionByScheduler")))).toBe("Preempted");
 });

@@ -36,7 +36,7 @@ describe("durations", () => {
     ['1\t"\\', 'time: unknown unit "\\x09\\"\\\\" in duration "1\\x09\\"\\\\"'],
     ["9999999999h", 'time: invalid duration "9999999999h"'],
     [`${"9".repeat(100)}ns`, `time: invalid duration "${"9".repeat(100)}ns"`],
-  ])("%j is refused with Go's text", (text, message) => {
+  ])("%j is rejected with Go's error message", (text, message) => {
     expect(() => parseDuration(text)).toThrow(new DurationError(message));
   });
 

@@ -15,7 +15,7 @@ describe("deepEqual", () => {
     [[1, 2], [2, 1], false],
     [{ constructor: 1 }, {}, false],
     [{}, { toString: 1 }, false],
-  ])("%o and %o: %s", (a, b, equal) => {
+  ])("%o equals %o: %s", (a, b, equal) => {
     expect(deepEqual(a, b)).toBe(equal);
     expect(deepEqual(b, a)).toBe(equal);
   });
@@ -26,7 +26,7 @@ describe("semanticEqual", () => {
   it.each<[string, JsonValue | undefined, JsonValue | undefined, boolean]>([
     ["quantities compare by value", { limits: { cpu: "1000m" } }, { limits: { cpu: "1" } }, true],
     ["a numeric quantity equals its string form", { requests: { cpu: 1 } }, { requests: { cpu: "1" } }, true],
-    ["other quantities differ", { requests: { memory: "1Gi" } }, { requests: { memory: "1G" } }, false],
+    ["quantities with different values differ", { requests: { memory: "1Gi" } }, { requests: { memory: "1G" } }, false],
     ["a zero limit differs from no limit", { limits: { gpu: "0" } }, { limits: {} }, false],
     ["volume sizes compare by value", { emptyDir: { sizeLimit: "1024Mi" } }, { emptyDir: { sizeLimit: "1Gi" } }, true],
     ["a zero size limit differs from no size limit", { emptyDir: { sizeLimit: "0" } }, { emptyDir: {} }, false],

@@ -26,7 +26,7 @@ describe("parseFieldSelector", () => {
     ["a=b=c", "invalid field selector: unescaped character in value: 61"],
     ["a=\\n", "invalid field selector: invalid escape sequence: \\n"],
     ["a=b\\", "invalid field selector: invalid escape sequence: \\"],
-  ])("refuses %j with Kubernetes' text", (text, message) => {
+  ])("rejects %j with the Kubernetes error message", (text, message) => {
     expect(() => parseFieldSelector(text)).toThrow(new SelectorError(message));
   });
 });

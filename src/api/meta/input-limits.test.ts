@@ -24,7 +24,7 @@ test("ignores brackets and commas in strings", () => {
   expect(() => checkJsonLimits(String.raw`["[,\"[,", "\\", "{,{"]`, 4, 1)).not.toThrow();
 });
 
-test("a value in memory has the same limits as its text, even if it contains itself", () => {
+test("checkValueLimits limits the number of values, and rejects a circular value as too deep", () => {
   const value: unknown[] = [{ a: 1 }, "b"];
   expect(() => checkValueLimits(value, 4)).not.toThrow();
   expect(() => checkValueLimits(value, 3)).toThrow("has more than 3 values");
@@ -32,7 +32,7 @@ test("a value in memory has the same limits as its text, even if it contains its
   expect(() => checkValueLimits(value, 10_000)).toThrow("nests deeper than 256 levels");
 });
 
-test("a selector reports a bounded number of invalid values", () => {
+test("a selector with a 900,000-character key and 1,000 invalid values throws SelectorError", () => {
   const expression = { key: "x".repeat(900_000), operator: "In", values: Array(1000).fill("-") };
   expect(() => labelSelectorMatcher({ matchExpressions: [expression] })).toThrow(SelectorError);
 });

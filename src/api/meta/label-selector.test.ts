@@ -70,7 +70,7 @@ describe("labelSelectorMatcher", () => {
       'values[0][a]: Invalid value: "_": a valid label must be an empty string',
     ],
     ["a bad key", { matchLabels: { "": "b" } }, 'key: Invalid value: "": name part must be non-empty; name part must'],
-  ])("refuses %s with Kubernetes' text", (_name, selector, message) => {
+  ])("rejects %s with the Kubernetes error message", (_name, selector, message) => {
     expect(() => labelSelectorMatcher(selector)).toThrow(SelectorError);
     expect(() => labelSelectorMatcher(selector)).toThrow(message);
   });
@@ -103,7 +103,7 @@ describe("parseLabelSelector", () => {
     ["size>9223372036854775806", { size: "9223372036854775807" }, true],
     ["size>1", { size: "9223372036854775808" }, false],
     ["a=b,size>1", { a: "b", size: "2" }, true],
-  ])("%s of %j is %s", (text, labels, expected) => {
+  ])("%s matches the labels %j: %s", (text, labels, expected) => {
     expect(labelSelectorMatcher(parseLabelSelector(text))(labels as Record<string, string>)).toBe(expected);
   });
 

@@ -27,14 +27,14 @@ describe("names", () => {
     ["Duel", [label]],
     ["", [label]],
     ["a\n", [label]],
-  ])("DNS label %j", (text, errors) => expect(isDns1123Label(text)).toEqual(errors));
+  ])("validates the DNS label %j", (text, errors) => expect(isDns1123Label(text)).toEqual(errors));
 
   it.each([
     ["example.com", []],
     ["a".repeat(254), ["must be no more than 253 characters"]],
     ["a..b", [subdomain]],
     ["under_score", [subdomain]],
-  ])("DNS subdomain %j", (text, errors) => expect(isDns1123Subdomain(text)).toEqual(errors));
+  ])("validates the DNS subdomain %j", (text, errors) => expect(isDns1123Subdomain(text)).toEqual(errors));
 
   it.each([
     ["MyName", []],
@@ -50,7 +50,7 @@ describe("names", () => {
         `a qualified name ${name.slice("name part ".length)} with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')`,
       ],
     ],
-  ])("qualified name %j", (text, errors) => expect(isQualifiedName(text)).toEqual(errors));
+  ])("validates the qualified name %j", (text, errors) => expect(isQualifiedName(text)).toEqual(errors));
 
   it.each([
     ["", []],

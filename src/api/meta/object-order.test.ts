@@ -14,6 +14,6 @@ test.each([
   ["90071992547409930001", "90071992547409930000", true],
   ["1", undefined, true],
   [undefined, "1", false],
-])("%s is later than %s: %s", (a, b, later) => {
+])("resource version %s is newer than %s: %s", (a, b, later) => {
   expect(isNewerVersion(at(a), at(b))).toBe(later);
 });

@@ -65,7 +65,7 @@ describe("quantities", () => {
     ["1e", "unable to parse quantity's suffix"],
     ["1e999999999999", "unable to parse quantity's suffix"],
     ["9".repeat(1000), "unable to parse numeric part of quantity"],
-  ])("%j is refused with Kubernetes' text", (text, message) => {
+  ])("%j is rejected with the Kubernetes error message", (text, message) => {
     expect(() => parseQuantity(text)).toThrow(new QuantityError(message));
   });
 

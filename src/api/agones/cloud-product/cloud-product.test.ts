@@ -98,7 +98,7 @@ describe("on Autopilot", () => {
   });
 });
 
-test.each(titled(evictions))("evictions: %s", (_name, { safe, annotation, label, gates, expected }) => {
+test.each(titled(evictions))("eviction.safe: %s", (_name, { safe, annotation, label, gates, expected }) => {
   const key = { annotation: "cluster-autoscaler.kubernetes.io/safe-to-evict", label: "agones.dev/safe-to-evict" };
   const metadata = {
     ...(annotation && { annotations: { [key.annotation]: annotation } }),
@@ -120,7 +120,7 @@ test.each(titled(evictions))("evictions: %s", (_name, { safe, annotation, label,
   expect(Object.keys(built.annotations ?? {}).includes(key.annotation)).toBe(expected.annotation !== undefined);
 });
 
-test.each(titled(placeholders))("placeholders: %s", (_name, { ports, placed }) => {
+test.each(titled(placeholders))("placeholderPorts %s", (_name, { ports, placed }) => {
   const server = manifest({ ports: ports as GameServerSpec["ports"] });
   const result = autopilot.placeholderPorts?.(server, { min: 7000, max: 8000 });
   if (!placed) return expect(result).toBe(server);
@@ -185,15 +185,35 @@ describe("cloud products", () => {
   const elsewhere = nodeOf("gk3-lookalike", "aws:///zone/i-1");
 
   test.each<[string, readonly Node[], readonly string[] | undefined, string]>([
-    ["on Google", [google], ["sasecret-redacter.config.common-webhooks.networking.gke.io"], "gke-autopilot"],
-    ["on Google", [google], ["x", "workload-defaulter.config.common-webhooks.networking.gke.io"], "gke-autopilot"],
-    ["on Google", [packed], ["x"], "generic"],
-    ["elsewhere", [elsewhere], ["sasecret-redacter.config.common-webhooks.networking.gke.io"], "generic"],
-    ["without nodes", [], ["sasecret-redacter.config.common-webhooks.networking.gke.io"], "generic"],
-    ["on Autopilot's nodes", [google, packed], undefined, "gke-autopilot"],
-    ["on Google's other nodes", [google], undefined, "generic"],
-    ["elsewhere", [elsewhere, nodeOf("gk3-bare")], undefined, "generic"],
-  ])("detects the product %s (case %#)", (_where, nodes, webhooks, product) => {
+    [
+      "for GCE nodes with the sasecret-redacter webhook",
+      [google],
+      ["sasecret-redacter.config.common-webhooks.networking.gke.io"],
+      "gke-autopilot",
+    ],
+    [
+      "for GCE nodes with the workload-defaulter webhook",
+      [google],
+      ["x", "workload-defaulter.config.common-webhooks.networking.gke.io"],
+      "gke-autopilot",
+    ],
+    ["for gk3- nodes without an Autopilot webhook", [packed], ["x"], "generic"],
+    [
+      "for AWS nodes, even with an Autopilot webhook",
+      [elsewhere],
+      ["sasecret-redacter.config.common-webhooks.networking.gke.io"],
+      "generic",
+    ],
+    [
+      "without nodes, even with an Autopilot webhook",
+      [],
+      ["sasecret-redacter.config.common-webhooks.networking.gke.io"],
+      "generic",
+    ],
+    ["for a gk3- node on GCE when the webhooks are unknown", [google, packed], undefined, "gke-autopilot"],
+    ["for other GCE nodes when the webhooks are unknown", [google], undefined, "generic"],
+    ["for gk3- nodes outside GCE when the webhooks are unknown", [elsewhere, nodeOf("gk3-bare")], undefined, "generic"],
+  ])("detects $3 %s", (_where, nodes, webhooks, product) => {
     expect(detectCloudProduct(nodes, webhooks)).toBe(product);
   });
 });

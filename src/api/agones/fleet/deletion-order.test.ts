@@ -49,7 +49,7 @@ describe("deletion order, Packed", () => {
   const packed = (priorities: readonly Priority[], ...servers: GameServer[]) =>
     names(deletionOrder("Packed", priorities, servers, counts));
 
-  test("servers on no known node go first", () => {
+  test("servers without a node or on an unknown node are deleted first", () => {
     expect(packed([], server("a", "calm"), server("b", "gone"), server("c", ""))).toEqual(["b", "c", "a"]);
   });
 
@@ -57,12 +57,12 @@ describe("deletion order, Packed", () => {
     expect(packed([], server("a", "busy"), server("b", "calm"))).toEqual(["b", "a"]);
   });
 
-  test("equal nodes are emptied one after the other, by name", () => {
+  test("nodes with equal server counts are emptied one at a time, in name order", () => {
     const servers = [server("a", "cool"), server("b", "calm"), server("c", "cool"), server("d", "calm")];
     expect(packed([], ...servers)).toEqual(["b", "d", "a", "c"]);
   });
 
-  test("on one node, those not Ready yet go before Ready ones, then priorities and the name decide", () => {
+  test("on one node, deletes servers that are not Ready first, then orders by priorities and name", () => {
     const servers = [
       server("a", "busy", "Ready", 1n),
       server("b", "busy", "Ready", 9n),
@@ -98,7 +98,7 @@ describe("deletion order, Distributed", () => {
 });
 
 test.each(["Packed", "Distributed"] as const)(
-  "%s: leaving nodes are emptied right after unscheduled servers",
+  "%s deletes unscheduled servers first, then servers on an avoided node",
   (strategy) => {
     const leaving = new Map([...counts, ["busy", { ready: 3, allocated: 4, avoided: true }]]);
     const servers = [

@@ -45,7 +45,7 @@ describe("history", () => {
     expect(revisionWith(revisions, template("b"))?.number).toBe(2);
   });
 
-  test("undo skips revisions that never worked", () => {
+  test("previousRevision is the stable revision during a canary, and the preceding revision otherwise", () => {
     expect(previousRevision(fleetWith(canary), revisions)?.name).toBe("a");
     expect(previousRevision(fleetWith({ revision: 3, stableRevision: 3 }), revisions)?.name).toBe("b");
   });
@@ -56,15 +56,25 @@ describe("requests", () => {
     fleetWith(now, requestPatch(fleetWith(seen), request).metadata ?? {});
 
   test.each<[string, RolloutRequest, RolloutStatus, boolean]>([
-    ["promote in the same step", "promote", canary, true],
-    ["promote after the step ended", "promote", { ...canary, canary: { step: 1 } }, false],
-    ["promote after an abort that the sender did not see", "promote-full", { ...canary, abort }, false],
-    ["promote of an earlier revision", "promote", { ...canary, revision: 4 }, false],
-    ["promote of another template with the same number", "promote", { ...canary, templateHash: "other" }, false],
-    ["abort of another template with the same number", "abort", { ...canary, templateHash: "other" }, false],
-    ["abort in a later step", "abort", { ...canary, canary: { step: 1 } }, true],
-    ["abort of an earlier revision", "abort", { ...canary, revision: 4 }, false],
-    ["abort after the rollout finished", "abort", { ...canary, stableRevision: 3 }, false],
+    ["promote applies in the step in which it was sent", "promote", canary, true],
+    ["promote is ignored once that step has ended", "promote", { ...canary, canary: { step: 1 } }, false],
+    ["promote-full is ignored after an abort that the sender did not see", "promote-full", { ...canary, abort }, false],
+    ["promote is ignored for an earlier revision", "promote", { ...canary, revision: 4 }, false],
+    [
+      "promote is ignored for another template with the same revision number",
+      "promote",
+      { ...canary, templateHash: "other" },
+      false,
+    ],
+    [
+      "abort is ignored for another template with the same revision number",
+      "abort",
+      { ...canary, templateHash: "other" },
+      false,
+    ],
+    ["abort still applies in a later step", "abort", { ...canary, canary: { step: 1 } }, true],
+    ["abort is ignored for an earlier revision", "abort", { ...canary, revision: 4 }, false],
+    ["abort is ignored once the rollout has finished", "abort", { ...canary, stableRevision: 3 }, false],
   ])("%s", (_, request, now, applies) => {
     expect(pendingRequest(sent(request, canary, now))).toBe(applies ? request : undefined);
   });

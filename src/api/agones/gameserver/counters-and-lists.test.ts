@@ -21,13 +21,18 @@ const players = ({ gameServer }: ActionOutcome) => gameServer.status?.lists?.pla
 
 describe("counter actions", () => {
   test.each([
-    ["+3", updateCount(server, "rooms", "Increment", 3n), 7n, 10n],
-    ["+7 stops at the capacity", updateCount(server, "rooms", "Increment", 7n), 10n, 10n],
-    ["+max stops at the capacity", updateCount(server, "rooms", "Increment", INT64_MAX), 10n, 10n],
-    ["−1", updateCount(server, "rooms", "Decrement", 1n), 3n, 10n],
-    ["−5 stops at zero", updateCount(server, "rooms", "Decrement", 5n), 0n, 10n],
+    ["Increment adds the amount", updateCount(server, "rooms", "Increment", 3n), 7n, 10n],
+    ["Increment stops at the capacity", updateCount(server, "rooms", "Increment", 7n), 10n, 10n],
+    [
+      "Increment by the largest int64 stops at the capacity",
+      updateCount(server, "rooms", "Increment", INT64_MAX),
+      10n,
+      10n,
+    ],
+    ["Decrement subtracts the amount", updateCount(server, "rooms", "Decrement", 1n), 3n, 10n],
+    ["Decrement stops at zero", updateCount(server, "rooms", "Decrement", 5n), 0n, 10n],
     ["a capacity below the count lowers the count", updateCounterCapacity(server, "rooms", 2n), 2n, 2n],
-    ["a higher capacity leaves the count", updateCounterCapacity(server, "rooms", INT64_MAX), 4n, INT64_MAX],
+    ["a higher capacity leaves the count unchanged", updateCounterCapacity(server, "rooms", INT64_MAX), 4n, INT64_MAX],
   ])("%s", (_, outcome, count, capacity) => {
     expect(outcome.error).toBeUndefined();
     expect(rooms(outcome)).toEqual({ count, capacity });

@@ -11,7 +11,7 @@ const statesOf = (predicate: (server: ReturnType<typeof stored>) => boolean) =>
 const deleting = { deletionTimestamp: "2030-01-01T00:00:00Z" };
 
 describe("predicates", () => {
-  test.each(titled(states))("'%s' is true in exactly the listed states", (_name, { predicate, states }) => {
+  test.each(titled(states))("%s is true in exactly the listed states", (_name, { predicate, states }) => {
     expect(statesOf(predicate).toSorted()).toEqual(states.toSorted());
   });
 

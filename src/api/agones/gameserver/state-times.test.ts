@@ -21,7 +21,7 @@ test("a first allocation stores only last-allocated", () => {
   expect([matchStart(fresh), matchStart(allocate(fresh, 1000))]).toEqual([undefined, 1000]);
 });
 
-test("backfills keep the start of the match, and the next match has its own", () => {
+test("matchStart is unchanged by backfill allocations, and resets when the server is allocated from Ready again", () => {
   const backfilled = allocate(allocate(allocate(fresh, 1000), 2000), 3000);
   expect(matchStart(backfilled)).toBe(1000);
   const reused = allocate(change(backfilled, "Ready"), 9000);

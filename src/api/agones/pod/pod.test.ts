@@ -33,7 +33,7 @@ test("a minimal template produces a Pod with no extra fields", () => {
   );
 });
 
-test("the installation or the template can keep the game's output out of the Pod's status", () => {
+test("leaves terminationMessagePolicy unset when recordOutput is false, and keeps the template's own value", () => {
   const options = { gates: featureGates(), version: "1", sidecar };
   const policyOf = ({ spec }: ReturnType<typeof buildPod>) => spec.containers[0]?.terminationMessagePolicy;
   const server = stored();
@@ -64,7 +64,7 @@ describe("with the node SDK server", () => {
   const installed = { ...options, nodeSdkHost: () => "10.96.0.7" };
   const optedIn = stored({}, { name: "duel", annotations: { "stadion.dev/sdk-server": "node" } });
 
-  test("a Pod has the server's address, and no sidecar, token, volume or probe", () => {
+  test("a Pod gets the SDK server's address in its environment, and no sidecar, token, volume or probe", () => {
     const { metadata, spec } = buildPod(optedIn, installed);
     expect(metadata.labels).toMatchObject({ "stadion.dev/sdk-server": "node" });
     expect(spec).toMatchObject({ automountServiceAccountToken: false, restartPolicy: "Never" });
@@ -79,7 +79,7 @@ describe("with the node SDK server", () => {
     ]);
   });
 
-  test("the sidecar stays unless the server is both installed and requested", () => {
+  test("a Pod keeps its sidecar unless the node SDK server is installed and the GameServer opts in", () => {
     expect(buildPod(stored(), installed)).toEqual(buildPod(stored(), options));
     expect(buildPod(optedIn, options).spec.initContainers).toHaveLength(1);
   });

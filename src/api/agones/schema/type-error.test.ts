@@ -27,7 +27,7 @@ describe("accepts values that match the schema's types", () => {
     { share: 5, at: "2030-01-01T00:00:00.123+02:00", items: [{ port: 1 }, {}], labels: { a: "" } },
     { on: null, at: null, items: null, labels: null, small: null },
     { future: { anything: [1] }, free: [{}] },
-  ])("%#", (members) => {
+  ])("case %#", (members) => {
     expect(errorFor(members)).toBeUndefined();
   });
 });
@@ -49,7 +49,7 @@ describe("reports a type error with its path", () => {
     [{ name: "a", items: [null] }, "items[0]: expected object, found null"],
     [{ name: "a", labels: { b: null } }, "labels[b]: expected string, found null"],
     [{ name: "a", labels: { b: 2n ** 60n } }, "labels[b]: expected string, found 1152921504606846976"],
-  ])("%#", (value, expected) => {
+  ])("case %#", (value, expected) => {
     expect(typeError(schema, value)).toBe(expected);
   });
 

@@ -56,12 +56,12 @@ export const texts: readonly TextCase[] = [
     gates: { Example: true },
   },
   ...["1", "t", "T", "TRUE", "true", "True"].map((value) => ({
-    name: `${value} is on`,
+    name: `parses ${value} as enabled`,
     text: `Example=${value}`,
     gates: { Example: true },
   })),
   ...["0", "f", "F", "FALSE", "false", "False"].map((value) => ({
-    name: `${value} is off`,
+    name: `parses ${value} as disabled`,
     text: `PortRanges=${value}`,
     gates: { PortRanges: false },
   })),

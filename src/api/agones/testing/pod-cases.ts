@@ -201,7 +201,7 @@ const placing: readonly PodCase[] = [
 ];
 
 const eviction = (safe: "Always" | "OnUpgrade" | "Never", annotation: string, label: string): PodCase => ({
-  name: `eviction ${safe}`,
+  name: `eviction.safe ${safe} sets the safe-to-evict annotation to ${annotation} and the label to ${label}`,
   spec: { eviction: { safe } },
   expectedFields: {
     "metadata.annotations": { ...baseAnnotations, [SAFE_ANNOTATION]: annotation },
@@ -255,7 +255,7 @@ const contents: readonly PodCase[] = [
     },
   },
   {
-    name: "no probe while health is disabled",
+    name: "adds no liveness probe when health checking is disabled",
     spec: { health: { disabled: true } },
     expectedFields: { "spec.containers.0.livenessProbe": undefined },
   },

@@ -32,7 +32,7 @@ export const sdkServers: readonly PodCase[] = [
     expectedFields: { [`${SDK}.securityContext`]: { runAsGroup: 3000 } },
   },
   {
-    name: "a list limit other than the default is passed on",
+    name: "gets MAX_LIST_ITEMS when maxListItems is not the default",
     sidecar: { maxListItems: 5000 },
     expectedFields: { [`${SDK}.env.5`]: { name: "MAX_LIST_ITEMS", value: "5000" } },
   },

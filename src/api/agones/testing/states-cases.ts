@@ -20,13 +20,13 @@ interface StatesCase extends ContractCase {
 const beforePod = ["PortAllocation", "Creating", "Starting"] as const;
 
 export const states: readonly StatesCase[] = [
-  { name: "before Ready", predicate: isBeforeReady, states: [...beforePod, "Scheduled", "RequestReady"] },
-  { name: "before its Pod", predicate: isBeforePod, states: beforePod },
-  { name: "active", predicate: isActive, states: ["Ready", "Reserved", "Allocated"] },
-  { name: "terminal", predicate: isTerminal, states: ["Shutdown", "Error", "Unhealthy"] },
-  { name: "being deleted", predicate: isBeingDeleted, states: ["Shutdown"] },
+  { name: "isBeforeReady", predicate: isBeforeReady, states: [...beforePod, "Scheduled", "RequestReady"] },
+  { name: "isBeforePod", predicate: isBeforePod, states: beforePod },
+  { name: "isActive", predicate: isActive, states: ["Ready", "Reserved", "Allocated"] },
+  { name: "isTerminal", predicate: isTerminal, states: ["Shutdown", "Error", "Unhealthy"] },
+  { name: "isBeingDeleted", predicate: isBeingDeleted, states: ["Shutdown"] },
   {
-    name: "not deletable",
+    name: "!isDeletable",
     predicate: (server) => !isDeletable(server),
     states: ["Reserved", "Allocated"],
   },

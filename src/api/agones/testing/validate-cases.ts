@@ -44,19 +44,19 @@ const gates: readonly ValidationCase[] = [
   row("a name of 64 bytes", manifest({}, { name: "n".repeat(64) }), [`TooLong metadata.name: ${NAME_TOO_LONG}`]),
   row("a name of 63 bytes", manifest({}, { name: "n".repeat(63) })),
   row("a generateName of 64 bytes", manifest({}, { name: undefined, generateName: "n".repeat(64) })),
-  row("players without their gate", manifest({ players: { initialCapacity: 1n } }), [
+  row("players when PlayerTracking is off", manifest({ players: { initialCapacity: 1n } }), [
     `Forbidden spec.players: ${gateError("PlayerTracking")}`,
   ]),
-  row("players with their gate", manifest({ players: {} }), [], { PlayerTracking: true }),
+  row("players when PlayerTracking is on", manifest({ players: {} }), [], { PlayerTracking: true }),
   row(
-    "counters and lists without their gate, even empty ones",
+    "even empty counters and lists when CountsAndLists is off",
     manifest({ counters: {}, lists: {} }),
     [`Forbidden spec.counters: ${gateError("CountsAndLists")}`, `Forbidden spec.lists: ${gateError("CountsAndLists")}`],
     off,
   ),
-  row("null counters and lists without their gate", manifest({ counters: null, lists: null }), [], off),
+  row("null counters and lists when CountsAndLists is off", manifest({ counters: null, lists: null }), [], off),
   row(
-    "the policy None without its gate",
+    "the port policy None when PortPolicyNone is off",
     ports({ portPolicy: "None", containerPort: 7 }, { portPolicy: "None" }),
     [
       `Forbidden spec.ports[0].portPolicy: ${gateError("PortPolicyNone", " to None")}`,
@@ -94,7 +94,9 @@ const portCases: readonly ValidationCase[] = [
     ]),
     row(`a ${portPolicy} port`, ports({ portPolicy, containerPort: 7 })),
   ]),
-  row("an empty port, which defaults to Dynamic", ports({}), [`Required spec.ports[0].containerPort: ${NEEDS_PORT}`]),
+  row("an empty port, which defaults to Dynamic and so needs a container port", ports({}), [
+    `Required spec.ports[0].containerPort: ${NEEDS_PORT}`,
+  ]),
   row("a None port without port numbers", ports({ portPolicy: "None" })),
   row("a Passthrough port with a container port", ports({ portPolicy: "Passthrough", containerPort: 7 }), [
     `Required spec.ports[0].containerPort: ${NO_PORT}`,
@@ -118,7 +120,7 @@ const portCases: readonly ValidationCase[] = [
   ]),
   row("a port of a sidecar", withSidecars({ containerPort: 7, container: "query" })),
   row(
-    "a port's container, which is not checked while spec.container is missing",
+    "a missing spec.container, without also reporting a port's unknown container",
     manifest({ template: two, ports: [{ containerPort: 7, container: "nope" }] }),
     [
       `Required spec.container: ${CONTAINER_REQUIRED}`,
@@ -206,7 +208,7 @@ const development: readonly ValidationCase[] = [
     "a development server with an unknown container and no container port",
     dev({ ports: [fixed], container: "nobody" }, "::1"),
   ),
-  row("an empty dev-address, which does not make a development server", dev({ template: two }, ""), [
+  row("a missing spec.container when dev-address is empty, as for any other server", dev({ template: two }, ""), [
     `Required spec.container: ${CONTAINER_REQUIRED}`,
     'Invalid spec.container: Invalid value: "": Could not find a container named ',
   ]),
@@ -236,7 +238,7 @@ const development: readonly ValidationCase[] = [
 const combinedCases: readonly ValidationCase[] = [
   row("one container and nothing else", manifest()),
   row(
-    "several errors at once",
+    "a server with several errors and reports them all",
     manifest(
       { ports: [{ portPolicy: "Static" }, { portPolicy: "Passthrough", hostPort: 4 }] },
       { name: "n".repeat(64) },

@@ -164,7 +164,7 @@ export const responses: readonly ResponseCase[] = [
     expectedFields: { "status.gameServerName": "duel-1", "status.counters": undefined, "status.lists": undefined },
   },
   ...(["UnAllocated", "Contention"] as const).map((state) => ({
-    name: `${state} names no server`,
+    name: `has no server name when the state is ${state}`,
     state,
     expectedFields: { "metadata.name": undefined, status: { state, gameServerName: "", source: "" } },
   })),

@@ -159,7 +159,10 @@ export const accepted: readonly ValidationCase[] = [
   row("an unknown action, which fails only when applied", { counters: { rooms: { action: "Double", amount: 1n } } }),
   row("a list capacity above 1000, which fails only when applied", { lists: { roster: { capacity: 6000n } } }),
   row("a maximum of 0 below a minimum", selector({ counters: { k: { minCount: 5n, minAvailable: 5n } } })),
-  row("a selector for players without their gate", selector({ players: { minAvailable: -1n } })),
+  row(
+    "an invalid players selector, which is not checked when PlayerAllocationFilter is off",
+    selector({ players: { minAvailable: -1n } }),
+  ),
   {
     ...row("an empty policy selector", { multiClusterSetting: { enabled: true, policySelector: {} } }),
   },

@@ -29,12 +29,12 @@ export const urls: readonly UrlCase[] = [
     url: "https://oracle.tools.svc:8000",
   },
   {
-    name: "a CA bundle makes it https",
+    name: "a service with a CA bundle uses HTTPS",
     configuration: { service: { ...service, port: 8443, path: "/size" }, caBundle: CA_BUNDLE },
     url: "https://oracle.tools.svc:8443/size",
   },
   {
-    name: "a CA bundle leaves a URL's scheme alone",
+    name: "a CA bundle does not change a URL's scheme",
     configuration: { url: "http://a", caBundle: CA_BUNDLE },
     url: "http://a",
   },

@@ -75,9 +75,9 @@ const capacities: readonly ValidationCase[] = (["Counter", "List"] as const).fla
   });
   return [
     row(`a ${member} policy`, policy({ minCapacity: 5n }), []),
-    row(`a ${member} policy of a huge capacity`, policy({ maxCapacity: 2n ** 63n - 1n }), []),
+    row(`a ${member} policy with the largest int64 as maxCapacity`, policy({ maxCapacity: 2n ** 63n - 1n }), []),
     row(
-      `a ${member} policy without the gate`,
+      `a ${member} policy when CountsAndLists is off`,
       policy({ bufferSize: 0 }),
       [`Forbidden ${path}: Forbidden: feature CountsAndLists must be enabled`],
       { gates: { CountsAndLists: false } },
@@ -97,8 +97,12 @@ const capacities: readonly ValidationCase[] = (["Counter", "List"] as const).fla
     row(`a ${member} policy's minimum below its buffer`, policy({ minCapacity: 4n }), [
       `Invalid ${path}.minCapacity: Invalid value: 4: minCapacity should be bigger than or equal to bufferSize`,
     ]),
-    row(`a ${member} policy's percentage`, policy({ bufferSize: "25%", minCapacity: 1n }), []),
-    row(`a ${member} policy's percentage without a minimum`, policy({ bufferSize: "100%" }), [
+    row(
+      `a ${member} policy with a percentage bufferSize and a minCapacity`,
+      policy({ bufferSize: "25%", minCapacity: 1n }),
+      [],
+    ),
+    row(`a ${member} policy with a bufferSize of 100% and no minCapacity`, policy({ bufferSize: "100%" }), [
       `Invalid ${path}.bufferSize: Invalid value: "100%": bufferSize should be between 1% and 99%`,
       `Invalid ${path}.minCapacity: Invalid value: "100%":  when bufferSize in percentage format is used, minCapacity should be more than 0`,
     ]),
@@ -159,7 +163,7 @@ const schedules: readonly ValidationCase[] = [
     { gates: { ScheduledAutoscaler: false } },
   ),
   row(
-    "a schedule without the gate",
+    "a schedule when ScheduledAutoscaler is off",
     period({ startCron: "nonsense" }),
     [`Forbidden ${schedulePath}: Forbidden: feature ScheduledAutoscaler must be enabled`],
     { gates: { ScheduledAutoscaler: false } },
@@ -225,7 +229,7 @@ const missing = (position: number) => `Required ${chainPath}[${position}]: Requi
 const chains: readonly ValidationCase[] = [
   row("a chain", chain(entry("a"), entry("b"), entry("")), []),
   row(
-    "a chain without the gate",
+    "a chain when ScheduledAutoscaler is off",
     chain(entry("a"), entry("a")),
     [`Forbidden ${chainPath}: Forbidden: feature ScheduledAutoscaler must be enabled`],
     { gates: { ScheduledAutoscaler: false } },
@@ -263,7 +267,7 @@ const modules: readonly ValidationCase[] = [
   row("a Wasm policy without wasm, before checking the gate", wasm(null), [
     `Required ${wasmPath}: Required value: wasm policy config params are missing`,
   ]),
-  row("a module without the gate", wasm({ from: {} }), [
+  row("a module when WasmAutoscaler is off", wasm({ from: {} }), [
     `Forbidden ${wasmPath}: Forbidden: feature WasmAutoscaler must be enabled`,
   ]),
   row(

@@ -292,7 +292,7 @@ const replicatedColumns = [
   "Age date .metadata.creationTimestamp",
 ];
 const columnsOf = (kind: StoredKind, columns: readonly string[]): ColumnsCase => ({
-  name: `columns of ${kind}`,
+  name: `${kind} has the expected printer columns`,
   kind,
   columns,
 });

@@ -18,15 +18,15 @@ describe("applyJsonPatch", () => {
     ["adds a member", { a: 1 }, [{ op: "add", path: "/b", value: [] }], { a: 1, b: [] }],
     ["adds before an item", [1, 3], [{ op: "add", path: "/1", value: 2 }], [1, 2, 3]],
     ["appends with -", [1], [{ op: "add", path: "/-", value: 2 }], [1, 2]],
-    ["adds over a member", { a: 1 }, [{ op: "add", path: "/a", value: null }], { a: null }],
-    ["replaces a member that is absent", { a: 1 }, [{ op: "replace", path: "/b", value: 2 }], { a: 1, b: 2 }],
+    ["add overwrites an existing member", { a: 1 }, [{ op: "add", path: "/a", value: null }], { a: null }],
+    ["replace creates an absent object member", { a: 1 }, [{ op: "replace", path: "/b", value: 2 }], { a: 1, b: 2 }],
     ["replaces the document", { a: 1 }, [{ op: "replace", path: "", value: "x" }], "x"],
     ["unescapes ~1 before ~0", { "a/b~1": 1 }, [{ op: "replace", path: "/a~1b~01", value: 2 }], { "a/b~1": 2 }],
-    ["reads the empty key", { "": 1 }, [{ op: "remove", path: "/" }], {}],
+    ["resolves the path / to the empty key", { "": 1 }, [{ op: "remove", path: "/" }], {}],
     ["moves within an array", [1, 2, 3], [{ op: "move", from: "/0", path: "/2" }], [2, 3, 1]],
-    ["moves onto itself", { a: 1 }, [{ op: "move", from: "/a", path: "/a" }], { a: 1 }],
-    ["copies a branch", { a: { b: 1 } }, [{ op: "copy", from: "/a", path: "/c" }], { a: { b: 1 }, c: { b: 1 } }],
-    ["tests a bigint against a number", { a: 5n }, [{ op: "test", path: "/a", value: 5 }], { a: 5n }],
+    ["a move to the same path changes nothing", { a: 1 }, [{ op: "move", from: "/a", path: "/a" }], { a: 1 }],
+    ["copies a subtree", { a: { b: 1 } }, [{ op: "copy", from: "/a", path: "/c" }], { a: { b: 1 }, c: { b: 1 } }],
+    ["test treats a bigint and the same number as equal", { a: 5n }, [{ op: "test", path: "/a", value: 5 }], { a: 5n }],
   ];
   it.each(rows)("%s", (_name, document, operations, expected) => {
     expect(applyJsonPatch(document, operations)).toStrictEqual(expected);
@@ -129,7 +129,7 @@ describe("diffJson", () => {
     ]);
   });
 
-  it("touches one item of a long array, and replaces a short one", () => {
+  it("adds or removes a single item of a long array, and replaces a short array whose items all differ", () => {
     const names = Array.from({ length: 50 }, (_, position) => `player-${position}`);
     expect(diffJson(names, names.toSpliced(20, 1))).toEqual([{ op: "remove", path: "/20" }]);
     expect(diffJson(names, names.toSpliced(20, 0, "new"))).toEqual([{ op: "add", path: "/20", value: "new" }]);

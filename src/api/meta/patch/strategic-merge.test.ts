@@ -106,19 +106,19 @@ describe("applyStrategicMergePatch", () => {
       inSpec({ containers: [{ name: "a", env: [{ name: "Y", value: "2" }] }] }),
     ],
     [
-      "replaces a list as a whole",
+      "replaces a list with $patch: replace",
       inSpec({ containers: [{ name: "a" }, { name: "b" }] }),
       inSpec({ containers: [{ name: "c", image: "c" }, { $patch: "replace" }] }),
       inSpec({ containers: [{ name: "c", image: "c" }] }),
     ],
     [
-      "replaces an object as a whole",
+      "replaces an object with $patch: replace",
       { metadata: { labels: { a: "1" } } },
       { metadata: { labels: { $patch: "replace", b: "2" } } },
       { metadata: { labels: { b: "2" } } },
     ],
     [
-      "empties an object",
+      "empties an object with $patch: delete",
       { metadata: { labels: { a: "1" } } },
       { metadata: { labels: { $patch: "delete" } } },
       { metadata: { labels: {} } },
@@ -193,7 +193,7 @@ describe("applyStrategicMergePatch", () => {
       },
     ],
     [
-      "compares merge keys by value",
+      "matches a bigint merge key with the same number",
       inSpec({ containers: [{ name: "a", ports: [{ containerPort: 80, name: "x" }] }] }),
       inSpec({ containers: [{ name: "a", ports: [{ containerPort: 80n, name: "y" }] }] }),
       inSpec({ containers: [{ name: "a", ports: [{ containerPort: 80n, name: "y" }] }] }),
@@ -247,7 +247,7 @@ describe("applyStrategicMergePatch", () => {
       "does not contain declared merge key: name",
     ],
     [
-      "a set member that $retainKeys does not name",
+      "a patched member that $retainKeys does not list",
       inSpec({ strategy: { $retainKeys: ["type"], x: 1 } }),
       "invalid patch format of retainKeys",
     ],

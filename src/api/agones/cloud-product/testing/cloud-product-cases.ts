@@ -16,12 +16,12 @@ const port = (port: GameServerPort): Partial<GameServerSpec> => ({ ports: [{ con
 export const rules: readonly RuleCase[] = [
   { name: "accepts the defaults", spec: port({}), errors: [] },
   {
-    name: "scheduling must be Packed",
+    name: "rejects Distributed scheduling",
     spec: { scheduling: "Distributed" },
     errors: ['scheduling: Invalid value: "Distributed": scheduling strategy must be Packed on GKE Autopilot'],
   },
   {
-    name: "Static ports are refused",
+    name: "rejects a Static port",
     spec: port({ portPolicy: "Static" }),
     errors: [
       'ports[0].portPolicy: Invalid value: "Static": portPolicy must be Dynamic, Passthrough, or None on GKE Autopilot',
@@ -66,9 +66,21 @@ interface EvictionCase extends ContractCase {
 }
 
 export const evictions: readonly EvictionCase[] = [
-  { name: "Always", safe: "Always", expected: { annotation: "true", label: "true" } },
-  { name: "OnUpgrade", safe: "OnUpgrade", expected: { annotation: "false", label: "true" } },
-  { name: "Never", safe: "Never", expected: { annotation: "false", label: "false" } },
+  {
+    name: "Always sets the annotation and the label to true",
+    safe: "Always",
+    expected: { annotation: "true", label: "true" },
+  },
+  {
+    name: "OnUpgrade sets the annotation to false and the label to true",
+    safe: "OnUpgrade",
+    expected: { annotation: "false", label: "true" },
+  },
+  {
+    name: "Never sets the annotation and the label to false",
+    safe: "Never",
+    expected: { annotation: "false", label: "false" },
+  },
   {
     name: "keeps the template's annotation and label",
     safe: "Never",
