@@ -55,7 +55,7 @@ test("get requests the object's path and decodes the response", async () => {
   expect(requests).toMatchObject([{ method: "GET", path: "/apis/example.dev/v1/namespaces/ns/things/a" }]);
 });
 
-test("list passes its options, keeps the version, and gives every item its kind", async () => {
+test("list sends its options, returns the resource version, and sets apiVersion and kind on each item", async () => {
   const item = { metadata: { name: "a" }, spec: { size: 1 } };
   const response = {
     apiVersion: "example.dev/v1",
@@ -91,7 +91,7 @@ test.each([
   ["json", { type: "json", operations: [] }, "application/json-patch+json", []],
   ["merge", { type: "merge", patch: { a: 1 } }, "application/merge-patch+json", { a: 1 }],
   ["strategic", { type: "strategic", patch: { a: 1 } }, "application/strategic-merge-patch+json", { a: 1 }],
-] as const)("a %s patch has its content type", async (_name, patch, contentType, body) => {
+] as const)("a %s patch is sent with the matching content type", async (_name, patch, contentType, body) => {
   const { requests, client } = scripted([json(thing("a"))]);
   await client.patch(things, "ns", "a", patch, "status");
   expect(requests).toEqual([

@@ -9,7 +9,7 @@ test.each([
   ["Missing RBAC permission", statusError("Forbidden", "cannot list nodes")],
   ["rejected the credentials", statusError("Unauthorized", "Unauthorized")],
   ["unreachable", new TransportError("connect ECONNREFUSED")],
-])("start-up logs %j and recovers", async (cause, error) => {
+])("retryApiCall logs a warning containing %j and retries", async (cause, error) => {
   const [clock, warn] = [new FakeClock(), vi.fn()];
   const call = vi.fn().mockRejectedValueOnce(error).mockResolvedValue("done");
   const result = retryApiCall(call, { clock, log: { ...silentLogger, warn }, signal: new AbortController().signal });
@@ -19,9 +19,9 @@ test.each([
 });
 
 test.each([
-  ["for other errors", notFound("", "nodes", "a"), new AbortController().signal],
-  ["when the program stops", new TransportError("refused"), AbortSignal.abort()],
-])("start-up gives up %s", async (_name, error, signal) => {
+  ["for a NotFound error", notFound("", "nodes", "a"), new AbortController().signal],
+  ["when its signal is aborted", new TransportError("refused"), AbortSignal.abort()],
+])("retryApiCall rethrows without retrying %s", async (_name, error, signal) => {
   const options = { clock: new FakeClock(), log: silentLogger, signal };
   await expect(retryApiCall(() => Promise.reject(error), options)).rejects.toBe(error);
 });

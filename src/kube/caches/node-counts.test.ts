@@ -45,7 +45,7 @@ describe("NodeCounts", () => {
     expect(view.counts.has("n1")).toBe(false);
   });
 
-  test("a node that returns counts its remaining servers once a new server appears on it", () => {
+  test("a deleted node is counted again, with its remaining servers, once a new server is added to it", () => {
     const view = new NodeCounts();
     view.add(server("a", "n1", "Ready"));
     view.add(server("b", "n1", "Ready"));
@@ -56,7 +56,7 @@ describe("NodeCounts", () => {
     expect(view.counts.get("n1")).toMatchObject({ ready: 2, allocated: 0 });
   });
 
-  test("an earlier version changes nothing", () => {
+  test("an update with an older resource version is ignored", () => {
     const view = new NodeCounts();
     view.add(server("a", "n1", "Allocated", "10"));
     view.update(server("a", "n1", "Ready", "9"));
@@ -85,19 +85,19 @@ describe("NodeCounts", () => {
     fc.assert(
       fc.property(fc.array(event), (events) => {
         const view = new NodeCounts();
-        const world = new Map<string, GameServer>();
+        const existing = new Map<string, GameServer>();
         for (const { uid, node, state, gone } of events) {
           const gameServer = server(uid, node, state);
           if (gone) {
-            world.delete(uid);
+            existing.delete(uid);
             view.delete(gameServer);
           } else {
-            world.set(uid, gameServer);
+            existing.set(uid, gameServer);
             view.update(gameServer);
           }
         }
         for (const node of ["n1", "n2"]) {
-          const on = [...world.values()].filter(({ status }) => status?.nodeName === node);
+          const on = [...existing.values()].filter(({ status }) => status?.nodeName === node);
           const count = (state: string) => on.filter(({ status }) => status?.state === state).length;
           expect(view.counts.get(node) ?? { ready: 0, allocated: 0 }).toMatchObject({
             ready: count("Ready"),

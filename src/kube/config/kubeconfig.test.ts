@@ -83,24 +83,24 @@ describe("a kubeconfig", () => {
   });
 
   test.each([
-    ["is no YAML", "a: [", /cannot be read/],
+    ["is not valid YAML", "a: [", /cannot be read/],
     ["does not contain an object", "- 1", /does not contain an object/],
     ["names a context it does not have", { ...config(), "current-context": "nowhere" }, /context "nowhere" not found/],
     ["has no current context", { ...config(), "current-context": "" }, /current-context is missing/],
     ["names a cluster it does not have", config({}, {}, { cluster: "x" }), /cluster "x" not found/],
     ["has no server", config({ server: "" }), /server is missing/],
-    ["has a server that is no URL", config({ server: "near:6443" }), /not an http or https URL/],
+    ["has a server that is not an HTTP URL", config({ server: "near:6443" }), /not an http or https URL/],
     [
-      "needs a program for credentials",
+      "uses an exec credential plugin",
       config({}, { exec: { command: "aws" } }),
       /exec credential plugins are not supported/,
     ],
-    ["needs a proxy", config({ "proxy-url": "http://x" }), /proxy-url of a cluster is not supported/],
-    ["impersonates", config({}, { as: "bob" }), /as of a user is not supported/],
+    ["sets proxy-url", config({ "proxy-url": "http://x" }), /proxy-url of a cluster is not supported/],
+    ["impersonates another user", config({}, { as: "bob" }), /as of a user is not supported/],
     ["has a certificate without its key", config({}, { "client-certificate-data": "QQ==" }), /must be set together/],
-    ["names a file that is not there", config({ "certificate-authority": "/no/ca" }), /\/no\/ca cannot be read/],
+    ["refers to a missing file", config({ "certificate-authority": "/no/ca" }), /\/no\/ca cannot be read/],
     ["has a token that is a number", config({}, { token: 5 }), /token must be a string/],
-  ])("that %s is an error that names the file", async (_what, content, message) => {
+  ])("that %s is rejected with an AccessError that names the file", async (_what, content, message) => {
     const file = written(content);
     const error = await kubeconfigAccess(file, { clock }).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(AccessError);
@@ -147,7 +147,7 @@ describe("several kubeconfigs", () => {
     await expect(access(good, folder())).rejects.toThrow(/cannot be read: EISDIR/);
   });
 
-  test("are all named in an error, unless it belongs to one file", async () => {
+  test("are all named in an error message, unless a single file caused the error", async () => {
     const [a, b] = [written({}), written({ "current-context": "x" })];
     await expect(access(a, b)).rejects.toThrow(`kubeconfig ${a}${delimiter}${b}: context "x" not found`);
     const broken = written({ "current-context": "x", contexts: [{ name: "x", context: {} }] });

@@ -53,7 +53,7 @@ test("requeues a key after requeueAfterMs", async () => {
   expect(reconcile).toHaveBeenCalledTimes(2);
 });
 
-test("a failure is logged once and tried again after the limiter's delay; a success resets the delay", async () => {
+test("logs each failure and retries after the limiter's delay, which a success resets", async () => {
   const failures = new Array<Error>(6).fill(new Error("down"));
   const reconcile = scripted([...failures, undefined, new Error("down")]);
   const { clock, controller, log, run } = start(reconcile);
@@ -83,7 +83,7 @@ test("reconciles an enqueued key at once, even during its backoff", async () => 
 
 test.each([
   ["a conflict", conflict("agones.dev", "gameservers", "a", "stale")],
-  ["an expected wait", new ExpectedRetry("pod not there yet")],
+  ["an ExpectedRetry", new ExpectedRetry("pod not there yet")],
 ] as const)("%s is tried again without an error in the log", async (_name, error) => {
   const reconcile = scripted([error]);
   const { clock, controller, log, run } = start(reconcile);

@@ -128,7 +128,7 @@ test("delays Normal events to merge duplicates, and writes Warnings at once", as
   expect(writes).toHaveBeenCalledTimes(2);
 });
 
-test("an object that floods gets 25 events, then one every five minutes; others are not held back", async () => {
+test("limits an object to a burst of 25 events, then one every five minutes, without limiting other objects", async () => {
   const { clock, recorder, events, run } = start();
   run();
   for (let number = 0; number < 40; number++) recorder.event(server, "Warning", "Flood", String(number));
@@ -178,7 +178,7 @@ test("retries while the API server is unreachable, and eventually gives up", asy
   expect(log.warn).toHaveBeenCalledOnce();
 });
 
-test("drops what the API server refuses, with a warning", async () => {
+test("drops an event that is rejected as Forbidden, and logs a warning", async () => {
   const { clock, recorder, fail, log, writes, run } = start();
   run();
   fail.push(statusError("Forbidden", "namespace is being terminated"));
@@ -216,7 +216,7 @@ test("flushes pending events at shutdown, without retries", async () => {
   expect(two.events()).toHaveLength(0);
 });
 
-test("postponed Normal events are written when urgent requests pause, or after 30 seconds", async () => {
+test("postponed Normal events are written when calls to postpone stop, or after 30 seconds", async () => {
   const { clock, recorder, events, run } = start();
   run();
   const busyFor = async (ms: number) => {
@@ -240,7 +240,7 @@ const numbered = (object: KubeObject, number: number): KubeObject => ({
   metadata: { ...object.metadata, uid: String(number) },
 });
 
-test("an object's Warning is written after a flood of Normal events and of other Warnings", async () => {
+test("a Warning with a new reason is still written after a flood of other events for the same object", async () => {
   const { clock, recorder, events, run } = start();
   run();
   for (let number = 0; number < 40; number++) {
@@ -317,7 +317,7 @@ test("a Warning is retried even if thousands of events were recorded during its 
   expect(events()).toMatchObject([{ reason: "Unhealthy" }]);
 });
 
-test("a flood of one Normal reason does not hide another", async () => {
+test("a Normal event with a new reason is still written after a flood of Normal events for the same object", async () => {
   const { clock, recorder, events, run } = start();
   run();
   for (let number = 0; number < 40; number++) recorder.event(node, "Normal", "ScalingGameServerSet", String(number));

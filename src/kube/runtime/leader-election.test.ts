@@ -71,7 +71,7 @@ function candidate(server: LeaseServer, clock: FakeClock, identity: string) {
   return { state, abort, running, fence, mayWrite: () => fence.guard(async () => true).catch(() => false) };
 }
 
-test("the first candidate leads at once and writes the lease as Kubernetes does", async () => {
+test("the first candidate leads at once, creates the Lease and renews it", async () => {
   const [server, clock] = [new LeaseServer(), new FakeClock()];
   const one = candidate(server, clock, "one");
   await clock.advance(0);
@@ -118,7 +118,7 @@ test("a leader that stops releases the lease, and the next one acquires it befor
   expect(server.lease?.spec).toMatchObject({ holderIdentity: "two", leaseTransitions: 1 });
 });
 
-test("a dead leader's lease is taken after its duration, however wrong its clock was", async () => {
+test("a lease that is not renewed is acquired after its duration, even if its renewTime is in the future", async () => {
   const [server, clock] = [new LeaseServer(), new FakeClock()];
   const spec = { holderIdentity: "dead", leaseDurationSeconds: 15, renewTime: "2099-01-01T00:00:00.000000Z" };
   await server.client.create({} as never, { apiVersion: "v1", kind: "Lease", metadata: {}, spec } as never);
@@ -148,7 +148,7 @@ test.each(["fails", "hangs"] as const)(
   },
 );
 
-test("a failure shorter than the deadline changes nothing", async () => {
+test("a leader keeps leading through an API outage shorter than the renew deadline", async () => {
   const [server, clock] = [new LeaseServer(), new FakeClock()];
   const one = candidate(server, clock, "one");
   await clock.advance(0);

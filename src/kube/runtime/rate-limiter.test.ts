@@ -11,14 +11,14 @@ import {
 const delays = (limiter: RateLimiter, count: number) => Array.from({ length: count }, () => limiter.delayOf("k"));
 
 test.each([
-  ["GS fast", gameServerLimiter(), [20, 20, 20, 20, 20, 500, 500]],
-  ["Fast(3s)", fastLimiter(), [200, 200, 200, 200, 200, 3000, 3000]],
+  ["game server", gameServerLimiter(), [20, 20, 20, 20, 20, 500, 500]],
+  ["fast", fastLimiter(), [200, 200, 200, 200, 200, 3000, 3000]],
   ["exponential", exponentialLimiter(), [5, 10, 20, 40, 80, 160, 320]],
 ] as const)("the %s limiter returns its delays in sequence", (_name, limiter, wanted) => {
   expect(delays(limiter, 7)).toEqual(wanted);
 });
 
-test("the exponential delay ends at 1,000 s", () => {
+test("the exponential delay is capped at 1,000 s", () => {
   expect(delays(exponentialLimiter(), 2000).at(-1)).toBe(1_000_000);
 });
 
@@ -32,7 +32,7 @@ test("forget resets the failure count of that key only", () => {
   expect(limiter.delayOf("k")).toBe(20);
 });
 
-test("the default limiter lets 100 failures through, then 10 a second", async () => {
+test("the default limiter allows a burst of 100 retries at the base delay, then 10 per second", async () => {
   const clock = new FakeClock();
   const limiter = defaultLimiter(clock);
   const waits = Array.from({ length: 103 }, (_, key) => limiter.delayOf(String(key)));

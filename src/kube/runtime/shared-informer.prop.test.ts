@@ -77,9 +77,9 @@ class TinyServer implements Transport {
     while (!signal?.aborted) {
       const woken = this.#wake.promise;
       if (at < this.#floor) throw statusError("Expired", "fell behind");
-      const news = this.#history.filter(({ version }) => version > at);
-      at = news.at(-1)?.version ?? at;
-      if (news.length > 0) yield news.map(({ event }) => event);
+      const unsent = this.#history.filter(({ version }) => version > at);
+      at = unsent.at(-1)?.version ?? at;
+      if (unsent.length > 0) yield unsent.map(({ event }) => event);
       if (watch.end?.error) throw watch.end.error;
       if (watch.end) return;
       await woken;

@@ -167,9 +167,9 @@ describe("when a watch", () => {
   });
 
   test.each([
-    ["is refused as too old", { refuse: expired }],
-    ["ends with an ERROR event", { batches: [], ends: expired }],
-    ["is refused for another reason", { refuse: statusError("Forbidden", "no") }],
+    ["is rejected as Expired", { refuse: expired }],
+    ["ends with an Expired error", { batches: [], ends: expired }],
+    ["is rejected as Forbidden", { refuse: statusError("Forbidden", "no") }],
   ] as const)("%s, the informer lists again and delivers the differences", async (_name, watch) => {
     const after = [pod("kept", 1), pod("changed", 6), pod("again", 7, { uid: "second" }), pod("new", 8)];
     const before = [pod("kept", 1), pod("changed", 2), pod("again", 3), pod("gone", 4)];
@@ -292,7 +292,7 @@ test("the cache is updated before handlers run", async () => {
   expect(cached).toEqual([true, false]);
 });
 
-test("trims objects, always drops managedFields, and freezes when asked", async () => {
+test("applies transform, drops managedFields, and freezes cached objects when freeze is set", async () => {
   const full = pod("a", 1, { node: "n1", meta: { managedFields: [{}], labels: { x: "y" } } });
   const transform = ({ node: _, ...rest }: Pod): Pod => rest;
   const { informer, clock, run } = start([[full]], [stay], { transform, freeze: true });
@@ -330,7 +330,7 @@ test("stops cleanly on abort, even during a backoff", async () => {
   expect(clock.pending).toBe(0);
 });
 
-test("waitForSync waits for all, or rejects with the signal's reason", async () => {
+test("waitForSync resolves once every informer has synced, or rejects with the signal's reason", async () => {
   const one = start([[]], [stay]);
   const two = start([[]], [stay]);
   one.run();

@@ -75,8 +75,8 @@ test("forget resets the backoff", async () => {
 });
 
 test.each([
-  ["an earlier time replaces a later one", [300, 100], 100],
-  ["a later time leaves the earlier one", [100, 300], 100],
+  ["addAfter with a shorter delay replaces a pending longer one", [300, 100], 100],
+  ["addAfter with a longer delay keeps the pending shorter one", [100, 300], 100],
 ] as const)("%s", async (_name, times, due) => {
   const { clock, queue } = start();
   for (const ms of times) queue.addAfter("a", ms);

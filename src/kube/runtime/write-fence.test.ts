@@ -70,20 +70,23 @@ test.each([
   ["the rate limiter", 1, ["/first", "/second"], 200],
   ["a connection", 2, ["/first", "/second"], 200],
   ["a retry", 1, ["/first"], 429],
-])("after a pause past the lease, a write that waited for %s is not sent", async (_, burst, paths, code) => {
-  const { send, lead, pause, clock, read, received, responses, fence } = await start(burst);
-  lead();
-  const last = paths.map((path) => send(path)).at(-1);
-  await expect.poll(() => received).toEqual(["/first"]);
-  pause(10_000);
-  responses[0]?.writeHead(code).end("{}");
-  await read();
-  await clock.advance(1000);
-  expect(await last).toBeInstanceOf(LeadershipLost);
-  await read();
-  expect(received).toEqual(["/first", "/read", "/read"]);
-  expect(fence.lost.aborted).toBe(true);
-});
+])(
+  "after the process pauses until its lease expires, a write that waited for %s is not sent",
+  async (_, burst, paths, code) => {
+    const { send, lead, pause, clock, read, received, responses, fence } = await start(burst);
+    lead();
+    const last = paths.map((path) => send(path)).at(-1);
+    await expect.poll(() => received).toEqual(["/first"]);
+    pause(10_000);
+    responses[0]?.writeHead(code).end("{}");
+    await read();
+    await clock.advance(1000);
+    expect(await last).toBeInstanceOf(LeadershipLost);
+    await read();
+    expect(received).toEqual(["/first", "/read", "/read"]);
+    expect(fence.lost.aborted).toBe(true);
+  },
+);
 
 test("a late renewal does not reopen an expired fence", async () => {
   const { send, lead, clock } = await start(10);
@@ -94,7 +97,7 @@ test("a late renewal does not reopen an expired fence", async () => {
   expect(await send("/renewed")).toBeInstanceOf(LeadershipLost);
 });
 
-test("untilDeposed does not wait for the work to drain", async () => {
+test("untilDeposed resolves with finished work, and rejects on revocation without waiting for running work", async () => {
   const fence = new WriteFence(new FakeClock());
   await untilDeposed(fence, Promise.resolve());
   const running = untilDeposed(fence, new Promise(() => {}));

@@ -39,7 +39,7 @@ function start(fault: Fault | undefined) {
   return { client, reached, calls };
 }
 
-test("without a fault, the call succeeds and is described to the plan", async () => {
+test("passes each call's description to the plan, and lets the call through when there is no fault", async () => {
   const { client, reached, calls } = start(undefined);
   expect(await client.get(things, "ns", "a")).toEqual(thing);
   await client.updateStatus(things, thing);
@@ -52,7 +52,7 @@ test("without a fault, the call succeeds and is described to the plan", async ()
   ]);
 });
 
-test("a conflict is refused and never reaches the server", async () => {
+test("conflict throws a Conflict without reaching the server", async () => {
   const { client, reached } = start({ type: "conflict" });
   expect(isConflict(await client.update(things, thing).catch((error: unknown) => error))).toBe(true);
   expect(reached).toEqual([]);
@@ -72,7 +72,7 @@ test("lose-response reaches the server and then throws a TransportError", async 
   expect(reached).toEqual(["PATCH"]);
 });
 
-test("a delayed call goes through later", async () => {
+test("delay holds the call until its promise resolves", async () => {
   const clock = new FakeClock();
   const { client, reached } = start({ type: "delay", until: clock.sleep(100) });
   const listed = client.list(things);
@@ -83,7 +83,7 @@ test("a delayed call goes through later", async () => {
   expect(reached).toEqual(["GET"]);
 });
 
-test("a cut watch breaks after its batches", async () => {
+test("cut makes a watch throw a TransportError after the given number of batches", async () => {
   const { client } = start({ type: "cut", after: 2 });
   const names: (string | undefined)[] = [];
   const watch = await client.watch(things, {});

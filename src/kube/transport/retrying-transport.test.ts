@@ -29,18 +29,21 @@ test.each([
   ["POST", 504, "2", 1, "Timeout", []],
   ["GET", 429, "1", 99, "TooManyRequests", new Array(10).fill(1000)],
   ["GET", 429, "20", 99, "TooManyRequests", [20_000]],
-] as const)("%s, %i with Retry-After %s, %i times: %s", async (method, code, retryAfter, times, outcome, delays) => {
-  const { transport, sleep } = await failing(code, retryAfter, times);
-  expect(
-    await transport.exchange({ method, path: "/" }).then(
-      () => "ok",
-      (error) => error.code,
-    ),
-  ).toBe(outcome);
-  expect(sleep.mock.calls.map(([ms]) => ms)).toEqual(delays);
-});
+] as const)(
+  "a %s that gets %i with Retry-After %s up to %i times ends as %s",
+  async (method, code, retryAfter, times, outcome, delays) => {
+    const { transport, sleep } = await failing(code, retryAfter, times);
+    expect(
+      await transport.exchange({ method, path: "/" }).then(
+        () => "ok",
+        (error) => error.code,
+      ),
+    ).toBe(outcome);
+    expect(sleep.mock.calls.map(([ms]) => ms)).toEqual(delays);
+  },
+);
 
-test("closing the transport ends the wait", async () => {
+test("closing the transport rejects a request that is waiting to be retried", async () => {
   const { transport, sleep } = await failing(429, "20", 1);
   sleep.mockImplementation((ms, signal) => {
     queueMicrotask(() => void transport.close());
@@ -49,7 +52,7 @@ test("closing the transport ends the wait", async () => {
   await expect(transport.watch({ method: "GET", path: "/" })).rejects.toThrow("the transport is closed");
 });
 
-test("a throttled request is not repeated once it is no longer wanted", async () => {
+test("a request that gets 429 is not retried when isWanted returns false", async () => {
   const { transport } = await failing(429, "1", 1);
   const request = transport.exchange({ method: "PUT", path: "/", body: {}, isWanted: () => false });
   await expect(request).rejects.toMatchObject({ code: "TooManyRequests" });

@@ -44,7 +44,7 @@ test("a request that is aborted while waiting is not sent", async () => {
   expect(sent).toEqual([0]);
 });
 
-test("a delayed request that is no longer wanted fails as throttled, and is not sent", async () => {
+test("a delayed request whose isWanted returns false fails with TooManyRequests and is not sent", async () => {
   const { clock, sent, send, transport } = throttled({ perSecond: 1, burst: 1 });
   await send();
   const withdrawn = transport.exchange({ method: "PUT", path: "/", isWanted: () => false }).catch(({ code }) => code);

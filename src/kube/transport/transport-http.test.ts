@@ -112,7 +112,7 @@ test.each([
   ],
   ["responds with invalid JSON", (response: ServerResponse) => response.end("no")],
   ["never responds", () => {}],
-] as const)("a server that %s is a TransportError with a cause", async (_name, reply) => {
+] as const)("throws a TransportError with a cause when the server %s", async (_name, reply) => {
   const transport = await serve((_request, response) => void reply(response), { requestTimeoutMs: 100 });
   const error = await transport.exchange(get).catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(TransportError);
@@ -194,7 +194,7 @@ test("a slow consumer does not trigger the watch timeout", async () => {
   expect(events).toBe(20);
 });
 
-test("aborting a watch ends it quietly and closes its connection", async () => {
+test("aborting a watch ends it without an error and closes its connection", async () => {
   let gone = false;
   const transport = await serve((_request, response) => {
     response.on("close", () => {
@@ -233,7 +233,7 @@ test("open watches never hold up a request", async () => {
   expect(await transport.exchange({ method: "GET", path: "/y" })).toEqual({});
 });
 
-test("streams a text", async () => {
+test("text streams the response body", async () => {
   const transport = await serve((_request, response) => response.end("one\ntwo\n"));
   let text = "";
   for await (const chunk of await transport.text(get)) text += Buffer.from(chunk).toString();

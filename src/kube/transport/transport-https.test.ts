@@ -120,7 +120,7 @@ test("a Pod picks up a rotated cluster CA", async () => {
   expect(await get()).toMatchObject({ seen: { token: "Bearer secret" } });
 });
 
-test("an expired server certificate is named", async () => {
+test("describeApiFailure reports an expired server certificate", async () => {
   const old = await createAuthority({ commonName: "old", clock: new FakeClock(Date.UTC(2000, 0)) });
   const { key, certificate: cert } = await old.issue({ commonName: "api", addresses: ["127.0.0.1"] });
   const access = { server: await serve({ key, cert }), authority: old.certificate, namespace };

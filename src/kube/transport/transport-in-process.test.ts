@@ -87,7 +87,7 @@ test("aborting ends a watch without an error and closes the server's iterator", 
   expect(closed).toBe(true);
 });
 
-test("streams a text in its chunks", async () => {
+test("text yields the handler's response body", async () => {
   const handler: ApiHandler = async () => ({
     type: "bytes",
     status: 200,

@@ -43,7 +43,7 @@ test("yields events that arrived together as one batch", async () => {
 });
 
 test.each([
-  ["an end inside a line", '{"type":"ADDED"', "ended in the middle of an event"],
+  ["a stream that ends in the middle of a line", '{"type":"ADDED"', "ended in the middle of an event"],
   ["a line that is not JSON", "oops\n", "not JSON"],
   ["a line without an object", '{"type":"ADDED"}\n', "not an event"],
 ])("refuses %s", async (_name, text, message) => {

@@ -16,7 +16,7 @@ const values = fc.letrec((tie) => ({
   ),
 })).value as fc.Arbitrary<never>;
 
-test("equals a round trip through JSON text", () => {
+test("wireValue returns the same value as a round trip through JSON text", () => {
   fc.assert(
     fc.property(values, (value) => {
       expect(wireValue(value)).toStrictEqual(parseJson(stringifyJson(value)));
