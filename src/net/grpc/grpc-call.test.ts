@@ -267,9 +267,9 @@ it("keeps serving after clients cancel, reset the connection or send HTTP/1.1", 
   await once(call, "data");
   other.on("error", () => {});
   cut.resetAndDestroy();
-  const stranger = connectSocket(port, "127.0.0.1");
-  stranger.end("GET / HTTP/1.1\r\n\r\n");
-  await once(stranger.resume(), "close");
+  const http1Client = connectSocket(port, "127.0.0.1");
+  http1Client.end("GET / HTTP/1.1\r\n\r\n");
+  await once(http1Client.resume(), "close");
   expect(await statusOf(request(session, "Ready").end(EMPTY))).toBe("0");
   await expect.poll(() => ended).toBe(started);
   expect(started).toBeGreaterThan(10);

@@ -105,7 +105,7 @@ describe("responses", () => {
     ['{"seconds":9007199254740993}', 9007199254740993n],
     ['{"seconds":5,"unknown":[1]}', 5n],
     ["{}", 0n],
-  ])("reads int64 of %s exactly and drops unknown members", async (body, wanted) => {
+  ])("parses the int64 in the body %s exactly, ignoring unknown members", async (body, wanted) => {
     let seen: bigint | undefined;
     const url = await serve({
       reserve: ({ seconds }) => {
@@ -148,7 +148,7 @@ describe("routing", () => {
     ["GET", "/ready", 501, '{"code":12,"message":"Method Not Allowed","details":[]}'],
     ["POST", "/gameserver", 501, '{"code":12,"message":"Method Not Allowed","details":[]}'],
     ["GET", "/v1beta1/lists/a%2Fb", 404, '{"code":5,"message":"Not Found","details":[]}'],
-  ])("%s %s is %i", async (method, path, status, text) => {
+  ])("%s %s returns %i", async (method, path, status, text) => {
     expect(await call(`${await serve()}${path}`, { method })).toMatchObject({ status, text });
   });
 
@@ -203,7 +203,7 @@ describe("update masks", () => {
     ["", "", []],
     ["?update_mask=values,capacity", "{}", ["values", "capacity"]],
     ["?updateMask=*", '{"capacity":10}', ["*"]],
-  ])("of %s with body %s", async (query, body, paths) => {
+  ])("for the query %j and the body %j have the paths %j", async (query, body, paths) => {
     expect(JSON.parse((await masks(query, body)).text)).toEqual({ name: "players", capacity: "0", values: paths });
   });
 
@@ -254,7 +254,7 @@ describe("bad requests", () => {
     expect((await call(`${await serve()}/ready`, { method: "POST" })).status).toBe(200);
   });
 
-  it("ends a call at Grpc-Timeout", async () => {
+  it("returns 504 when Grpc-Timeout expires", async () => {
     const url = await serve({
       ready: (_request, { signal }) => new Promise((resolve) => signal.addEventListener("abort", () => resolve({}))),
     });

@@ -121,19 +121,19 @@ it("delivers a burst of messages to a slow handler without loss", async () => {
 });
 
 it("keeps serving after a client stream is cancelled", async () => {
-  let broke = false;
-  let over = false;
+  let aborted = false;
+  let finished = false;
   const client = await serve({
     ready: () => ({}),
     health: async (requests, { signal }) => {
       signal.addEventListener("abort", () => {
-        broke = true;
+        aborted = true;
       });
       try {
         for await (const _ of requests);
         return {};
       } finally {
-        over = true;
+        finished = true;
       }
     },
   });
@@ -143,7 +143,7 @@ it("keeps serving after a client stream is cancelled", async () => {
   call.write(create(EmptySchema) as Empty);
   await unary(client, SDK.method.ready, create(EmptySchema));
   call.cancel();
-  await expect.poll(() => broke && over).toBe(true);
+  await expect.poll(() => aborted && finished).toBe(true);
   await unary(client, SDK.method.ready, create(EmptySchema));
 });
 

@@ -60,7 +60,7 @@ async function* silence(_request: unknown, { signal }: { signal: AbortSignal }) 
 }
 
 describe("a WebSocket", () => {
-  it("receives each result as one text message, and ends the stream by closing", async () => {
+  it("receives each result as one text message, and aborts the handler when it closes", async () => {
     let ended = false;
     const more = Promise.withResolvers<void>();
     const port = await serve(async function* (_request, { signal }) {
@@ -214,9 +214,9 @@ describe("frames", () => {
 
   it.each([
     ["without a mask", Buffer.from([0x81, 1, 0x61])],
-    ["of an extension", Buffer.from([0xc1, 0x80, 0, 0, 0, 0])],
-    ["of an unknown kind", Buffer.from([0x83, 0x80, 0, 0, 0, 0])],
-    ["for a ping of too many bytes", Buffer.from([0x89, 0xfe, 1, 0, 0, 0, 0, 0])],
+    ["with a reserved bit set", Buffer.from([0xc1, 0x80, 0, 0, 0, 0])],
+    ["with an unknown opcode", Buffer.from([0x83, 0x80, 0, 0, 0, 0])],
+    ["with a ping payload over 125 bytes", Buffer.from([0x89, 0xfe, 1, 0, 0, 0, 0, 0])],
   ])("%s end the connection with a protocol error", async (_, bytes) => {
     const { socket } = await raw(await serve(silence), HANDSHAKE);
     const replies: Buffer[] = [];
@@ -226,7 +226,7 @@ describe("frames", () => {
     expect(Buffer.concat(replies)).toEqual(Buffer.from([0x88, 2, 1002 >> 8, 1002 & 0xff]));
   });
 
-  it("are awaited only for a limited time after the stream ends, if the client never sends a close frame", async () => {
+  it("other than close do not keep the connection open after the stream ends", async () => {
     const port = await serve(async function* () {});
     const { socket } = await raw(port, HANDSHAKE);
     socket.pause();

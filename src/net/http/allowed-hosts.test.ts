@@ -18,7 +18,7 @@ test.each([
 });
 
 test.each(["example.com", "localhost.example.com", "127.0.0.1.example.com", "notlocalhost", "192.0.2.1:80", "null"])(
-  "refuses %s",
+  "rejects %s as Host and as Origin",
   (name) => {
     expect(refusedHost({ host: name }, NONE)).toContain(`the Host "${name}" is not loopback`);
     expect(refusedHost({ host: "localhost", origin: name }, NONE)).toContain("the Origin");
@@ -37,6 +37,6 @@ test("accepts the listed names on any port, or all for *", () => {
   expect(refusedHost({ host: "a.example", origin: "null" }, parseAllowedHosts("*"))).toBeUndefined();
 });
 
-test.each(["https://a.example", "a.example:80", "a,,b", "*.example"])("%s is not a list of names", (text) => {
+test.each(["https://a.example", "a.example:80", "a,,b", "*.example"])("parseAllowedHosts rejects %s", (text) => {
   expect(() => parseAllowedHosts(text)).toThrow("without a scheme or port");
 });

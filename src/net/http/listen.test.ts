@@ -90,7 +90,7 @@ describe("a socket", () => {
     expect(await isSocketListening(path)).toBe(false);
   });
 
-  test("is left alone once another server has taken over its path", async () => {
+  test("is not recreated once another server listens on its path", async () => {
     const clock = new FakeClock();
     const first = serving();
     await listenOnSocket(first, path);

@@ -85,7 +85,7 @@ test("a mismatched key and certificate are logged, and the old pair stays in use
 
 test.each([
   ["absent", undefined],
-  ["no certificate", "hello"],
+  ["not PEM", "hello"],
 ])("at start-up, files that are %s cause an error that names them", async (_what, content) => {
   const files = filesIn(folder());
   if (content) writeFileSync(files.certFile, content);
@@ -95,7 +95,7 @@ test.each([
   expect((error as Error).message).toContain(files.certFile);
 });
 
-test.each([0, 30_000])("a certificate with %i ms left is reported when it expires", async (remainingMs) => {
+test.each([0, 30_000])("logs an error when a certificate loaded with %i ms left expires", async (remainingMs) => {
   const files = filesIn(folder());
   const { certificate, key } = await issue("expiring");
   writeFileSync(files.certFile, certificate);

@@ -92,13 +92,13 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("%s", (maxVersion) => {
       expect(await isServed(dial(client, { maxVersion }))).toBe(false);
   });
 
-  test("trusting one certificate does not hide its issuer from other clients", async () => {
+  test("clients of a trusted CA are accepted when other certificates that it issued are trusted individually", async () => {
     const { dial } = await openServer(direct, await issue("leaf", "pinned", intermediate), root);
     for (const client of [direct, sibling, withChain(indirect, intermediate)])
       expect(await isServed(dial(client, { maxVersion }))).toBe(true);
   });
 
-  test("a session is not resumed", async () => {
+  test("a client without a certificate cannot resume another client's TLS session", async () => {
     const { dial } = await openServer(root);
     const first = dial(direct, { maxVersion });
     expect(await isServed(first)).toBe(true);
