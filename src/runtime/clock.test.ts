@@ -62,7 +62,7 @@ test.each([
   },
 );
 
-test("the system clock sleeps and fires", async () => {
+test("the system clock resolves sleep after time has passed, and runs after callbacks", async () => {
   const before = systemClock.monotonic();
   await systemClock.sleep(1);
   expect(systemClock.monotonic()).toBeGreaterThan(before);

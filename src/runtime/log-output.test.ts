@@ -49,7 +49,7 @@ test.each(["throw new Error('crash');", "process.exit(1);"])("a file gets every 
   expect((await logToFile(ending)).sort((a, b) => a - b)).toEqual(range(500));
 });
 
-test("a late reader gets the backlog and the number of dropped lines", async () => {
+test("a pipe that is read late gets the buffered lines and the number of dropped lines", async () => {
   const { stdout, logged } = startLogging(5000, EXIT);
   await logged;
   const entries = parse(await text(stdout));

@@ -15,7 +15,7 @@ test.each([
   ["#!/bin/sh\nno-such-command\r\n", undefined],
   ["text\0/nowhere/ld-linux.so.2\0", undefined],
   ["", undefined],
-])("%j: %s", async (content, why) => {
+])("missingInterpreter for a file containing %j reports: %s", async (content, why) => {
   const folder = mkdtempSync(join(tmpdir(), "stadion-program-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const program = join(folder, "game");

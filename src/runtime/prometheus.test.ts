@@ -26,7 +26,7 @@ test("a queue's gauges are read when scraped, and queues of one name add up", as
   ]);
 });
 
-test("counts keys and measures waits and work in seconds", async () => {
+test("counts added and retried work queue keys, and measures queue latency and work duration in seconds", async () => {
   const registry = new Registry();
   const metrics = workQueueMetrics(registry);
   metrics.added("q");
@@ -86,7 +86,7 @@ test("evaluates health checks on each scrape: 0 for passing, 1 for failing", asy
   expect(await scraped(registry, "agones_healthcheck_status")).toEqual(['agones_healthcheck_status{check="queue"} 1']);
 });
 
-test("shows the event loop's delay", async () => {
+test("exports the event loop delay in seconds", async () => {
   const registry = new Registry();
   loopDelayMetric(registry)(0.25);
   expect(await scraped(registry, "stadion_event_loop_delay_seconds")).toEqual([

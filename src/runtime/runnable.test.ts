@@ -24,7 +24,7 @@ function traced(
   return runnable;
 }
 
-test("starts a group when the one before is ready, and stops in reverse, each after the later ones ended", async () => {
+test("starts each group once the previous one is ready, and stops groups one at a time in reverse order", async () => {
   const trace: string[] = [];
   const opens = Promise.withResolvers<void>();
   const closes = Promise.withResolvers<void>();

@@ -5,7 +5,7 @@ import { yamlDocuments } from "./documents.ts";
 
 const read = (text: string, maxValues = 250_000) => [...yamlDocuments(text, { version: "1.1", maxValues })];
 
-test("reads what the yaml package reads", () => {
+test("parses generated documents to the same values as the yaml package", () => {
   fc.assert(
     fc.property(fc.jsonValue(), fc.constantFrom("block" as const, "flow" as const), (value, collectionStyle) => {
       const text = stringify({ first: value, alias: value }, { version: "1.1", collectionStyle });
@@ -51,7 +51,7 @@ test.each<[string, (depth: number) => string]>([
   expect(() => read(nested(1_000_000))).toThrow("nests deeper than 256 levels");
 });
 
-test("limits what aliases expand to, not how many there are", () => {
+test("limits the expanded size of aliases, but not their number", () => {
   expect(read(`[&a x${", *a".repeat(1000)}]`)).toEqual([Array(1001).fill("x")]);
   const doubling = Array.from({ length: 40 }, (_, n) => `- &a${n + 1} [*a${n}, *a${n}]`).join("\n");
   expect(() => read(`- &a0 x\n${doubling}`, 1000)).toThrow("has more than 1000 values");
