@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { CLAIM_CHECK_ANNOTATION, CLAIM_CHECKED_ANNOTATION, CLAIMED_ANNOTATION } from "#api/allocation/claim.ts";
 import { startSession } from "./testing/session-fixture.ts";
 
-test("the reply to a claim check includes a confirmation that was made on a stale copy", async () => {
+test("the reply to a claim check includes the claimed annotation that the game set while a stale cache already showed it", async () => {
   const { api, clock, session } = startSession();
   api.write({ metadata: { annotations: { [CLAIMED_ANNOTATION]: "true" } } });
   api.live = false;

@@ -12,7 +12,7 @@ describe("state changes", () => {
     ["ready", "RequestReady"],
     ["allocate", "Allocated"],
     ["shutdown", "Shutdown"],
-  ] as const)("%s writes %s and records it", async (call, wanted) => {
+  ] as const)("%s writes %s and records an event", async (call, wanted) => {
     const { clock, session, state, events } = startSession();
     session[call]();
     await clock.advance(0);
@@ -34,7 +34,7 @@ describe("state changes", () => {
     });
   });
 
-  it("set last-allocated, even when the server is already Allocated", async () => {
+  it("by Allocate() set last-allocated, even when the server is already Allocated", async () => {
     const { api, clock, session } = startSession();
     session.allocate();
     await clock.advance(500);
@@ -45,7 +45,7 @@ describe("state changes", () => {
     expect(api.patches).toHaveLength(2);
   });
 
-  it("are skipped, and labels are not, while the server is being deleted, Shutdown or Unhealthy", async () => {
+  it("are skipped for a Shutdown or Unhealthy server, which still gets labels, and for one that is being deleted", async () => {
     for (const status of [{ state: "Shutdown" }, { state: "Unhealthy" }] as const) {
       const { api, clock, session, state, events } = startSession(new FakeGameServerApi(gameServer(status)));
       session.allocate();
@@ -83,7 +83,7 @@ describe("state changes", () => {
 });
 
 describe("reservations", () => {
-  it("expire when repeated with the same end", async () => {
+  it("still expire when a second Reserve() results in the same reservedUntil", async () => {
     const { clock, session, state } = startSession();
     session.reserve(10n);
     await clock.advance(100);
@@ -92,7 +92,7 @@ describe("reservations", () => {
     expect(state()).toBe("RequestReady");
   });
 
-  it("set reservedUntil and go back to ready after the duration", async () => {
+  it("set reservedUntil and change to RequestReady after the duration", async () => {
     const { api, clock, session, state, events } = startSession();
     session.reserve(10n);
     await clock.advance(0);
@@ -325,7 +325,7 @@ describe("watches", () => {
     expect((await watch.next()).value?.metadata.labels).toEqual({ a: "b" });
   });
 
-  it("miss nothing between the first object and the second", async () => {
+  it("deliver a change that is made while the first object is being read", async () => {
     const { api, session } = startSession();
     const watch = session.watch(never);
     const first = watch.next();
@@ -366,7 +366,7 @@ describe("metadata", () => {
     ["a/b", "a qualified name must consist of"],
     [long(60), "name part must be no more than 63 characters"],
     ["ä", "name part must consist of alphanumeric characters"],
-  ])("refuses key %j at the call", async (key, why) => {
+  ])("rejects the key %j immediately with InvalidArgument", async (key, why) => {
     const { session, clock } = startSession();
     for (const kind of ["label", "annotation"] as const) {
       const call = () => (kind === "label" ? session.setLabel(key, "v") : session.setAnnotation(key, "v"));
@@ -376,7 +376,7 @@ describe("metadata", () => {
     expect(clock.pending).toBe(0);
   });
 
-  it("refuses a label value at the call, and takes any annotation", async () => {
+  it("rejects an invalid label value immediately, and accepts any annotation value", async () => {
     const { session, clock, api } = startSession();
     await expect(session.setLabel("k", "a b")).rejects.toThrow(
       'invalid label value "a b" for key "k": a valid label must be',

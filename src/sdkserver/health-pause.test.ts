@@ -46,7 +46,7 @@ test("an unparsable time does not pause health checks", async () => {
   expect(state()).toBe("Unhealthy");
 });
 
-test("a server that is Unhealthy already stays so", async () => {
+test("a pause does not change a server that is already Unhealthy", async () => {
   const { clock, state, pause } = startHealthChecks();
   await clock.advance(20_000);
   pause(3_600_000);

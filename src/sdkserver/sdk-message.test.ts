@@ -13,7 +13,7 @@ const shown = (server: GameServer, gates = "") =>
     useProtoFieldName: true,
   });
 
-describe("a game's view of its server", () => {
+describe("the SDK GameServer message", () => {
   it("has metadata, health settings, state, addresses and ports, and nothing else", () => {
     const server: GameServer = {
       ...gameServer(
@@ -63,13 +63,13 @@ describe("a game's view of its server", () => {
     });
   });
 
-  it("shows an unset creation as Go's zero time, and no deletion as zero", () => {
+  it("has Go's zero time for an unset creationTimestamp, and 0 for an unset deletionTimestamp", () => {
     expect(shown(gameServer())).toMatchObject({
       object_meta: { creation_timestamp: "-62135596800", deletion_timestamp: "0" },
     });
   });
 
-  it("shows players, counters and lists only where their gates are on, int64 exactly", () => {
+  it("has players, counters and lists only when their feature gates are on, with exact int64 values", () => {
     const max = 2n ** 63n - 1n;
     const server = gameServer({
       state: "Ready",

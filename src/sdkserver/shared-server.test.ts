@@ -148,7 +148,7 @@ describe("REST", () => {
   });
 });
 
-describe("a server", () => {
+describe("an SDK server", () => {
   it("reports and saves its ports, and binds them again after a restart", async () => {
     const { server, saves } = await serve();
     const grpcPort = Number(server.environment.AGONES_SDK_GRPC_PORT);
@@ -190,18 +190,21 @@ describe("a server", () => {
   });
 
   it.each([
-    ["no identity", { id: 7 }],
-    ["no serial", { serial: -1 }],
-    ["no list", { changes: {} }],
+    ["an id that is not a string", { id: 7 }],
+    ["a negative serial", { serial: -1 }],
+    ["a changes field that is not an array", { changes: {} }],
     ["an unknown change type", { changes: [{ serial: 1, type: "mood" }] }],
-    ["a counter without a difference", { changes: [{ serial: 1, type: "counter", key: "a", count: 5 }] }],
-    ["a counter that is not an integer", { changes: [{ serial: 1, type: "counter", key: "a", diff: 1.5 }] }],
-    ["a list without values", { changes: [{ serial: 1, type: "list", key: "a", add: ["x"] }] }],
+    ["a counter change without diff", { changes: [{ serial: 1, type: "counter", key: "a", count: 5 }] }],
+    ["a counter diff that is not an integer", { changes: [{ serial: 1, type: "counter", key: "a", diff: 1.5 }] }],
+    ["a list change without remove", { changes: [{ serial: 1, type: "list", key: "a", add: ["x"] }] }],
     ["player IDs that are not strings", { changes: [{ serial: 1, type: "players", add: [1], remove: [] }] }],
     ["a change without a serial", { changes: [{ type: "label", key: "a", value: "b" }] }],
     ["a label without a value", { changes: [{ serial: 1, type: "label", key: "a" }] }],
     ["a state that a game cannot request", { changes: [{ serial: 1, type: "state", state: "Ready", at: 1 }] }],
-    ["a state without a time", { changes: [{ serial: 1, type: "state", state: "Shutdown", at: 1e300 }] }],
+    [
+      "a state change with an out-of-range time",
+      { changes: [{ serial: 1, type: "state", state: "Shutdown", at: 1e300 }] },
+    ],
   ])("logs an error and keeps serving when its saved journal has %s", async (_, corruption) => {
     const { server, saves } = await serve();
     await server.stop();
@@ -306,13 +309,13 @@ describe("a server", () => {
     await expect(serve({ environment })).rejects.toThrow(message);
   });
 
-  it("serves probes without a socket", async () => {
+  it("probe() returns 200 for /healthz and 404 for an unknown path", async () => {
     const { server } = await serve();
     expect(await server.probe(8080, "/healthz")).toEqual({ status: 200, body: "ok" });
     expect((await server.probe(8080, "/other")).status).toBe(404);
   });
 
-  it("writes what was acknowledged before it stops, and ends every stream", async () => {
+  it("writes acknowledged changes and ends open watches when it stops", async () => {
     const { server, url, post, state } = await serve({ environment: { REQUESTS_RATE_LIMIT: "1h" } });
     await post("/ready");
     await expect.poll(state).toBe("RequestReady");
@@ -349,7 +352,7 @@ it("logs only once that a game opens too many connections", async () => {
     onTestFinished(() => void socket.destroy());
     return socket;
   };
-  for (const _crowd of ["the first", "one more"]) {
+  for (const _round of ["the first", "one more"]) {
     for (let count = 0; count < MAX_CONNECTIONS; count++) await once(dial(), "connect");
     await once(dial(), "close");
   }

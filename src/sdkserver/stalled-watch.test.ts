@@ -7,7 +7,7 @@ import { startSession } from "./testing/session-fixture.ts";
 test.each([
   ["stalled", 1],
   ["live", 0],
-])("a write that loses a race succeeds, and a %s watch is reconnected %i times", async (watch, reconnects) => {
+])("a write succeeds after a conflict, and a %s watch is reconnected %i times", async (watch, reconnects) => {
   const [api, clock] = [new FakeGameServerApi(), new FakeClock()];
   const informer = {
     lister: { get: () => api.get(), list: () => [], byIndex: () => [] },

@@ -16,16 +16,16 @@ describe("a counter", () => {
     ["is set", { count: 42n }, 42n, 50n],
     ["is set to zero", { count: 0n }, 0n, 50n],
     ["is set, then incremented", { count: 20n, countDiff: 5n }, 25n, 50n],
-    ["gets another capacity", { capacity: 100n }, 10n, 100n],
+    ["can have its capacity raised", { capacity: 100n }, 10n, 100n],
     ["is clamped to a lower capacity", { capacity: 4n }, 4n, 4n],
     ["is clamped to a capacity of zero", { capacity: 0n }, 0n, 0n],
+    ["applies capacity first, then count, then countDiff", { capacity: 60n, count: 60n, countDiff: -1n }, 59n, 60n],
     [
-      "gets the capacity first, then the count, then the difference",
-      { capacity: 60n, count: 60n, countDiff: -1n },
-      59n,
-      60n,
+      "accepts a lower capacity with a decrement that brings the count below it",
+      { capacity: 5n, countDiff: -6n },
+      4n,
+      5n,
     ],
-    ["is decremented to a lower capacity in one call", { capacity: 5n, countDiff: -6n }, 4n, 5n],
     ["accepts the largest int64 values", { capacity: MAX, count: MAX }, MAX, MAX],
   ])("%s", async (_, request, count, capacity) => {
     const { call, status } = start();
@@ -35,9 +35,9 @@ describe("a counter", () => {
   });
 
   it.each([
-    ["nothing to do", {}, 'Unknown: invalid argument. Malformed CounterUpdateRequest: name:"rooms"'],
+    ["only a name", {}, 'Unknown: invalid argument. Malformed CounterUpdateRequest: name:"rooms"'],
     [
-      "a difference of zero",
+      "a countDiff of zero",
       { countDiff: 0n },
       'Unknown: invalid argument. Malformed CounterUpdateRequest: name:"rooms"',
     ],
@@ -49,10 +49,10 @@ describe("a counter", () => {
     ["a count below zero", { count: -1n }, range(-1n, 50n)],
     ["a count above the capacity", { count: 51n }, range(51n, 50n)],
     ["a count above the capacity in the same call", { count: 50n, capacity: 49n }, range(50n, 49n)],
-    ["a difference that leads above the capacity", { countDiff: 41n }, range(51n, 50n)],
-    ["a difference that leads below zero", { countDiff: -11n }, range(-1n, 50n)],
-    ["a difference above a lower capacity in one call", { capacity: 5n, countDiff: -4n }, range(6n, 5n)],
-    ["a difference beyond 64 bits", { countDiff: MAX }, range(MAX + 10n, 50n)],
+    ["an increment beyond the capacity", { countDiff: 41n }, range(51n, 50n)],
+    ["a decrement below zero", { countDiff: -11n }, range(-1n, 50n)],
+    ["a decrement that leaves the count above the new capacity", { capacity: 5n, countDiff: -4n }, range(6n, 5n)],
+    ["an increment that overflows int64", { countDiff: MAX }, range(MAX + 10n, 50n)],
   ])("rejects an update with %s and changes nothing", async (_, request, text) => {
     const { call, api } = start();
     const before = api.stored;
@@ -99,7 +99,7 @@ describe("a counter", () => {
   });
 });
 
-describe("after Shutdown", () => {
+describe("during and after shutdown", () => {
   it.each(["Shutdown", "Unhealthy"] as const)(
     "a server that is %s still accepts counter updates and keeps its state",
     async (state) => {
@@ -235,10 +235,10 @@ describe("pending counter updates", () => {
   });
 
   it("apply once, whichever of several writes with an unknown outcome took effect", async () => {
-    for (const came of [0, 1, 2]) {
+    for (const applied of [0, 1, 2]) {
       const { api, begin, clock, status } = start(0n);
       api.live = false;
-      api.faults.push(...[0, 1, 2].map((n) => (n === came ? "lost-response" : "unreachable")));
+      api.faults.push(...[0, 1, 2].map((n) => (n === applied ? "lost-response" : "unreachable")));
       for (const countDiff of [1n, 10n, 2n, 20n, 3n]) {
         void begin("updateCounter", update({ countDiff }));
         await clock.advance(1200);
@@ -246,7 +246,7 @@ describe("pending counter updates", () => {
       api.live = true;
       api.show();
       await clock.advance(60_000);
-      expect(status()?.counters?.rooms?.count, `write ${came}`).toBe(36n);
+      expect(status()?.counters?.rooms?.count, `write ${applied}`).toBe(36n);
     }
   });
 

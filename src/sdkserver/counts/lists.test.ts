@@ -19,11 +19,11 @@ describe("a list", () => {
     ["accepts an empty value", "addListValue", value(""), 5n, ["a", "b", "c", ""]],
     ["is case-sensitive", "addListValue", value("A"), 5n, ["a", "b", "c", "A"]],
     ["removes a value and keeps the order of the others", "removeListValue", value("b"), 5n, ["a", "c"]],
-    ["gets another capacity", "updateList", update({ capacity: 1000n }, "capacity"), 1000n, ["a", "b", "c"]],
+    ["can have its capacity raised", "updateList", update({ capacity: 1000n }, "capacity"), 1000n, ["a", "b", "c"]],
     ["is truncated to a lower capacity", "updateList", update({ capacity: 2n }, "capacity"), 2n, ["a", "b"]],
     ["is emptied by a capacity of zero", "updateList", update({}, "capacity"), 0n, []],
     [
-      "gets other values; those that stay keep their places",
+      "replaces its values, keeping retained ones in their original order",
       "updateList",
       update({ values: ["d", "c", "a"] }, "values"),
       5n,
@@ -39,34 +39,34 @@ describe("a list", () => {
       [..."abcde"],
     ],
     [
-      "gets capacity and values, the capacity first",
+      "truncates new values to the capacity set in the same update",
       "updateList",
       update({ capacity: 2n, values: ["c", "x", "y"] }, "values", "capacity"),
       2n,
       ["c", "x"],
     ],
     [
-      "keeps what the mask does not name",
+      "ignores fields that are not in the update mask",
       "updateList",
       update({ capacity: 9n, values: ["x"] }, "capacity"),
       9n,
       ["a", "b", "c"],
     ],
     [
-      "gets what the request sets when the mask is empty, as a published client sends it",
+      "applies the fields that are set when the update mask is empty, as a published client sends it",
       "updateList",
       update({ capacity: 9n }),
       9n,
       ["a", "b", "c"],
     ],
     [
-      "stays as it is when the mask names its name",
+      "is unchanged when the update mask has only name",
       "updateList",
       update({ capacity: 9n, values: ["x"] }, "name"),
       5n,
       ["a", "b", "c"],
     ],
-    ["stays as it is when nothing is set", "updateList", update({}), 5n, ["a", "b", "c"]],
+    ["is unchanged by an empty update mask with no fields set", "updateList", update({}), 5n, ["a", "b", "c"]],
   ])("%s", async (_, name, request, capacity, values) => {
     const { call, status } = start();
     expect(await call(name, request)).toEqual({ name: "players", capacity, values });
@@ -89,8 +89,8 @@ describe("a list", () => {
       { list: { name: "players", capacity: 2n, values: ["x"] } },
       'Unknown: invalid argument. List: name:"players" capacity:2 values:"x" and UpdateMask <nil> cannot be nil',
     ],
-    ["a mask of another type", "updateList", update({}, "capacity", "count"), INVALID("capacity count")],
-    ["a mask that is empty text", "updateList", update({}, ""), INVALID("")],
+    ["an unknown field in the mask", "updateList", update({}, "capacity", "count"), INVALID("capacity count")],
+    ["an empty path in the mask", "updateList", update({}, ""), INVALID("")],
     ["a wildcard mask", "updateList", update({}, "*"), INVALID("*")],
     ["a capacity above the limit", "updateList", update({ capacity: 1001n }, "capacity"), CAPACITY(1001n)],
     ["a capacity below zero", "updateList", update({ capacity: -1n }, "capacity"), CAPACITY(-1n)],
@@ -188,9 +188,14 @@ describe("pending list values", () => {
   });
 
   it.each([
-    ["a value removed and added again is the last", ["removeListValue", "a"], ["addListValue", "a"], ["b", "c", "a"]],
     [
-      "a value added and removed again leaves no trace",
+      "put a value that is removed and added again at the end",
+      ["removeListValue", "a"],
+      ["addListValue", "a"],
+      ["b", "c", "a"],
+    ],
+    [
+      "leave the list unchanged when a value is added and then removed",
       ["addListValue", "x"],
       ["removeListValue", "x"],
       ["a", "b", "c"],

@@ -6,48 +6,48 @@ import { defaultGameServer } from "./default-game-server.ts";
 import { LocalGameServer } from "./local-game-server.ts";
 
 function open() {
-  const world = new LocalGameServer(defaultGameServer({ now: 0, gates: featureGates() }));
+  const server = new LocalGameServer(defaultGameServer({ now: 0, gates: featureGates() }));
   const versions: (string | undefined)[] = [];
-  world.subscribe("", "", (seen) => versions.push(seen?.metadata.resourceVersion));
+  server.subscribe("", "", (seen) => versions.push(seen?.metadata.resourceVersion));
   const patch = (...operations: readonly JsonPatchOperation[]) =>
-    world.patch(GAMESERVERS, "default", "local", { type: "json", operations });
-  return { world, versions, patch };
+    server.patch(GAMESERVERS, "default", "local", { type: "json", operations });
+  return { server, versions, patch };
 }
 
 const state = (value: string): JsonPatchOperation => ({ op: "replace", path: "/status/state", value });
 
 test("RequestReady becomes Ready at once, and other states are stored as given", async () => {
-  const { world, patch } = open();
+  const { server, patch } = open();
   expect((await patch(state("Allocated"))).status?.state).toBe("Allocated");
   expect((await patch(state("RequestReady"))).status?.state).toBe("Ready");
-  expect(world.current.status?.state).toBe("Ready");
+  expect(server.current.status?.state).toBe("Ready");
 });
 
 test("each write publishes a new version, and only status changes raise the generation", async () => {
-  const { world, versions, patch } = open();
+  const { server, versions, patch } = open();
   await patch(state("Allocated"));
   await patch({ op: "add", path: "/metadata/labels/a", value: "1" });
   expect(versions).toEqual(["v2", "v3"]);
-  expect(world.current.metadata.generation).toBe(2);
+  expect(server.current.metadata.generation).toBe(2);
 });
 
 test("a patch whose test fails changes nothing", async () => {
-  const { world, versions, patch } = open();
+  const { server, versions, patch } = open();
   const stale: JsonPatchOperation = { op: "test", path: "/metadata/resourceVersion", value: "v0" };
   await expect(patch(stale, state("Shutdown"))).rejects.toMatchObject({ code: "Conflict" });
-  expect(world.current.status?.state).toBe("Ready");
+  expect(server.current.status?.state).toBe("Ready");
   expect(versions).toEqual([]);
 });
 
 test("does not store the sdk-write annotation, because there is no other writer", async () => {
-  const { world, patch } = open();
+  const { server, patch } = open();
   await patch({ op: "add", path: "/metadata/annotations/stadion.dev~1sdk-write", value: "life.1" }, state("Allocated"));
-  expect(world.current.metadata.annotations).toEqual({ annotation: "true" });
+  expect(server.current.metadata.annotations).toEqual({ annotation: "true" });
 });
 
 test("replace swaps the object but keeps its UID", () => {
-  const { world, versions } = open();
-  world.replace({ ...world.current, metadata: { name: "other", uid: "another" }, status: {} });
-  expect(world.current).toMatchObject({ metadata: { name: "other", uid: "1234", resourceVersion: "v2" }, status: {} });
+  const { server, versions } = open();
+  server.replace({ ...server.current, metadata: { name: "other", uid: "another" }, status: {} });
+  expect(server.current).toMatchObject({ metadata: { name: "other", uid: "1234", resourceVersion: "v2" }, status: {} });
   expect(versions).toEqual(["v2"]);
 });

@@ -54,7 +54,7 @@ test.each([
     count(9),
     ["setcapacitycounter"],
   ],
-  ["nothing of a counter that is not there", { countDiff: 1n }, new RpcError("Unknown", "counter not found: x"), []],
+  ["nothing for an unknown counter", { countDiff: 1n }, new RpcError("Unknown", "counter not found: x"), []],
   [
     "nothing after an invalid capacity",
     { capacity: -1n, count: 1n },

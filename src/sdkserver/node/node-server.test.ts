@@ -40,7 +40,7 @@ describe("identity", () => {
     for (const socket of sockets) expect(await node.whoIs(socket)).toBe(403);
   });
 
-  test("a copy of a game's Pod is refused", async () => {
+  test("a copy of a game's Pod under another name gets 403", async () => {
     const node = await TestNode.open();
     const pod = await node.addGame("game", A);
     await node.client.create(PODS, { ...pod, metadata: { ...pod.metadata, name: "copy" } });
@@ -85,7 +85,7 @@ describe("identity", () => {
     expect(await node.whoIs(A)).toBe("new");
   });
 
-  test("a terminating Pod is served, unless its address turns out to have been released", async () => {
+  test("a terminating Pod is served, but a waiting connection is reset when its address moves to a new Pod", async () => {
     const node = await TestNode.open();
     await node.addGame("old", A);
     await node.client.delete(PODS, "default", "old");
@@ -131,7 +131,7 @@ describe("while the controller has not written the node name", () => {
     expect(node.requests).toEqual(["list", "watch"]);
   });
 
-  test("calls are acknowledged, and written once admission allows it", async () => {
+  test("calls are acknowledged, and written only once the node name is set", async () => {
     const node = await open();
     await node.whoIs(A);
     expect((await node.send(A, "POST /ready", {})).statusCode).toBe(200);
@@ -142,7 +142,7 @@ describe("while the controller has not written the node name", () => {
     expect(await stateOf(node, "game")).toBe("RequestReady");
   });
 
-  test("a short delay costs no request", async () => {
+  test("a read makes no API request if the node name is set soon afterwards", async () => {
     const node = await open(0);
     const read = node.whoIs(await node.connect(A));
     await node.schedule("game");
@@ -160,7 +160,7 @@ describe("while the controller has not written the node name", () => {
 });
 
 describe("limits", () => {
-  test("too many calls are refused, without affecting health pings or other games", async () => {
+  test("calls above the rate limit get 429, without affecting health pings or other games", async () => {
     const node = await TestNode.open({ callsPerSecond: 1 });
     await node.addGame("noisy", A);
     await node.addGame("quiet", B);
@@ -171,7 +171,7 @@ describe("limits", () => {
     expect(await node.whoIs(A)).toBe("noisy");
   });
 
-  test("too many connections are closed, until one is free again", async () => {
+  test("a game's connections above maxConnections are closed until it closes an earlier one", async () => {
     const node = await TestNode.open({ maxConnections: 2 });
     await node.addGame("noisy", A);
     await node.addGame("quiet", B);
@@ -219,7 +219,7 @@ test("metrics show games, calls, refusals and how long writes have been failing"
 });
 
 describe("health", () => {
-  test("counts only once the container runs, and fails only for a game that stops pinging", async () => {
+  test("is checked only once the container runs, and fails only when the game stops pinging", async () => {
     const node = await TestNode.open();
     await node.addGame("game", undefined, { health: true });
     await node.clock.advance(300_000);
@@ -252,7 +252,7 @@ describe("health", () => {
   });
 });
 
-describe("state", () => {
+describe("saved state", () => {
   test.each(["still runs", "is gone"])(
     "acknowledged calls are written once after a restart, when the Pod %s",
     async (pod) => {

@@ -59,7 +59,7 @@ describe.each([
       expect(sdk.state).toBe(requested);
     });
 
-    it("is written after a match, despite unrelated writes and a restart", async () => {
+    it("is written when the game has seen the allocation, despite unrelated writes and a restart", async () => {
       const sdk = readyServer();
       allocate(sdk.api, sdk.clock.now() + skew);
       sdk.api.faults.push("overtaken", ...OUTAGE);
@@ -105,16 +105,19 @@ describe.each([
     expect(sdk.state).toBe(requested);
   });
 
-  it.each(["held", "lost-response"] as const)("follows the game's own Allocate() whose patch was %s", async (fault) => {
-    const sdk = readyServer();
-    sdk.api.live = false;
-    sdk.api.faults.push(fault);
-    void sdk.session.allocate();
-    await sdk.clock.advance(0);
-    await sdk.make(call);
-    await sdk.endErrors();
-    expect(sdk.api.effects.map(({ after }) => after.status?.state)).toEqual(["Allocated", requested]);
-  });
+  it.each(["held", "lost-response"] as const)(
+    "is written after the game's own Allocate(), whose patch had the fault %s",
+    async (fault) => {
+      const sdk = readyServer();
+      sdk.api.live = false;
+      sdk.api.faults.push(fault);
+      void sdk.session.allocate();
+      await sdk.clock.advance(0);
+      await sdk.make(call);
+      await sdk.endErrors();
+      expect(sdk.api.effects.map(({ after }) => after.status?.state)).toEqual(["Allocated", requested]);
+    },
+  );
 
   it("is dropped if an allocation with the same time stamp follows the game's own", async () => {
     const sdk = readyServer();
@@ -127,7 +130,7 @@ describe.each([
     expect(sdk.state).toBe("Allocated");
   });
 
-  it("before the first version ends a match that the previous process had seen", async () => {
+  it("called before the cache has synced is written over an allocation that an earlier process had seen", async () => {
     const sdk = readyServer();
     allocate(sdk.api, 1000);
     await sdk.clock.advance(0);
@@ -138,7 +141,7 @@ describe.each([
     expect(sdk.state).toBe(requested);
   });
 
-  it("before the first version does not undo an allocation that no process had seen", async () => {
+  it("called before the cache has synced does not undo an allocation that no process had seen", async () => {
     const sdk = readyServer();
     restartWithoutApi(sdk);
     await sdk.make(call);
@@ -193,7 +196,7 @@ it("a dropped Reserve() starts no timer", async () => {
   expect(sdk.api.effects).toEqual([]);
 });
 
-describe("a journal that does not record the allocation seen", () => {
+describe("a journal entry without the last seen allocation", () => {
   const change = { type: "state", state: "RequestReady", at: 1_893_456_000_000, serial: 1 };
   const kept = restoredState({ id: "old", serial: 1, changes: [change] });
 
@@ -201,7 +204,7 @@ describe("a journal that does not record the allocation seen", () => {
     ["Scheduled", "RequestReady"],
     ["Reserved", "RequestReady"],
     ["Allocated", "Allocated"],
-  ] as const)("replays Ready() on a server that is %s as %s", async (stored, expected) => {
+  ] as const)("for Ready() is replayed on a server that is %s, leaving it %s", async (stored, expected) => {
     const { clock, state, events } = startSession(new FakeGameServerApi(gameServer({ state: stored })), { kept });
     await clock.advance(1000);
     expect(state()).toBe(expected);

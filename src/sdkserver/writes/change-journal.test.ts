@@ -160,7 +160,7 @@ describe("after a restart", () => {
   });
 
   it.each(["Ready", "Allocated", "Shutdown", "Unhealthy"] as const)(
-    "a write that took effect is not repeated over %s",
+    "a write that took effect is not repeated after another writer sets %s",
     async (state) => {
       const sdk = new RestartableSdkServer();
       sdk.api.live = false;

@@ -109,8 +109,8 @@ const annotation = (key: string, length: number) => ({ type: "annotation", key, 
 it.each([
   ["only the change that frees annotation space", { x: "x".repeat(100_000), z: "z" }, ["x"]],
   ["a change that frees space in the whole object", { x: "\u0001".repeat(50_000) }, ["x"]],
-  ["nothing when it fits", { x: "xx" }, []],
-  ["nothing that would be refused with it", { x: "xx", other: "o".repeat(100_000) }, []],
+  ["no other change when it already fits", { x: "xx" }, []],
+  ["no other change when it would exceed the limit anyway", { x: "xx", other: "o".repeat(100_000) }, []],
 ])("a resent write includes %s", (_what, annotations, keys) => {
   const lists = { all: { capacity: 1n, values: ["v".repeat(900_000)] } };
   const stored = { ...gameServer({ lists }), metadata: { annotations } };
