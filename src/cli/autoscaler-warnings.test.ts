@@ -3,7 +3,7 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { autoscalerManifest, fleetManifest, openCommandLine } from "#tests/command-line/command-line.ts";
 
-test("scale warns about an autoscaler, and status about one without a fleet", async () => {
+test("scale warns when an autoscaler manages the fleet, and status warns about an autoscaler whose fleet is missing", async () => {
   const { client, run } = await openCommandLine();
   await client.create(FLEETS, { ...fleetManifest("arena", 1), metadata: { name: "arena", namespace: "default" } });
   await client.create(FLEETAUTOSCALERS, autoscalerManifest("typo", "arnea"));

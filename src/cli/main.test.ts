@@ -42,7 +42,7 @@ const COMMANDS = [
   ...["get", "watch", "apply", "delete", "scale", "wrap", "backup", "restore"],
 ];
 
-test("every command is listed", async () => {
+test("--help lists exactly the expected commands", async () => {
   const listed = async (help: string) => {
     const names = [...(await typed(help)).out.matchAll(/^ {2}(\w[\w-]*) [[<]/gm)].map(([, name]) => name);
     return names.filter((name) => name !== "help");
@@ -58,7 +58,7 @@ test.each(COMMANDS)("%s --help shows its usage and an example", async (command) 
   expect(out).toMatch(new RegExp(`^  .*stadion ${command} `, "m"));
 });
 
-test("sdk-server rejects cluster options before it", async () => {
+test("sdk-server is a usage error when a cluster option precedes it", async () => {
   const { code, out, err } = await typed("--data-dir x sdk-server --local");
   expect({ code, out }).toEqual({ code: 2, out: "" });
   expect(err).toMatch(/^error: sdk-server must be the first argument, as in npx stadion sdk-server --local/);
@@ -74,7 +74,7 @@ test("a usage error points to the help in at most three lines", async () => {
   expect((await typed("get gs --selecter=a")).err).toContain("Did you mean --selector?");
 });
 
-test("every command reports a missing cluster and exits with 3", async () => {
+test("commands that need a cluster exit with 3 when none is running", async () => {
   const folder = mkdtempSync(join(tmpdir(), "stadion-none-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   for (const command of ["get gs", "status", "allocate", "logs x", "images list", "apply -f m.json"]) {
@@ -88,7 +88,7 @@ test("every command reports a missing cluster and exits with 3", async () => {
   }
 });
 
-test("a stale socket counts as no cluster", async () => {
+test("exits with 3 when the API socket closes every connection", async () => {
   const folder = mkdtempSync(join(tmpdir(), "stadion-stale-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const server = createServer((socket) => socket.destroy()).listen(join(folder, "api.sock"));

@@ -29,7 +29,7 @@ const noneReady: Allocate = async (request, { dryRun }) => ({
   },
 });
 
-test("the key, the wait and the claim timeout are validated and sent", async () => {
+test("--key, --wait and --claim-timeout are sent in the spec, and an invalid --wait is a usage error", async () => {
   const { run } = await open(noneReady);
   const { out } = await run("allocate --key k --wait 20s --claim-timeout 2m -o json");
   expect(JSON.parse(out).spec).toEqual({ idempotencyKey: "k", waitSeconds: 20, claimTimeoutSeconds: 120 });
@@ -90,7 +90,7 @@ test("--label overwrites a label of the template only if the selector mentions i
     expect((await run(`allocate ${words}`)).code, words).toBe(4);
 });
 
-test("a fleet at zero suggests scaling it, or --wait if it has an autoscaler", async () => {
+test("for a fleet with zero replicas, the error suggests scaling it, or --wait if it has an autoscaler", async () => {
   const { run, client } = await open(noneReady);
   await client.create(FLEETS, { ...fleetManifest("arena", 0), metadata: { name: "arena", namespace: "default" } });
   expect(await run("allocate arena")).toMatchObject({

@@ -49,7 +49,7 @@ test("apply prints the API's warnings and still applies the object", async () =>
   });
 });
 
-test("apply accepts several files and supports every output format", async () => {
+test("apply accepts several files, and prints names, JSON or YAML with -o", async () => {
   const { run } = await openCommandLine();
   const [a, b] = [file("a.json", configMap("a"), configMap("b")), file("b.json", configMap("c"))];
   expect((await run(`apply -f ${a} -f ${b} -o name`)).out).toBe("configmaps/a\nconfigmaps/b\nconfigmaps/c");
@@ -86,7 +86,7 @@ test("apply reports a rejected manifest together with another file's error", asy
   });
 });
 
-test("a missing file changes nothing", async () => {
+test("apply exits with 2 and applies nothing when one of its files is missing", async () => {
   const { run } = await openCommandLine();
   expect(await run(`apply -f ${file("a.json", configMap("a"))} -f ${folder}/none.json`)).toEqual({
     code: 2,
@@ -146,7 +146,7 @@ test("delete accepts one name, several names or KIND/NAME", async () => {
   });
 });
 
-test("delete reports missing objects unless they are to be ignored, and deletes the rest", async () => {
+test("delete reports missing objects unless --ignore-not-found is set, and deletes the rest", async () => {
   const { run, server } = await openCommandLine();
   await server.make("/api/v1/namespaces/default/configmaps", configMap("a"));
   expect(await run("delete cm nope a")).toEqual({

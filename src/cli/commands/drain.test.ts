@@ -24,7 +24,7 @@ async function withNode() {
   return { ...line, add, spec: async () => (await client.get(NODES, "", "host")).spec };
 }
 
-test("refuses allocations on a single host, waits for its matches, and can be undone", async () => {
+test("drain cordons and taints the only node and waits for its matches, and --undo restores it", async () => {
   const { start, run, client, add, spec } = await withNode();
   await Promise.all([add("match", "Allocated"), add("idle", "Ready"), add("elsewhere", "Allocated", "other")]);
   const running = start("drain");
@@ -44,7 +44,7 @@ test("refuses allocations on a single host, waits for its matches, and can be un
   expect(await spec()).toEqual({ taints: [GPU] });
 });
 
-test("a timeout reports the remaining matches, and a repeat cannot postpone the deadline", async () => {
+test("a timeout reports the remaining matches, and a second drain cannot postpone the deadline", async () => {
   const { run, add, spec } = await withNode();
   await add("held", "Reserved");
   const { code, out } = await run("drain host --deadline 10m --timeout 1ms -o json");
@@ -63,7 +63,7 @@ test("a timeout reports the remaining matches, and a repeat cannot postpone the 
   expect(await spec()).toEqual(first);
 });
 
-test("with only a cordon, idle servers keep the drain open, and an uncordon fails it", async () => {
+test("on a node that is only cordoned, the drain waits for idle servers too, and fails if the node is uncordoned", async () => {
   const { client, add } = await withNode();
   await add("idle", "Ready");
   await cordon(client, "host");
@@ -83,7 +83,7 @@ test.each([
   ["drain --timeout soon", 2, "--timeout"],
   ["drain --deadline 0", 2, "--deadline must be greater than 0"],
   ["drain --undo --deadline 1m", 2, "cannot be used with"],
-])("%s changes nothing", async (command, code, message) => {
+])("%s exits with %i and leaves the node unchanged", async (command, code, message) => {
   const { run, spec } = await withNode();
   expect(await run(command)).toMatchObject({ code, err: expect.stringContaining(message) });
   expect(await spec()).toEqual({ taints: [GPU] });

@@ -149,7 +149,7 @@ test("--output json and yaml print the stored object with exact int64 values", a
   expect(parseJson(list.out)).toMatchObject({ kind: "GameServerList", items: [{ metadata: { name: "a" } }] });
 });
 
-test("-l selects by label, -A shows namespaces, and -o wide shows more columns", async () => {
+test("-l selects by label, -A shows namespaces, and -o wide is accepted", async () => {
   const { client, run } = await openCommandLine();
   await client.create(GAMESERVERS, gameServer("a", { mode: "duel" }));
   await client.create(GAMESERVERS, gameServer("b"));
@@ -183,7 +183,7 @@ test("watch prints existing objects and then each change under one header, until
   expect(watching.out.map((line) => line.split(/ +/)[0])).toEqual(["NAME", "a", "b-longer", "b-longer"]);
 });
 
-test("get all shows only fleets, servers and Pods", async () => {
+test("get all lists game servers but not namespaces, and reports when there are no objects", async () => {
   const { run, client } = await openCommandLine();
   expect(await run("get all")).toEqual({ code: 0, out: "", err: "No objects found." });
   await client.create(GAMESERVERS, gameServer("a"));

@@ -13,7 +13,7 @@ async function withServer() {
   return { ...line, server };
 }
 
-test("pauses a game server and its Pod for an hour or the given duration, and resumes them", async () => {
+test("pauses the health checks of a game server and its Pod for an hour or the --for duration, and --resume resumes them", async () => {
   const { run, client, server } = await withServer();
   const pod = { name: "arena-1", namespace: "default" };
   await client.create(PODS, {
@@ -39,13 +39,13 @@ test("pauses a game server and its Pod for an hour or the given duration, and re
   expect((await run("pause-health arena-1 --resume")).out).toBe("arena-1: health checks were not paused");
 });
 
-test("pauses a server that has no Pod", async () => {
+test("pauses the health checks of a server that has no Pod", async () => {
   const { run, server } = await withServer();
   expect((await run("pause-health arena-1")).code).toBe(0);
   expect(isHealthPaused(await server(), Date.now())).toBe(true);
 });
 
-test("reports a server that cannot be paused, and writes nothing", async () => {
+test("fails without writing for a missing server, an invalid --for or an Unhealthy server", async () => {
   const { run, client, server } = await withServer();
   expect(await run("pause-health nope")).toMatchObject({
     code: 1,

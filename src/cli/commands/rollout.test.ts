@@ -29,7 +29,7 @@ async function setUp(rollout: RolloutStatus = { phase: "Complete", stableRevisio
   return { ...commandLine, report, stored: () => client.get(FLEETS, "default", "arena") };
 }
 
-test("accepts kubectl's forms of a fleet's name, and nothing else", async () => {
+test("accepts kubectl's forms of a fleet's name, and rejects other kinds, invalid flags and a missing fleet", async () => {
   const { run } = await setUp();
   for (const words of ["arena", "fleet/arena", "fleet arena", "fleet.agones.dev/arena", "-w arena -n default"])
     expect(await run(`rollout status ${words}`)).toEqual({
@@ -43,7 +43,7 @@ test("accepts kubectl's forms of a fleet's name, and nothing else", async () => 
 });
 
 describe("status", () => {
-  test("turns each phase into an exit code, and prints JSON either way", async () => {
+  test("exits with the code for each phase and prints JSON, with --watch=false and with --timeout", async () => {
     const { run, report } = await setUp();
     const codes = { Complete: [0, 0], Progressing: [0, 5], Paused: [0, 5], Blocked: [7, 5], Aborted: [7, 7] } as const;
     for (const [phase, expected] of Object.entries(codes)) {
@@ -58,7 +58,7 @@ describe("status", () => {
     }
   });
 
-  test("does not take the previous rollout's result for the new one's", async () => {
+  test("waits for the new rollout after a restart, and fails if --revision names another revision", async () => {
     const { run, start, report } = await setUp();
     await run("rollout restart arena");
     const status = start("rollout status arena");
@@ -105,7 +105,7 @@ test("history lists the revisions on one line each, and shows a template", async
 });
 
 describe("undo", () => {
-  test("replaces the whole template, keeps the size and records why", async () => {
+  test("replaces the whole template, keeps the replica count and records a change cause", async () => {
     const { run, stored } = await setUp();
     expect((await run("rollout undo arena --to-revision 3")).out).toBe("fleets/arena is already at revision 3");
     expect((await run("rollout undo arena")).out).toBe("fleets/arena rolled back to revision 2");
@@ -115,7 +115,7 @@ describe("undo", () => {
     expect([spec.replicas, spec.template.spec.template.spec.containers[0].image]).toEqual([2, "game:1"]);
   });
 
-  test("skips a revision that never worked, on a fleet without annotations too", async () => {
+  test("returns to the stable revision when the rollout is Blocked, even if the fleet has no annotations", async () => {
     const { run, client } = await setUp({ phase: "Blocked", stableRevision: 1 });
     await client.patch(FLEETS, "default", "arena", { type: "merge", patch: { metadata: { annotations: null } } });
     expect((await run("rollout undo arena")).out).toBe("fleets/arena rolled back to revision 1");
@@ -152,7 +152,7 @@ describe("promote and abort", () => {
     expect([ended.code, ended.out + ended.err]).toEqual([code, expect.stringContaining(text)]);
   });
 
-  test("are refused without a rollout", async () => {
+  test("exit with 1 when no rollout is in progress", async () => {
     const { run } = await setUp();
     expect(await run("rollout promote arena")).toMatchObject({ code: 1, err: expect.stringContaining("no canary") });
     expect(await run("rollout abort arena")).toMatchObject({ code: 1, err: expect.stringContaining("no rollout") });

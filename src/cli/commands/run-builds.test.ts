@@ -26,7 +26,7 @@ async function setUp() {
   };
 }
 
-test("a rebuild is a new image with a change cause, and the same build is unchanged", async () => {
+test("run gives a changed build a new image and change cause, and leaves the fleet unchanged for an identical build", async () => {
   const { build, release, image, cause, script } = await setUp();
   build("one");
   await release("--min-ready-seconds", "5");
@@ -45,7 +45,7 @@ test("a rebuild is a new image with a change cause, and the same build is unchan
   expect(await image()).toBe(first);
 });
 
-test("undo refuses a revision whose file was overwritten, until it is put back or forced", async () => {
+test("undo refuses a revision whose file was overwritten, unless the file is restored or --force is set", async () => {
   const { build, release, run, client, stored, image, script } = await setUp();
   const images = [];
   for (const number of [1, 2, 3]) {
@@ -73,26 +73,29 @@ test("undo refuses a revision whose file was overwritten, until it is put back o
 test.for([
   ["after", 60_000, true],
   ["before", -60_000, false],
-] as const)("an image without a recorded build, whose server started %s the last build", async ([, offset, isKept]) => {
-  const { build, release, run, client, server, image, script } = await setUp();
-  vi.spyOn(server.clock, "now").mockReturnValue(Date.now() + offset);
-  build("one");
-  const [command, cwd] = [["/bin/sh", script], process.cwd()];
-  const tag = createHash("sha256")
-    .update(JSON.stringify([command, cwd]))
-    .digest("hex");
-  const old = `stadion.local/arena:${tag.slice(0, 8)}`;
-  await changeImages(client, () => ({ [old]: { command, cwd } }));
-  const manifest = JSON.stringify(fleetManifest("arena", 1)).replace("game:1", old);
-  await server.make("/apis/agones.dev/v1/namespaces/default/fleets", JSON.parse(manifest));
-  await client.create(GAMESERVERS, gameServer("arena-x", { "agones.dev/fleet": "arena" }));
-  await release();
-  expect((await image()) === old).toBe(isKept);
-  expect((await run("images list")).out).toContain(await image());
-  build("two");
-  await release();
-  expect(await image()).not.toBe(old);
-});
+] as const)(
+  "run keeps an image without a recorded build only if its server is newer than the file (started %s the build)",
+  async ([, offset, isKept]) => {
+    const { build, release, run, client, server, image, script } = await setUp();
+    vi.spyOn(server.clock, "now").mockReturnValue(Date.now() + offset);
+    build("one");
+    const [command, cwd] = [["/bin/sh", script], process.cwd()];
+    const tag = createHash("sha256")
+      .update(JSON.stringify([command, cwd]))
+      .digest("hex");
+    const old = `stadion.local/arena:${tag.slice(0, 8)}`;
+    await changeImages(client, () => ({ [old]: { command, cwd } }));
+    const manifest = JSON.stringify(fleetManifest("arena", 1)).replace("game:1", old);
+    await server.make("/apis/agones.dev/v1/namespaces/default/fleets", JSON.parse(manifest));
+    await client.create(GAMESERVERS, gameServer("arena-x", { "agones.dev/fleet": "arena" }));
+    await release();
+    expect((await image()) === old).toBe(isKept);
+    expect((await run("images list")).out).toContain(await image());
+    build("two");
+    await release();
+    expect(await image()).not.toBe(old);
+  },
+);
 
 test.for([
   ["Aborted", "MatchesFailed", 7, "rollout undo arena"],

@@ -41,9 +41,12 @@ test.each([
   ["failures of an older version", [0, 8, 16], { isCurrent: false }, /^Ready/],
   ["failures with failFast off", [0, 8, 16], { failFast: false }, /^Ready/],
   ["failures until the timeout", [0, 2, 4], { timeoutMs: 4000 }, /^TimedOut: .* after 4 s; no map$/],
-])("waiting for a fleet after %s", async (_, delays, options, result) => {
-  expect(await waitThrough(delays, options)).toMatch(result);
-});
+])(
+  "waitForFleet fails early only if the current template keeps failing during the wait: %s",
+  async (_, delays, options, result) => {
+    expect(await waitThrough(delays, options)).toMatch(result);
+  },
+);
 
 test("--env passes values as typed, and only a change replaces the servers", async () => {
   const { run, client } = await openCommandLine();

@@ -123,7 +123,7 @@ describe("logs", () => {
       expect((await run(`logs ${name}`)).out).toBe("one\ntwo\nthree");
   });
 
-  test("prints the output of all servers that match a selector, with each line's server", async () => {
+  test("prints the output of all servers that match a selector, prefixing each line with its server's name", async () => {
     const { run, client } = await openCommandLine({
       podLogs: {
         open: async ({ pod, ended }) => {
@@ -289,7 +289,7 @@ describe("run", () => {
     expect((await running.ended).code).toBe(130);
   });
 
-  test("a second run keeps the replica count and replaces the servers, but leaves a fleet that run did not create", async () => {
+  test("a second run keeps the replica count and replaces the servers, and run refuses to change a fleet that it did not create", async () => {
     const { run, client, server } = await openCommandLine();
     await run("run --timeout 0 --replicas 3 --name arena -- sh");
     const again = await run("run --timeout 0 --name arena -- sh -x");

@@ -78,7 +78,7 @@ test.each([
   expect(warnings).toEqual([expect.stringMatching(cause)]);
 });
 
-test("does not warn about a missed target on the evidence of a few misses", async () => {
+test("does not warn about targetMissPercent when only a few requests missed", async () => {
   const strict = adaptive({ targetMissPercent: 0.001, maxBufferSize: 2 });
   const brief = file("brief.csv", "Time,Players\n2024-03-14 00:00,1000\n2024-03-14 00:02,1000");
   const { results, warnings } = await report("-f", strict, "--trace", brief);
@@ -86,7 +86,7 @@ test("does not warn about a missed target on the evidence of a few misses", asyn
   expect(warnings).toEqual([]);
 });
 
-test("--unit servers counts each server as a match, and is offered for a count of servers", async () => {
+test("--unit servers counts each server as a match, is suggested for a column of server counts, and is refused with a List policy", async () => {
   const column = 'agones_gameservers_count{fleet_name="multiplayer"}';
   const text = readFileSync(demand, "utf8").replaceAll(",1000", ",100");
   const servers = file("servers.csv", text.replace("Players", `"${column.replaceAll('"', '""')}"`));
@@ -101,7 +101,7 @@ test("--unit servers counts each server as a match, and is offered for a count o
   expect((await simulate(...words, "-f", slots, "--unit", "servers")).err).toContain("slots.yaml: a Counter or List");
 });
 
-test("simulates exactly the time that counts of allocations cover", async () => {
+test("simulates only the intervals that a trace of allocation counts covers, and skips its gaps", async () => {
   const rows = [0, 1, 2, 3, 6, 10, 11, 12].map((hour) => `2024-03-14 ${hour}:00,500`);
   const { trace, results } = await report(
     "-f",
@@ -129,7 +129,7 @@ test("a Counter policy takes its capacity from a Fleet in any of the files", asy
   expect(apart.results).toEqual([{ ...together.results[0], file: alone }]);
 });
 
-test("a schedule follows the trace's dates, even if it has ended", async () => {
+test("a Schedule policy is evaluated at the trace's dates, even if its period is in the past", async () => {
   const schedule = { between: { start: "2024-03-13T00:00:00Z", end: "2024-03-15T00:00:00Z" }, policy: buffer(60) };
   const chain = [
     { id: "event", type: "Schedule", schedule },
@@ -197,7 +197,7 @@ test("the example runs without warnings", async () => {
   expect(warnings).toEqual([]);
 });
 
-test.skipIf(!hasChromium)("the chart loads nothing, keeps names as text and fits a phone", async () => {
+test.skipIf(!hasChromium)("the chart loads no resources, escapes names and fits a phone", async () => {
   const name = `<img src=x onerror=alert(1)>${"long".repeat(20)}'&amp;.yaml`;
   const trace = file("markup.csv", readFileSync(demand, "utf8").replace("Players", "<b>Players"));
   const chart = join(folder, "chart.html");

@@ -50,7 +50,7 @@ test("a first start that fails leaves nothing running", async () => {
   expect(agent.running).toBeUndefined();
 });
 
-test("a first start that is interrupted before it creates the fleet leaves that to the next start", async () => {
+test("a first start that is interrupted before it creates the quick-start fleet leaves a marker for the next start", async () => {
   const home = mkdtempSync(join(tmpdir(), "stadion-start-"));
   onTestFinished(() => rmSync(home, { recursive: true, force: true }));
   const [dataDir, controlPlane] = [join(home, "data"), join(home, "control-plane.mjs")];

@@ -133,7 +133,7 @@ test("prints the full report and then fails when the agent is gone or a node is 
   expect(out).toContain("false");
 });
 
-test("reports a hung agent, even when nothing else responds", async () => {
+test("reports an unresponsive node agent, with or without a running API server", async () => {
   const { run, agent, dataDir } = await openCommandLine();
   agent.isSilent = true;
   const { code, out, err } = await run("status");
@@ -146,7 +146,7 @@ test("reports a hung agent, even when nothing else responds", async () => {
   expect((await run("status")).err).toMatch(/^The node agent is not responding; it manages 0 game servers\./);
 });
 
-test("reports missing kinds after the rest of the status", async () => {
+test("prints the status, then fails if CustomResourceDefinitions are missing", async () => {
   const { run, client, agent } = await openCommandLine();
   agent.running = { pid: 42, version: "1", ready: true };
   await node(client, true);
@@ -161,7 +161,7 @@ test("reports missing kinds after the rest of the status", async () => {
     });
 });
 
-test("lists abandoned servers until their match is confirmed", async () => {
+test("lists abandoned servers, except those with the sdk-claimed annotation", async () => {
   const { run, client } = await openCommandLine();
   const allocated = (name: string, annotations = {}) => {
     const server = gameServer(name, { "stadion.dev/abandoned": "true" });

@@ -23,7 +23,7 @@ test.each([
   expect(await startCommand(completion("bash", line)).ended).toEqual({ code: 0, out, err: "" });
 });
 
-test("zsh and fish get descriptions, and the whole of --flag=value", async () => {
+test("zsh completions include descriptions, and fish completes --flag=value as one word", async () => {
   expect((await startCommand(completion("zsh", "desc")).ended).out).toMatch(/^describe\tshow /);
   expect((await startCommand(completion("fish", "get gs --output=j")).ended).out).toBe("--output=json");
 });

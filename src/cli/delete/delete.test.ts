@@ -65,7 +65,7 @@ test("every kind of deletion counts the matches that it ends, and changes nothin
   expect(await run("get all -A -o json")).toEqual(before);
 });
 
-test("it deletes after a yes, and without asking in a script, with --yes or if no match ends", async () => {
+test("delete proceeds when the user confirms, and does not prompt in a script, with --yes or if no match ends", async () => {
   const { client, run, runAndReply } = await openCommandLine();
   for (const name of ["a", "b", "c"]) await addFleet(client, name, ["Allocated"]);
   await addFleet(client, "idle", ["Ready"]);
@@ -83,7 +83,7 @@ test("it deletes after a yes, and without asking in a script, with --yes or if n
   expect(await runAndReply("delete fleet idle", "n")).toEqual({ ...deleted("idle"), err: "" });
 });
 
-test("a drain that cannot work is refused before it changes anything", async () => {
+test("delete rejects an invalid --drain target, or --timeout without --drain, and changes nothing", async () => {
   const { client, run } = await openCommandLine();
   await addFleet(client, "a", ["Allocated", "Ready"]);
   await client.create(FLEETAUTOSCALERS, autoscalerManifest("buffer", "a"));
@@ -117,7 +117,7 @@ function drain(
   return drainObjects(context, [{ resource: resource as AnyResource, namespace: "default", name }], timeoutMs);
 }
 
-test("a server that is allocated just before its deletion keeps its match", async () => {
+test("a drain waits for the match of a server that is allocated just before the delete request", async () => {
   const { client } = await openCommandLine();
   await client.create(GAMESERVERS, gameServer("own"));
   await askForState(client, "own", "Ready");
@@ -155,7 +155,7 @@ test("deleting a fleet mentions its autoscaler, unless that is deleted too", asy
   });
 });
 
-test("a drain outlasts a deleted autoscaler's last write and an outage, but yields to a later scale-up", async () => {
+test("a drain reverts a deleted autoscaler's late scale-up and survives an API outage, but fails on a later scale-up", async () => {
   const { client, run } = await openCommandLine();
   await addFleet(client, "a", ["Allocated"]);
   await client.create(FLEETAUTOSCALERS, autoscalerManifest("buffer", "a"));
@@ -171,7 +171,7 @@ test("a drain outlasts a deleted autoscaler's last write and an outage, but yiel
   await expect(draining).rejects.toThrow("Fleet a was scaled to 4 during the drain");
 });
 
-test("a drain yields to an autoscaler that is applied again, and waits for the sets to reach zero", async () => {
+test("a drain waits for the GameServerSets to reach zero, and fails if an autoscaler is added meanwhile", async () => {
   const { client } = await openCommandLine();
   await addFleet(client, "a", ["Shutdown"]);
   await expect(drain(client, FLEETS, "a", () => {}, 3000)).rejects.toMatchObject({ code: "TimedOut" });
@@ -180,7 +180,7 @@ test("a drain yields to an autoscaler that is applied again, and waits for the s
   expect((await client.list(FLEETAUTOSCALERS)).items).toHaveLength(1);
 });
 
-test("a drain does not touch a fleet that took the name of the drained one", async () => {
+test("a drain fails and leaves the new fleet unchanged when the fleet is recreated under the same name", async () => {
   const { client, dataDir, run } = await openCommandLine();
   await addFleet(client, "a", ["Allocated"]);
   const file = join(dataDir, "fleet.json");

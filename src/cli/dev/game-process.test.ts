@@ -5,14 +5,14 @@ import { expect, onTestFinished, test } from "vitest";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { runGame } from "./game-process.ts";
 
-/** A program that records the signals that it gets, and ignores those in `deafTo`. */
-async function start(deafTo: readonly NodeJS.Signals[], isTerminal = false) {
+/** A program that records the signals that it gets, and ignores those in `ignored`. */
+async function start(ignored: readonly NodeJS.Signals[], isTerminal = false) {
   const folder = mkdtempSync(join(tmpdir(), "stadion-game-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const [notes, pidFile] = [join(folder, "notes"), join(folder, "pid")];
   const program = `
     const { appendFileSync, writeFileSync } = require("node:fs");
-    for (const name of ${JSON.stringify(deafTo)}) process.on(name, () => appendFileSync(${JSON.stringify(notes)}, name + " "));
+    for (const name of ${JSON.stringify(ignored)}) process.on(name, () => appendFileSync(${JSON.stringify(notes)}, name + " "));
     setInterval(() => {}, 1000);
     writeFileSync(${JSON.stringify(pidFile)}, String(process.pid));`;
   const clock = new FakeClock();
@@ -55,7 +55,7 @@ test("does not duplicate the terminal's Ctrl-C, but forwards other signals", asy
   expect(receivedSignals()).toBe("");
 });
 
-test("a third Ctrl-C kills a game that ignores it, and a signal that npm repeats counts once", async () => {
+test("a third Ctrl-C in quick succession kills a game that ignores SIGINT, and a signal that npm repeats counts once", async () => {
   const { ended, send, receivedSignals, clock } = await start(["SIGINT"]);
   for (const [pause, times] of [
     [10_000, 1],

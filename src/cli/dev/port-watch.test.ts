@@ -43,8 +43,8 @@ test.each([
   ["a game that rebinds between polls has not ended", "ttftf", false],
   ["a game that has just released its ports has not ended yet", "tf", false],
   ["a game that never bound its ports has not ended", "fffff", false],
-  ["a game may bind its ports late", "fftff", true],
-  ["a game at a breakpoint still holds its ports", "tttttt", false],
+  ["a game that binds its ports late and then releases them has ended", "fftff", true],
+  ["a game that keeps its ports bound, as at a breakpoint, has not ended", "tttttt", false],
 ])("%s: %s", async (_name, polls, ended) => {
   expect(await watch(polls)).toEqual({ ended, first: polls[0] === "f" });
 });
@@ -87,7 +87,7 @@ test("a game has ended if it disconnects from the SDK server, does not reconnect
   expect(await leftAfter(60, [never, now])).toBe(false);
 });
 
-test("detects a connection that opened and closed between polls, and ignores an earlier game or none", async () => {
+test("detects a connection that opened and closed between polls, and does not end a game that has not connected since the watch began", async () => {
   expect(await leftAfter(11, [never, recentlyConnected])).toBe(true);
   expect(await leftAfter(60, [recentlyConnected, recentlyConnected])).toBe(false);
   expect(await leftAfter(60, [never])).toBe(false);

@@ -85,7 +85,7 @@ const policy = (namespace: string, secretName = "remote", allocationEndpoints = 
   spec: { connectionInfo: { secretName, allocationEndpoints } },
 });
 
-test("an installation without differences is ready", async () => {
+test("an installation without findings is reported as ready", async () => {
   expect(await check()).toMatchObject({
     result: "ready",
     found: [],
@@ -159,13 +159,13 @@ test("planned namespaces must exist, and include those that have game servers", 
   expect((await planned(["default"], { namespaces })).result).toBe("ready");
 });
 
-test("a single controller must stay single", async () => {
+test("an installation with one controller replica is blocked unless the values also set one replica", async () => {
   const deployments = [deployment("controller", {}, {}, 1)];
   expect((await check({ deployments })).found).toEqual(["values blocker SingleController agones.controller.replicas"]);
   expect((await withValues({ controller: { replicas: 1 } }, { deployments })).found).toEqual([]);
 });
 
-test("memory limits are compared with the size for the number of servers", async () => {
+test("reports memory limits that are too low for the number of servers, and low CPU and sidecar limits", async () => {
   const values = {
     controller: { resources: { limits: { memory: "192Mi", cpu: 2 } } },
     allocator: { resources: { limits: { memory: "256Mi", cpu: "500m" } } },
@@ -186,7 +186,7 @@ test("memory limits are compared with the size for the number of servers", async
   ]);
 });
 
-test("policies need a Secret that Stadion may read, and a direct connection", async () => {
+test("an allocation policy with a reserved or unreadable Secret is a blocker, and an allocator proxy is a warning", async () => {
   const gameserverallocationpolicies = [
     policy("default"),
     policy(SYSTEM),
@@ -212,7 +212,7 @@ test("policies need a Secret that Stadion may read, and a direct connection", as
   ]);
 });
 
-test("certificates that are bundled, expiring or without their CA's key", async () => {
+test("reports certificates that are bundled with Agones, about to expire or without their CA's key", async () => {
   const issued = async (commonName: string, date: string) =>
     (await createCertificate({ profile: "leaf", subject: { commonName }, issuedAt: Date.parse(`${date}T12:00Z`) }))
       .certificate;
@@ -232,7 +232,7 @@ test("certificates that are bundled, expiring or without their CA's key", async 
   ]);
 });
 
-test("the certificates of a rendered chart, or under another provider, are at risk", async () => {
+test("warns when a chart rendered without a Helm release, or the cert-manager provider, could replace certificates", async () => {
   const deployments = [deployment("controller", {}, { annotations: {} })];
   const secrets = [{ metadata: named("allocator-tls", SYSTEM) }];
   const withProvider = (provider: string) => ({ agones: { image }, stadion: { certificates: { provider } } });
@@ -288,7 +288,7 @@ test("Windows fleets are found by their template or by their servers' nodes", as
   ]);
 });
 
-test("duplicate autoscalers name the one that would act, and schedules need a known time zone", async () => {
+test("warns about duplicate autoscalers and names the oldest, and blocks a schedule with an unknown time zone", async () => {
   const autoscaler = (name: string, creationTimestamp: string, namespace = "default", policy = {}) => ({
     metadata: named(name, namespace, { creationTimestamp }),
     spec: { fleetName: "arena", policy },
@@ -313,10 +313,10 @@ test("a sidecar role that allows update is reported", async () => {
   ]);
 });
 
-describe("what cannot be read", () => {
+describe("a failed read", () => {
   const forbidden = statusError("Forbidden", "no");
 
-  test("makes only its own checks incomplete, and a blocker still decides the result", async () => {
+  test("makes only the checks that depend on it incomplete, and a blocker still decides the result", async () => {
     const partial = await check({ nodes: forbidden, fleetautoscalers: statusError("InternalError", "etcd is slow") });
     expect(partial.result).toBe("incomplete");
     expect(partial.notChecked).toEqual({
@@ -333,7 +333,7 @@ describe("what cannot be read", () => {
     ["cannot decode revision 1", { secrets: [{ ...release({}), data: { release: "AAAA" } } as Stored] }],
     ["part of the chart platform", { secrets: [release({}, { chart: "platform" })] }],
     ["no Helm release", { deployments: [deployment("controller", {}, { annotations: {} })] }],
-  ])("%s: nothing is guessed, and --values fills the gap", async (reason, cluster) => {
+  ])("skips the checks of values with the reason '%s', unless --values is given", async (reason, cluster) => {
     const objects = { ...cluster, gameserverallocationpolicies: [policy("eu")] };
     const { result, found, notChecked } = await check(objects);
     expect({ result, found }).toEqual({ result: "incomplete", found: [] });
@@ -372,7 +372,7 @@ test("a cluster without Agones, or with Stadion, is an error", async () => {
   await expect(check({ secrets: [release({}, { chart: "stadion" })] })).rejects.toThrow(/already runs Stadion/);
 });
 
-test("values are not quoted, control characters are removed, and long lists are cut in text only", async () => {
+test("the report omits the contents of values, and its text removes control characters and truncates long lists", async () => {
   const keys = Object.fromEntries(Array.from({ length: 30 }, (_, at) => [`\u001b[2J${at}`, "hunter2"]));
   const report = await withValues({
     ...keys,

@@ -69,7 +69,7 @@ describe("exports", () => {
     expect(await read(content)).toMatchObject({ unit: "players", points: POINTS });
   });
 
-  test("says what it read", async () => {
+  test("summarizes the columns, date order, time range and skipped rows", async () => {
     const content = "Date,Players,Viewers\n3/1/2024,5,1\n3/7/2024,,1\n3/13/2024,7,1\nTotal,12,3";
     expect(await read(content)).toMatchObject({
       ...{ column: "Players", timeColumn: "Date", ignoredColumns: ["Viewers"], dateOrder: "mdy", timeZone: "UTC" },
@@ -128,7 +128,7 @@ describe("ambiguous files", () => {
       /line 2: CST .*--time-zone/,
       [{ timeZone: "Asia/Shanghai" }, { start: "2024-03-13T16:00:00.000Z" }],
     ],
-  ])("refuses %j until a flag settles it", async (content, message, [options, expected]) => {
+  ])("refuses %j unless an option resolves the ambiguity", async (content, message, [options, expected]) => {
     await expect(read(content)).rejects.toThrow(message);
     expect(await read(content, options)).toMatchObject(expected!);
   });
@@ -151,14 +151,17 @@ describe("ambiguous files", () => {
     expect(await read(`Time,Players\n${rows.join("\n")}`)).toMatchObject({ dateOrder: "dmy", gaps: 0, samples: 312 });
   });
 
-  test.each([false, true])("needs the zone when clocks go back (newest first: %s)", async (reversed) => {
-    const rows = ["01:30", "02:00", "02:30", "02:00", "02:30", "03:00"].map((time, at) => `2024-10-27 ${time},${at}`);
-    const content = `Time,Players\n${(reversed ? rows.toReversed() : rows).join("\n")}`;
-    await expect(read(content)).rejects.toThrow(/daylight saving.*--time-zone/);
-    const trace = await read(content, { timeZone: "Europe/Berlin" });
-    expect(trace).toMatchObject({ start: "2024-10-26T23:30:00.000Z", minStepSeconds: 1800, maxStepSeconds: 1800 });
-    expect(trace.points.map(([, value]) => value)).toEqual([0, 1, 2, 3, 4, 5]);
-  });
+  test.each([false, true])(
+    "requires --time-zone when daylight saving time ends within the trace (newest first: %s)",
+    async (reversed) => {
+      const rows = ["01:30", "02:00", "02:30", "02:00", "02:30", "03:00"].map((time, at) => `2024-10-27 ${time},${at}`);
+      const content = `Time,Players\n${(reversed ? rows.toReversed() : rows).join("\n")}`;
+      await expect(read(content)).rejects.toThrow(/daylight saving.*--time-zone/);
+      const trace = await read(content, { timeZone: "Europe/Berlin" });
+      expect(trace).toMatchObject({ start: "2024-10-26T23:30:00.000Z", minStepSeconds: 1800, maxStepSeconds: 1800 });
+      expect(trace.points.map(([, value]) => value)).toEqual([0, 1, 2, 3, 4, 5]);
+    },
+  );
 });
 
 describe("invalid files", () => {
@@ -195,7 +198,7 @@ describe("invalid files", () => {
 });
 
 describe("gaps", () => {
-  test("bridges two missing samples of players, and not more", async () => {
+  test("interpolates over two missing player samples, and treats a longer hole as a gap unless --max-gap covers it", async () => {
     const hours = [...range(6), ...range(6, 8), ...range(6, 20)];
     const trace = await read(atHours("Players", hours));
     expect(trace).toMatchObject({
@@ -208,12 +211,12 @@ describe("gaps", () => {
     expect(await read(atHours("Players", hours), { maxGap: 7 * 3_600_000 })).toMatchObject({ gaps: 0, hours: 25 });
   });
 
-  test("a scenario that lists only its turning points has no gaps", async () => {
+  test("a short trace with irregular intervals has no gaps", async () => {
     expect(await read(atHours("Players", [0, 12, 12.1, 24]))).toMatchObject({ gaps: 0, hours: 24 });
     expect(await read(atHours("Players", [0, 6, 6.1, 6.2, 7, 12, 24]))).toMatchObject({ gaps: 0, hours: 24 });
   });
 
-  test("the volume of players counts a rise from zero, and leaves out gaps", async () => {
+  test("volume is the player-seconds of the trace, including a rise from zero and excluding gaps", async () => {
     expect((await read(atHours("Players", [0, 2], (hour) => hour * 50))).volume).toBe(100 * 3600);
     expect((await read(atHours("Players", [...range(6), ...range(6, 20)]))).volume).toBe(100 * 10 * 3600);
   });
