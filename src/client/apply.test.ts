@@ -22,11 +22,11 @@ describe("the three-way patch", () => {
       { a: { x: 1, y: 1 } },
       { a: { y: null } },
     ],
-    ["leaves what others set", { a: 1 }, {}, { b: 2 }, {}],
+    ["keeps fields that other clients set", { a: 1 }, {}, { b: 2 }, {}],
     ["does not remove a field that is already absent", { a: 1 }, {}, {}, {}],
     ["replaces lists as a whole", {}, { a: [1, 2] }, { a: [1, 3] }, { a: [1, 2] }],
     ["replaces a value of another type", { a: 1 }, { a: { b: 1 } }, { a: 1 }, { a: { b: 1 } }],
-    ["compares 64-bit integers with small ones", {}, { a: 1n, b: 2n }, { a: 1, b: 3 }, { b: 2n }],
+    ["compares a bigint and a number by value", {}, { a: 1n, b: 2n }, { a: 1, b: 3 }, { b: 2n }],
     [
       "treats Object.prototype names as ordinary keys",
       { constructor: "x" },

@@ -34,7 +34,7 @@ test("Stadion's own Node.js is not part of a build", async () => {
   expect(await buildFiles([process.execPath, "server.js"], cwd)).toEqual([join(cwd, "server.js")]);
 });
 
-test("a build changes with a file's contents, not with its time", async () => {
+test("a build changes with a file's contents, not with its modification time", async () => {
   const path = write("edited.js", "one");
   const build = await readBuild([game, path]);
   utimesSync(path, 1, 1);
@@ -45,7 +45,7 @@ test("a build changes with a file's contents, not with its time", async () => {
   expect(await readBuild(Object.keys(build))).not.toEqual(build);
 });
 
-test("a file over the limit is identified by its size and time", async () => {
+test("a file larger than MAX_HASHED_BYTES changes the build when its modification time changes", async () => {
   const path = write("huge", "", 0o755);
   truncateSync(path, MAX_HASHED_BYTES + 1);
   const build = await readBuild([path]);

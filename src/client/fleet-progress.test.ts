@@ -239,7 +239,7 @@ test("prints the most detailed of equivalent warnings, with its extra lines belo
   ]);
 });
 
-test("times out with the fleet's warnings", async () => {
+test("prints the fleet's warnings and rejects with TimedOut at the timeout", async () => {
   shown.servers = [server("arena-1", "Ready")];
   shown.warnings = [["arena-1", "no node has room"]];
   const waiting = wait({ timeoutMs: 500 });

@@ -86,13 +86,17 @@ test.each([
     `${HEAD}data:\u00a0x\nb: 1\n`,
     /line 3, column 6 has a no-break space \(U\+00A0\)/,
   ],
-  ["a no-break space in an only key", `${HEAD}metadata:\n  name:\u00a0a\n`, /line 4, column 8 has a no-break space/],
+  [
+    "a no-break space after a mapping's only key",
+    `${HEAD}metadata:\n  name:\u00a0a\n`,
+    /line 4, column 8 has a no-break space/,
+  ],
   [
     "aliases beyond the limit",
     `a: &a ${"x".repeat(20_000)}\nb: [${"*a,".repeat(1000)}]`,
     /more than 16777216 characters/,
   ],
-  ["nothing", "# only words\n", /m\.yaml contains no manifests/],
+  ["a file with only a comment", "# only words\n", /m\.yaml contains no manifests/],
 ])("reports the file and the error for %s", async (_, text, message) => {
   await expect(read(text)).rejects.toMatchObject({ code: "Refused", message: expect.stringMatching(message) });
 });

@@ -23,7 +23,7 @@ test("refuses a section that is not an object", () => {
   ]);
 });
 
-test("does not repeat a private key", () => {
+test("omits an invalid private key's value from the message", () => {
   const [finding] = checkChartValues({ agones: { allocator: { tlsKey: "c2VjcmV0" } } });
   expect(finding?.path).toBe("agones.allocator.tlsKey");
   expect(finding?.message).not.toContain("c2VjcmV0");
