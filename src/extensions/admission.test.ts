@@ -70,7 +70,7 @@ describe("the plugin", () => {
     expect(plugin.mutate?.rules).toEqual([...rules, { group: "", resource: "pods", operations: ["CREATE"] }]);
   });
 
-  test("allows resources that it does not know", async () => {
+  test("allows a request unchanged when it does not handle the group, kind or operation", async () => {
     for (const asked of [
       request(object("FleetAutoscaler", {})),
       { ...request(gameServer({ template: {} })), kind: { group: "other", version: "v1", kind: "GameServer" } },

@@ -182,7 +182,7 @@ describe("POST of a GameServerAllocation", () => {
     ["timeout=0s", undefined],
     ["timeout=soon", undefined],
     ["", undefined],
-  ])("passes ?%s on as the caller's deadline, and reports overload as 429", async (query, expected) => {
+  ])("for the query '%s', passes timeoutMs %s to allocate, and reports overload as 429", async (query, expected) => {
     const allocate = vi.fn<Allocate>(() => Promise.reject(tooMany("requests")));
     const response = allocationGroup({ allocate, clock: new FakeClock() }).handle({
       method: "POST",
@@ -197,7 +197,7 @@ describe("POST of a GameServerAllocation", () => {
     expect(allocate.mock.lastCall?.[1].timeoutMs).toBe(expected);
   });
 
-  test("responds with UnAllocated when others took the last match", async () => {
+  test("returns UnAllocated when every update of the only matching server conflicts", async () => {
     const taken = await open([duel], {
       wrapClient: (client) => ({
         ...client,
@@ -228,7 +228,7 @@ describe("POST of a GameServerAllocation", () => {
     expect((await listener.client.get(GAMESERVERS, "default", "duel-1")).status?.state).toBe("Ready");
   });
 
-  test("an empty body allocates any Ready server", async () => {
+  test("an empty JSON object allocates any Ready server", async () => {
     const listener = await open([duel]);
     const { body } = await listener.send("POST", PATH, {});
     expect(body).toMatchObject({
@@ -306,7 +306,7 @@ describe("errors", () => {
     expect((await listener.send("POST", path, request())).status).toBe(404);
   });
 
-  test("returns 500 with the message that clients match when the write fails", async () => {
+  test("returns 500 'could not update the selected GameServer' when the update fails", async () => {
     const listener = await open([duel], {
       wrapClient: (client) =>
         withFaults(client, ({ verb }) =>

@@ -126,7 +126,7 @@ describe("admission reviews", () => {
   });
 
   test.each([
-    ["nothing", undefined],
+    ["no body", undefined],
     ["not JSON", "{"],
     ["an array", "[]"],
     ["another kind", '{"apiVersion":"admission.k8s.io/v1","kind":"Pod"}'],
@@ -135,7 +135,7 @@ describe("admission reviews", () => {
     ["a request without uid", review({ uid: null })],
     ["an object of the wrong JSON type", review({ object: 5 })],
     ["invalid UTF-8", new Uint8Array([0x22, 0xff, 0x22])],
-  ])("a body that is %s gets a 500 that states what was expected", async (_what, body) => {
+  ])("returns a 500 Status with a message for an invalid review: %s", async (_what, body) => {
     for (const path of ["/mutate", "/validate"]) {
       const { status, value } = await responseTo("POST", path, body);
       expect(status).toBe(500);
@@ -194,7 +194,7 @@ describe("the aggregated API", () => {
     ["application/json", '{"count":9223372036854775807}'],
     ["application/json; charset=utf-8", '{"count":9223372036854775807}'],
     ["application/yaml", "count: 9223372036854775807"],
-  ])("a body of %s is read", async (contentType, body) => {
+  ])("parses a body of type %s and keeps int64 values exact", async (contentType, body) => {
     expect(await responseTo("POST", seats, body, { "content-type": contentType })).toEqual({
       status: 201,
       value: { path: seats, body: { count: 9223372036854775807n } },

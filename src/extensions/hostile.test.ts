@@ -92,18 +92,18 @@ const texts: readonly Row[] = [
     "quantities must match the regular expression",
   ),
   invalid(
-    "a suffix of 1 MB",
+    "a quantity suffix of 1 MB",
     gameServer(containers({ ...duel, resources: { limits: { cpu: `1${"e".repeat(MIB)}` } } })),
     "unable to parse quantity's suffix",
   ),
   taken("a name of 1 MB for a port", gameServer({ ports: [{ name: `${"a-".repeat(MIB / 2)}!`, portPolicy: "None" }] })),
   invalid(
-    "an address of 1 MB",
+    "a dev-address of 200 kB",
     gameServer({}, { annotations: { "agones.dev/dev-address": "1.".repeat(100_000) } }),
     "must be a valid IP address",
   ),
   refused(
-    "4 MB",
+    "a body of 4 MB",
     gameServer({}, { annotations: { a: "x".repeat(4 * MIB) } }),
     413,
     "RequestEntityTooLarge",
@@ -162,13 +162,20 @@ const lists: readonly Row[] = [
       ports: many(() => ({ portPolicy: "None", container: "c9999" }), MANY / 2),
     }),
   ),
-  taken("20,000 variables", gameServer(containers({ ...duel, env: many((each) => ({ name: `E${each}` })) }))),
+  taken(
+    "20,000 environment variables",
+    gameServer(containers({ ...duel, env: many((each) => ({ name: `E${each}` })) })),
+  ),
   invalid(
     "20,000 counters",
     gameServer({ counters: Object.fromEntries(many((each) => [`c${each}`, {}])) }),
     "Too many: 20000",
   ),
-  invalid("20,000 values", gameServer({ lists: { a: { values: many((each) => `v${each}`) } } }), "Too many: 20000"),
+  invalid(
+    "20,000 list values",
+    gameServer({ lists: { a: { values: many((each) => `v${each}`) } } }),
+    "Too many: 20000",
+  ),
   invalid("20,000 duplicate values", gameServer({ lists: { a: { values: many(() => "v") } } }), "Duplicate value"),
 ];
 
@@ -226,7 +233,7 @@ async function ordinaryCost(listener: HttpListener): Promise<number> {
 const MAX_TIMES = 25;
 
 test.each(rows.map((row) => [row.name, row] as const))(
-  "%s",
+  "accepts or rejects a GameServer at a bounded CPU cost: %s",
   { timeout: 60_000 },
   async (name, { body, code, reason, messagePart }) => {
     const listener = await open();

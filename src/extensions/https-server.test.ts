@@ -157,13 +157,13 @@ test("the API server's certificate gives access to the aggregated API as the pro
   expect(seen.at(-1)?.user).toEqual({ username: "ann", groups: ["dev", "ops"] });
 });
 
-test("the aggregated API rejects every other client", async () => {
+test("the aggregated API returns 401 without a trusted certificate, an allowed name or a user header", async () => {
   const { port, seen } = await serve();
   const untrusted = await otherAuthority.issue({ commonName: "front-proxy-client" });
-  const colleague = await proxies.issue({ commonName: "somebody" });
+  const wrongName = await proxies.issue({ commonName: "somebody" });
   expect((await ask(port, { ...ALLOCATE, headers: PROXIED_USER })).status).toBe(401);
   expect((await ask(port, { ...ALLOCATE, headers: PROXIED_USER, as: untrusted })).status).toBe(401);
-  expect((await ask(port, { ...ALLOCATE, headers: PROXIED_USER, as: colleague })).status).toBe(401);
+  expect((await ask(port, { ...ALLOCATE, headers: PROXIED_USER, as: wrongName })).status).toBe(401);
   expect((await ask(port, { ...ALLOCATE, as: proxy })).status).toBe(401);
   expect(seen).toEqual([]);
 });
@@ -201,7 +201,7 @@ test("the authentication ConfigMap is retried after a failure, and reloaded late
   await running;
 });
 
-test("a review may be twice as large as an object, and no larger", async () => {
+test("accepts an admission review of 6 MiB, and refuses one of 8 MiB", async () => {
   const { port } = await serve();
   const post = (size: number) => ask(port, { method: "POST", path: "/validate", body: Buffer.alloc(size, "x") });
   expect((await post(6 * 1024 * 1024)).status).toBe(200);
@@ -221,7 +221,7 @@ test("the front proxy's CA may be an intermediate", async () => {
   expect([401, "ECONNRESET"]).toContain(forged);
 });
 
-test("the user is read from the headers that the cluster names", async () => {
+test("the user is read from the headers that the authentication ConfigMap names", async () => {
   const { port, seen } = await serve(
     published({
       "requestheader-client-ca-file": proxies.certificate,
@@ -254,7 +254,7 @@ describe("over HTTP/2", () => {
     return { session, post, closed: once(session, "close") };
   }
 
-  test("a cancelled request aborts alone, and the others carry the proxied user", async () => {
+  test("cancelling one request aborts only that request, and the others carry the proxied user", async () => {
     const { port, seen } = await serve();
     const { post } = open(port, proxy);
     const held = post("?hold");
@@ -277,7 +277,7 @@ describe("over HTTP/2", () => {
   });
 
   test.each(["drain", "stop"] as const)(
-    "%s closes the connection after its requests, including one in flight",
+    "%s closes the connection only after pending requests complete, including one still in transit",
     async (step) => {
       const server = await serve();
       const onward = connectTcp(server.port, "127.0.0.1");

@@ -156,7 +156,7 @@ describe.each(kindCases.map((way) => [way.type.kind, way] as const))("%s", (_, w
     expect(valid).toBeGreaterThan(50);
   });
 
-  test("a mutated object is either still valid or rejected with paths inside it", async () => {
+  test("a mutated object is either still valid or rejected with field paths that exist in the object", async () => {
     await fc.assert(
       fc.asyncProperty(objects, fc.array(change, { minLength: 1, maxLength: 3 }), async (given, changes) => {
         const spec = changes.reduce<JsonValue>((value, each) => changed(value, each), given.spec ?? {});

@@ -62,7 +62,7 @@ test.each(titled([...autoscalers.cases, ...updates.cases, ...writes.cases]))(
   },
 );
 
-test.each(titled(manifests))("%s is accepted unchanged", async (_name, { path, manifest }) => {
+test.each(titled(manifests))("%s is accepted with 201", async (_name, { path, manifest }) => {
   const server = await startServer({});
   const written = wire(parse(manifest));
   const { status, body } = await server.call("POST", path, written);

@@ -109,7 +109,7 @@ describe.skipIf(!hasKubectl)("kubectl (skipped where it is not installed)", { ti
     expect(await ok("delete fas duel-fas")).toMatch(/deleted/);
   });
 
-  it("explains their fields, however deep, and their conditions", async () => {
+  it("explains deeply nested fields and conditions of the custom resources", async () => {
     const { ok } = await openGames();
     const field = async (path: string) => /FIELD: (.*)/.exec(await ok(`explain ${path}`))?.[1];
     expect(await field("fas.spec.policy.chain.schedule.policy.counter.maxCapacity")).toBe("maxCapacity <integer>");
@@ -120,7 +120,7 @@ describe.skipIf(!hasKubectl)("kubectl (skipped where it is not installed)", { ti
     expect(await ok("explain fas.spec.policy.type")).toMatch(/ENUM:\n {4}Buffer\n {4}Webhook\n/);
   });
 
-  it("explains their top-level fields", async () => {
+  it("explains the top-level fields of each custom resource, each with a description", async () => {
     const { ok } = await openGames();
     for (const kind of [
       "gameservers",

@@ -36,7 +36,7 @@ test.each([
     server("sidecar", { podMetadata: metadata("node") }),
     [`spec.template.${ANNOTATION}`],
   ],
-])("validates %s in all three kinds", (_name, installed, object, fields) => {
+])("validates %s alike in a GameServer, a Fleet and a GameServerSet", (_name, installed, object, fields) => {
   const rejected = (kind: string, json: JsonObject) =>
     admission(kind, installed)
       ?.createErrors(json)
@@ -56,7 +56,7 @@ test("without the DaemonSet a Fleet cannot opt in, but one that already has can 
   expect(fleets?.updateErrors(node, node)).toEqual([]);
 });
 
-test("sidecar settings produce a warning", () => {
+test("a non-default sdkServer port produces a warning in node mode", () => {
   expect(
     admission("GameServer")?.warnings?.(server("node", { sdkServer: { grpcPort: 9000, httpPort: 9358 } })),
   ).toEqual(["spec.sdkServer.grpcPort: has no effect with the node SDK server"]);

@@ -60,7 +60,7 @@ const fields: readonly ApiCase[] = [
     "spec.policy.buffer.maxReplicas: Required value",
   ),
   refused(
-    "a maximum is at least 1",
+    "a maxReplicas of 0 is rejected",
     { type: "Buffer", buffer: { bufferSize: 1, maxReplicas: 0 } },
     "spec.policy.buffer.maxReplicas in body should be greater than or equal to 1",
   ),
@@ -70,7 +70,7 @@ const fields: readonly ApiCase[] = [
     "spec.policy.counter.key: Required value, spec.policy.counter.maxCapacity: Required value, spec.policy.counter.bufferSize: Required value",
   ),
   taken(
-    "capacities are exact",
+    "an int64 maxCapacity is stored exactly",
     { type: "List", list: { key: "roster", bufferSize: 5, minCapacity: 5, maxCapacity: 9223372036854775807n } },
     { spec: { policy: { list: { maxCapacity: 9223372036854775807n } } } },
   ),
@@ -80,7 +80,7 @@ const fields: readonly ApiCase[] = [
     "spec.policy.webhook.service.namespace: Required value, spec.policy.webhook.service.name: Required value",
   ),
   refused(
-    "a CA bundle is base64",
+    "a caBundle that is not base64 is rejected",
     { type: "Webhook", webhook: { url: "https://a", caBundle: "%" } },
     "spec.policy.webhook.caBundle in body must be of type byte",
   ),
@@ -93,23 +93,28 @@ const fields: readonly ApiCase[] = [
   },
   refused("a Wasm module requires a source", { type: "Wasm", wasm: {} }, "spec.policy.wasm.from: Required value"),
   refused(
-    "a hash has 64 digits",
+    "a Wasm hash that is not 64 hexadecimal digits is rejected",
     { type: "Wasm", wasm: { from, hash: "ab" } },
     "spec.policy.wasm.hash in body should match '^[a-fA-F0-9]{64}$'",
   ),
   refused("an unknown sync type is rejected", buffer, 'spec.sync.type: Unsupported value: "Cron"', {
     sync: { type: "Cron" },
   }),
-  refused("an interval is positive", buffer, "spec.sync.fixedInterval.seconds in body should be greater than 0", {
-    sync: { type: "FixedInterval", fixedInterval: { seconds: -1 } },
-  }),
+  refused(
+    "a negative sync interval is rejected",
+    buffer,
+    "spec.sync.fixedInterval.seconds in body should be greater than 0",
+    {
+      sync: { type: "FixedInterval", fixedInterval: { seconds: -1 } },
+    },
+  ),
   {
     name: "an interval of 0 takes the default",
     requests: [fas(buffer, { sync: { type: "FixedInterval", fixedInterval: { seconds: 0 } } })],
     code: 201,
     shows: { spec: { sync: { fixedInterval: { seconds: 30 } } } },
   },
-  taken("unknown fields are dropped", { ...buffer, future: 1 }),
+  taken("a policy with an unknown field is accepted", { ...buffer, future: 1 }),
   taken("fields of other policy types may be present or null", {
     ...buffer,
     webhook: null,
@@ -119,8 +124,8 @@ const fields: readonly ApiCase[] = [
 ];
 
 const nesting: readonly ApiCase[] = [
-  taken("a schedule holds a simple policy", schedule(buffer)),
-  taken("a chain holds simple policies and schedules", chain({ id: "a", ...schedule(buffer) }, buffer)),
+  taken("a schedule may contain a Buffer policy", schedule(buffer)),
+  taken("a chain may contain a schedule and a Buffer policy", chain({ id: "a", ...schedule(buffer) }, buffer)),
   refused(
     "a schedule cannot contain a schedule",
     schedule(schedule(buffer)),
@@ -148,7 +153,7 @@ const nesting: readonly ApiCase[] = [
     "spec.policy.chain[0]: Required value: valid policy is missing",
   ),
   {
-    name: "schedules and chains are rejected without their gate",
+    name: "a Schedule policy is rejected without its gate",
     gates: off,
     requests: [fas(schedule(buffer))],
     code: 422,
@@ -187,7 +192,7 @@ const statuses: readonly ApiCase[] = [
     shows: { metadata: { generation: 1 }, status: { ableToScale: true } },
   },
   {
-    name: "a spec change increments the generation, which restarts the timer",
+    name: "a spec change increments the generation",
     requests: [fas(buffer), merge("FleetAutoscaler", { spec: { fleetName: "other" } })],
     code: 200,
     shows: { metadata: { generation: 2 } },
@@ -227,7 +232,7 @@ const minimalPolicy = { priority: 1, weight: 100 };
 
 const allocationPolicies: readonly ApiCase[] = [
   {
-    name: "priority and weight are enough",
+    name: "an allocation policy with only priority and weight is accepted",
     requests: [policy(minimalPolicy)],
     code: 201,
     shows: { spec: minimalPolicy },
@@ -245,7 +250,7 @@ const allocationPolicies: readonly ApiCase[] = [
     message: "spec.weight in body should be greater than or equal to 0",
   },
   {
-    name: "a weight is exact",
+    name: "an int64 weight is stored exactly",
     requests: [policy({ priority: 0, weight: 9223372036854775807n })],
     code: 201,
     shows: { spec: { weight: 9223372036854775807n } },
@@ -263,7 +268,7 @@ const allocationPolicies: readonly ApiCase[] = [
     message: "spec.connectionInfo.allocationEndpoints in body should have at least 1 items",
   },
   {
-    name: "a certificate must be base64, but its contents are not checked",
+    name: "a serverCa that is not base64 is rejected",
     requests: [policy({ ...minimalPolicy, connectionInfo: { namespace: "games", serverCa: "%" } })],
     code: 422,
     message: "spec.connectionInfo.serverCa in body must be of type byte",
@@ -276,7 +281,7 @@ const allocationPolicies: readonly ApiCase[] = [
     without: ["status", "spec.connectionInfo"],
   },
   {
-    name: "an allocation policy may change at any time",
+    name: "an allocation policy's priority and connectionInfo can be updated",
     requests: [
       policy(minimalPolicy),
       merge("GameServerAllocationPolicy", { spec: { priority: 7, connectionInfo: { namespace: "b" } } }),

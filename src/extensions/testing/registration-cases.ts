@@ -38,7 +38,7 @@ export const registrations: readonly RegistrationCase[] = [
     },
   },
   {
-    name: "mutates the same kinds, including sets and Fleet updates for their quantities",
+    name: "mutates GameServers on create, and other kinds on create and update",
     object: "agones-mutation-webhook",
     shows: {
       kind: "MutatingWebhookConfiguration",

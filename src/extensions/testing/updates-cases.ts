@@ -27,7 +27,7 @@ const updates: readonly ApiCase[] = [
     shows: { spec: { container: "nobody", health: { periodSeconds: 7 } } },
   },
   {
-    name: "a GameServer's state can be written together with its spec",
+    name: "a GameServer's state can be written together with its labels",
     requests: [server(), merge("GameServer", { status: { state: "Ready" }, metadata: { labels: { a: "b" } } })],
     code: 200,
     shows: { status: { state: "Ready" }, metadata: { labels: { a: "b" }, generation: 2 } },
@@ -60,7 +60,7 @@ const updates: readonly ApiCase[] = [
     message: 'spec.strategy.type: Unsupported value: "": supported values: "RollingUpdate", "Recreate"',
   },
   {
-    name: "a stale write of the SDK fails as invalid",
+    name: "a JSON patch that tests a stale resourceVersion returns 422 Invalid",
     requests: [
       server(),
       {
@@ -101,7 +101,7 @@ const disagreements: readonly ApiCase[] = [
     message: 'spec.policy.chain: Invalid value: "": id of chain entry must be unique',
   },
   {
-    name: "a surge of the string 30 means 30 percent",
+    name: "a maxSurge of the string 30 is accepted without a percent sign",
     requests: [fleet(rolling("30"))],
     code: 201,
     shows: { spec: { strategy: { rollingUpdate: { maxSurge: "30", maxUnavailable: "25%" } } } },
@@ -113,7 +113,7 @@ const disagreements: readonly ApiCase[] = [
     message: 'spec.policy.buffer.bufferSize: Invalid value: "30": bufferSize should be between 1% and 99%',
   },
   {
-    name: "a value that must be greater than 0 is reported as greater than or equal",
+    name: "a minReplicas of 0 is rejected when bufferSize is a percentage",
     requests: [buffer("30%", 0)],
     code: 422,
     message: "spec.policy.buffer.minReplicas: Invalid value: 0: must be at least 1 when bufferSize is a percentage",
@@ -154,7 +154,7 @@ const disagreements: readonly ApiCase[] = [
     shows: { spec: { allocationOverflow: { labels: { drain: "yes" } } } },
   },
   {
-    name: "the SDK server's level is logLevel, and logging is dropped",
+    name: "sdkServer.logLevel is stored, and sdkServer.logging is dropped",
     requests: [server({ sdkServer: { logging: "Debug", logLevel: "Trace" } })],
     code: 201,
     shows: { spec: { sdkServer: { logLevel: "Trace" } } },

@@ -58,7 +58,7 @@ const order: readonly ApiCase[] = [
     'GameServer.agones.dev "a" is invalid: spec.ports[0].containerPort: Required value: ContainerPort must be defined',
   ),
   taken(
-    "an invalid status is ignored when it is dropped",
+    "a new Fleet's invalid status is dropped without an error",
     create("Fleet", {
       spec: { template: { spec: game() } },
       status: { replicas: "many", conditions: [{ lastTransitionTime: "now" }] },
@@ -178,7 +178,7 @@ const kinds: readonly ApiCase[] = [
     status: { state: "Ready" },
   }),
   refused(
-    "there are eleven states",
+    "an unknown state is rejected with the list of supported states",
     server({}, { status: { state: "Waiting" } }),
     'status.state: Unsupported value: "Waiting": supported values: "PortAllocation", "Creating", "Starting", "Scheduled", "RequestReady", "Ready", "Shutdown", "Error", "Unhealthy", "Reserved", "Allocated"',
   ),
@@ -195,20 +195,20 @@ const kinds: readonly ApiCase[] = [
     without: ["status.selector"],
   },
   {
-    name: "a Fleet's scale is its size, and reaches no webhook",
+    name: "a patch of a Fleet's scale subresource returns a Scale with the new replicas",
     requests: [fleet({ replicas: 2 }), merge("Fleet", { spec: { replicas: 5 } }, "scale")],
     code: 200,
     shows: { kind: "Scale", spec: { replicas: 5 } },
     without: ["status.selector"],
   },
   {
-    name: "a status write reaches no webhook",
+    name: "a status write ignores an invalid spec change in the same patch",
     requests: [fleet(), merge("Fleet", { spec: { strategy: null }, status: { replicas: 3 } }, "status")],
     code: 200,
     shows: { spec: rolling("25%", "25%"), status: { replicas: 3 } },
   },
   refused(
-    "a GameServer without a spec",
+    "a GameServer without a spec is rejected",
     create("GameServer", {}),
     'GameServer.agones.dev "a" is invalid: spec: Required value',
   ),
@@ -251,7 +251,7 @@ const GSA = { apiVersion: "allocation.agones.dev/v1", kind: "GameServerAllocatio
 /** No server matches anything. */
 const allocations: readonly ApiCase[] = [
   {
-    name: "there is one resource, which can be created",
+    name: "allocation discovery lists one resource, which supports only create",
     requests: [{ method: "GET", path: "/apis/allocation.agones.dev/v1" }],
     code: 200,
     shows: {
@@ -278,7 +278,7 @@ const allocations: readonly ApiCase[] = [
     },
   },
   {
-    name: "unknown fields do not matter",
+    name: "an allocation request with an unknown field is accepted",
     requests: [allocate({ ...GSA, spec: { future: 1 } })],
     code: 201,
     shows: { status: { state: "UnAllocated" } },
@@ -291,7 +291,7 @@ const allocations: readonly ApiCase[] = [
       'GameServerAllocation.allocation.agones.dev "" is invalid: spec.scheduling: Unsupported value: "wrong": supported values: "Packed", "Distributed"',
   },
   {
-    name: "nothing else is served",
+    name: "a GET of gameserverallocations returns 405",
     requests: [{ method: "GET", path: ALLOCATIONS }],
     code: 405,
     message: "Method not supported",
