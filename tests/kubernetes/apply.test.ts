@@ -25,7 +25,7 @@ agree("apply creates, updates and removes fields", async (api) => {
   await apply(api, "one", fleet());
 });
 
-agree("appliers share fields and conflict", async (api) => {
+agree("shared fields and conflicts between field managers", async (api) => {
   await apply(
     api,
     "one",
@@ -37,7 +37,7 @@ agree("appliers share fields and conflict", async (api) => {
   await apply(api, "three&force=true", fleet({ replicas: 3 }));
 });
 
-agree("updates and subresources take ownership", async (api) => {
+agree("field ownership after patches and subresource writes", async (api) => {
   await apply(api, "one", fleet({ replicas: 2 }));
   await api.patch(`${FLEET}/scale`, "merge", { spec: { replicas: 5 } }, "?fieldManager=scaler");
   await api.patch(FLEET, "merge", { metadata: { labels: { a: "1" } } }, "?fieldManager=edit");
@@ -61,7 +61,7 @@ agree("apply merges built-in kinds", async (api) => {
   await apply(api, "two", account("f"), path);
 });
 
-agree("invalid applies", async (api) => {
+agree("invalid server-side apply requests", async (api) => {
   await apply(api, "", fleet());
   await apply(api, "one", fleet({ replicas: -1 }));
   await apply(api, "one", fleet(), `${FLEET}/status`);

@@ -26,27 +26,30 @@ test.each([
   ["helm3", "helm"],
   ["helm", "job"],
   ["helm3", "job"],
-])("with %s, a shared key survives an upgrade to provider %s, and a renewal separates it", async (helm, name) => {
-  const release = openRelease(helm);
-  const provider = `stadion.certificates.provider=${name}`;
-  await release.install([], await sharedKeyChart());
-  const port = await release.serve();
-  const shared = await release.credentials("red");
+])(
+  "with %s, a client key shared by namespaces survives an upgrade to provider %s, and a renewal gives each namespace its own",
+  async (helm, name) => {
+    const release = openRelease(helm);
+    const provider = `stadion.certificates.provider=${name}`;
+    await release.install([], await sharedKeyChart());
+    const port = await release.serve();
+    const shared = await release.credentials("red");
 
-  await release.install([provider]);
-  await release.mount();
-  expect(await allocates(port, shared)).toBe(true);
-  await release.settle();
-  await release.upgrade(provider);
-  expect([await release.credentials("red"), await release.credentials("blue")]).toEqual([shared, shared]);
-  await expectAllToAllocate(port, shared);
+    await release.install([provider]);
+    await release.mount();
+    expect(await allocates(port, shared)).toBe(true);
+    await release.settle();
+    await release.upgrade(provider);
+    expect([await release.credentials("red"), await release.credentials("blue")]).toEqual([shared, shared]);
+    await expectAllToAllocate(port, shared);
 
-  await renewEverything(release, port, provider);
-  const [red, blue] = [await release.credentials("red"), await release.credentials("blue")];
-  await release.upgrade(provider, "gameservers.namespaces={blue}");
-  expect(await allocates(port, red)).toBe(false);
-  await expectAllToAllocate(port, blue);
-});
+    await renewEverything(release, port, provider);
+    const [red, blue] = [await release.credentials("red"), await release.credentials("blue")];
+    await release.upgrade(provider, "gameservers.namespaces={blue}");
+    expect(await allocates(port, red)).toBe(false);
+    await expectAllToAllocate(port, blue);
+  },
+);
 
 test.each(["helm", "helm3"])("with %s, upgrades and a rollback keep a client CA that the user added", async (helm) => {
   const release = openRelease(helm);
@@ -85,7 +88,7 @@ test("all clients allocate with the certificate that cert-manager's library issu
   await expectAllToAllocate(await release.serve(), await release.credentials("red"));
 });
 
-test("rendered output keeps its keys when it is applied again, and its Job revokes", async () => {
+test("reapplying helm template output keeps the keys, and its Job revokes the client of a removed namespace", async () => {
   const release = openRelease();
   const provider = "stadion.certificates.provider=job";
   const sync = async (...settings: string[]) => {

@@ -16,7 +16,9 @@ const expectAllToAllocate = await buildMatchmakers();
 const openRelease = await Release.startCluster();
 const timeout = 300_000;
 
-test("all clients allocate with the local certificates, also if only their own is trusted", { timeout }, async () => {
+test("all clients allocate with the local certificates, also when the client certificate is trusted instead of its CA", {
+  timeout,
+}, async () => {
   const folder = mkdtempSync(join(tmpdir(), "stadion-certificates-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const start = async () => serve(await allocatorTls(folder, ["127.0.0.1", "localhost"], { clock, log }));
@@ -52,7 +54,7 @@ test.each(["helm", "job"])(
   },
 );
 
-test("with the job provider, helm template renders the same every time, and no key", async () => {
+test("with the job provider, helm template output is deterministic and contains no private key", async () => {
   const release = openRelease();
   const withoutGeneration = ["controller.generateTLS", "allocator.generateTLS", "allocator.generateClientTLS"];
   for (const settings of [[], withoutGeneration.map((path) => `agones.${path}=false`)]) {

@@ -51,9 +51,9 @@ const broken: Readonly<Record<string, JsonObject>> = {
     spec({ type: "object", properties: { b: { type: "string" } }, additionalProperties: { type: "string" } }),
   ),
   "a default of the wrong type": definition(spec({ type: "integer", default: "x" })),
-  "a default that is unknown": definition(spec({ type: "object", properties: {}, default: { b: 1 } })),
+  "a default with an unknown field": definition(spec({ type: "object", properties: {}, default: { b: 1 } })),
   "an invalid pattern": definition(spec({ type: "string", pattern: "(" })),
-  "a reference": definition(spec({ $ref: "#/x" })),
+  "a $ref": definition(spec({ $ref: "#/x" })),
   uniqueItems: definition(spec({ type: "array", items: { type: "string" }, uniqueItems: true })),
   "a list type map without keys": definition(
     spec({ type: "array", items: { type: "object" }, "x-kubernetes-list-type": "map" }),
@@ -70,7 +70,7 @@ const broken: Readonly<Record<string, JsonObject>> = {
     ...spec({ type: "integer" }),
     subresources: { scale: { specReplicasPath: ".status.a", statusReplicasPath: ".spec.a" } },
   }),
-  "another name": definition(spec({ type: "string" }), {}, "gadgets.broken.example"),
+  "a name that does not match its plural and group": definition(spec({ type: "string" }), {}, "gadgets.broken.example"),
   "no versions": definition({}, { versions: [] }),
   "an unknown scope": definition(spec({ type: "string" }), { scope: "Everywhere" }),
   "an invalid kind": definition(spec({ type: "string" }), { names: { kind: "not a kind", plural: "widgets" } }),
@@ -78,12 +78,12 @@ const broken: Readonly<Record<string, JsonObject>> = {
 };
 
 for (const [what, object] of Object.entries(broken)) {
-  agree(`a definition with ${what} is rejected identically`, async (api) => {
+  agree(`a definition with ${what}`, async (api) => {
     await api.call("POST", `${DEFINITIONS}?dryRun=All`, object);
   });
 }
 
-agree("a definition without a storage version is rejected identically, except for the printed value", async (api) => {
+agree("a definition without a storage version, ignoring the message", async (api) => {
   const object = definition({ ...spec({ type: "string" }), storage: false });
   await api.loosely(() => api.call("POST", `${DEFINITIONS}?dryRun=All`, object));
 });

@@ -14,7 +14,7 @@ const essential = ({ storageVersionHash: _, verbs, ...resource }: JsonObject): J
 const byName = (resources: readonly JsonObject[]): JsonObject[] =>
   resources.map(essential).toSorted((a, b) => (String(a.name) < String(b.name) ? -1 : 1));
 
-agree("the groups of our kinds", async (api) => {
+agree("discovery of the Agones API groups", async (api) => {
   for (const group of OURS) {
     await api.get(`/apis/${group}`);
     const { resources = [], ...rest } = await api.quietly("GET", `/apis/${group}/v1`);
@@ -33,7 +33,7 @@ async function resourceOf(api: Session, path: string, name: string): Promise<voi
   api.note(`${path} ${name}`, byName(found));
 }
 
-agree("built-in resources", async (api) => {
+agree("discovery of built-in resources", async (api) => {
   for (const name of ["configmaps", "secrets", "events", "namespaces", "nodes", "serviceaccounts"])
     await resourceOf(api, "/api/v1", name);
   await resourceOf(api, "/apis/coordination.k8s.io/v1", "leases");
@@ -41,7 +41,7 @@ agree("built-in resources", async (api) => {
   await resourceOf(api, "/apis/apiextensions.k8s.io/v1", "customresourcedefinitions");
 });
 
-agree("aggregated discovery of our groups", async (api) => {
+agree("aggregated discovery of the Agones API groups", async (api) => {
   const answer = await api.server.call("GET", "/apis", undefined, { accept: AGGREGATED });
   const { kind, apiVersion, items } = answer.body as { kind: JsonValue; apiVersion: JsonValue; items: JsonObject[] };
   const ours = items.filter(({ metadata }) => OURS.includes(String((metadata as JsonObject).name)));
@@ -66,26 +66,26 @@ function sorted(group: JsonObject): JsonObject {
   return { ...group, versions };
 }
 
-agree("the published schemas of our kinds", async (api) => {
+agree("the OpenAPI schemas of the Agones kinds", async (api) => {
   for (const group of ["agones.dev", "autoscaling.agones.dev", "multicluster.agones.dev"]) {
     const { components } = await api.quietly("GET", `/openapi/v3/apis/${group}/v1`);
     const { schemas } = components as { schemas: Record<string, JsonObject> };
     for (const [name, schema] of Object.entries(schemas))
-      if (name.startsWith("dev.agones")) api.note(name, undescribed(schema));
+      if (name.startsWith("dev.agones")) api.note(name, withoutDescriptions(schema));
   }
 });
 
 /** Descriptions differ between the servers. */
-function undescribed(value: JsonValue): JsonValue {
-  if (Array.isArray(value)) return value.map((item) => undescribed(item));
+function withoutDescriptions(value: JsonValue): JsonValue {
+  if (Array.isArray(value)) return value.map((item) => withoutDescriptions(item));
   if (typeof value !== "object" || value === null) return value;
   const members = Object.entries(value as JsonObject).filter(
     ([name, member]) => name !== "description" || typeof member !== "string",
   );
-  return Object.fromEntries(members.map(([name, member]) => [name, undescribed(member ?? null)]));
+  return Object.fromEntries(members.map(([name, member]) => [name, withoutDescriptions(member ?? null)]));
 }
 
-agree("the operations of our kinds", async (api) => {
+agree("the OpenAPI operations of agones.dev/v1", async (api) => {
   const { paths } = await api.quietly("GET", "/openapi/v3/apis/agones.dev/v1");
   const operations = Object.entries(paths as Record<string, JsonObject>).flatMap(([path, methods]) =>
     Object.entries(methods)

@@ -86,8 +86,7 @@ installation(
     podPreserveUnknownFields: true,
   },
   {
-    "a list gets the installation's capacity": (api) =>
-      api.create(gameServer({ lists: { roster: {} } })).then(() => {}),
+    "the default capacity of a list": (api) => api.create(gameServer({ lists: { roster: {} } })).then(() => {}),
     "a capacity above the installation's limit": async (api) => {
       await api.create(gameServer({ lists: { roster: { capacity: 6 } } }));
     },
@@ -119,11 +118,11 @@ installation(
       );
       await api.create(gameServer({ players: { initialCapacity: 9223372036854775807n } }));
     },
-    "a schedule": async (api) => {
+    "autoscalers with a Schedule policy": async (api) => {
       await api.create(fleetAutoscaler(schedule));
       await api.create(fleetAutoscaler({ type: "Chain", chain: [{ id: "a", ...schedule }] }));
     },
-    "a module": async (api) => {
+    "autoscalers with a Wasm policy": async (api) => {
       await api.create(
         fleetAutoscaler({ type: "Wasm", wasm: { from: { url: { url: "https://example.net/a.wasm" } } } }),
       );

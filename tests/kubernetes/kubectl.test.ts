@@ -96,7 +96,7 @@ describe.runIf(hasKubectl)("kubectl", () => {
     await shows(api, "explain fleets --recursive");
   });
 
-  agree("changes: scale, label, annotate, patch, edit by replace, delete", async (api) => {
+  agree("create, scale, label, annotate, patch and delete of a fleet", async (api) => {
     const fleet = named.find(({ kind, metadata }) => kind === "Fleet" && (metadata as JsonObject).name === "duel");
     await shows(api, "create -f -", manifest(fleet ?? {}));
     await shows(api, "create -f -", manifest(fleet ?? {}));
@@ -117,7 +117,7 @@ describe.runIf(hasKubectl)("kubectl", () => {
     await shows(api, "delete fleets --all");
   });
 
-  agree("rejections print the same errors", async (api) => {
+  agree("the errors printed for invalid manifests", async (api) => {
     const [server = {}] = named;
     await shows(api, "create -f -", manifest({ ...server, spec: { ...(server.spec as JsonObject), colour: "red" } }));
     await shows(api, "create -f - --validate=false", manifest({ ...server, spec: { ports: [{ protocol: "SCTP" }] } }));
@@ -125,18 +125,18 @@ describe.runIf(hasKubectl)("kubectl", () => {
     await shows(api, "create -f -", manifest({ ...server, spec: {} }));
   });
 
-  agree("allocations can be created, and nothing else", async (api) => {
+  agree("create, get and explain of GameServerAllocations", async (api) => {
     for (const request of allocations) await shows(api, "create -f - -o jsonpath={.status}", manifest(request));
     await shows(api, "get gameserverallocations");
     await shows(api, "explain gameserverallocations.spec.counters");
   });
 
-  agree("api-resources of our groups", async (api) => {
+  agree("api-resources of the Agones API groups", async (api) => {
     for (const group of ["agones.dev", "autoscaling.agones.dev", "multicluster.agones.dev", "allocation.agones.dev"])
       await shows(api, `api-resources --api-group=${group} --no-headers --sort-by=name`);
   });
 
-  agree("describe and events", async (api) => {
+  agree("describe, get events, auth can-i and wait", async (api) => {
     const [server = {}] = named;
     await quietly(api, "create -f -", manifest(server));
     await shows(api, "describe gs duel-1");

@@ -157,7 +157,7 @@ test("a read-only account gets every finding and no secret, and nothing is writt
   expect(text.out).toContain("Not ready to switch: 6 blockers, 2 warnings.");
 });
 
-test("following the findings leads to exit code 0, or 9 if a permission is missing", async () => {
+test("exits with 0 once the blockers are resolved, or with 9 if a permission is missing", async () => {
   await kubectl("delete fleet/duel gameserver/standalone");
   const values = valuesFile("stadion.yaml", {
     agones: { image: { registry: "registry.example.com/stadion" }, controller: { replicas: 1 } },

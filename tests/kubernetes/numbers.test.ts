@@ -76,14 +76,14 @@ agree("large numbers in a built-in kind", async (api) => {
   const seconds = async (more: JsonObject) => {
     const { body, status } = await api.server.call("POST", api.path(pod), podOf(more));
     const { terminationGracePeriodSeconds = null } = ((body as JsonObject).spec ?? {}) as JsonObject;
-    api.note("a Pod's patience", [status, terminationGracePeriodSeconds]);
+    api.note("a Pod's terminationGracePeriodSeconds", [status, terminationGracePeriodSeconds]);
   };
   await seconds({ terminationGracePeriodSeconds: MAX_INT64 });
   await seconds({ terminationGracePeriodSeconds: UNSAFE_INTEGER });
   await api.loosely(() => api.call("POST", path, { metadata: { name: "a" }, spec: { leaseTransitions: 2147483648 } }));
 });
 
-agree("weights of policies", async (api) => {
+agree("large weights and priorities in a GameServerAllocationPolicy", async (api) => {
   const policy = (weight: JsonValue): JsonObject => ({
     apiVersion: "multicluster.agones.dev/v1",
     kind: "GameServerAllocationPolicy",

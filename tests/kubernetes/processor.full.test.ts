@@ -14,7 +14,7 @@ import { installExtensions, register, startExtensions } from "./rig/extensions.t
 
 const PROCESSOR = join(import.meta.dirname, "..", "..", "src", "bin", "processor.ts");
 
-test("a waiting, keyed allocation survives a crash of the processor, and its successor hands over cleanly", async () => {
+test("a waiting, keyed allocation survives a crash of the processor, and the next processor releases its lease on shutdown", async () => {
   await using cleanup = new AsyncDisposableStack();
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "stadion-processor-")));
   cleanup.defer(() => rmSync(folder, { recursive: true, force: true }));

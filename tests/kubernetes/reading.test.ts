@@ -12,7 +12,7 @@ const PARTIAL_LIST = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.
 
 const teams = { a: "red", b: "blue", c: "red" };
 
-async function three(api: Session): Promise<void> {
+async function createThreeFleets(api: Session): Promise<void> {
   for (const [name, team] of Object.entries(teams))
     await api.quietly("POST", FLEETS, fleet({ replicas: 1 }, { name, labels: { team } }));
 }
@@ -21,7 +21,7 @@ const selected = (by: "labelSelector" | "fieldSelector", selector: string) =>
   `${FLEETS}?${by}=${encodeURIComponent(selector)}`;
 
 agree("label selectors", async (api) => {
-  await three(api);
+  await createThreeFleets(api);
   await api.get(FLEETS);
   for (const selector of [
     "team=red",
@@ -57,7 +57,7 @@ agree("numeric label selectors", async (api) => {
 });
 
 agree("field selectors", async (api) => {
-  await three(api);
+  await createThreeFleets(api);
   for (const selector of [
     "metadata.name=b",
     "metadata.name!=b",
@@ -71,8 +71,8 @@ agree("field selectors", async (api) => {
     await api.get(selected("fieldSelector", selector));
 });
 
-agree("pages", async (api) => {
-  await three(api);
+agree("pagination with limit and continue", async (api) => {
+  await createThreeFleets(api);
   const first = await api.get(`${FLEETS}?limit=2`);
   const next = String(((first.body as JsonObject).metadata as JsonObject).continue);
   api.note("the second page", await api.quietly("GET", `${FLEETS}?limit=2&continue=${encodeURIComponent(next)}`));
@@ -84,7 +84,7 @@ agree("pages", async (api) => {
 });
 
 agree("list resource versions", async (api) => {
-  await three(api);
+  await createThreeFleets(api);
   await api.get(`${FLEETS}?resourceVersion=0`);
   await api.get(`${FLEETS}?resourceVersion=abc`);
   await api.get(`${FLEETS}?resourceVersion=0&resourceVersionMatch=Exact`);
@@ -92,8 +92,8 @@ agree("list resource versions", async (api) => {
   await api.get(`${FLEETS}?resourceVersionMatch=Sometime&resourceVersion=1`);
 });
 
-agree("forms", async (api) => {
-  await three(api);
+agree("response formats chosen with Accept", async (api) => {
+  await createThreeFleets(api);
   await api.get(FLEETS, TABLE);
   await api.get(`${FLEETS}/a`, TABLE);
   await api.get(`${FLEETS}?includeObject=Object`, TABLE);
@@ -152,7 +152,7 @@ async function events(api: Session, query: string, accept?: string): Promise<voi
 }
 
 agree("watches from a resource version", async (api) => {
-  await three(api);
+  await createThreeFleets(api);
   const { metadata } = await api.quietly("GET", FLEETS);
   const since = `&resourceVersion=${(metadata as JsonObject).resourceVersion}`;
   const merge = { contentType: "application/merge-patch+json" };
@@ -168,7 +168,7 @@ agree("watches from a resource version", async (api) => {
 });
 
 agree("watches from the current state", async (api) => {
-  await three(api);
+  await createThreeFleets(api);
   await events(api, "");
   await events(api, "&resourceVersion=0");
   await api.differing("unknown-version-or-kind", () => events(api, "&resourceVersion=abc"));
@@ -176,14 +176,14 @@ agree("watches from the current state", async (api) => {
   await events(api, "&sendInitialEvents=true");
 });
 
-agree("a parameter that is neither true nor false is true", async (api) => {
+agree("a watch parameter that is neither true nor false", async (api) => {
   const response = await api.server.open("GET", api.path(`${FLEETS}?watch=maybe&timeoutSeconds=1`));
   response.resume();
   api.note("watch=maybe", [response.statusCode ?? 0, response.headers["transfer-encoding"] ?? "none"]);
 });
 
 agree("the bookmark after the initial events", async (api) => {
-  await three(api);
+  await createThreeFleets(api);
   const frames = await watch(api, "&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true");
   api.note("bookmark", frames.find((frame) => (frame as JsonObject).type === "BOOKMARK") ?? null);
 });

@@ -27,7 +27,7 @@ agree("the status subresource", async (api) => {
   await api.call("DELETE", `${FLEET}/status`);
 });
 
-agree("conditions", async (api) => {
+agree("valid and invalid status conditions", async (api) => {
   const condition = (type: string, members: JsonObject = {}): JsonObject => ({
     type,
     status: "True",

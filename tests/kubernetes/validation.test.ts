@@ -11,8 +11,8 @@ const pod = (spec: JsonObject, metadata?: JsonObject): JsonObject => ({
 const two = { containers: [container, { name: "tail", image: "tail:1" }] };
 const port = (fields: JsonObject): JsonObject => ({ ports: [{ name: "play", ...fields }] });
 const dev = (value: string): JsonObject => ({ annotations: { "agones.dev/dev-address": value } });
-const limits = (requests: JsonObject, most?: JsonObject): JsonObject =>
-  pod({ containers: [{ ...container, resources: { requests, ...(most && { limits: most }) } }] });
+const limits = (requests: JsonObject, maximums?: JsonObject): JsonObject =>
+  pod({ containers: [{ ...container, resources: { requests, ...(maximums && { limits: maximums }) } }] });
 
 /** Valid and invalid GameServer specs. Each is also tested as the template of a Fleet and of a set. */
 const specs: Readonly<Record<string, JsonObject>> = {
@@ -48,10 +48,10 @@ const specs: Readonly<Record<string, JsonObject>> = {
   "an unknown scheduling": { scheduling: "Random" },
   "an unknown log level": { sdkServer: { logLevel: "Loud" } },
   "an SDK port of 0": { sdkServer: { grpcPort: 0 } },
-  "a negative delay": { health: { initialDelaySeconds: -1 } },
-  "a threshold of 0": { health: { failureThreshold: 0 } },
+  "a negative initialDelaySeconds": { health: { initialDelaySeconds: -1 } },
+  "a failureThreshold of 0": { health: { failureThreshold: 0 } },
   "an unknown eviction": { eviction: { safe: "Maybe" } },
-  "two replicas": { immutableReplicas: 2 },
+  "immutableReplicas of 2": { immutableReplicas: 2 },
   "a counter below zero": { counters: { rounds: { count: -1 } } },
   "a counter beyond 2^53": { counters: { rounds: { count: 9007199254740993n, capacity: 9223372036854775807n } } },
   "a list with a duplicate value": { lists: { roster: { values: ["ann", "bo", "ann"] } } },
@@ -65,7 +65,7 @@ const specs: Readonly<Record<string, JsonObject>> = {
   "no template": { template: undefined as unknown as JsonValue },
   "a template without spec": { template: {} },
   "a container without a name": pod({ containers: [{ image: "duel:3" }] }),
-  "fractions of a second": { health: { periodSeconds: 1.5 } },
+  "a fractional periodSeconds": { health: { periodSeconds: 1.5 } },
   "a number beyond int32": { health: { periodSeconds: 2147483649 } },
 };
 
@@ -97,14 +97,17 @@ const objects: Readonly<Record<string, JsonObject>> = {
   "a Fleet's template label of 64 characters": fleet({
     template: { metadata: { labels: { mode: long } }, spec: pod({}) },
   }),
-  "a Fleet's template metadata of a wrong kind": fleet({
+  "a Fleet's template label that is a number": fleet({
     template: { metadata: { labels: { mode: 5 } }, spec: pod({}) },
   }),
   "a development server": gameServer(
     port({ portPolicy: "Static", hostPort: 7000, containerPort: 7000 }),
     dev("10.1.2.3"),
   ),
-  "a development server without an address": gameServer(port({ containerPort: 7000 }), dev("there")),
+  "a development server with an invalid address and a Dynamic port": gameServer(
+    port({ containerPort: 7000 }),
+    dev("there"),
+  ),
   "a Fleet's surge of 0": fleet({ strategy: { type: "RollingUpdate", rollingUpdate: { maxSurge: 0 } } }),
   "a Fleet's surge of 100%": fleet({ strategy: { type: "RollingUpdate", rollingUpdate: { maxSurge: "100%" } } }),
   "a Fleet's non-numeric surge": fleet({ strategy: { type: "RollingUpdate", rollingUpdate: { maxSurge: "many" } } }),
@@ -113,14 +116,14 @@ const objects: Readonly<Record<string, JsonObject>> = {
   "a Fleet's unknown strategy": fleet({ strategy: { type: "Slowly" } }),
   "a Fleet's negative replicas": fleet({ replicas: -1 }),
   "a Fleet's fractional replicas": fleet({ replicas: 1.5 }),
-  "a Fleet's whole replicas as a fraction": fleet({ replicas: 2.0 }),
+  "a Fleet's replicas as an integer": fleet({ replicas: 2.0 }),
   "a Fleet's replicas as text": fleet({ replicas: "3" }),
   "a Fleet's overflow label of 64 characters": fleet({ allocationOverflow: { labels: { mode: long } } }),
   "a Fleet's unknown priority": fleet({ priorities: [{ type: "Players", key: "x" }] }),
   "a set without replicas": gameServerSet({ replicas: undefined }),
   "a set without template": gameServerSet({ template: undefined }),
   "a set's priority without order": gameServerSet({ priorities: [{ type: "List", key: "x" }] }),
-  "a policy without weight": {
+  "an allocation policy with a negative priority, no weight and an invalid serverCa": {
     apiVersion: "multicluster.agones.dev/v1",
     kind: "GameServerAllocationPolicy",
     metadata: { name: "here" },
@@ -179,7 +182,7 @@ for (const [what, policy] of Object.entries(policies)) {
     await api.create(fleetAutoscaler(policy));
   });
 }
-agree("a FleetAutoscaler with other errors", async (api) => {
+agree("a FleetAutoscaler with an invalid fleetName or sync, or no policy", async (api) => {
   const good = buffer({ bufferSize: 3, maxReplicas: 9 });
   await api.create(fleetAutoscaler(good, { fleetName: "Duel_" }));
   await api.create(fleetAutoscaler(good, { fleetName: undefined }));
@@ -206,7 +209,7 @@ for (const [what, allocationSpec] of Object.entries(allocationSpecs)) {
   });
 }
 
-agree("updates that validation rejects", async (api) => {
+agree("valid and invalid updates of a Fleet, a set and a GameServer", async (api) => {
   const replace = async (plural: string, change: (object: JsonObject) => JsonObject) => {
     const path = `${AGONES}/${plural}/duel`;
     const { body } = await api.server.call("GET", api.path(path));

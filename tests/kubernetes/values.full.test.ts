@@ -66,7 +66,10 @@ const strange = fc.string({
   maxLength: 8,
 });
 
-async function hold<T>(inputs: fc.Arbitrary<T>, requests: (input: T) => readonly JsonObject[]): Promise<void> {
+async function expectAgreement<T>(
+  inputs: fc.Arbitrary<T>,
+  requests: (input: T) => readonly JsonObject[],
+): Promise<void> {
   const { both, namespace } = await inNamespaceOfBoth();
   await fc.assert(
     fc.asyncProperty(inputs, async (input) => {
@@ -86,22 +89,22 @@ const limited = (resources: JsonObject) => ({
 });
 const buffer = { type: "Buffer", buffer: { bufferSize: 1, maxReplicas: 2 } };
 
-test("quantities", { timeout: 600_000 }, () =>
-  hold(fc.tuple(quantities, quantities), ([cpu, memory]) => [
+test("both servers respond identically to random quantities", { timeout: 600_000 }, () =>
+  expectAgreement(fc.tuple(quantities, quantities), ([cpu, memory]) => [
     gameServer(limited({ limits: { cpu, memory }, requests: { cpu: memory } })),
     fleet({ template: { spec: limited({ limits: { cpu } }) } }),
   ]),
 );
 
-test("times", { timeout: 600_000 }, () =>
-  hold(times, (time) => [
+test("both servers respond identically to random timestamps", { timeout: 600_000 }, () =>
+  expectAgreement(times, (time) => [
     { ...gameServer(), status: { reservedUntil: time } },
     fleetAutoscaler({ type: "Schedule", schedule: { between: { start: time }, policy: buffer } }),
   ]),
 );
 
-test("percentages", { timeout: 600_000 }, () =>
-  hold(fc.tuple(shares, shares), ([share, other]) => [
+test("both servers respond identically to random integer-or-percentage values", { timeout: 600_000 }, () =>
+  expectAgreement(fc.tuple(shares, shares), ([share, other]) => [
     fleet({ strategy: { rollingUpdate: { maxSurge: share, maxUnavailable: other } } }),
     fleetAutoscaler({ type: "Buffer", buffer: { bufferSize: share, maxReplicas: 20, minReplicas: 2 } }),
     fleetAutoscaler({ type: "Counter", counter: { key: "rounds", bufferSize: share, maxCapacity: 20 } }),
@@ -111,8 +114,8 @@ test("percentages", { timeout: 600_000 }, () =>
   ]),
 );
 
-test("strings", { timeout: 600_000 }, () =>
-  hold(strange, (word) => [
+test("both servers respond identically to random strings with special characters", { timeout: 600_000 }, () =>
+  expectAgreement(strange, (word) => [
     gameServer({}, { name: word || "duel", labels: { a: word, [word]: "a" }, annotations: { [word]: word } }),
     gameServer({ container: word, ports: [{ container: word, containerPort: 7, portPolicy: word }] }),
     gameServer({
@@ -131,7 +134,7 @@ test("strings", { timeout: 600_000 }, () =>
   ]),
 );
 
-test("selectors", { timeout: 600_000 }, async () => {
+test("both servers respond identically to random label and field selectors", { timeout: 600_000 }, async () => {
   const { both, namespace } = await inNamespaceOfBoth();
   const path = AGONES.replace("/NS", `/${namespace}`);
   const labels: readonly JsonObject[] = [

@@ -46,17 +46,17 @@ agree("JSON patches", async (api) => {
   await api.patch(FLEET, "json", [{ op: "add", path: "/status", value: { replicas: 9 } }]);
 });
 
-agree("replacements without a name", async (api) => {
+agree("PUT requests without metadata.name", async (api) => {
   await api.create(fleet());
   const nameless = { ...fleet(), metadata: {} };
   for (const path of [FLEET, `${FLEET}/status`, `${FLEETS}/nobody`]) await api.call("PUT", path, nameless);
-  const { metadata: _, ...headless } = fleet();
-  await api.call("PUT", FLEET, headless);
+  const { metadata: _, ...withoutMetadata } = fleet();
+  await api.call("PUT", FLEET, withoutMetadata);
   const configMap = { apiVersion: "v1", kind: "ConfigMap", metadata: {}, data: {} };
   await api.call("PUT", "/api/v1/namespaces/{namespace}/configmaps/nobody", configMap);
 });
 
-agree("JSON patches that are guarded by a version", async (api) => {
+agree("JSON patches that test the resourceVersion", async (api) => {
   await api.create(gameServer());
   const { metadata } = await api.quietly("GET", SERVER);
   const guarded = (state: string): JsonValue => [
@@ -98,7 +98,7 @@ agree("unsupported patch types", async (api) => {
   await api.call("PATCH", FLEET, { spec: {} }, { contentType: "text/plain" });
 });
 
-agree("replacements", async (api) => {
+agree("valid and invalid PUT requests", async (api) => {
   await api.create(fleet());
   const object = await api.quietly("GET", FLEET);
   const { resourceVersion: _, ...metadata } = object.metadata as JsonObject;
@@ -125,7 +125,7 @@ agree("replacements", async (api) => {
   await api.call("PUT", FLEETS, object);
 });
 
-agree("creations", async (api) => {
+agree("valid and invalid POST requests", async (api) => {
   const object = fleet();
   const named = (metadata: JsonValue): JsonObject => ({ ...object, metadata });
   await api.call("POST", FLEETS, object);
@@ -162,7 +162,7 @@ agree("creations", async (api) => {
   await api.call("POST", "/apis/agones.dev/v1/fleets", object);
 });
 
-agree("the generation counts spec changes", async (api) => {
+agree("metadata.generation after metadata, spec and status changes", async (api) => {
   await api.create(fleet());
   await api.patch(FLEET, "merge", { metadata: { labels: { a: "b" } } });
   await api.patch(FLEET, "merge", { spec: { replicas: 5 } });

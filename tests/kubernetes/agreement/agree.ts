@@ -64,7 +64,7 @@ async function onBoth(
  * the test runs.
  */
 export function agree(name: string, scenario: Scenario, both: () => Both = shared): void {
-  test(name, async () => {
+  test(`the embedded server matches Kubernetes: ${name}`, async () => {
     const [kubernetes, embedded] = await onBoth(scenario, both());
     expect(kubernetes.length).toBeGreaterThan(0);
     expect(embedded.map(({ what }) => what)).toEqual(kubernetes.map(({ what }) => what));

@@ -116,7 +116,7 @@ test("the allocator gets a second port when gRPC has its own", async () => {
   ]);
 });
 
-test("the game servers' budget has an integer minimum, and clears maxUnavailable", async () => {
+test("the game servers' PodDisruptionBudget has an integer minimum, and clears maxUnavailable", async () => {
   const objects = await render([]);
   expect(objects["PodDisruptionBudget/default/agones-gameserver-safe-to-evict-false"]?.spec).toMatchObject({
     minAvailable: 2 ** 31 - 1,
@@ -124,7 +124,7 @@ test("the game servers' budget has an integer minimum, and clears maxUnavailable
   });
 });
 
-test("a disruption budget never pins a single replica", async () => {
+test("a single-replica component gets no PodDisruptionBudget, and maxUnavailable replaces minAvailable", async () => {
   const objects = await render(["agones.extensions.replicas=1", "agones.controller.pdb.maxUnavailable=50%"]);
   expect(objects["PodDisruptionBudget/agones-extensions-pdb"]).toBeUndefined();
   expect(objects["PodDisruptionBudget/agones-controller-pdb"]?.spec).toEqual({
@@ -186,7 +186,7 @@ test("monitoring objects are rendered on request", async () => {
   }
 });
 
-test("every program that needs the node taints gets them", async () => {
+test("stadion.nodes values set TERMINATION_TAINTS in four components, and CONSOLIDATE_AFTER in the controller", async () => {
   const objects = await render([
     "agones.featureGates=ProcessorAllocator=true",
     "stadion.nodes.terminationTaints={example.com/preempted=30s,other}",

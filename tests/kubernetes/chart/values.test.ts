@@ -73,7 +73,7 @@ describe.each(["helm3", "helm"])("%s", (helm) => {
     expect(await run([tool(helm), "lint", "--strict", CHART])).toContain("0 chart(s) failed");
   });
 
-  test("treats null like an empty default", async () => {
+  test("renders the same objects when values with an empty default are set to null", async () => {
     const defaults = parse(readFileSync(join(CHART, "values.yaml"), "utf8"), { merge: true });
     expect(
       await render(

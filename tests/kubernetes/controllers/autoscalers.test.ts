@@ -112,7 +112,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
     expect(made.status).toBe(accepted ? 201 : 422);
   });
 
-  test("an autoscaler syncs every 30 seconds by default, and finds a fleet that is created later", async () => {
+  test("an autoscaler's sync interval defaults to 30 seconds, and it scales a fleet that is created later", async () => {
     await cluster.client.create(FLEETAUTOSCALERS, {
       apiVersion: "autoscaling.agones.dev/v1",
       kind: "FleetAutoscaler",
@@ -125,7 +125,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
     await sizeBecomes("early", 2);
   });
 
-  test("a webhook sizes the fleet over HTTP and TLS, and an unreachable one is reported in an event", async () => {
+  test("a webhook sizes the fleet over HTTP and TLS, and a 404 response is reported in an event", async () => {
     const asked: unknown[] = [];
     let replicas = 2;
     const answer: RequestListener = async (request, reply) => {
@@ -219,7 +219,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
       schedule: { ...more, policy: bufferOf(1, replicas, replicas) },
     }) as const;
 
-  test("schedules apply at their start time, and in turn within a chain", async () => {
+  test("a schedule applies during its active period, and a chain moves to its next entry when a schedule ends", async () => {
     const minute = new Date(systemClock.now()).getUTCMinutes();
     const during = (startCron: string, duration: string) => ({ activePeriod: { startCron, duration } });
     await scaled("timed", scheduled(1, during(`${minute} * * * *`, "3m")));

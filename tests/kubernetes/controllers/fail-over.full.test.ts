@@ -15,7 +15,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
   });
   afterAll(() => cluster?.close());
 
-  test("a stopped leader hands over immediately and a killed one when its lease expires, with no duplicate port or ended match", async () => {
+  test("the standby finishes scaling after the leader is stopped or killed, with no duplicate port or ended match", async () => {
     let standby = start();
     let leader = await leaderOf([standby]);
     standby = start();

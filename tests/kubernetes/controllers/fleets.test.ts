@@ -93,7 +93,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
     await expect(cluster.client.create(FLEETS, fleetOf("f".repeat(64), 0))).rejects.toThrow(/metadata\.name/);
   });
 
-  test("an update keeps the match, scaling below the matches leaves no Ready server, and scaling up restores them", async () => {
+  test("an update keeps the Allocated server, scaling below the Allocated count removes all Ready servers, and scaling up adds them again", async () => {
     await withFleet("matches", 5);
     await take("matches");
     await change("matches", { template: templateOf("2") });
@@ -126,7 +126,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
     });
   });
 
-  test("a new template with zero replicas in one write leaves one empty set", async () => {
+  test("changing the template and scaling to zero in one write leaves one empty set", async () => {
     await withFleet("emptied", 3);
     await change("emptied", { replicas: 0, template: templateOf("2") });
     await eventually(async () => {
@@ -156,7 +156,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
     },
   );
 
-  test("a Reserved server is counted and survives a scale to zero, and Allocated servers are never deleted", async ({
+  test("a Reserved server is counted and survives a scale to zero, and Allocated servers survive it and a Recreate update", async ({
     onTestFinished,
   }) => {
     await withFleet("kept", 4);
@@ -218,14 +218,14 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
       (await servers(fleet)).filter(
         ({ metadata }) => metadata.labels?.overflow === "yes" && metadata.annotations?.why === "too many",
       ).length;
-    for (const [name, surpass] of [
+    for (const [name, fleetChange] of [
       ["overflow-zero", { replicas: 0 }],
       ["overflow-update", { template: templateOf("2") }],
     ] as const) {
       await withFleet(name, 3, { allocationOverflow });
       for (let each = 0; each < 2; each++) await take(name);
       expect(await marked(name)).toBe(0);
-      await change(name, surpass);
+      await change(name, fleetChange);
       await eventually(async () => expect(await marked(name)).toBe(2));
     }
   });

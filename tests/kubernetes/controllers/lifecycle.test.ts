@@ -114,7 +114,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
     await expect(cluster.client.get(PODS, "default", "duel")).rejects.toSatisfy(isNotFound);
   });
 
-  test("a buffer autoscaler follows allocations", async () => {
+  test("a Buffer autoscaler adds a Ready server after an allocation", async () => {
     await withFleet("buffered", 1);
     await cluster.client.create(FLEETAUTOSCALERS, {
       apiVersion: "autoscaling.agones.dev/v1",
@@ -137,7 +137,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
     await hasServers("ended", {});
   });
 
-  test("the controller exposes metrics for its servers and requests", async () => {
+  test("the controller exposes server and request metrics and workqueue health checks, and logs JSON lines", async () => {
     await withFleet("seen", 2);
     const metrics = await eventually(async () => {
       const scraped = await read(controller, "/metrics");

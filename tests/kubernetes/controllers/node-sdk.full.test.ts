@@ -16,7 +16,7 @@ import { eventually } from "#tests/harness/eventually.ts";
 import { openRigCluster } from "../rig/cluster.ts";
 import { allocateBy, serverNamed } from "./objects.ts";
 
-test("a game reads before it is scheduled, and its Reserve does not undo a concurrent allocation", async () => {
+test("a game can read its GameServer before it is Scheduled, and its Reserve does not undo a concurrent allocation", async () => {
   await using cleanup = new AsyncDisposableStack();
   const cluster = cleanup.adopt(await openRigCluster("Kubernetes"), (opened) => opened.close());
   const { client } = cluster;

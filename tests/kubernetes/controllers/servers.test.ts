@@ -28,7 +28,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
     eventually(async () => {
       const server = await read(name);
       if (terminal.includes(server.status?.state) && !terminal.includes(state))
-        throw new Error(`${name} has come to its end: ${server.status?.state}`);
+        throw new Error(`${name} is in a terminal state: ${server.status?.state}`);
       expect(server.status?.state).toBe(state);
       return server;
     });
@@ -67,7 +67,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
       port({ portPolicy: "Dynamic", containerPort: 7654, container: "side" }),
       (made) => expect(made?.container).toBe("side"),
     ],
-  ])("assigns the port in the %s case", async (name, given, holds) => {
+  ])("sets the port numbers by policy and declares the port on its container: %s", async (name, given, expectPort) => {
     const containers = [
       { name: "game", image: "game:1" },
       { name: "side", image: "side:1" },
@@ -75,7 +75,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
     const server = await ready(
       serverNamed(`port-${name}`, { container: "game", ports: [given], template: { spec: { containers } } }),
     );
-    holds(server.spec.ports?.[0]);
+    expectPort(server.spec.ports?.[0]);
     expect(server.status?.ports).toEqual([
       { name: "play", port: server.spec.ports?.[0]?.hostPort ?? given.containerPort },
     ]);
@@ -146,7 +146,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
     await gone("states");
   });
 
-  test("a development server is Ready without a Pod, can return to Ready, is allocated by label, and can be deleted in any state", async () => {
+  test("a development server is Ready without a Pod, can return to Ready, is allocated by label, and can be deleted while Ready or Allocated", async () => {
     const laptop = (name: string) =>
       serverNamed(
         name,

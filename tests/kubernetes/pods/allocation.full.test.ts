@@ -51,7 +51,7 @@ async function sixAtOnce(group: string, fields?: JsonObject): Promise<string[]> 
   return matches.map(({ gameServerName }) => gameServerName);
 }
 
-test("no request is refused and no server is given twice while another writer patches every server", async () => {
+test("no request is refused and no server is allocated twice while another writer patches every server", async () => {
   const servers = await developmentServers("raced", 30);
   const allocated: string[] = [];
   for (let round = 0; round < 5; round++) {
@@ -65,7 +65,7 @@ test("no request is refused and no server is given twice while another writer pa
   expect(allocated.toSorted()).toEqual(servers);
 });
 
-test("concurrent repeats of a key get one server, and expired keys are deleted", async () => {
+test("concurrent requests with the same idempotency key get one server, and expired keys are deleted", async () => {
   await developmentServers("keyed", 10);
   for (const idempotencyKey of names(5)) expect(new Set(await sixAtOnce("keyed", { idempotencyKey })).size).toBe(1);
   await untilReady(cluster, "keyed", 5);

@@ -30,7 +30,7 @@ async function why(match: Match | undefined) {
   return JSON.parse((await startCommand(command).ended).out).ending;
 }
 
-test("each failure gets its reason although no controller was running when it happened", async () => {
+test("stadion why reports each failure's reason, even if no controller was running when it happened", async () => {
   const health = { initialDelaySeconds: 20, periodSeconds: 5, failureThreshold: 3 };
   const [exit, segfault, leak, hang, deleted] = await startMatches("arena", 5, { health });
   const [limited] = await startMatches("limited", 1, { health, lifetime: { maxAllocatedSeconds: 30 } });

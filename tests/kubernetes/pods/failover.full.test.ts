@@ -41,7 +41,7 @@ afterAll(async () => {
   await cluster.reset();
 });
 
-test.each(COMPONENTS)("every %s replica is killed", async (component) => {
+test.each(COMPONENTS)("matches and allocations continue after every %s replica is killed", async (component) => {
   for (const pod of await cluster.podsOf(component)) cluster.killContainer(pod);
   await retry(async () => {
     const statuses = (await cluster.podsOf(component)).flatMap(({ status }) => status?.containerStatuses);
@@ -49,7 +49,7 @@ test.each(COMPONENTS)("every %s replica is killed", async (component) => {
   });
 });
 
-test("the sidecar of a running match is killed", async () => {
+test("a running match continues after its sidecar is killed", async () => {
   const pod = () => cluster.client.get(PODS, "default", longMatch.gameServerName);
   cluster.killContainer(await pod(), "agones-gameserver-sidecar");
   await retry(async () =>
@@ -58,13 +58,13 @@ test("the sidecar of a running match is killed", async () => {
   await retry(() => assertPlaying(cluster, longMatch), 20_000);
 });
 
-test("the API server is killed and restarts", async () => {
+test("matches and allocations continue after the API server is killed and restarts", async () => {
   cluster.sandbox.signalDaemon("kube-apiserver", "KILL");
   await expect(serverIds()).rejects.toThrow();
   await retry(() => cluster.kubectl("get", "--raw=/readyz"));
 });
 
-test("the release is upgraded, and keeps its certificates", async () => {
+test("matches and allocations continue through a Helm upgrade, which keeps the certificates", async () => {
   const secrets = () =>
     Promise.all(["stadion-agones-cert", "allocator-tls", "allocator-client-ca"].map((name) => cluster.secret(name)));
   const before = await secrets();
@@ -73,7 +73,7 @@ test("the release is upgraded, and keeps its certificates", async () => {
   expect(await secrets()).toEqual(before);
 });
 
-test("the release is rolled back", async () => {
+test("matches and allocations continue through a Helm rollback", async () => {
   await cluster.helm("rollback", RELEASE);
   await cluster.untilServing();
   expect(await imagesOf("controller")).toEqual(Array(2).fill(`localhost/stadion-controller:${DEFAULT_TAG}`));

@@ -41,7 +41,7 @@ test("helm test passes with Helm 3", async () => {
   expect(await cluster.helm("test", RELEASE, "--logs")).toContain("Get a UDP reply: ok");
 });
 
-test("a rolling update replaces Ready servers and leaves the match", async () => {
+test("a rolling update replaces Ready servers and keeps the Allocated one", async () => {
   await cluster.apply(fleet("arena", 2, { sdkServer: { logLevel: "Debug" } }));
   await retry(async () => {
     const servers = (await serversOf(cluster, "arena")).map(
@@ -160,7 +160,7 @@ test("a new allocator host is served under the CA that clients already trust", a
   await assertPlaying(cluster, await retry(() => allocate("arena")));
 });
 
-test("both sidecar modes run side by side", async () => {
+test("servers created with and without SidecarContainers run side by side", async () => {
   await cluster.install("agones.featureGates=SidecarContainers=false");
   const legacy = await startMatch(cluster, "legacy");
   expect((await podOf(legacy)).spec.containers.map(({ name }) => name)).toContain(SIDECAR);

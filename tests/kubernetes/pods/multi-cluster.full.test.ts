@@ -43,7 +43,7 @@ afterAll(async () => {
   await cluster.kubectl("delete", "namespace", OTHER, "--ignore-not-found", "--wait=false");
 });
 
-test("a policy in the release namespace forwards", async () => {
+test("a policy in the release namespace forwards an allocation to its endpoint", async () => {
   const match = await forwardFrom(SYSTEM);
   expect(match).toMatchObject({ source: ENDPOINT });
   expect(await send(match, "hello")).toBe("ACK: hello");
@@ -56,7 +56,7 @@ test("a policy cannot use the installation's keys, nor a Secret in an unlisted n
   await expect(forwardFrom(OTHER)).rejects.toThrow(/forbidden.*stadion\.allocator\.clusterWideSecrets/);
 });
 
-test("an upgrade warns about both policies", async () => {
+test("the upgrade notes warn about policies with a reserved or unreadable Secret", async () => {
   await cluster.install("agones.ping.install=false");
   expect(await policyWarnings()).toEqual([
     expect.stringMatching(`^${SYSTEM}/to-default: .*"allocator-tls-issuer" holds a key`),
@@ -64,7 +64,7 @@ test("an upgrade warns about both policies", async () => {
   ]);
 });
 
-test("with clusterWideSecrets, a policy in any namespace forwards", async () => {
+test("with clusterWideSecrets, a policy in an unlisted namespace forwards an allocation", async () => {
   await cluster.install("agones.ping.install=false", "stadion.allocator.clusterWideSecrets=true");
   expect(await policyWarnings()).toEqual([]);
   expect(await retry(() => forwardFrom(OTHER))).toMatchObject({ source: ENDPOINT });

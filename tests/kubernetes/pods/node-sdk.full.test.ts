@@ -63,7 +63,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.reset());
 
-test("games with and without a sidecar run side by side, and each sees only itself", assertAllPlaying);
+test("games with and without a sidecar run side by side, and each gets its own GameServer", assertAllPlaying);
 
 test("a game's Pod has one container, no token, and the Service's IP address", async () => {
   const { spec } = await podOf(first.gameServerName);
@@ -74,7 +74,7 @@ test("a game's Pod has one container, no token, and the Service's IP address", a
   });
 });
 
-test("other Pods and the node are refused, and the node's address has no SDK port", async () => {
+test("SDK calls from other Pods and from the node are refused, and the node's address has no SDK port", async () => {
   const host = await cluster.serviceAddress(DAEMON);
   const otherPod = inPodNetwork(sandbox, await podOf(withSidecar.gameServerName));
   for (const network of [otherPod, []]) expect(await getGameServerFrom(network, host)).toMatchObject({ code: 7 });
@@ -159,7 +159,7 @@ test("a game that stops sending Health becomes Unhealthy", async () => {
   await assertAllPlaying();
 });
 
-test("uninstalling the chart leaves running games their SDK server", async () => {
+test("running games can still reach their SDK server after the chart is uninstalled", async () => {
   await cluster.helm("uninstall", RELEASE);
   await assertAllPlaying();
 });

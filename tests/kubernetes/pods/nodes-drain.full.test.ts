@@ -116,7 +116,7 @@ afterAll(async () => {
   await cluster.reset();
 });
 
-test.each(WORKERS)("kubectl drain %s waits for its last match and then ends by itself", async (node) => {
+test.each(WORKERS)("kubectl drain %s waits for the node's last match and then completes", async (node) => {
   const match = await startLongMatch(node);
   expect(await serversOn(node)).not.toEqual([]);
   const drain = cluster.kubectl("drain", node, "--delete-emptydir-data", "--timeout=240s").catch(String);
@@ -146,7 +146,7 @@ test("a spot interruption gives games a deadline, which is withdrawn with the ta
   await endMatch(match);
 });
 
-test("stadion drain names the match that it waits for, and ends with it", async () => {
+test("stadion drain names the match that it waits for, and exits with 0 when that match ends", async () => {
   const node = placements.at(-1) ?? "";
   const match = await startLongMatch(node);
   const stadion = (options: string) =>

@@ -66,7 +66,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.reset());
 
-test("nothing is allocated on the nodes once they are NotReady", async () => {
+test("no server is allocated on a dead or partitioned node once it is NotReady", async () => {
   for (const worker of [dead, partitioned]) await untilNodeIs("Unknown", worker);
   // Packed allocation prefers the nodes that already have matches.
   for (let count = 0; count < 2; count++) {
@@ -77,7 +77,7 @@ test("nothing is allocated on the nodes once they are NotReady", async () => {
   }
 });
 
-test("their idle servers are replaced long before Kubernetes would evict them", async () => {
+test("idle servers on NotReady nodes are replaced long before Kubernetes would evict them", async () => {
   await retry(async () => {
     const ready = await untilReady(cluster, "arena", 4);
     expect(ready.map(({ status }) => status?.nodeName)).toEqual(Array(4).fill(healthy.nodeName));

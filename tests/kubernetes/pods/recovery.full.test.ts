@@ -19,7 +19,7 @@ function untilLogged(component: string, pattern: RegExp, timeoutMs = 10_000): Pr
   return retry(async () => expect(await cluster.logsOf(component)).toMatch(pattern), timeoutMs);
 }
 
-test("a missing permission", async () => {
+test("the controller logs a missing permission, and recovers once it is granted", async () => {
   const { metadata, ...role } = JSON.parse(
     await cluster.kubectl("get", "clusterrole/agones-controller", "--output=json"),
   );
@@ -32,7 +32,7 @@ test("a missing permission", async () => {
   await untilReady(cluster, "forbidden", 1);
 });
 
-test("an expired certificate", async () => {
+test("extensions logs an expired certificate, and recovers once it is replaced", async () => {
   const name = "stadion-agones-cert";
   const { data: valid = {} } = await cluster.client.get(SECRETS, SYSTEM, name);
   const setData = (data: typeof valid) =>
@@ -49,7 +49,7 @@ test("an expired certificate", async () => {
   await assertPlaying(cluster, await startMatch(cluster, "renewed"));
 });
 
-test("an unreachable API server", async () => {
+test("the controller logs an unreachable API server, and recovers once it is reachable", async () => {
   const rule = "INPUT -i cni0 -p tcp --dport 6443 -j DROP".split(" ");
   cluster.sandbox.exec("iptables", "--insert", ...rule);
   await untilLogged("controller", /API server is not responding/).finally(() =>

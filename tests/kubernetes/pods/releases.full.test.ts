@@ -54,7 +54,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.reset());
 
-test("the old version replaces matches while a broken build is rolled out", async () => {
+test("the stable revision keeps serving allocations and refilling the buffer while a broken build blocks the rollout", async () => {
   await add(`${GAME}/command`, ["node", "--eval", "process.exit(3)"]);
   await untilRollout({ phase: "Blocked", revision: 2, message: expect.stringContaining("exited with code 3") });
   for (let played = 0; played <= BUFFER; played++) {

@@ -41,7 +41,7 @@ test.each(["sidecar", "node"])("the list limit reaches the %s SDK server and all
   expect(await setCapacity(5001)).toContain("Capacity must be within range [0,5000]");
 });
 
-test("Agones' image names apply only to an installation that already runs Stadion under them", async () => {
+test("an upgrade uses the image name agones-sdk only if the installed Stadion already uses it", async () => {
   const upgrade = () =>
     cluster.helm(...INSTALL_COMMAND.slice(1), "--dry-run=server", "--set=agones.image.sdk.name=agones-sdk");
   expect(await upgrade()).not.toContain("localhost/agones-sdk:");
