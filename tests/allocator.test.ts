@@ -58,7 +58,7 @@ async function allocates(port: number, tls?: ClientTls): Promise<boolean[]> {
   return results.map((result) => result.status === "fulfilled" && result.value.source === "local");
 }
 
-test("stadion start serves the allocator and metrics, but not to web pages", async () => {
+test("stadion start serves the allocator and metrics, and returns 403 for a foreign Origin or Host", async () => {
   const { allocatorUrl, metricsUrl } = endpoints;
   expect(await allocates(portOf(allocatorUrl))).toEqual([true, true]);
   const metrics = await (await fetch(metricsUrl)).text();
@@ -73,7 +73,7 @@ test("stadion start serves the allocator and metrics, but not to web pages", asy
   });
 });
 
-test("--allocator-allowed-hosts adds a Host for the allocator only, and no Origin", async () => {
+test("--allocator-allowed-hosts allows a Host on the allocator, but not on the metrics port or as an Origin", async () => {
   const named = new Cluster();
   onTestFinished(async () => void (await named.end()));
   await named.start("--no-quick-start", "--allocator-allowed-hosts", "Host.Docker.Internal,[fd00::1]");
@@ -92,7 +92,7 @@ test("--allocator-allowed-hosts adds a Host for the allocator only, and no Origi
   await expect(client.allocate(ANY)).rejects.toMatchObject({ code: 8 });
 });
 
-test("a second cluster avoids busy ports, and keeps its URL and client certificate across a crash", async () => {
+test("a second cluster rejects a busy --allocator-port, picks a free one by default, and keeps its URL and client certificate across a crash", async () => {
   const second = new Cluster();
   onTestFinished(async () => void (await second.end()));
   const refused = await second.launch("--allocator-port", String(portOf(endpoints.allocatorUrl))).ended;
@@ -183,7 +183,7 @@ test("the allocator checks client certificates on both protocols, and reloads it
   expect(await allocates(port, { ca, ...selfSigned })).toEqual([true, true]);
 });
 
-test("an allocator on two ports allocates through a processor, and through its replacement", async () => {
+test("an allocator with separate gRPC and HTTP ports allocates through a processor, and queues requests until a stopped processor is replaced", async () => {
   const port = await freePort();
   const settings = { GRPC_PORT: port, LEADER_ELECTION: true, POD_NAMESPACE: "default" };
   const first = launch("processor", settings);
@@ -205,7 +205,7 @@ test("an allocator on two ports allocates through a processor, and through its r
   expect((await allocator.ended).code).toBe(0);
 });
 
-test("extensions are not ready while their start is blocked", async () => {
+test("extensions reports live but not ready while reading its certificate blocks", async () => {
   const [port, pipe] = [await freePort(), join(cluster.home, "blocked.crt")];
   execFileSync("mkfifo", [pipe]);
   launch("extensions", { HTTP_PORT: port, CLOUD_PRODUCT: "generic", CERT_FILE: pipe, KEY_FILE: pipe });

@@ -127,7 +127,7 @@ describe.skipIf(!hasKubectl)("a buffer", () => {
     }
   });
 
-  it("syncs every 30 seconds by default, whether or not its fleet exists", async () => {
+  it("defaults its sync interval to 30 seconds, reports a missing fleet, and scales the fleet once it exists", async () => {
     await apply(autoscaler(bufferOf(2), null));
     const { spec } = await get<FleetAutoscaler>("fas auto");
     expect(spec.sync).toEqual({ type: "FixedInterval", fixedInterval: { seconds: 30 } });
@@ -167,7 +167,7 @@ describe.skipIf(!hasKubectl)("a webhook", () => {
     await sizeBecomes(1);
   });
 
-  it("that is unreachable is reported in one event and in the status", async () => {
+  it("that returns 404 is reported in one event and in the status", async () => {
     const url = await serve({ response: undefined });
     await apply(fleetWith(0));
     await apply(autoscaler({ type: "Webhook", webhook: { url: `${url}/nowhere` } }));
@@ -192,7 +192,7 @@ describe.skipIf(!hasKubectl)("Counter and List policies", () => {
   it.each([
     ["counters", { type: "Counter", counter: { key: "seats", ...room } }, { seats: { count: 0, capacity: 5 } }],
     ["lists", { type: "List", list: { key: "seats", ...room } }, { seats: { values: [], capacity: 5 } }],
-  ])("for %s scale an empty fleet to its minimum and no further", async (member, policy, entry) => {
+  ])("scale an empty fleet with %s to minCapacity and no further", async (member, policy, entry) => {
     await apply(fleetWith(0, { [member]: entry }));
     await apply(autoscaler(policy));
     await sizeBecomes(3);
@@ -230,7 +230,7 @@ describe.skipIf(!hasKubectl)("schedules", () => {
   });
   const inSeconds = (seconds: number) => `${new Date(systemClock.now() + seconds * 1000).toISOString().slice(0, 19)}Z`;
 
-  it("apply at their start time, for their configured duration", async () => {
+  it("apply during their active period, and leave the fleet unchanged outside it", async () => {
     const minute = new Date(systemClock.now()).getUTCMinutes();
     await apply(fleetWith(0));
     await apply(autoscaler(schedule(1, { activePeriod: { startCron: `${minute} * * * *`, duration: "2m" } })));
@@ -249,7 +249,7 @@ describe.skipIf(!hasKubectl)("schedules", () => {
     expect((await get<Fleet>("fleet arena")).spec.replicas).toBe(2);
   });
 
-  it("in a chain apply in turn, and the fallback policy applies in between", async () => {
+  it("in a chain apply only while active, and the next entry takes over when one ends", async () => {
     const chain = [
       { id: "past", ...schedule(3, { between: { start: inSeconds(3600) } }) },
       { id: "now", ...schedule(1, { between: { end: inSeconds(8) } }) },

@@ -15,7 +15,7 @@ async function startMatch(flags = "") {
   return { name: status.gameServerName as string, address: status.address, port: status.ports[0].port };
 }
 
-test("a drain keeps the match, takes no new one, and continues after Ctrl-C", async () => {
+test("delete --drain keeps the running match, refuses new allocations, and can be run again after Ctrl-C", async () => {
   await cluster.stadion(`init -f ${file}`);
   expect(await cluster.tryStadion(`apply -f ${file}`)).toMatchObject({ code: 0, err: "" });
   const match = await startMatch(" --key k");
@@ -61,7 +61,7 @@ test.for([
   expect(await run(program, ["-c", script], { env })).toEqual({ code: 0, out: "default\n", err: "" });
 });
 
-test("stop keeps or ends the matches, and says which", async () => {
+test("stop keeps or ends the matches according to --keep-servers and --end-servers, and reports which it did", async () => {
   await cluster.stadion(`apply -f ${file}`);
   const match = await startMatch();
   expect(await cluster.tryStadion("stop --keep-servers")).toMatchObject({ code: 0, err: "" });

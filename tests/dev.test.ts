@@ -138,7 +138,7 @@ describe("with a command", () => {
     await isGone("tough");
   });
 
-  it("nothing is left after a kill", async () => {
+  it("the GameServer and its SDK server are removed after stadion dev and the game get SIGKILL", async () => {
     await using program = dev("--name", "killed", "--", ...GAME);
     await cluster.server("killed");
     const game = gameOf(program);

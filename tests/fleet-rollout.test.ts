@@ -17,7 +17,7 @@ afterEach(async () => {
 });
 
 describe.skipIf(!hasKubectl)("kubectl", () => {
-  it("waits for a fleet that is available, up to date, and free of old versions", async () => {
+  it("waits for the Available and Progressing conditions, and for RolloutBlocked while an outdated server is Allocated", async () => {
     await apply(fleet("arena", { ...quick, labels: { version: "one" } }));
     await kubectl("wait fleet/arena --for=condition=Available --timeout=60s");
     await kubectl("wait fleet/arena --for=condition=Progressing=False --timeout=60s");
@@ -60,7 +60,7 @@ describe.skipIf(!hasKubectl)("kubectl", () => {
     await kubectl("wait fleet/arena --for=condition=Available=False --timeout=30s");
   });
 
-  it("keeps the replica count when a manifest omits it, and bases the surge on the scaled count", async () => {
+  it("keeps the scaled replica count through a rollout when the manifest omits replicas", async () => {
     const manifest = (version: string): string => {
       const { spec, ...rest } = parseJson(fleet("arena", { ...quick, labels: { version } })) as {
         readonly spec: { readonly replicas: number };

@@ -75,12 +75,12 @@ describe("a fleet", () => {
     });
   });
 
-  const accidents: readonly (readonly [string, (name: string) => Promise<unknown>])[] = [
+  const failures: readonly (readonly [string, (name: string) => Promise<unknown>])[] = [
     ["whose process was killed", async (name) => process.kill(await cluster.pid(name), "SIGKILL")],
     ["whose process hangs", async (name) => process.kill(await cluster.pid(name), "SIGSTOP")],
     ["whose Pod was deleted", (name) => stadion(`delete pod ${name}`)],
   ];
-  it.each(accidents)("replaces a server %s, after it was Unhealthy", async (_, happen) => {
+  it.each(failures)("marks a server %s as Unhealthy and replaces it", async (_, injectFailure) => {
     // The game pings every two seconds.
     const health = { periodSeconds: 3, failureThreshold: 1, initialDelaySeconds: 1 };
     await apply(fleet("arena", { replicas: 2, health, grace: 1 }));
@@ -89,7 +89,7 @@ describe("a fleet", () => {
     const pid = await cluster.pid(victim);
     await using watch = cluster.startStadion("watch gs");
     await watch.prints(new RegExp(`${victim} +Ready`));
-    await happen(victim);
+    await injectFailure(victim);
     await watch.prints(new RegExp(`${victim} +Unhealthy`));
     await eventually(async () => {
       const after = names(await cluster.servers("arena", 2));

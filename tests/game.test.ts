@@ -83,7 +83,7 @@ describe("a game server", () => {
     await cluster.stadion("delete fleet both");
   });
 
-  it("counts rooms and players exactly, immediately in its replies and then in its status", async () => {
+  it("applies counter and list commands immediately in its replies, and then in its status", async () => {
     const counts = {
       counters: { rooms: { count: 1, capacity: 10 } },
       lists: { players: { capacity: 2, values: ["ann"] } },
@@ -156,7 +156,7 @@ describe("a game's SDK", () => {
     return { grpc: AGONES_SDK_GRPC_PORT, rest: `http://localhost:${AGONES_SDK_HTTP_PORT}` };
   }
 
-  it("is the published Node client, unchanged, over gRPC", async () => {
+  it("changes state, labels and annotations and watches the GameServer with the published Node client over gRPC", async () => {
     const { grpc } = await quietGame("published");
     vi.stubEnv("AGONES_SDK_GRPC_PORT", grpc);
     const sdk = new AgonesSDK();
@@ -191,7 +191,7 @@ describe("a game's SDK", () => {
     sdk.close();
   });
 
-  it("is curl, over the REST port", async () => {
+  it("changes state, labels and annotations and watches the GameServer with plain HTTP requests to the REST port", async () => {
     const { rest } = await quietGame("curled");
     const call = async (method: string, path: string, body?: object) => {
       const response = await fetch(rest + path, { method, body: body && JSON.stringify(body) });

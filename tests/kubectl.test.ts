@@ -47,7 +47,7 @@ describe.skipIf(!hasKubectl)("kubectl", () => {
       expect(headOf(await kubectl(`get ${short}`))).toEqual(columns);
     });
 
-    it("shows objects as JSON, YAML, wide, by selector and by path", async () => {
+    it("shows objects as JSON, YAML, wide, by selector and by JSONPath", async () => {
       const { items } = JSON.parse(await kubectl("get gs -l agones.dev/fleet=arena -o json"));
       expect(items).toHaveLength(2);
       expect(await kubectl("get fleet arena -o yaml")).toMatch(/^kind: Fleet$/m);
@@ -85,7 +85,7 @@ describe.skipIf(!hasKubectl)("kubectl", () => {
     });
   });
 
-  it("explains the fields of every kind", async () => {
+  it("explains the fields of Agones kinds and built-in kinds", async () => {
     expect(await kubectl("explain fleet.spec.replicas")).toMatch(/KIND: +Fleet[\s\S]*FIELD: replicas/);
     expect(await kubectl("explain gameserver.spec.ports.portPolicy")).toMatch(/FIELD: portPolicy/);
     for (const kind of ["gameserverset", "pod", "node", "event", "namespace"])
@@ -173,7 +173,7 @@ describe.skipIf(!hasKubectl)("kubectl", () => {
     expect(await kubectl(`get gs ${name} -o jsonpath={.status.state}`)).toBe("Ready");
   });
 
-  it("scales fleets and sets, and waits for conditions and values", async () => {
+  it("scales a fleet, and waits for conditions and values", async () => {
     await kubectl("create -f -", { input: fleet("scaled", { replicas: 0 }) });
     expect(await kubectl("scale fleet scaled --replicas=2")).toBe("fleet.agones.dev/scaled scaled\n");
     const ready = "wait fleet/scaled --for=jsonpath={.status.readyReplicas}=2 --timeout=30s";

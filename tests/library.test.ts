@@ -21,7 +21,7 @@ describe("a running cluster", () => {
   });
   afterAll(() => cluster.stop());
 
-  test("runs beside another, which leaves nothing behind when disposed", async () => {
+  test("runs alongside a second cluster, which leaves nothing behind when disposed", async () => {
     const other = await start();
     {
       await using _ = other;
@@ -55,7 +55,7 @@ describe("a running cluster", () => {
     expect((await cluster.allocate({ fleet: "own", spec })).counters).toEqual({ rooms: { count: 2, capacity } });
   });
 
-  test("get() reads objects, logs() outlives a server, and delete() waits for a fleet's servers", async () => {
+  test("get() reads objects, logs() works after a server is deleted, and delete() waits for a fleet's servers", async () => {
     await cluster.apply(fleet("brief", { replicas: 2 }));
     await cluster.waitForFleet("brief");
     const { gameServerName } = await cluster.allocate({ fleet: "brief" });
@@ -145,20 +145,23 @@ describe("a running cluster", () => {
 test.each([
   ["exits without stop()", "", 0],
   ["is killed", 'process.kill(process.pid, "SIGKILL")', -1],
-])("a cluster is silent, and ends when its caller %s", async (_how, end, exitCode) => {
-  const script = `const cluster = await (await import(${JSON.stringify(LIBRARY)})).start();
+])(
+  "a cluster prints nothing, installs no signal handlers, and ends when its caller %s",
+  async (_how, end, exitCode) => {
+    const script = `const cluster = await (await import(${JSON.stringify(LIBRARY)})).start();
     await cluster.apply(${fleet("arena")});
     await cluster.waitForFleet("arena");
     console.log(JSON.stringify([cluster.kubeconfig, process.eventNames().filter((name) => /^SIG/.test(name))]));
     ${end}`;
-  await using caller = new Program(process.execPath, ["--input-type=module", "-e", script]);
-  const { code, out, err } = await caller.ended;
-  expect({ code, err }).toEqual({ code: exitCode, err: "" });
-  const [kubeconfig, handlers] = JSON.parse(out);
-  expect(handlers).toEqual([]);
-  await eventually(() => expect(processesOf(dirname(kubeconfig))).toEqual([]));
-  expect(existsSync(dirname(kubeconfig))).toBe(false);
-});
+    await using caller = new Program(process.execPath, ["--input-type=module", "-e", script]);
+    const { code, out, err } = await caller.ended;
+    expect({ code, err }).toEqual({ code: exitCode, err: "" });
+    const [kubeconfig, handlers] = JSON.parse(out);
+    expect(handlers).toEqual([]);
+    await eventually(() => expect(processesOf(dirname(kubeconfig))).toEqual([]));
+    expect(existsSync(dirname(kubeconfig))).toBe(false);
+  },
+);
 
 test("game servers end when the host process is killed", async () => {
   await using cluster = await start();

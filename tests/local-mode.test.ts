@@ -90,7 +90,7 @@ spec:
 status: { state: Allocated, lists: { maps: { capacity: 2, values: [dust] } } }
 `;
 
-test("serves a file, reloads it however it is written, and ignores unreadable contents", async () => {
+test("serves a file, reloads it after a rename or an in-place write, and logs an error for invalid contents", async () => {
   const file = join(folder, "server.yaml");
   writeFileSync(file, MANIFEST);
   await using program = local("-f", file);
@@ -312,7 +312,7 @@ test("npx stadion sdk-server reports usage errors like every other command", asy
   expect(help).toMatchObject({ code: 0, out: expect.stringContaining("\nUsage: stadion sdk-server [--FLAG=VALUE]") });
 });
 
-test("only local mode has a page", async () => {
+test("test mode without --local returns 404 for the HTML page", async () => {
   await using program = testing("ready");
   const { httpPort } = await program.ports();
   const answer = await fetch(`http://localhost:${httpPort}/`, { headers: { accept: "text/html" } });

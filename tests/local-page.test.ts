@@ -76,7 +76,7 @@ describe.skipIf(!hasChromium)("the page of local mode", () => {
     await region("Changes").getByText('status.state: "Allocated" → "Ready"').waitFor();
   });
 
-  test("labels are set", async () => {
+  test("the Set label button sets an SDK label", async () => {
     await page.getByLabel("label key").fill("mode");
     await page.getByLabel("label value").fill("duel");
     await press("Set label");
@@ -86,7 +86,7 @@ describe.skipIf(!hasChromium)("the page of local mode", () => {
     });
   });
 
-  test("changes counters, lists and players, and shows a rejection", async () => {
+  test("changes a counter and a list, and shows the error for an out-of-range count", async () => {
     await press("increment rooms");
     await region("Counters").getByText("2 of 9223372036854775807").waitFor();
     await page.getByLabel("value for players").fill("ben");

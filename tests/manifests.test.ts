@@ -135,7 +135,7 @@ describe.concurrent("on the local cluster", () => {
     await cluster.server("probed", "Unhealthy");
   });
 
-  it("paths that exist only in the image give way, with warnings", async () => {
+  it("a server starts with warnings when its command, workingDir and probe paths exist only in the image", async () => {
     const readinessProbe = { exec: { command: ["/image/check"] }, timeoutSeconds: 60 };
     await apply(server("paths", { command: ["/image/run"], workingDir: "/image", readinessProbe }));
     await cluster.server("paths");
@@ -177,7 +177,7 @@ describe.concurrent("on the local cluster", () => {
     expect(await firstLine("late")).toBe("open");
   });
 
-  it("a requested SDK port is used while it is free", async () => {
+  it("a requested SDK port is used if it is free, and otherwise produces a SdkPortUnavailable warning", async () => {
     const httpPort = await freePort();
     const asking = (name: string) =>
       server(name, sh("echo $AGONES_SDK_HTTP_PORT; exec sleep 600"), { ...NO_HEALTH, sdkServer: { httpPort } });

@@ -32,7 +32,7 @@ test("two players get the same running server from a fleet at zero", async () =>
   expect(await askUdp(first as GameAddress, "hello")).toBe("ACK: hello\n");
 });
 
-test("a key returns the same server through the library, gRPC and REST", async () => {
+test("an idempotency key returns the same server through the library, gRPC and REST", async () => {
   const { gameServerName } = await cluster.allocate({ fleet: "duel", idempotencyKey: "k", waitSeconds: 30 });
   const port = Number(new URL(cluster.allocatorUrl).port);
   const request = { namespace: "default", gameServerSelectors: [{ matchLabels: { "agones.dev/fleet": "duel" } }] };

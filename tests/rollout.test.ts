@@ -46,7 +46,7 @@ test("a rebuild waits while the fleet is paused, and then until it is promoted",
   expect(await rollout("status --revision 4")).toMatchObject({ code: 0 });
 });
 
-test("an aborted restart fails the pipeline, and the first match is still running", async () => {
+test("rollout status exits with 7 after a restart is aborted, and the first match is still running", async () => {
   await rollout("restart");
   await reaches({ reason: "AwaitingPromotion", revision: 5 });
   expect(await rollout("abort")).toMatchObject({ code: 0, out: expect.stringContaining("aborted") });

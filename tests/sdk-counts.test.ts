@@ -115,7 +115,7 @@ it("a game's counts are summed in its fleet, and its watch shows an allocation's
   await cluster.stadion("delete fleet lobby");
 });
 
-it("a game tracks its players", async () => {
+it("player connects and disconnects respect the capacity and appear in status.players", async () => {
   await cluster.stadion("apply -f -", { input: gameServer("tracked") });
   await cluster.server("tracked");
   const sdk = await sdkOf("tracked");
@@ -136,7 +136,7 @@ it("a game tracks its players", async () => {
   await cluster.stadion("delete gameserver tracked");
 });
 
-it("a count made while the control plane is down is applied once, even if the node agent dies too", async () => {
+it("counter and list changes made while the control plane is down are applied once, even if the node agent dies too", async () => {
   await cluster.stadion("apply -f -", { input: gameServer("faithful", counts) });
   await cluster.server("faithful");
   const sdk = await sdkOf("faithful");

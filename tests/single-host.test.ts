@@ -95,7 +95,7 @@ test("a wrapped game that crashes in a match becomes Unhealthy with its exit cod
   await cluster.stadion("delete fleet fragile");
 });
 
-test("snapshots taken across checkpoints hold every write acknowledged before them", async () => {
+test("a store snapshot taken during large writes contains every write acknowledged before it", async () => {
   const path = "/api/v1/namespaces/default/configmaps";
   let acknowledged = 0;
   const body = (count: number) => ({

@@ -26,7 +26,7 @@ describe.skipIf(!hasStrace || !hasKubectl)("a slow disk", () => {
     reason: "Seen",
   };
 
-  it("delays no Lease and no watch: they are served while a write still waits for the disk", async () => {
+  it("does not delay Lease writes or watches while a durable write waits for fsync", async () => {
     const pid = String(cluster.part("control-plane").pid);
     const calls = ["-e", "trace=fsync,fdatasync", "-e", `inject=fsync,fdatasync:${DELAY}`];
     await using watch = cluster.startKubectl("get events -w --output-watch-events -o name");

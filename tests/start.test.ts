@@ -40,7 +40,7 @@ describe("start in a new folder", () => {
     if (hasKubectl) expect((await shell(kubectl)).out).toContain("Allocated");
   });
 
-  it("keeps its secrets from other users of the machine", () => {
+  it("creates the data folder with mode 700 and its secrets with mode 600", () => {
     const mode = (path: string) => (statSync(path).mode & 0o777).toString(8);
     expect(mode(cluster.dataDir)).toBe("700");
     const secrets = readdirSync(cluster.dataDir).filter((name) => /^(kubeconfig|token|.*\.key)$/.test(name));
@@ -48,7 +48,7 @@ describe("start in a new folder", () => {
     for (const name of secrets) expect([name, mode(join(cluster.dataDir, name))]).toEqual([name, "600"]);
   });
 
-  it("rejects a folder that another process is using, and names both", async () => {
+  it("rejects a folder that another process is using, and names the folder and the process", async () => {
     const { code, err } = await cluster.tryStadion("start --api-port 0");
     expect(code).toBe(2);
     expect(err).toContain(`the data folder ${cluster.dataDir} is in use by process ${cluster.supervisor.pid}`);
@@ -120,7 +120,7 @@ describe("cluster shutdown", () => {
     expect(cluster.processes()).toEqual([]);
   });
 
-  it("is complete when the API port is in use, and the error names the flag that changes it", async () => {
+  it("leaves no process when the start fails on a busy API port, and the error names --api-port", async () => {
     await using taken = await takePort();
     const { code, err } = await cluster.launch("--api-port", taken.port).ended;
     expect(code).not.toBe(0);
@@ -164,7 +164,7 @@ describe("flags of start", () => {
     expect(await cluster.stadion("status")).toMatch(/192\.0\.2\.7,127\.0\.0\.1/);
   });
 
-  it("replace a running agent, and its game servers keep running", async () => {
+  it("that differ from a running node agent's replace that agent, and its game servers keep running", async () => {
     const pids = async () => [...(await cluster.containers()).values()].map(({ pid }) => pid ?? 0).sort();
     const status = async () => (await cluster.get<{ items: readonly [Node] }>("/api/v1/nodes")).items[0].status;
     const first = (type: string) => (address: { type: string }) => address.type === type;
@@ -211,7 +211,7 @@ describe("flags of start", () => {
     expect(existsSync(cluster.dataDir)).toBe(false);
   });
 
-  it("have stable defaults, including a fixed API port", async () => {
+  it("show 8643 as the default --api-port in --help", async () => {
     expect(await cluster.stadion("start --help")).toMatch(/--api-port[^-]*8643/);
   });
 });

@@ -23,7 +23,7 @@ async function everything() {
 }
 
 /** Checks that the cluster still allocates and scales up, with no duplicate port and no restarted process. */
-async function worksOn(): Promise<void> {
+async function expectStillWorking(): Promise<void> {
   await eventually(() => stadion("allocate arena"));
   await stadion("scale fleet arena --replicas 5");
   const servers = await cluster.servers("arena", 5, ["Ready", "Allocated"]);
@@ -57,7 +57,7 @@ describe("kill -9", () => {
     await eventually(() => expect(cluster.part("control-plane").pid).not.toBe(pid));
     await eventually(() => stadion("status"));
     await sameAsBefore();
-    await worksOn();
+    await expectStillWorking();
     expect(cluster.supervisor.err).toMatch(/control plane.*SIGKILL/);
   });
 
@@ -67,7 +67,7 @@ describe("kill -9", () => {
     await eventually(() => expect(cluster.part("node-agent").pid).not.toBe(pid));
     await eventually(() => stadion("status"));
     await sameAsBefore();
-    await worksOn();
+    await expectStillWorking();
     expect(cluster.supervisor.err).toMatch(/node agent.*SIGKILL/);
   });
 
@@ -76,10 +76,10 @@ describe("kill -9", () => {
     await cluster.supervisor.ended;
     await cluster.start();
     await sameAsBefore();
-    await worksOn();
+    await expectStillWorking();
   });
 
-  it("of both components during an operation applies it exactly once", async () => {
+  it("of the control plane and the node agent during a scale-up starts each new server exactly once", async () => {
     // Look up the processes first and scale without the CLI, or the work could finish before the kill.
     const parts = [cluster.part("control-plane"), cluster.part("node-agent")];
     await cluster.ask({
@@ -116,7 +116,7 @@ describe("kill -9", () => {
     expect((await cluster.containers()).size).toBe(3);
   });
 
-  it("of a game server while the node agent is down makes it Unhealthy and replaces it once the agent is back", async () => {
+  it("of a game server while the node agent is down replaces the server once the agent is back", async () => {
     const [victim] = before.filter(({ state }) => state === "Ready");
     killAll([cluster.part("node-agent"), { pid: victim?.pid }]);
     const servers = await eventually(async () => {
@@ -135,7 +135,7 @@ describe("kill -9", () => {
     await cluster.start();
     expect(cluster.part("node-agent").pid).toBe(agent);
     await sameAsBefore();
-    await worksOn();
+    await expectStillWorking();
   });
 });
 
@@ -151,5 +151,5 @@ it("a running agent recreates its deleted node immediately, keeping all servers,
     await stadion("status");
   });
   await sameAsBefore();
-  await worksOn();
+  await expectStillWorking();
 });

@@ -148,7 +148,7 @@ async function playInFleet(): Promise<readonly unknown[]> {
   return transcript;
 }
 
-test("a game behaves the same in local mode, under a debugger in a cluster, and in a fleet", async () => {
+test("a game behaves the same in local mode, with stadion dev, and in a fleet", async () => {
   expect(await playInLocalMode()).toEqual(EXPECTED_TRANSCRIPT);
   await cluster.stadion(["images", "add", IMAGE, "--", ...GAME]);
   await cluster.stadion("apply -f -", { input: FLEET });

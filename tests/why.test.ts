@@ -15,7 +15,7 @@ async function startMatches(fleet: string, replicas: number, spec: object) {
   return Promise.all(Array.from({ length: replicas }, allocate));
 }
 
-test("each failure gets its reason although the control plane was down when it happened", async () => {
+test("stadion why reports each failure's reason, even if the control plane was down when it happened", async () => {
   await cluster.stadion(["images", "add", "node", "--", process.execPath]);
   const health = { initialDelaySeconds: 3, periodSeconds: 2, failureThreshold: 2 };
   const [exit, segfault, hang, deleted] = await startMatches("arena", 4, { health });

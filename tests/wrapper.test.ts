@@ -96,7 +96,7 @@ test.each([
   [2, "must name a signal", ["--ready-on-log=up", "--stop-signal=KILL", "--", "game"]],
   [2, "one line", ["--ready-on-log=up", "--stop-command=a\nb", "--", "game"]],
   [2, "cannot be used with", ["--ready-on-log=up", "--stop-command=quit", "--stop-signal=INT", "--", "game"]],
-])("exits with %i and says %j", async (code, message, args) => {
+])("exits with %i and prints %j without calling Ready or Shutdown", async (code, message, args) => {
   expect(await wrap(args).ended).toMatchObject({ code, err: expect.stringContaining(message) });
   expect(lifecycle()).toEqual([]);
 });
@@ -107,13 +107,16 @@ test.each([
   ["SIGHUP", "kill -SEGV $$", 139, "killed by SIGSEGV", []],
   ["SIGHUP", "trap - TERM; kill -TERM $$", 143, "killed by SIGTERM", []],
   ["SIGTERM", "kill -SEGV $$", 139, "killed by SIGSEGV", []],
-] as const)("a game that answers %s with `%s` gives code %i", async (signal, action, code, message, reported) => {
-  await using wrapper = wrap(["--ready-on-log=up", ...shell(`ulimit -c 0; trap '${action}' HUP TERM; ${WAIT}`)]);
-  await wrapper.prints(/is Ready/);
-  wrapper.signal(signal);
-  expect(await wrapper.ended).toMatchObject({ code, err: expect.stringContaining(message) });
-  expect(lifecycle()).toEqual(["/ready", ...reported]);
-});
+] as const)(
+  "when the game handles %s with `%s`, the wrapper exits with %i",
+  async (signal, action, code, message, reported) => {
+    await using wrapper = wrap(["--ready-on-log=up", ...shell(`ulimit -c 0; trap '${action}' HUP TERM; ${WAIT}`)]);
+    await wrapper.prints(/is Ready/);
+    wrapper.signal(signal);
+    expect(await wrapper.ended).toMatchObject({ code, err: expect.stringContaining(message) });
+    expect(lifecycle()).toEqual(["/ready", ...reported]);
+  },
+);
 
 test("the drain signal is sent once per warning, across reconnections", async () => {
   const game = shell(`trap 'echo warned' USR1; trap 'exit 1' HUP; ${WAIT}`);
@@ -132,7 +135,7 @@ test("the drain signal is sent once per warning, across reconnections", async ()
   expect(calls).not.toContain("/shutdown");
 });
 
-test("a game that the drain signal ends is shut down successfully", async () => {
+test("calls Shutdown and exits with 0 when the drain signal ends the game", async () => {
   await using wrapper = wrap(["--ready-on-log=up", "--drain-signal=SIGINT", ...shell("echo up; exec sleep 60")]);
   await publish(0, { [REASON]: "NodeLeaving" });
   expect((await wrapper.ended).code).toBe(0);

@@ -106,7 +106,7 @@ export function testApply(open: () => Promise<(words: readonly string[]) => Prom
       expect((await apply(text, [], name)).err).toMatch(new RegExp(`^error: ${name}:${line}: [^\\n]+$`));
   });
 
-  test("an annotation without a value is named", async () => {
+  test("the error for an annotation without a value names its key", async () => {
     const { apply } = await setUp();
     const empty = FLEET.replace("name: arena", "name: arena\n  annotations:\n    a.io/team:");
     expect((await apply(empty)).err).toMatch(/metadata\.annotations\[a\.io\/team\].* no value/);

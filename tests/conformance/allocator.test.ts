@@ -18,18 +18,21 @@ describe.runIf(isSelected("allocator"))("allocator", () => {
     url = new URL("/gameserverallocation", JSON.parse(await cluster.stadion("status -o json")).allocatorUrl);
   });
 
-  test.each(["--http1.1", "--http2"])("curl %s", async (version) => {
-    const curl = (...args: string[]) =>
-      workspace.run(["curl", "-sS", version, "--cacert", "ca.crt", ...args, url.href], { cwd });
-    const identity = ["--cert", "client.crt", "--key", "client.key"];
-    expect(JSON.parse(await curl(...identity, "-d", request))).toMatchObject({ source: "local" });
-    await expect(curl("-d", request)).rejects.toThrow(/curl: \(\d+\)/);
-    writeFileSync(workspace.path("huge.json"), request.padEnd(2 * MAX_REQUEST_BYTES));
-    for (const framing of [[], ["-H", "Transfer-Encoding: chunked"]])
-      expect(await curl(...identity, ...framing, "-d", `@${workspace.path("huge.json")}`)).toContain("too large");
-  });
+  test.each(["--http1.1", "--http2"])(
+    "curl %s allocates with a client certificate, and is refused without one or with an oversized body",
+    async (version) => {
+      const curl = (...args: string[]) =>
+        workspace.run(["curl", "-sS", version, "--cacert", "ca.crt", ...args, url.href], { cwd });
+      const identity = ["--cert", "client.crt", "--key", "client.key"];
+      expect(JSON.parse(await curl(...identity, "-d", request))).toMatchObject({ source: "local" });
+      await expect(curl("-d", request)).rejects.toThrow(/curl: \(\d+\)/);
+      writeFileSync(workspace.path("huge.json"), request.padEnd(2 * MAX_REQUEST_BYTES));
+      for (const framing of [[], ["-H", "Transfer-Encoding: chunked"]])
+        expect(await curl(...identity, ...framing, "-d", `@${workspace.path("huge.json")}`)).toContain("too large");
+    },
+  );
 
-  test("grpcurl, through reflection", async () => {
+  test("grpcurl lists, describes and calls the service through reflection", async () => {
     const grpcurl = (...args: string[]) =>
       workspace.run(["grpcurl", "-cacert=ca.crt", "-cert=client.crt", "-key=client.key", ...args], { cwd });
     const allocate = (body: string) => grpcurl("-d", body, url.host, "allocation.AllocationService/Allocate");
@@ -39,7 +42,9 @@ describe.runIf(isSelected("allocator"))("allocator", () => {
     await expect(allocate("{}")).rejects.toThrow("ResourceExhausted");
   });
 
-  test("a generated Go client", { timeout: BUILD_TIMEOUT_MS }, async () => {
+  test("a generated Go client checks health, allocates and gets the expected error codes", {
+    timeout: BUILD_TIMEOUT_MS,
+  }, async () => {
     const client = await buildGo(workspace, "allocation/allocation.proto", "./allocate");
     expect((await workspace.run([...client, url.host, cwd])).trimEnd().split("\n")).toEqual([
       "SERVING",

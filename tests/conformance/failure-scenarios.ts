@@ -48,7 +48,7 @@ const trickle: Handler = (response) => {
 };
 
 export const FAILURE_SCENARIOS: Readonly<Record<string, FailureScenario>> = {
-  async "connect waits for a late server, and through 503 and 429"(server, start) {
+  async "connect retries after a refused connection, a 503 and a 429"(server, start) {
     // The first request shows that the driver is running. Its next attempts are refused.
     server.script(
       async () => {

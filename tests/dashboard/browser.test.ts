@@ -55,7 +55,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
   afterEach(() => expect(errors.splice(0)).toEqual([]));
   afterAll(() => Promise.all([browser.close(), dashboard[Symbol.asyncDispose]()]));
 
-  test("needs the printed URL, and removes the token from the address bar", async () => {
+  test("signs in only through the printed URL, and removes the token from the address bar", async () => {
     await go("overview");
     await sees("Not signed in");
     await page.goto(dashboard.url);
@@ -96,7 +96,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     await expectAccessible();
   });
 
-  test("takes a request as YAML, and quotes it in the curl command", async () => {
+  test("accepts an allocation request as YAML, and shell-quotes it in the curl command", async () => {
     await button(page, "Edit as YAML").click();
     const spec = { selectors: [{ gameServerState: "Allocated" }], metadata: { annotations: { note: MARKUP } } };
     await page.getByLabel("Request YAML").fill(JSON.stringify({ spec }));
@@ -148,7 +148,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     await expectAccessible();
   });
 
-  test("keeps a crashed server with its exit code", async () => {
+  test("lists a crashed server under ended servers with its exit code and kept log", async () => {
     const servers = await cluster.servers("arena", 2, ["Ready", "Allocated"]);
     const idle = servers.find(({ status }) => status?.state === "Ready");
     await using socket = createSocket("udp4");
@@ -162,7 +162,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     await shows(region(page, "Log"), "Listening on UDP");
   });
 
-  test("puts a crashed match first, with its output as text, and marks a cordoned node", async () => {
+  test("shows a crashed match with its escaped output, and a cordoned node, on the overview", async () => {
     const command = ["/bin/sh", "-c", `echo '${MARKUP.replace("'", "")}'; exec sleep 1000`];
     await cluster.stadion(["run", "--name", "fragile", "--ready-on-log", "markup", "--", ...command]);
     const name = (await cluster.stadion("allocate fragile -o name")).trim().replace("gameservers/", "");
@@ -211,7 +211,7 @@ describe.skipIf(!hasChromium)("the dashboard", () => {
     await cluster.servers("arena", 0);
   });
 
-  test("steers a canary, shows revisions as text, and rolls back", async () => {
+  test("promotes, pauses, resumes and aborts a canary, escapes revision text, and rolls back", async () => {
     const release = (env: string) => {
       const { metadata, spec, ...type } = JSON.parse(fleet("duels", { ...GAME, env: [{ name: "NOTE", value: env }] }));
       const annotations = { "kubernetes.io/change-cause": `cause ${env}` };

@@ -7,16 +7,16 @@ import { Lifecycles, reasonOf } from "#dashboard/lifecycles.ts";
 import { MAX_ENDED } from "#dashboard/protocol.ts";
 import { storedServer } from "#tests/harness/dashboard.ts";
 
-test("ended servers are bounded, and neither shutdowns nor a crash loop push out a failed match", () => {
+test("keeps at most MAX_ENDED ended servers, and neither shutdowns nor a crash loop evict a failed match", () => {
   const lifecycles = new Lifecycles();
-  const live = (uid: string, ...states: GameServerState[]) => {
+  const runThrough = (uid: string, ...states: GameServerState[]) => {
     for (const state of states) lifecycles.observe(storedServer({ uid }, { state }), 0);
     lifecycles.remove(storedServer({ uid }), 0);
   };
-  live("match", "Allocated", "Unhealthy", "Shutdown");
+  runThrough("match", "Allocated", "Unhealthy", "Shutdown");
   for (let index = 0; index < 2 * MAX_ENDED; index++) {
-    live(`routine-${index}`, "Allocated", "Shutdown");
-    live(`loop-${index}`, "Scheduled", "Unhealthy", "Shutdown");
+    runThrough(`routine-${index}`, "Allocated", "Shutdown");
+    runThrough(`loop-${index}`, "Scheduled", "Unhealthy", "Shutdown");
   }
   expect(lifecycles.gone).toHaveLength(MAX_ENDED);
   const uids = ["match", "routine-0", "loop-0", "routine-999", "loop-999"];
@@ -31,19 +31,22 @@ test.each([
   ["Crashed", "Unhealthy", { resourceVersion: "4" }, CRASHED],
   ["PodDeleted", "Shutdown", { resourceVersion: "4", ...DELETING }, {}],
   ["Completed", "Shutdown", { resourceVersion: "6", ...DELETING }, STOPPED],
-] as const)("the reason is %s whichever watch is ahead", (reason, state, metadata, status) => {
-  const pod = (metadata: object, status: object) =>
-    ({ metadata: { ownerReferences: [{ uid: "s", controller: true }], ...metadata }, status }) as unknown as Pod;
-  for (const podFirst of [true, false]) {
-    const lifecycles = new Lifecycles();
-    lifecycles.observe(storedServer({ uid: "s", resourceVersion: "1" }, { state: "Allocated" }), 0);
-    lifecycles.observePod(pod({ resourceVersion: "2" }, {}));
-    if (podFirst) lifecycles.observePod(pod(metadata, status));
-    lifecycles.observe(storedServer({ uid: "s", resourceVersion: "5" }, { state }), 1);
-    if (!podFirst) lifecycles.observePod(pod(metadata, status));
-    expect(reasonOf(lifecycles.get("s")!)).toBe(reason);
-  }
-});
+] as const)(
+  "the reason is %s whether the Pod or the GameServer update arrives first",
+  (reason, state, metadata, status) => {
+    const pod = (metadata: object, status: object) =>
+      ({ metadata: { ownerReferences: [{ uid: "s", controller: true }], ...metadata }, status }) as unknown as Pod;
+    for (const podFirst of [true, false]) {
+      const lifecycles = new Lifecycles();
+      lifecycles.observe(storedServer({ uid: "s", resourceVersion: "1" }, { state: "Allocated" }), 0);
+      lifecycles.observePod(pod({ resourceVersion: "2" }, {}));
+      if (podFirst) lifecycles.observePod(pod(metadata, status));
+      lifecycles.observe(storedServer({ uid: "s", resourceVersion: "5" }, { state }), 1);
+      if (!podFirst) lifecycles.observePod(pod(metadata, status));
+      expect(reasonOf(lifecycles.get("s")!)).toBe(reason);
+    }
+  },
+);
 
 test("a claim timeout is given as the reason, even if its event arrives after the server ended", () => {
   const lifecycles = new Lifecycles();
@@ -60,7 +63,7 @@ test("a claim timeout is given as the reason, even if its event arrives after th
   expect(lifecycles.gone.map(reasonOf)).toEqual(["ClaimTimeout"]);
 });
 
-test("the rate counts repeated allocations but not other changes, and an outage leaves a gap", () => {
+test("the allocation rate counts each change of last-allocated but no other update, and is undefined during an outage", () => {
   const history = new History();
   const allocatedAt = (step: number) =>
     storedServer({ annotations: { "agones.dev/last-allocated": String(step) } }, { state: "Allocated" });

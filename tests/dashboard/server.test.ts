@@ -82,7 +82,7 @@ async function setUp({
 
 const signIn = async (url: string) => (await fetch(url, { redirect: "manual" })).headers.get("set-cookie");
 
-test("accepts only its own token, host, origin and routes", async () => {
+test("rejects a wrong token, a foreign Host or Origin, unknown routes and invalid bodies, and writes nothing", async () => {
   const { dashboard, call, writes } = await setUp();
   expect(await signIn(`${dashboard.url}x`)).toBeNull();
   expect(await signIn(dashboard.launchUrl)).toMatch(/HttpOnly; SameSite=Strict/);
@@ -109,7 +109,7 @@ test("accepts only its own token, host, origin and routes", async () => {
   expect(writes()).toEqual([]);
 });
 
-test("a dry run sends nothing to the cluster, and read-only mode rejects every action", async () => {
+test("a dry run writes nothing to the cluster, and read-only mode rejects every action", async () => {
   const { client, call, expectFrame, writes } = await setUp({ readOnly: true });
   const { metadata } = await client.create(GAMESERVERS, storedServer({ name: "idle" }));
   await client.create(GAMESERVERS, storedServer({ name: "busy" }, { state: "Allocated" }));
@@ -167,7 +167,7 @@ test("rollout actions apply only to the fleet, revision and step that the page s
   });
 });
 
-test("an allocation's timeout is longer than its wait", async () => {
+test("an allocation's request timeout exceeds its waitSeconds", async () => {
   let timeoutMs: number | undefined;
   const { call } = await setUp({
     before: (sent) => {
@@ -193,8 +193,8 @@ test("an unconfirmed delete never ends a match, even one that starts during the 
     const { metadata } = await client.create(GAMESERVERS, storedServer({ name }, { state }));
     expect((await call("/api/delete-server", metadata)).status).toBe(status);
   }
-  const namesake = { namespace: "default", name: "busy", uid: "earlier", endMatches: true };
-  expect((await call("/api/delete-server", namesake)).status).toBe(409);
+  const sameNameOtherUid = { namespace: "default", name: "busy", uid: "earlier", endMatches: true };
+  expect((await call("/api/delete-server", sameNameOtherUid)).status).toBe(409);
   expect((await call("/api/delete-fleet", (await client.create(FLEETS, fleetOf("arena", 1))).metadata)).status).toBe(
     409,
   );
@@ -306,24 +306,27 @@ test("shows recorded failures, with a failed match ahead of a later crash loop",
 test.each([
   ["NotFound", "has no GameServerRecord"],
   ["Forbidden", "may not list"],
-] as const)("lists the endings that it sees when records, Pods and nodes are %s", async (reason, message) => {
-  const { client, expectFrame } = await setUp({
-    before: ({ path }) => {
-      if (/\/(gameserverrecords|pods|nodes)$/.test(path)) throw statusError(reason, "refused");
-    },
-  });
-  await client.create(GAMESERVERS, storedServer({ name: "match" }, { state: "Allocated" }));
-  await expectFrame("view=servers", { view: { servers: { total: 1 } } });
-  await client.patch(GAMESERVERS, "default", "match", { type: "merge", patch: { status: { state: "Unhealthy" } } });
-  await client.patch(GAMESERVERS, "default", "match", { type: "merge", patch: { metadata: { finalizers: null } } });
-  await client.delete(GAMESERVERS, "default", "match");
-  await expectFrame("view=ended", {
-    view: {
-      recordsUnavailable: expect.stringContaining(message),
-      servers: { items: [{ state: "Unhealthy", ending: { failed: true, inMatch: true } }] },
-    },
-  });
-});
+] as const)(
+  "lists the ended servers that it observed itself when listing records, Pods and nodes fails with %s",
+  async (reason, message) => {
+    const { client, expectFrame } = await setUp({
+      before: ({ path }) => {
+        if (/\/(gameserverrecords|pods|nodes)$/.test(path)) throw statusError(reason, "refused");
+      },
+    });
+    await client.create(GAMESERVERS, storedServer({ name: "match" }, { state: "Allocated" }));
+    await expectFrame("view=servers", { view: { servers: { total: 1 } } });
+    await client.patch(GAMESERVERS, "default", "match", { type: "merge", patch: { status: { state: "Unhealthy" } } });
+    await client.patch(GAMESERVERS, "default", "match", { type: "merge", patch: { metadata: { finalizers: null } } });
+    await client.delete(GAMESERVERS, "default", "match");
+    await expectFrame("view=ended", {
+      view: {
+        recordsUnavailable: expect.stringContaining(message),
+        servers: { items: [{ state: "Unhealthy", ending: { failed: true, inMatch: true } }] },
+      },
+    });
+  },
+);
 
 test("marks leaving nodes, and the servers that are draining or being replaced", async () => {
   const { client, expectFrame } = await setUp();
@@ -360,7 +363,7 @@ test("marks leaving nodes, and the servers that are draining or being replaced",
   });
 });
 
-test("describes a percentage together with its bounds", async () => {
+test("describes an autoscaler's percentage buffer with its minimum and maximum", async () => {
   const { client, expectFrame } = await setUp();
   await client.create(FLEETS, fleetOf("arena", 4));
   await client.create(FLEETAUTOSCALERS, {

@@ -19,7 +19,7 @@ test.each<[StateChange["state"][], number]>([
   [["Allocated", "Allocated"], 1000],
   [["RequestReady", "Allocated"], 9000],
   [["Reserved", "Allocated", "Allocated"], 9000],
-])("after the unwritten SDK calls %j the match starts at %i", (states, start) => {
+])("after pending SDK state changes %j, the match start is %i", (states, start) => {
   const pending = new PendingChanges([]);
   for (const [serial, state] of states.entries())
     pending.put(pending.merged({ type: "state", state, at: 9000, serial }));

@@ -116,7 +116,7 @@ describe("a local cluster", () => {
     expect(await cluster.ask({ method: "POST", path, body })).toMatchObject(refused(400, TOO_MANY));
   });
 
-  test("the API server refuses deep bodies, and serves the largest that it accepts", async () => {
+  test("the API server refuses deeply nested bodies, and processes large bodies within its limits", async () => {
     const post = (resource: string, type: string, body: string) =>
       cluster.ask({
         method: "POST",
@@ -132,7 +132,7 @@ describe("a local cluster", () => {
     expect(await post("pods", "json", pod)).toMatchObject(refused(422, "spec.containers[0].name"));
   });
 
-  test("stadion apply names the file and the limit", async () => {
+  test("stadion apply rejects deeply nested, cyclic and oversized files, and names each file and its error", async () => {
     const files = {
       "deep.yaml": ["[".repeat(1_000_000) + "]".repeat(1_000_000), ` ${TOO_DEEP}`],
       "cycle.yaml": ["data: &a {b: *a}", ": The alias *a is inside its own anchor"],
@@ -146,7 +146,7 @@ describe("a local cluster", () => {
 
   test("the game's SDK ports refuse oversized messages", () => expectSdkLimits(match));
 
-  test("a web page cannot end the match, unless its name is allowed", async () => {
+  test("the SDK port returns 403 for a foreign Origin or Host, except one in --sdk-allowed-hosts", async () => {
     await expectBrowserGuard(match.httpPort);
     const headers = { Origin: "https://tools.example" };
     expect(await ask(match.httpPort, { path: "/gameserver", headers })).toMatchObject({ code: 200 });
@@ -162,7 +162,7 @@ describe("a local cluster", () => {
   });
 });
 
-test("local mode guards its port, and warns about list values that it drops", async () => {
+test("local mode returns 403 for a foreign Origin or Host, and warns about list values that it drops", async () => {
   await using program = new SdkServerProgram(["--local", "--grpc-port=0", "--http-port=0"]);
   const { httpPort } = await program.ports();
   await expectBrowserGuard(httpPort);

@@ -34,9 +34,15 @@ test.each([
   ["POST", "vnd.kubernetes.protobuf", protobufPod(1_000_000), "the body has more than 250000 values"],
   ["PATCH", "apply-patch+yaml", `{"a":[${"{},".repeat(1_000_000)}`, "the body has more than 250000 values"],
   ["PATCH", "merge-patch+json", '{"a":'.repeat(500_000), "the body nests deeper than 256 levels"],
-] as const)("%s as %s: case %# is refused with its limit", async (method, type, body, message) => {
-  expect(await send(method, method === "POST" ? PODS : `${PODS}/a`, type, body)).toMatchObject({ code: 400, message });
-});
+] as const)(
+  "%s of a %s body beyond a limit returns 400 and names the limit (case %#)",
+  async (method, type, body, message) => {
+    expect(await send(method, method === "POST" ? PODS : `${PODS}/a`, type, body)).toMatchObject({
+      code: 400,
+      message,
+    });
+  },
+);
 
 test("an applied YAML configuration may hold text that looks like deep JSON", async () => {
   const data = { text: "[".repeat(300) };
@@ -60,7 +66,7 @@ test.each(["copy", "move"])("JSON Patch operations cannot nest a value beyond th
 test.each<[string, object]>([
   ["metadata.finalizers", { metadata: { name: "b", finalizers: Array(130_000).fill("-") } }],
   ["env[0].name", { metadata: { name: "b" }, spec: { containers: [{ ...container, env: Array(130_000).fill({}) }] } }],
-])("more errors in %s than a function call takes as arguments are reported", async (field, pod) => {
+])("returns 422 for 130,000 errors in %s, which is more than a function call's argument limit", async (field, pod) => {
   expect(await send("POST", PODS, "json", pod)).toMatchObject({ code: 422, message: expect.stringContaining(field) });
 });
 
@@ -74,7 +80,7 @@ test("a strategic merge patch cannot repeat one list item without limit", async 
 test.each<[string, object]>([
   ["invalid values", { values: Array(2000).fill(0) }],
   ["unknown fields", Object.fromEntries(Array.from({ length: 2000 }, (_, n) => [n, 0]))],
-])("the report of many %s below a long key stays small", async (_, list) => {
+])("the error message for many %s under a 100 kB key stays below 1.1 MB", async (_, list) => {
   const spec = { template: { spec: { containers: [container] } }, lists: { ["x".repeat(100_000)]: list } };
   const body = { apiVersion: "agones.dev/v1", kind: "GameServer", metadata: { name: "a" }, spec };
   const { message } = await send("POST", GAMESERVERS, "json", body, "fieldValidation=Strict");
