@@ -18,27 +18,27 @@ test.each([
     ["--data-dir", "--api-port"],
   ],
   [["--silent", "--", "--keep-servers"], []],
-])("npm start %j: npm takes %j for its own", (words, taken) => {
+])("for npm start %j, takenByNpm reports that npm consumed %j", (words, taken) => {
   const folder = mkdtempSync(join(tmpdir(), "stadion-npm-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, "env.mjs"), "console.log(JSON.stringify(process.env))");
   writeFileSync(join(folder, "package.json"), JSON.stringify({ scripts: { start: "node env.mjs" } }));
-  const said = execFileSync("npm", ["start", ...words], {
+  const output = execFileSync("npm", ["start", ...words], {
     cwd: folder,
     encoding: "utf8",
     stdio: ["ignore", "pipe", "ignore"],
   });
-  const env = JSON.parse(said.slice(said.indexOf("{")).split("\n")[0] ?? "");
+  const env = JSON.parse(output.slice(output.indexOf("{")).split("\n")[0] ?? "");
   expect(takenByNpm(env)).toEqual(taken);
 });
 
-test("it knows every option of start, and those before it", async () => {
+test("takenByNpm covers every global option and every option of start", async () => {
   const program = await stadionProgram();
   const start = program.commands.find((command) => command.name() === "start");
   const options = [...program.options, ...(start?.options ?? [])].map(
     ({ long }) => long?.replace(/^--no-/, "--") ?? "",
   );
   const everything = new Proxy<NodeJS.ProcessEnv>({}, { get: () => "true" });
-  // npm answers --version itself.
+  // npm handles --version itself.
   expect(["--version", ...takenByNpm(everything)].toSorted()).toEqual(options.toSorted());
 });

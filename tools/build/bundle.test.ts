@@ -84,7 +84,7 @@ test("a build with a truncated or missing file is stale", async () => {
   }
 });
 
-test("a bundle that would lack a file is refused", async () => {
+test("fails with IncompleteBundle and writes nothing when a source refers to a missing file", async () => {
   const root = copyOfSources("broken");
   appendFileSync(join(root, "src/bin/wiring/version.ts"), 'console.log(new URL("./gone.json", import.meta.url));\n');
   await expect(bundle(root, join(root, "dist"))).rejects.toMatchObject({ code: "IncompleteBundle" });

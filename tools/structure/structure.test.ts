@@ -61,7 +61,7 @@ describe("duplicates", () => {
   });
 });
 
-test("reports an import cycle once, and not a module that two others share", () => {
+test("reports an import cycle once, and does not report a shared import as a cycle", () => {
   const files = [
     file("kube/a.ts", 'import "./b.ts"; import "#api/shared.ts";'),
     file("kube/b.ts", 'import type { A } from "./a.ts"; import "#api/shared.ts";'),
