@@ -1,11 +1,11 @@
 import { hash } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { extract } from "tar";
 import { expect, onTestFinished, test } from "vitest";
 import { createLayer, writeArchive } from "./archive.ts";
-import { DEFAULT_TAG, IMAGES } from "./images.ts";
+import { DEFAULT_TAG, IMAGES, runtimeFiles } from "./images.ts";
 
 const FILES = [
   ["/bin/game", Buffer.from("\x7fELF")],
@@ -32,6 +32,16 @@ test("an image archive contains its files, and its config lists the layer's dige
   expect(FILES.map(([path]) => [path, read(path)])).toEqual(FILES);
   expect(FILES.map(([path]) => Boolean(statSync(join(cwd, path)).mode & 0o100))).toEqual([true, false]);
 });
+
+test.runIf(existsSync("/usr/share/doc/libc6/copyright"))(
+  "on Debian, the images include the licenses of the copied libraries",
+  () => {
+    const files = runtimeFiles();
+    expect(String(files.get("/usr/share/doc/libstdc++6/copyright"))).toContain("GCC RUNTIME LIBRARY EXCEPTION");
+    expect(files.has("/usr/share/doc/libc6/copyright")).toBe(true);
+    expect(String(files.get("/usr/share/common-licenses/LGPL-2.1"))).toContain("GNU LESSER GENERAL PUBLIC LICENSE");
+  },
+);
 
 test("the Dockerfile declares the same image names, entrypoints and environment as the archive", () => {
   const read = (name: string) => readFileSync(join(import.meta.dirname, "../..", name), "utf8");

@@ -8,6 +8,7 @@ import { MEMORY_ENVIRONMENT, MEMORY_FLAGS } from "#tests/harness/memory-flags.ts
 import packageJson from "../../package.json" with { type: "json" };
 import { bundle } from "../build/bundle.ts";
 import { createLayer, type Files, type Image } from "./archive.ts";
+import { debianLicenses, isSharedLibrary } from "./debian.ts";
 
 export const DEFAULT_REGISTRY = "localhost";
 export const REGISTRY_PATTERN: RegExp = /^[a-z0-9][a-z0-9.-]*(:\d+)?(\/[a-z0-9][a-z0-9._-]*)*$/;
@@ -70,9 +71,11 @@ export function executableFiles(source: string, target: string): Files {
   ]);
 }
 
-function runtimeFiles(): Files {
+export function runtimeFiles(): Files {
+  const node = executableFiles(process.execPath, "/usr/local/bin/node");
   return new Map([
-    ...executableFiles(process.execPath, "/usr/local/bin/node"),
+    ...node,
+    ...debianLicenses([...node.keys()].filter(isSharedLibrary)),
     ["/usr/share/doc/stadion/LICENSE", readFileSync(join(ROOT, "LICENSE"))],
     ...(existsSync(NODE_LICENSE) ? [["/usr/share/doc/node/LICENSE", readFileSync(NODE_LICENSE)] as const] : []),
     ["/etc/passwd", Buffer.from("node:x:1000:1000::/:/sbin/nologin\n")],

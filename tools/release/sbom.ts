@@ -2,15 +2,14 @@
  * CycloneDX bills of materials, read from the built archives. The bundles contain some of the devDependencies, so tools that read
  * package.json would list either nothing or the test tools too.
  */
-import { spawnSync } from "node:child_process";
 import { hash, randomUUID } from "node:crypto";
-import { realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { parseEnv } from "node:util";
 import { entries } from "tar";
 import { LICENSES_FILE, licensedPackages } from "../build/licenses.ts";
 import type { Files } from "../images/archive.ts";
+import { debianPackagesOf, dpkgQuery, isSharedLibrary } from "../images/debian.ts";
 
 export interface Component {
   readonly type: "application" | "container" | "file" | "library";
@@ -76,11 +75,11 @@ const nodeComponent = (version: string): Component => ({
 
 /** Node.js and the shared libraries that the images copy from this machine. On Debian and Ubuntu, also the libraries' packages. */
 export async function runtimeComponents(files: Files): Promise<Component[]> {
-  const libraries = [...files].filter(([path]) => /\.so(\.\d+)*$/.test(path));
-  const owners = new Set(libraries.flatMap(([path]) => debianPackageOf(`/${path}`) ?? []));
+  const libraries = [...files].filter(([path]) => isSharedLibrary(path));
+  const owners = debianPackagesOf(libraries.map(([path]) => `/${path}`));
   return [
     nodeComponent(process.versions.node),
-    ...(await Promise.all([...owners].map(debianComponent))),
+    ...(await Promise.all(owners.map(debianComponent))),
     ...libraries.map(
       ([path, content]): Component => ({
         type: "file",
@@ -89,15 +88,6 @@ export async function runtimeComponents(files: Files): Promise<Component[]> {
       }),
     ),
   ];
-}
-
-const dpkgQuery = (...args: readonly string[]): string =>
-  spawnSync("dpkg-query", args, { encoding: "utf8" }).stdout ?? "";
-
-function debianPackageOf(path: string): string | undefined {
-  // Where /lib is a link to /usr/lib, dpkg knows a file by only one of its two paths.
-  const real = realpathSync(path);
-  return /^(\S+): \//m.exec(dpkgQuery("--search", real, real.replace(/^\/usr/, "")))?.[1];
 }
 
 async function debianComponent(owner: string): Promise<Component> {
