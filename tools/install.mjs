@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { findPinnedNode, isNewEnough } from "../src/runtime/pinned-node.mjs";
+import { findInstalledNode, isNewEnough } from "../src/runtime/pinned-node.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -25,7 +25,7 @@ const hasNode = () => existsSync(`${root}node_modules/.bin/node`) || existsSync(
 
 /** npm 10 deletes `node_modules/.bin/node` when it discards the other platforms' packages, whose command has the same name. */
 function linkNode() {
-  const node = findPinnedNode();
+  const node = findInstalledNode();
   if (hasNode() || !node?.startsWith(join(root, "node_modules"))) return;
   const bin = join(root, "node_modules", ".bin");
   mkdirSync(bin, { recursive: true });

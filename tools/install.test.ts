@@ -15,11 +15,16 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
-/** A clone of the project as far as installing goes. */
+/** A folder with only the files that the installer needs. */
 let clone: string;
 beforeEach(() => {
   clone = mkdtempSync(join(tmpdir(), "stadion-install-"));
-  for (const file of ["tools/run.mjs", "tools/install.mjs", "src/runtime/pinned-node.mjs"])
+  for (const file of [
+    "tools/run.mjs",
+    "tools/install.mjs",
+    "src/runtime/pinned-node.mjs",
+    "src/runtime/node-package.mjs",
+  ])
     cpSync(join(import.meta.dirname, "..", file), join(clone, file));
   write("package.json", { name: "clone" });
   write("package-lock.json", LOCK);
@@ -35,7 +40,7 @@ const PACKAGES = {
 };
 const LOCK = { packages: { "": { name: "clone" }, ...PACKAGES } };
 
-/** An npm that installs the locked packages of this platform into the folder it works in, and notes what the clone has meanwhile. */
+/** A fake npm that installs the locked packages into its working folder, and records whether the clone has its Node.js meanwhile. */
 const NPM = `
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 const clone = import.meta.dirname;
@@ -96,19 +101,20 @@ test.runIf(process.platform === "linux")("restores the link to the pinned Node.j
   install();
   const node = `node_modules/node-linux-${process.arch}/bin/node`;
   write(node, {});
+  write(`node_modules/node-linux-${process.arch}/package.json`, { version: "26.10.0" });
   rmSync(join(clone, "node_modules/.bin/node"));
   expect(install()).toEqual({ status: 0, err: "" });
   expect(realpathSync(join(clone, "node_modules/.bin/node"))).toBe(realpathSync(join(clone, node)));
 });
 
-test("what is installed already is not touched", () => {
+test("does not run npm again once the dependencies are installed", () => {
   expect(install().status).toBe(0);
   expect(packages()).toEqual(["needed", "tool"]);
   for (let again = 0; again < 2; again++) expect(install()).toEqual({ status: 0, err: "" });
   expect(calls()).toHaveLength(1);
 });
 
-test("what npm itself installed by the same lock is not touched", () => {
+test("accepts the user's own npm install, unless a locked package is missing from it", () => {
   for (const [path, found] of Object.entries(PACKAGES).slice(0, 2)) write(`${path}/package.json`, found);
   write("node_modules/.bin/node", {});
   write("node_modules/.package-lock.json", { packages: Object.fromEntries(Object.entries(PACKAGES).slice(0, 2)) });
@@ -119,7 +125,7 @@ test("what npm itself installed by the same lock is not touched", () => {
   expect(calls()).toHaveLength(1);
 });
 
-test("what must change is put in place in one step: whatever runs from here finds its Node meanwhile", () => {
+test("keeps the old node_modules in place while it installs a changed lockfile", () => {
   expect(install().status).toBe(0);
   expect(packages()).toEqual(["needed", "tool"]);
   write("package-lock.json", { packages: { ...LOCK.packages, "node_modules/tool": { version: "2.1.0", dev: true } } });
@@ -129,7 +135,7 @@ test("what must change is put in place in one step: whatever runs from here find
   expect(leftOver()).toEqual([]);
 });
 
-test("an install that fails leaves everything as it was", () => {
+test("leaves node_modules unchanged if npm fails", () => {
   install();
   write("package-lock.json", { packages: { ...LOCK.packages, "node_modules/new": { version: "1.0.0" } } });
   writeFileSync(join(clone, "broken"), "");
@@ -139,7 +145,7 @@ test("an install that fails leaves everything as it was", () => {
 });
 
 test.for(["SIGINT", "SIGTERM"] as const)(
-  "an install that %s stops ends its npm, and leaves everything as it was",
+  "on %s, stops npm, removes the temporary folder and exits with 130",
   async (signal) => {
     writeFileSync(join(clone, "slow"), "");
     const installing = spawn(process.execPath, command(), { env: environment() });

@@ -4,7 +4,7 @@ import { mkdtemp, realpath, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { findNode, NO_NODE } from "#runtime/pinned-node.mjs";
+import { findNode } from "#runtime/pinned-node.mjs";
 import { checkValueLimits, InputLimitError, MAX_FILE_VALUES } from "../api/meta/input-limits.ts";
 import { StadionError } from "../client/errors.ts";
 import { messageOf } from "../runtime/describe-error.ts";
@@ -19,8 +19,9 @@ const MAX_TMPDIR_BYTES = 60;
  * not keep the process alive. It stops when `stop()` is called or the process ends, even by SIGKILL.
  */
 export async function start(options: StartOptions = {}): Promise<LocalCluster> {
-  const node = findNode();
-  if (node === undefined) throw new StadionError("NotRunning", NO_NODE);
+  const node = await findNode().catch((cause: unknown) => {
+    throw new StadionError("NotRunning", messageOf(cause), { cause });
+  });
   const dataDir = await temporaryFolder().catch((cause: unknown) => {
     throw new StadionError("NotRunning", `cannot create a temporary folder: ${messageOf(cause)}`, { cause });
   });

@@ -1,9 +1,5 @@
 import { expect, test } from "vitest";
-
-// Plain JavaScript without types, for any Node.
-const { isNewEnough }: { isNewEnough(version: string): boolean } = await import(
-  new URL("./pinned-node.mjs", import.meta.url).href
-);
+import { isNewEnough } from "./pinned-node.mjs";
 
 test.each([
   ["20.19.0", false],
@@ -11,6 +7,6 @@ test.each([
   ["26.4.0", true],
   ["26.10.0", true],
   ["28.0.0", true],
-])("Node %s is new enough: %s", (version, expected) => {
+])("Node.js %s is new enough: %s", (version, expected) => {
   expect(isNewEnough(version)).toBe(expected);
 });

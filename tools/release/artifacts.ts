@@ -58,13 +58,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
 };
 
 async function packNpm({ version, output, workspace }: Release): Promise<void> {
-  const manifest = readFileSync(join(ROOT, "package.json"));
-  try {
-    await workspace.run(["npm", "pack", "--ignore-scripts=false", "--pack-destination", output], { cwd: ROOT });
-  } finally {
-    // After a failure, npm skips the step that restores it.
-    writeFileSync(join(ROOT, "package.json"), manifest);
-  }
+  await workspace.run(["npm", "pack", "--ignore-scripts=false", "--pack-destination", output], { cwd: ROOT });
   const files = await readTar(readFileSync(join(output, `stadion-${version}.tgz`)));
   const components = [...bundledComponents(files), ...packedComponents(files)];
   const document = sbom({ type: "application", name: "stadion", version }, components);
