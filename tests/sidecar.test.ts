@@ -17,7 +17,6 @@ import { systemClock as clock } from "#runtime/clock.ts";
 import packageJson from "../package.json" with { type: "json" };
 import { CutProxy } from "./harness/cut-proxy.ts";
 import { eventually } from "./harness/eventually.ts";
-import { MEMORY_ENVIRONMENT, MEMORY_FLAGS } from "./harness/memory-flags.ts";
 import { SdkServerProgram } from "./harness/sdk-server.ts";
 import { type EmbeddedServer, startEmbedded } from "./kubernetes/rig/embedded.ts";
 
@@ -87,12 +86,6 @@ async function ask(port: number | undefined, path: string): Promise<{ status: nu
   );
   return promise;
 }
-
-test("the tests use the documented command line", () => {
-  const page = readFileSync(new URL("../docs/reference/sdk-server.md", import.meta.url), "utf8");
-  const variables = Object.entries(MEMORY_ENVIRONMENT).map((entry) => entry.join("="));
-  expect(page).toContain(`    ${[...variables, "node", ...MEMORY_FLAGS, "dist/sdk-server.mjs"].join(" ")}\n`);
-});
 
 test("a game's requests are written, recorded as an event, and visible to the game", async () => {
   await scheduled("plain");

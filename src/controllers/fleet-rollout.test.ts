@@ -54,11 +54,10 @@ describe("a rolling update", () => {
   });
 
   test.each(["10%", "25%"])(
-    "with maxSurge and maxUnavailable of %s limits its peak size and completes while matches start and end",
+    "with maxSurge and maxUnavailable of %s stays within replicas plus surge and completes while matches start and end",
     async (share) => {
       const world = await withFleet(fleetOf("arena", 8, "1", steps(share, share)));
       const surge = share === "10%" ? 1 : 2;
-      const unavailable = share === "10%" ? 1 : 2;
       await update(world, "2");
       let peak = 0;
       for (let turn = 0; turn < 30; turn++) {
@@ -70,7 +69,7 @@ describe("a rolling update", () => {
         if (done && turn % 2 === 0) await world.nodes.setState(done, "Shutdown");
       }
       await settled(world);
-      expect(peak).toBeLessThanOrEqual(8 + surge + 2 * unavailable);
+      expect(peak).toBeLessThanOrEqual(8 + surge);
       const sets = await world.sets();
       expect(sets.filter(({ spec }) => spec.replicas > 0)).toHaveLength(1);
     },

@@ -116,7 +116,7 @@ const objects: Readonly<Record<string, JsonObject>> = {
   "a Fleet's unknown strategy": fleet({ strategy: { type: "Slowly" } }),
   "a Fleet's negative replicas": fleet({ replicas: -1 }),
   "a Fleet's fractional replicas": fleet({ replicas: 1.5 }),
-  "a Fleet's replicas as an integer": fleet({ replicas: 2.0 }),
+  "a Fleet's replicas as an integer": fleet({ replicas: 2 }),
   "a Fleet's replicas as text": fleet({ replicas: "3" }),
   "a Fleet's overflow label of 64 characters": fleet({ allocationOverflow: { labels: { mode: long } } }),
   "a Fleet's unknown priority": fleet({ priorities: [{ type: "Players", key: "x" }] }),

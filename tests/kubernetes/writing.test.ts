@@ -53,7 +53,7 @@ agree("PUT requests without metadata.name", async (api) => {
   const { metadata: _, ...withoutMetadata } = fleet();
   await api.call("PUT", FLEET, withoutMetadata);
   const configMap = { apiVersion: "v1", kind: "ConfigMap", metadata: {}, data: {} };
-  await api.call("PUT", "/api/v1/namespaces/{namespace}/configmaps/nobody", configMap);
+  await api.call("PUT", "/api/v1/namespaces/NS/configmaps/nobody", configMap);
 });
 
 agree("JSON patches that test the resourceVersion", async (api) => {

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { buffer } from "#api/autoscaling/testing/autoscaler-fixture.ts";
+import { NODES } from "#api/core/resources.ts";
 import { parseJson } from "#api/meta/json.ts";
 import { gameServer, openCommandLine } from "#tests/command-line/command-line.ts";
 
@@ -149,14 +150,22 @@ test("--output json and yaml print the stored object with exact int64 values", a
   expect(parseJson(list.out)).toMatchObject({ kind: "GameServerList", items: [{ metadata: { name: "a" } }] });
 });
 
-test("-l selects by label, -A shows namespaces, and -o wide is accepted", async () => {
+test("-l selects by label, and -A shows namespaces", async () => {
   const { client, run } = await openCommandLine();
   await client.create(GAMESERVERS, gameServer("a", { mode: "duel" }));
   await client.create(GAMESERVERS, gameServer("b"));
   expect((await run("get gs -l mode=duel -o name")).out).toBe("gameservers/a");
   expect(cells((await run("get gs -A")).out)[1]?.slice(0, 2)).toEqual(["default", "a"]);
-  const [narrow, wide] = [await run("get pods"), await run("get nodes -o wide")];
-  expect(narrow.code + wide.code).toBe(0);
+});
+
+test("-o wide adds columns to the table", async () => {
+  const { client, run } = await openCommandLine();
+  await client.create(NODES, { apiVersion: "v1", kind: "Node", metadata: { name: "a" } });
+  const [narrow = [], wide = []] = [await run("get nodes"), await run("get nodes -o wide")].map(
+    ({ out }) => cells(out)[0],
+  );
+  expect(wide.slice(0, narrow.length)).toEqual(narrow);
+  expect([narrow, wide].map((header) => header.includes("INTERNAL-IP"))).toEqual([false, true]);
 });
 
 test.each([

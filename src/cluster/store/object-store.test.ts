@@ -194,17 +194,16 @@ describe("ObjectStore", () => {
     expect(names(objects.list(pods))).toEqual(["a", "b"]);
   });
 
-  test("rejects a write with TypeError when the object cannot be encoded", async () => {
-    const objects = await open();
+  test("a write that cannot be encoded fails with TypeError, uses no revision, and does not affect others", async () => {
+    // Without the freeze option, which would reject the cycle before it is encoded.
+    const options = { volatile: () => false, clock: new FakeClock(), log: silentLogger };
+    const objects = await openObjectStore(new MemoryStore(), options);
     const cyclic: Record<string, JsonObject> = {};
     cyclic.self = cyclic;
     const before = objects.revision(pods);
+    const bad = objects.write(pods, "default/a", () => named("a", { spec: cyclic }));
     const good = objects.write(pods, "default/b", () => named("b"));
-    await expect(
-      openObjectStore(new MemoryStore(), { volatile: () => false, clock: new FakeClock(), log: silentLogger }).then(
-        (other) => other.write(pods, "default/a", () => named("a", { spec: cyclic })),
-      ),
-    ).rejects.toThrow(TypeError);
+    await expect(bad).rejects.toThrow(TypeError);
     expect((await good).stored?.revision).toBe(before + 1);
   });
 

@@ -53,11 +53,11 @@ test("retry waits for the rate limiter, and add does not", async () => {
   queue.retry("failed");
   queue.add("changed");
   expect(await queue.take()).toBe("changed");
-  const later = queue.take();
   await clock.advance(19);
   expect(queue.depth).toBe(0);
   await clock.advance(1);
-  expect(await later).toBe("failed");
+  expect(queue.depth).toBe(1);
+  expect(await queue.take()).toBe("failed");
 });
 
 test("forget resets the backoff", async () => {

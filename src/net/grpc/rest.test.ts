@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { request as httpRequest } from "node:http";
 import { connect } from "node:net";
 import { afterEach, describe, expect, it } from "vitest";
@@ -248,10 +249,14 @@ describe("bad requests", () => {
   });
 
   it("refuses a body beyond 4 MiB", async () => {
-    const body = `{"key":"${"x".repeat(5 * 1024 * 1024)}"}`;
-    const reply = await call(`${await serve()}/metadata/label`, { method: "PUT", body }).catch(() => undefined);
-    expect(reply?.status ?? 429).toBe(429);
-    expect((await call(`${await serve()}/ready`, { method: "POST" })).status).toBe(200);
+    const url = await serve();
+    const upload = httpRequest(`${url}/metadata/label`, { method: "PUT" }).on("error", () => {});
+    // The request stays open, so that the response cannot be lost to a failed write.
+    upload.write("x".repeat(4 * 1024 * 1024 + 1));
+    const [response] = await once(upload, "response");
+    upload.destroy();
+    expect(response.statusCode).toBe(429);
+    expect((await call(`${url}/ready`, { method: "POST" })).status).toBe(200);
   });
 
   it("returns 504 when Grpc-Timeout expires", async () => {

@@ -283,5 +283,5 @@ it("closes even if clients are silent or never disconnect", async () => {
     socket.write(bytes);
     await once(socket.resume(), "data");
   }
-  await listener.close();
+  await expect(listener.close()).resolves.toBeUndefined();
 });

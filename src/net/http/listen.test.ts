@@ -98,9 +98,9 @@ describe("a socket", () => {
     rmSync(path);
     const second = serving();
     await listenOnSocket(second, path);
-    const taken = once(second, "connection");
+    const accepted = Promise.race([first, second].map((server) => once(server, "connection").then(() => server)));
     await clock.advance(1_000);
     connect(path).on("error", () => {});
-    await taken;
+    expect(await accepted).toBe(second);
   });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import { startCounts } from "../testing/counts-fixture.ts";
 
 const MAX = 2n ** 63n - 1n;
@@ -280,8 +281,6 @@ describe("pending counter updates", () => {
     }
     await clock.advance(60_000);
     expect(status()?.counters?.rooms?.count).toBe(1000n);
-    expect(JSON.stringify(api.patches.at(-1), (_key, value) => String(value) && value?.toString()).length).toBeLessThan(
-      1000,
-    );
+    expect(stringifyJson(api.patches.at(-1) as JsonValue).length).toBeLessThan(1000);
   });
 });

@@ -43,7 +43,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
         { within: 90_000 },
       );
       expect((await setOf("game:2", name))?.spec.replicas).toBe(target);
-      expect(peak).toBeLessThanOrEqual(target + 3 * Math.ceil((target * Number.parseInt(step, 10)) / 100));
+      expect(peak).toBeLessThanOrEqual(target + Math.ceil((target * Number.parseInt(step, 10)) / 100));
     },
   );
 
