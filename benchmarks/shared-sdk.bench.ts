@@ -35,7 +35,7 @@ const MAX_KB = 100;
 const PING_ROUNDS = 3;
 const PING_EVERY_MS = 2000;
 const CALLS = { health: 20_000, pings: 200_000 } as const;
-const AT_ONCE = 8;
+const CONCURRENCY = 8;
 const TARGETS = { memory: 2, health: 1 / 0.7, pings: null } as const;
 
 interface Measured {
@@ -138,9 +138,9 @@ async function cost(
 ): Promise<number> {
   const all = async () => {
     const some = async () => {
-      for (let count = 0; count < calls / AT_ONCE; count++) await call();
+      for (let count = 0; count < calls / CONCURRENCY; count++) await call();
     };
-    await Promise.all(Array.from({ length: AT_ONCE }, some));
+    await Promise.all(Array.from({ length: CONCURRENCY }, some));
     // Completes only after all messages in flight.
     await game.call("Health");
   };

@@ -32,7 +32,7 @@ import { type Benchmark, median } from "./figure.ts";
 
 const ROUNDS = 3;
 const CALLS = 5_000;
-const AT_ONCE = 8;
+const CONCURRENCY = 8;
 const SETTLE_MS = 2000;
 const TARGETS = { start: 1.5, idle: 1.5, loaded: 2 } as const;
 const METHOD = "/agones.dev.sdk.SDK/GetGameServer";
@@ -187,9 +187,9 @@ async function call(port: number): Promise<void> {
       client.makeUnaryRequest(METHOD, bytes, bytes, Buffer.alloc(0), (error) => (error ? reject(error) : resolve()));
     });
   const worker = async (): Promise<void> => {
-    for (let count = 0; count < CALLS / AT_ONCE; count++) await one();
+    for (let count = 0; count < CALLS / CONCURRENCY; count++) await one();
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
   client.close();
 }
 

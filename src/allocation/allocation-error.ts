@@ -56,7 +56,7 @@ export const refusal = (...status: Parameters<typeof statusError>): AllocationEr
 export const OVERLOAD_PREFIX = "too many ";
 
 /** Nothing was allocated, and the request may be sent again. */
-export const tooMany = (what: string): AllocationError =>
+export const overloadError = (what: string): AllocationError =>
   refusal("TooManyRequests", OVERLOAD_PREFIX + what, { retryAfterSeconds: 1 });
 
 export const isOverload = ({ code, message }: Pick<AllocationError, "code" | "message">): boolean =>

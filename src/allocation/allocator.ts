@@ -6,7 +6,7 @@ import { allocationResponse } from "#api/allocation/response.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
 import { invalidObject } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { SHUTTING_DOWN, toAllocationError, tooMany } from "./allocation-error.ts";
+import { overloadError, SHUTTING_DOWN, toAllocationError } from "./allocation-error.ts";
 import type { AllocationEngine } from "./engine/engine.ts";
 
 export interface CallOptions {
@@ -57,7 +57,7 @@ export function fromEngine(engine: Pick<AllocationEngine, "allocate">, gates: Fe
 export function limited(next: Allocate, max: number): Allocate {
   let pending = 0;
   return async (allocation, options) => {
-    if (pending >= max) throw tooMany(`pending allocation requests: the limit is ${max}`);
+    if (pending >= max) throw overloadError(`pending allocation requests: the limit is ${max}`);
     pending++;
     try {
       return await next(allocation, options);

@@ -9,10 +9,10 @@ import { type Config, ConfigError } from "#runtime/config.ts";
 import { createLogger } from "#runtime/logger.ts";
 import { runGroups, whileOpen } from "#runtime/runnable.ts";
 import { configuredAllocator, servingLifecycle } from "./wiring/allocation.ts";
-import { logStartup } from "./wiring/first-lines.ts";
 import { openKubernetesSurface } from "./wiring/kubernetes-surface.ts";
 import { runProgram } from "./wiring/program.ts";
 import { ALLOCATOR } from "./wiring/settings-allocation.ts";
+import { logStartup } from "./wiring/startup-log.ts";
 
 async function main(config: Config<typeof ALLOCATOR.options>): Promise<void> {
   const gates = parseFeatureGates(config.featureGates);

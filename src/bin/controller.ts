@@ -17,12 +17,12 @@ import type { Config } from "#runtime/config.ts";
 import { createLogger } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
 import { cloudProduct } from "./wiring/cloud-product.ts";
-import { logStartup } from "./wiring/first-lines.ts";
 import { openKubernetesSurface } from "./wiring/kubernetes-surface.ts";
 import { runProgram } from "./wiring/program.ts";
 import { CONTROLLER } from "./wiring/settings-kubernetes.ts";
 import { nodeTaints } from "./wiring/settings-nodes.ts";
 import { sidecarResources } from "./wiring/sidecar-resources.ts";
+import { logStartup } from "./wiring/startup-log.ts";
 import { version } from "./wiring/version.ts";
 
 /** The same Lease as Agones uses, so that only one controller of either project leads during a migration. */

@@ -15,10 +15,10 @@ import { createLogger } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";
 import { configuredAllocator, servingLifecycle } from "./wiring/allocation.ts";
 import { cloudProduct } from "./wiring/cloud-product.ts";
-import { logStartup } from "./wiring/first-lines.ts";
 import { openKubernetesSurface } from "./wiring/kubernetes-surface.ts";
 import { runProgram } from "./wiring/program.ts";
 import { EXTENSIONS } from "./wiring/settings-kubernetes.ts";
+import { logStartup } from "./wiring/startup-log.ts";
 import { version } from "./wiring/version.ts";
 
 async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {

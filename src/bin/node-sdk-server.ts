@@ -15,10 +15,10 @@ import { loopDelayMonitor } from "#runtime/loop-delay.ts";
 import { levelLogger } from "#sdkserver/level-logger.ts";
 import { type Ports, runNodeServer } from "#sdkserver/node/node-server.ts";
 import { clusterAccess } from "./wiring/cluster-access.ts";
-import { logStartup } from "./wiring/first-lines.ts";
 import { runProgram } from "./wiring/program.ts";
 import { programMetrics } from "./wiring/program-metrics.ts";
 import { NODE_SDK_SERVER } from "./wiring/settings-node-sdk-server.ts";
+import { logStartup } from "./wiring/startup-log.ts";
 
 /** For each API group, and for Events. */
 const CONNECTIONS = { requests: 8, events: 4 };

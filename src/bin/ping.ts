@@ -7,9 +7,9 @@ import { type Config, ConfigError } from "#runtime/config.ts";
 import { createHealthChecks } from "#runtime/health.ts";
 import { createLogger } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
-import { logStartup } from "./wiring/first-lines.ts";
 import { runProgram } from "./wiring/program.ts";
 import { PING } from "./wiring/settings-kubernetes.ts";
+import { logStartup } from "./wiring/startup-log.ts";
 
 async function main(config: Config<typeof PING.options>): Promise<void> {
   const { listenAddress: host, httpPort, udpPort, httpResponse, udpRateLimit, featureGates, logLevel } = config;

@@ -10,10 +10,10 @@ import { type Config, ConfigError } from "#runtime/config.ts";
 import { createLogger, type Logger } from "#runtime/logger.ts";
 import { type Runnable, runGroups, whileOpen } from "#runtime/runnable.ts";
 import { inProcessAllocator, servingLifecycle } from "./wiring/allocation.ts";
-import { logStartup } from "./wiring/first-lines.ts";
 import { openKubernetesSurface } from "./wiring/kubernetes-surface.ts";
 import { runProgram } from "./wiring/program.ts";
 import { PROCESSOR } from "./wiring/settings-allocation.ts";
+import { logStartup } from "./wiring/startup-log.ts";
 
 type Settings = Config<typeof PROCESSOR.options>;
 

@@ -9,9 +9,9 @@ import { createLogger } from "#runtime/logger.ts";
 import { levelLogger } from "#sdkserver/level-logger.ts";
 import { runSidecar, SIDECAR_CONNECTIONS } from "#sdkserver/sidecar/sidecar.ts";
 import { clusterAccess } from "./wiring/cluster-access.ts";
-import { logStartup } from "./wiring/first-lines.ts";
 import { isSettingError, runProgram } from "./wiring/program.ts";
 import { SDK_SERVER } from "./wiring/settings-sdk-server.ts";
+import { logStartup } from "./wiring/startup-log.ts";
 
 type Settings = Config<typeof SDK_SERVER.options>;
 

@@ -1,9 +1,10 @@
+import type { Command } from "commander";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { AnyResource } from "#client/resources.ts";
 import { compileTemplate } from "./json-path-template.ts";
 import { type Column, columnWriter, formatted, isTable, isTemplate, type Output, serverTable } from "./output.ts";
 import { withOwnColumns } from "./own-columns.ts";
-import type { ShowOptions } from "./show-options.ts";
+import type { Session } from "./session.ts";
 
 /** Formats a response. Returns `undefined` if it is empty. */
 export type Printer = (response: JsonValue) => Promise<string | undefined>;
@@ -45,4 +46,20 @@ function textPrinter(format: Output, resource: AnyResource | undefined): Printer
     if (items.length === 0) return undefined;
     return items.map(({ metadata }) => `${resource?.plural}/${(metadata as JsonObject | undefined)?.name}`).join("\n");
   };
+}
+
+/** Which objects are shown, and how. */
+export interface ShowOptions {
+  readonly namespace: string;
+  readonly allNamespaces?: boolean;
+  readonly selector?: string;
+  readonly output: Output;
+}
+
+export function addShowOptions(command: Command, session: Session): Command {
+  return command
+    .addOption(session.namespaceOption())
+    .option("-A, --all-namespaces", "list objects in all namespaces")
+    .option("-l, --selector <labels>", "label selector, such as agones.dev/fleet=arena")
+    .addOption(session.templateOption());
 }

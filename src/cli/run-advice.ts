@@ -1,7 +1,7 @@
 /** Explains why the game that `run` started is not Ready. */
 import { text } from "node:stream/consumers";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { withoutControls } from "#api/core/failure-line.ts";
+import { withoutControls } from "#api/core/pod-failure.ts";
 import { PODS } from "#api/core/resources.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";

@@ -7,7 +7,7 @@ import type { KubeObject } from "#api/meta/object.ts";
 import { quoted } from "#api/meta/quote.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { nearestName } from "#runtime/nearest-word.ts";
-import { decodeTextFile } from "#runtime/text-file.ts";
+import { decodeTextFile } from "#runtime/yaml/documents.ts";
 import { StadionError } from "./errors.ts";
 import { manifestError, type Problem, SOURCES, type Source, SourceText } from "./manifest-errors/source.ts";
 

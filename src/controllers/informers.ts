@@ -10,13 +10,13 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { Node } from "#api/core/node.ts";
 import type { ContainerState, ContainerStatus, Pod } from "#api/core/pod.ts";
+import { whyFailed } from "#api/core/pod-failure.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
 import { controllerOf, type KubeObject } from "#api/meta/object.ts";
 import { shareEqualParts, trimNode } from "#kube/caches/cache-transforms.ts";
 import type { Client } from "#kube/client.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { createInformer, type InformerOptions } from "#kube/runtime/shared-informer.ts";
-import { whyFailed } from "./gameserver/decide-health.ts";
 
 /** The caches all controllers of a process share. */
 export interface ControllerInformers {

@@ -15,13 +15,15 @@ import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
 import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
+import { apiVersionOf } from "#api/meta/object.ts";
+import { byName } from "#api/meta/object-order.ts";
 import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
-import { apiVersionOf, pathOf } from "#kube/resource.ts";
+import { pathOf } from "#kube/resource.ts";
 import { decodeYaml } from "#net/http/body-text.ts";
 import type { Backend } from "./options.ts";
 import type { Allocation, DryRun } from "./protocol.ts";
 import { toYaml } from "./server-views.ts";
-import { addressesOf, byName, refOf } from "./summaries.ts";
+import { addressesOf, refOf } from "./summaries.ts";
 import { requireName } from "./view-query.ts";
 
 const MAX_EXAMPLES = 10;

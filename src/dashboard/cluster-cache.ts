@@ -1,6 +1,7 @@
 /** The dashboard's copy of the cluster. All open pages share its watches. */
 import { LRUCache } from "lru-cache";
 import { ROLE_GAMESERVER, ROLE_LABEL } from "#api/agones/constants.ts";
+import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -21,7 +22,7 @@ import { History, SAMPLE_MS } from "./history.ts";
 import { Lifecycles } from "./lifecycles.ts";
 import { drainOf } from "./server-drain.ts";
 import { Source } from "./source.ts";
-import { fleetKey, refOf } from "./summaries.ts";
+import { refOf } from "./summaries.ts";
 
 const MAX_NAMESPACE_CACHES = 16;
 const PROBE_MS = 10_000;

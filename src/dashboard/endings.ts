@@ -1,14 +1,14 @@
 /** Ended servers, from the cluster's GameServerRecords and from what the dashboard saw. A record wins where both exist. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { matchStart } from "#api/agones/gameserver/state-times.ts";
-import { failureLine } from "#api/core/failure-line.ts";
+import { failureLine } from "#api/core/pod-failure.ts";
 import { END_REASONS, type EndReason, isFailure } from "#api/endings/end-reason.ts";
 import { gameExit, previousExit, signalOf } from "#api/endings/game-exit.ts";
 import type { GameServerRecord } from "#api/endings/record.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { hasFailed, type Lifecycle, rankOf, reasonOf, wasInMatch } from "./lifecycles.ts";
 import type { Ending, Ref } from "./protocol.ts";
-import { fleetOf, refOf, shorten, timeOf } from "./summaries.ts";
+import { fleetLabelOf, refOf, shorten, timeOf } from "./summaries.ts";
 
 const MAX_OUTPUT_LENGTH = 16 * 1024;
 const FAILED_MATCH_MS = 24 * 3_600_000;
@@ -89,7 +89,7 @@ function observedEnding(lifecycle: Lifecycle): EndedServer | undefined {
   const output = exit?.message?.slice(-MAX_OUTPUT_LENGTH);
   return {
     ...refOf(server),
-    fleet: fleetOf(server),
+    fleet: fleetLabelOf(server),
     node: server.status?.nodeName,
     labels: server.metadata.labels ?? {},
     ending: {

@@ -8,6 +8,7 @@ import { describeBuffer } from "#api/autoscaling/buffers.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
+import { byName } from "#api/meta/object-order.ts";
 import { isForbidden } from "#api/meta/status.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
@@ -35,7 +36,7 @@ import { revisionRows, summarizeRollout } from "./rollouts.ts";
 import { drainOf } from "./server-drain.ts";
 import { endedRow } from "./server-rows.ts";
 import type { Source } from "./source.ts";
-import { byName, countPhases, createdAt, eventRows, imageOf, paginate, phaseOf, refOf } from "./summaries.ts";
+import { countPhases, createdAt, eventRows, imageOf, paginate, phaseOf, refOf } from "./summaries.ts";
 import { matchesSearch, type ViewContext } from "./view-query.ts";
 
 const NODES_PER_PAGE = 12;

@@ -1,8 +1,10 @@
 /** The samples behind the charts, kept for each fleet. */
+
+import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { lastAllocated } from "./lifecycles.ts";
 import { type Counts, PHASES, type Sample } from "./protocol.ts";
-import { countPhases, fleetKey } from "./summaries.ts";
+import { countPhases } from "./summaries.ts";
 
 export const SAMPLE_MS = 3000;
 const VISIBLE_SAMPLES = 300;

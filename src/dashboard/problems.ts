@@ -1,4 +1,6 @@
 /** Finds what needs attention, and why. Uses Stadion's conditions where they exist, and otherwise the fields that Agones also sets. */
+
+import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { ABANDONED_LABEL, isAbandoned } from "#api/allocation/abandoned.ts";
@@ -9,7 +11,7 @@ import type { ClusterCache } from "./cluster-cache.ts";
 import { describeEnding, type EndedServer, endedServer, fleetKeyOf } from "./endings.ts";
 import type { Lifecycle } from "./lifecycles.ts";
 import type { Page, Problem } from "./protocol.ts";
-import { countPhases, createdAt, fleetKey, paginate, phaseOf, refOf } from "./summaries.ts";
+import { countPhases, createdAt, paginate, phaseOf, refOf } from "./summaries.ts";
 
 const MAX_PROBLEMS = 20;
 const SLOW_START_MS = 120_000;

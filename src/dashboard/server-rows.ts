@@ -1,6 +1,7 @@
 /** What the lists and a server's page show of one server. */
 
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import { fleetKey } from "#api/agones/fleet/children.ts";
 import { revisionsOf, revisionWith } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { matchStart } from "#api/agones/gameserver/state-times.ts";
@@ -8,7 +9,7 @@ import { semanticEqual } from "#api/meta/equality.ts";
 import type { EndedServer } from "./endings.ts";
 import type { NodeNotice, ServerRow } from "./protocol.ts";
 import { drainOf } from "./server-drain.ts";
-import { addressesOf, createdAt, fleetKey, fleetOf, imageOf, phaseOf, refOf, stateOf, timeOf } from "./summaries.ts";
+import { addressesOf, createdAt, fleetLabelOf, imageOf, phaseOf, refOf, stateOf, timeOf } from "./summaries.ts";
 import type { ViewContext } from "./view-query.ts";
 
 /** Returns a function that is valid for one frame. */
@@ -59,7 +60,7 @@ const basicRow = (server: GameServer): ServerRow => ({
   ...refOf(server),
   state: stateOf(server),
   phase: phaseOf(server),
-  fleet: fleetOf(server),
+  fleet: fleetLabelOf(server),
   node: server.status?.nodeName,
   addresses: addressesOf(server.status),
   created: createdAt(server),

@@ -2,6 +2,7 @@
 
 import { stringify } from "yaml";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
@@ -13,9 +14,8 @@ import { drainOf } from "./server-drain.ts";
 import { endedRow, serverRows } from "./server-rows.ts";
 import {
   addressesOf,
-  byName,
   eventRows,
-  fleetOf,
+  fleetLabelOf,
   imageOf,
   paginate,
   phaseOf,
@@ -44,7 +44,7 @@ export function serversView(context: ViewContext): View {
     .in(namespace)
     .filter(
       (server) =>
-        (!fleet || fleetOf(server) === fleet) &&
+        (!fleet || fleetLabelOf(server) === fleet) &&
         (!node || server.status?.nodeName === node) &&
         (!phase || (phase === DRAINING_FILTER ? drainOf(server) : phaseOf(server) === phase)) &&
         (search.length === 0 || matchesSearch(search, server.metadata, searchable(server))),

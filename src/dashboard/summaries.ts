@@ -29,10 +29,7 @@ export function countPhases(servers: readonly GameServer[]): Counts {
   return counts;
 }
 
-export const fleetOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[FLEET_LABEL];
-
-/** `namespace/fleet`, or `namespace/` for an object outside any fleet. */
-export const fleetKey = (object: KubeObject): string => `${object.metadata.namespace}/${fleetOf(object) ?? ""}`;
+export const fleetLabelOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[FLEET_LABEL];
 
 export const refOf = ({ metadata: { namespace = "", name = "", uid = "" } }: KubeObject): Ref => ({
   namespace,
@@ -41,10 +38,6 @@ export const refOf = ({ metadata: { namespace = "", name = "", uid = "" } }: Kub
 });
 
 export const createdAt = ({ metadata }: KubeObject): number => Date.parse(metadata.creationTimestamp ?? "");
-
-export function byName({ metadata: { name: a = "" } }: KubeObject, { metadata: { name: b = "" } }: KubeObject): number {
-  return a < b ? -1 : Number(a > b);
-}
 
 export function imageOf({ container, template }: GameServerSpec): string {
   const containers = template.spec?.containers ?? [];

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { tooMany } from "#allocation/allocation-error.ts";
+import { overloadError } from "#allocation/allocation-error.ts";
 import { type Allocate, fromEngine, validating } from "#allocation/allocator.ts";
 import { AllocationEngine } from "#allocation/engine/engine.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -183,7 +183,7 @@ describe("POST of a GameServerAllocation", () => {
     ["timeout=soon", undefined],
     ["", undefined],
   ])("for the query '%s', passes timeoutMs %s to allocate, and reports overload as 429", async (query, expected) => {
-    const allocate = vi.fn<Allocate>(() => Promise.reject(tooMany("requests")));
+    const allocate = vi.fn<Allocate>(() => Promise.reject(overloadError("requests")));
     const response = allocationGroup({ allocate, clock: new FakeClock() }).handle({
       method: "POST",
       path: PATH,

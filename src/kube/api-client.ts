@@ -1,7 +1,8 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { KubeObject, ListMeta, ResourceType, WatchEvent } from "#api/meta/object.ts";
+import { apiVersionOf } from "#api/meta/object.ts";
 import type { Client, DeleteOptions, ListOptions, Patch, UpdateOptions } from "./client.ts";
-import { apiVersionOf, pathOf } from "./resource.ts";
+import { pathOf } from "./resource.ts";
 import { responseError } from "./transport/response-error.ts";
 import { type Transport, TransportError } from "./transport/transport.ts";
 

@@ -1,10 +1,5 @@
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 
-/** `agones.dev/v1`, or `v1` in the core group. */
-export function apiVersionOf({ group, version }: { readonly group: string; readonly version: string }): string {
-  return group ? `${group}/${version}` : version;
-}
-
 /** The path of a collection (all namespaces when `namespace` is absent), of an object in it, or of its subresource. */
 export function pathOf(
   type: ResourceType<KubeObject>,

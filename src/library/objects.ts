@@ -2,12 +2,12 @@
 import { text } from "node:stream/consumers";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { KubeObject } from "#api/meta/object.ts";
+import { apiVersionOf } from "#api/meta/object.ts";
 import { isNotFound, unlessNotFound } from "#api/meta/status.ts";
 import { affectedBy, deleteObject } from "#client/delete.ts";
 import { StadionError } from "#client/errors.ts";
 import { openLog } from "#client/logs.ts";
 import { Resources } from "#client/resources.ts";
-import { apiVersionOf } from "#kube/resource.ts";
 import type { Connection } from "#local/connection.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { BOOLEAN, COUNT, check, checkOptions, MILLISECONDS, NAME } from "./parameters.ts";

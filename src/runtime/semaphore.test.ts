@@ -8,7 +8,7 @@ function steps(semaphore: Semaphore) {
   const started: string[] = [];
   const start = (name: string, signal?: AbortSignal) => {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const passed = semaphore.pass(() => {
+    const passed = semaphore.run(() => {
       started.push(name);
       return promise;
     }, signal);

@@ -1,19 +1,22 @@
-/** Limits concurrency. Waiting tasks run in FIFO order. */
+/**
+ * Limits concurrency. Waiting tasks run in FIFO order. Unlike with `p-limit`, an aborted task leaves the queue at once, so abandoned
+ * requests do not pile up behind a slow API server.
+ */
 export class Semaphore {
   #free: number;
   readonly #waiting = new Set<() => void>();
 
-  constructor(atOnce: number) {
-    this.#free = atOnce;
+  constructor(concurrency: number) {
+    this.#free = concurrency;
   }
 
   /** Rejects with the signal's reason if it aborts before the task starts. */
-  async pass<T>(step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  async run<T>(task: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     signal?.throwIfAborted();
     if (this.#free > 0) this.#free--;
     else await this.#turn(signal);
     try {
-      return await step();
+      return await task();
     } finally {
       const [next] = this.#waiting;
       if (next) next();

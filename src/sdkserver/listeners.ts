@@ -88,7 +88,7 @@ export class SdkListeners {
    * `SdkPortsExhaustedError` if the range is full.
    */
   open(options: OpenOptions): Promise<ListenerPair> {
-    return this.#turns.pass(() => this.#open(options));
+    return this.#turns.run(() => this.#open(options));
   }
 
   async #open({

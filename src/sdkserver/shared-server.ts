@@ -21,8 +21,7 @@ import { handleProbe, type ProbeResponse } from "./health-probe.ts";
 import { levelLogger } from "./level-logger.ts";
 import type { ListenerPair, OpenOptions, SdkListeners } from "./listeners.ts";
 import { settingsOf } from "./settings.ts";
-import { restoreChanges } from "./writes/restore-changes.ts";
-import { type StoredChanges, storedAsJson } from "./writes/stored-changes.ts";
+import { restoreChanges, type StoredChanges, storedAsJson } from "./writes/stored-changes.ts";
 
 /** Describes the container that this server replaces. A subset of the node agent's `HandlerContainerContext`. */
 export interface SdkServerContext {

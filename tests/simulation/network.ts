@@ -113,7 +113,7 @@ export class Link {
     const pool = new Semaphore(connections);
     this.transport = retryingTransport(
       {
-        exchange: (request) => pool.pass(() => this.#exchange(request), request.signal),
+        exchange: (request) => pool.run(() => this.#exchange(request), request.signal),
         watch: (request) => this.#watch(request),
         text: () => Promise.reject(new Error("text streams are not simulated")),
         close: async () => {},

@@ -7,7 +7,7 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import type { FleetAutoscaleReview } from "#api/autoscaling/review.ts";
 import { NAMESPACES } from "#api/core/resources.ts";
 import { createFleetAutoscalerController } from "#controllers/fleetautoscaler/controller.ts";
-import type { Reviewer } from "#controllers/fleetautoscaler/reviewer.ts";
+import type { Reviewer } from "#controllers/fleetautoscaler/evaluate.ts";
 import { createControllerInformers } from "#controllers/informers.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";

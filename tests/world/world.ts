@@ -15,7 +15,7 @@ import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
 import { createFleetAutoscalerController, hasAutoscaler } from "#controllers/fleetautoscaler/controller.ts";
-import { openReviewers } from "#controllers/fleetautoscaler/open-reviewers.ts";
+import { openReviewers } from "#controllers/fleetautoscaler/policy-state.ts";
 import { createGameServerControllers } from "#controllers/gameserver/controller.ts";
 import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
 import { createGameServerSetController } from "#controllers/gameserverset/controller.ts";

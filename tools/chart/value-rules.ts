@@ -4,7 +4,7 @@
  */
 import { IGNORED_GATES } from "#api/agones/feature-gates.ts";
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
-import { INSTALLATION_SECRETS } from "#api/multicluster/installation-secrets.ts";
+import { INSTALLATION_SECRETS } from "#api/multicluster/gameserverallocationpolicy.ts";
 
 /** Values that Agones uses and Stadion does not. They produce a warning unless they are empty or false. */
 const IGNORED_VALUES = [

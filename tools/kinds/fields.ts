@@ -108,10 +108,10 @@ function limitsOf(schema: JsonObject, required: boolean): readonly string[] {
   return limits.filter((limit): limit is string => typeof limit === "string");
 }
 
-function range(atLeast: string, least?: JsonValue, most?: JsonValue, units = ""): string | undefined {
-  const unit = (most ?? least) === 1 ? units.replace(/s$/, "") : units;
-  if (least !== undefined && least === most) return `exactly ${least}${unit}`;
-  if (least !== undefined && most !== undefined) return `${least} to ${most}${unit}`;
-  if (least !== undefined) return `${atLeast} ${least}${unit}`;
-  return most === undefined ? undefined : `at most ${most}${unit}`;
+function range(atLeast: string, min?: JsonValue, max?: JsonValue, units = ""): string | undefined {
+  const unit = (max ?? min) === 1 ? units.replace(/s$/, "") : units;
+  if (min !== undefined && min === max) return `exactly ${min}${unit}`;
+  if (min !== undefined && max !== undefined) return `${min} to ${max}${unit}`;
+  if (min !== undefined) return `${atLeast} ${min}${unit}`;
+  return max === undefined ? undefined : `at most ${max}${unit}`;
 }

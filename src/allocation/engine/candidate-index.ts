@@ -1,8 +1,8 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
+import { fleetOf } from "#api/agones/fleet/children.ts";
 import { isWithdrawn } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { NodeAvailability } from "#api/agones/leaving-node.ts";
-import type { KubeObject } from "#api/meta/object.ts";
 import { Bucket, type Query } from "./bucket.ts";
 import type { RankingContext } from "./ranking.ts";
 import { deleteFrom, MAX_FEW, SelectorWatches } from "./selector-watches.ts";
@@ -129,11 +129,6 @@ export class CandidateIndex {
 }
 
 const watchKey = ({ scope, selectorKey }: CompiledSelector): string => scope + selectorKey;
-
-export const fleetOf = ({ metadata }: KubeObject): string => metadata.labels?.[FLEET_LABEL] ?? "";
-
-/** `namespace/fleet` of a server or set. */
-export const fleetKey = (object: KubeObject): string => `${object.metadata.namespace}/${fleetOf(object)}`;
 
 function scopeOf(server: GameServer, node: NodeAvailability): string | undefined {
   const state = server.status?.state;

@@ -1,12 +1,13 @@
+import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { NodeAvailability } from "#api/agones/leaving-node.ts";
 import { applyAllocation } from "#api/allocation/apply.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
-import { type AllocationError, notUpdated, tooMany } from "../allocation-error.ts";
+import { type AllocationError, notUpdated, overloadError } from "../allocation-error.ts";
 import type { Entry } from "./allocation-cache.ts";
 import { Batch } from "./batch.ts";
-import { asLastResort, type CompiledSelector, fleetKey } from "./candidate-index.ts";
+import { asLastResort, type CompiledSelector } from "./candidate-index.ts";
 import { Committer, type CommitterOptions } from "./committer.ts";
 import { explainTicket } from "./explain-ticket.ts";
 import type { Matcher } from "./ranking.ts";
@@ -93,7 +94,7 @@ export class Dispatcher {
     const need = this.#dispatch(ticket);
     const isNew = ticket.attempts === 0 && !ticket.hasWaited;
     if (need === "turn" && isNew && !this.#options.limiter.canQueue(ticket, this.#queue.backlog))
-      ticket.outcome.reject(this.#overloaded(ticket));
+      ticket.outcome.reject(this.#overloadError(ticket));
     else if (need) this.#enqueue(ticket, need);
     else this.drain();
   }
@@ -165,14 +166,14 @@ export class Dispatcher {
     const retriesEnded = this.#options.clock.monotonic() >= deadline;
     if (retriesEnded && error) outcome.reject(notUpdated(error));
     else if (retriesEnded && (isBusy || lostRace)) outcome.resolve({ state: "Contention" });
-    else outcome.reject(this.#overloaded(ticket));
+    else outcome.reject(this.#overloadError(ticket));
   }
 
-  #overloaded(ticket: Ticket): AllocationError {
+  #overloadError(ticket: Ticket): AllocationError {
     this.#options.limiter.observe(ticket, "refused");
     // An earlier request with the same key may hold a server.
     const advice = ticket.spec.idempotencyKey ? "repeat it with the same key" : "nothing was allocated, so try again";
-    return tooMany(`requests for the API server to serve this one in time: ${advice}`);
+    return overloadError(`requests for the API server to serve this one in time: ${advice}`);
   }
 
   /** Leaving and NotReady nodes are considered only if no selector has a match elsewhere. */

@@ -11,7 +11,7 @@ import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { hasLeft, toAllocationError, tooMany } from "../allocation-error.ts";
+import { hasLeft, overloadError, toAllocationError } from "../allocation-error.ts";
 import { AbandonedServers } from "./abandoned-servers.ts";
 import { AllocationCache } from "./allocation-cache.ts";
 import { CandidateIndex } from "./candidate-index.ts";
@@ -157,9 +157,9 @@ export class AllocationEngine {
     const { gameServers, living, nodeCounts } = this.#options;
     const waits = spec.waitSeconds ? 1 : 0;
     if (this.#pending >= MAX_PENDING_REQUESTS)
-      throw tooMany(`concurrent requests: the limit is ${MAX_PENDING_REQUESTS}`);
+      throw overloadError(`concurrent requests: the limit is ${MAX_PENDING_REQUESTS}`);
     if (this.#pendingWithWait + waits > MAX_WAITING_REQUESTS)
-      throw tooMany(`concurrent requests with waitSeconds: the limit is ${MAX_WAITING_REQUESTS}`);
+      throw overloadError(`concurrent requests with waitSeconds: the limit is ${MAX_WAITING_REQUESTS}`);
     this.#pending++;
     this.#pendingWithWait += waits;
     try {

@@ -19,7 +19,7 @@ import type { Client } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
-import { AllocationError, refusal, tooMany } from "../allocation-error.ts";
+import { AllocationError, overloadError, refusal } from "../allocation-error.ts";
 import { retryDelayMs } from "./guarded-write.ts";
 
 export interface KeyContext {
@@ -103,7 +103,7 @@ export class KeyRecord {
     if (this.#stored) this.#stored = await client.update(ALLOCATIONKEYS, record).catch(rethrowForExisting);
     else if (newKeys.take()) this.#stored = await client.create(ALLOCATIONKEYS, record).catch(rethrowForKey);
     else if (await this.read()) throw new StaleRecord("the key is already in use");
-    else throw tooMany(`new idempotency keys: the limit is ${MAX_KEYS} in ${KEY_RETENTION_MS / 60_000} minutes`);
+    else throw overloadError(`new idempotency keys: the limit is ${MAX_KEYS} in ${KEY_RETENTION_MS / 60_000} minutes`);
   }
 
   async delete(): Promise<void> {

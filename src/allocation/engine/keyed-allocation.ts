@@ -71,7 +71,7 @@ export class KeyedAllocation {
     const result = await dispatcher.submit(this.#ticket).catch((error: unknown) => this.#refused(error));
     if (result.state === "Allocated") await this.#recordResult(result.gameServer);
     else if (this.#record.state) await this.#record.delete();
-    else if (await sideCalls.pass(() => this.#record.read(), this.#ticket.signal))
+    else if (await sideCalls.run(() => this.#record.read(), this.#ticket.signal))
       throw new StaleRecord("the key is already in use");
     return result;
   }
@@ -81,7 +81,7 @@ export class KeyedAllocation {
     const { recentKeys, sideCalls } = this.#context;
     const isRepeat = recentKeys.has(this.#keyId) && !this.#record.state;
     if (isRepeat && error instanceof AllocationError && isOverload(error)) {
-      const record = await sideCalls.pass(() => this.#record.read(), this.#ticket.signal);
+      const record = await sideCalls.run(() => this.#record.read(), this.#ticket.signal);
       if (record?.result) throw new StaleRecord("the key has a result");
     }
     throw error;

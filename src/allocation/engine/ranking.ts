@@ -1,5 +1,5 @@
 import type { Priority } from "#api/agones/common.ts";
-import type { NodeLoad } from "#api/agones/fleet/deletion-order.ts";
+import type { NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { comparePriorities } from "#api/agones/gameserver/priorities.ts";
 import { byName, type Compare, order } from "#api/meta/object-order.ts";
@@ -17,7 +17,7 @@ export interface Preference {
 }
 
 export interface RankingContext {
-  readonly nodes: ReadonlyMap<string, NodeLoad>;
+  readonly nodes: ReadonlyMap<string, NodeServerCounts>;
   /** Orders servers that are otherwise equal, lowest first. Without it, their names decide. */
   readonly tieRank?: ((server: GameServer) => number) | undefined;
 }
@@ -35,12 +35,12 @@ interface Ranked {
   readonly tie: number;
 }
 
-export interface Candidate extends Ranked, NodeLoad {
+export interface Candidate extends Ranked, NodeServerCounts {
   readonly group: Group;
 }
 
 /** Sorts after every known node. */
-const UNKNOWN_NODE: NodeLoad = { allocated: -1, ready: -1 };
+const UNKNOWN_NODE: NodeServerCounts = { allocated: -1, ready: -1 };
 
 /** Servers kept in the order of one preference. A change to a server or to a node's counts takes logarithmic time. */
 export class Ranking {

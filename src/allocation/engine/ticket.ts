@@ -2,7 +2,7 @@ import { isWithdrawn } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
-import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/entries-size.ts";
+import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import type { CompiledSelector } from "./candidate-index.ts";
 
 /** An allocation request in progress. Times are monotonic milliseconds. */

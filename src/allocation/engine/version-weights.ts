@@ -1,8 +1,9 @@
 import { ALLOCATION_WEIGHT_LABEL, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import { fleetKey, fleetOf } from "#api/agones/fleet/children.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
-import { type CompiledSelector, fleetKey, fleetOf } from "./candidate-index.ts";
+import type { CompiledSelector } from "./candidate-index.ts";
 import type { Ticket } from "./ticket.ts";
 
 /** Multiples of this, modulo 1, spread evenly, so that even a few allocations follow the weights. */

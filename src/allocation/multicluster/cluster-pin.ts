@@ -53,6 +53,6 @@ export class ClusterPin {
 
   #retrying<T>(signal: AbortSignal | undefined, step: () => Promise<T>): Promise<T> {
     const { clock, sideCalls } = this.#context;
-    return this.#record.retrying(clock.monotonic() + RETRY_MS, signal, () => sideCalls.pass(step, signal));
+    return this.#record.retrying(clock.monotonic() + RETRY_MS, signal, () => sideCalls.run(step, signal));
   }
 }

@@ -14,7 +14,7 @@ import { aborted } from "#runtime/runnable.ts";
 import { allocatedAs, HeldAllocator, openTestCluster, openTestService } from "#tests/harness/allocator-fixtures.ts";
 import { freePort } from "#tests/harness/free-port.ts";
 import { requestOf, serverOf } from "#tests/world/allocation.ts";
-import { tooMany } from "../allocation-error.ts";
+import { overloadError } from "../allocation-error.ts";
 import type { Allocate, CallOptions } from "../allocator.ts";
 import type { RemoteTimeouts } from "./remote-clusters.ts";
 import { withPort } from "./remote-endpoint.ts";
@@ -213,7 +213,7 @@ test("an overloaded cluster is called once with the caller's deadline, and a key
   const timeouts: (number | undefined)[] = [];
   const overloaded = await remote(async (_, { timeoutMs }) => {
     timeouts.push(timeoutMs);
-    throw tooMany("requests");
+    throw overloadError("requests");
   });
   const { allocate } = await openOrigin([overloaded, LOCAL]);
   expect(await allocate({ idempotencyKey: "key" }, { timeoutMs: 9000 })).toMatchObject({ gameServerName: "home" });

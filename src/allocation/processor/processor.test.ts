@@ -13,7 +13,7 @@ import { HeldAllocator, openTestCluster, runDuringTest } from "#tests/harness/al
 import { resultOf, startCall } from "#tests/harness/raw-grpc.ts";
 import { requestOf, serverOf } from "#tests/world/allocation.ts";
 import { gates } from "#tests/world/embedded-api.ts";
-import { tooMany } from "../allocation-error.ts";
+import { overloadError } from "../allocation-error.ts";
 import type { Allocate, CallOptions } from "../allocator.ts";
 import { ProcessorClient } from "./processor-client.ts";
 import { openProcessorServer, type ProcessorServer } from "./processor-server.ts";
@@ -56,7 +56,7 @@ test("two clients get each server once, and a dry run takes none", async () => {
 
 test("the caller's deadline reaches the processor, and an overload error comes back unchanged", async () => {
   const timeouts: (number | undefined)[] = [];
-  const error = tooMany("requests");
+  const error = overloadError("requests");
   const allocate = clientOf([
     await openProcessor(async (_, { timeoutMs }) => {
       timeouts.push(timeoutMs);

@@ -2,8 +2,7 @@
 import { hash } from "node:crypto";
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { customResource } from "../agones/schema/custom-resource.ts";
-import { customResourceDefinition, objectSchema } from "../agones/schema/definition.ts";
+import { customResource, customResourceDefinition, objectSchema } from "../agones/schema/definition.ts";
 import { ArrayOf, Int32 } from "../agones/schema/schema.ts";
 import type { CustomResourceDefinition } from "../core/custom-resource-definition.ts";
 import type { KubeObject } from "../meta/object.ts";

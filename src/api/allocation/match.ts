@@ -58,8 +58,8 @@ function listMatches(list: ListStatus | undefined, wanted: ListSelector): boolea
   );
 }
 
-function within(value: bigint, least: bigint | undefined, most: bigint | undefined): boolean {
-  return value >= (least ?? 0n) && (!most || value <= most);
+function within(value: bigint, min: bigint | undefined, max: bigint | undefined): boolean {
+  return value >= (min ?? 0n) && (!max || value <= max);
 }
 
 function own<T>(map: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {

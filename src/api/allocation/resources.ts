@@ -1,6 +1,5 @@
 /** The kind of allocation.agones.dev/v1, described as a client needs it. */
-import { customResource } from "../agones/schema/custom-resource.ts";
-import { objectSchema } from "../agones/schema/definition.ts";
+import { customResource, objectSchema } from "../agones/schema/definition.ts";
 import type { JsonObject } from "../meta/json.ts";
 import {
   type GameServerAllocation,

@@ -92,5 +92,4 @@ function validateAvailable({ minAvailable, maxAvailable }: ListSelector, path: s
 }
 
 /** A maximum that is set (zero is not) and below the minimum. */
-const isBelow = (most: bigint | null | undefined, least: bigint | null | undefined): boolean =>
-  !!most && most < (least ?? 0n);
+const isBelow = (max: bigint | null | undefined, min: bigint | null | undefined): boolean => !!max && max < (min ?? 0n);

@@ -58,24 +58,24 @@ export function validateCapacity(
 
 function validateBuffered(policy: Buffered, path: string): readonly FieldError[] {
   const { bufferSize, min, max, minName, maxName, belowOne } = policy;
-  const [size, least, most] = ["bufferSize", minName, maxName].map((name) => child(path, name)) as [
+  const [size, minPath, maxPath] = ["bufferSize", minName, maxName].map((name) => child(path, name)) as [
     string,
     string,
     string,
   ];
   const errors: FieldError[] = [];
-  if (min > max) errors.push(invalid(least, min, `${minName} should be smaller than ${maxName}`));
+  if (min > max) errors.push(invalid(minPath, min, `${minName} should be smaller than ${maxName}`));
   if (typeof bufferSize === "string") {
     if (!isPercentage(bufferSize)) errors.push(invalid(size, bufferSize, "bufferSize should be between 1% and 99%"));
-    if (min < 1) errors.push(belowOne(least));
+    if (min < 1) errors.push(belowOne(minPath));
     return errors;
   }
   if (bufferSize <= 0) errors.push(invalid(size, bufferSize, NOT_NEGATIVE));
   if (max < bufferSize) {
-    errors.push(invalid(most, max, `${maxName} should be bigger than or equal to bufferSize`));
+    errors.push(invalid(maxPath, max, `${maxName} should be bigger than or equal to bufferSize`));
   }
   if (Number(min) !== 0 && min < bufferSize) {
-    errors.push(invalid(least, min, `${minName} should be bigger than or equal to bufferSize`));
+    errors.push(invalid(minPath, min, `${minName} should be bigger than or equal to bufferSize`));
   }
   return errors;
 }

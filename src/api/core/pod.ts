@@ -2,7 +2,6 @@
 
 import type { IntOrString } from "../meta/int-or-string.ts";
 import type { KubeObject, ObjectMeta } from "../meta/object.ts";
-import type { Volume } from "./volume.ts";
 
 export type Protocol = "TCP" | "UDP" | "SCTP";
 
@@ -206,3 +205,22 @@ export function dataMounts({ volumeMounts = [] }: Container): readonly VolumeMou
     ({ mountPath }) => !/^\/var\/run\/secrets\/kubernetes\.io\/serviceaccount\/*$/.test(mountPath),
   );
 }
+
+/** Selects the keys of a ConfigMap or Secret that become files. */
+export interface KeyProjection {
+  readonly items?: readonly { readonly key: string; readonly path: string; readonly mode?: number }[];
+  readonly defaultMode?: number;
+  readonly optional?: boolean;
+}
+
+export interface Volume {
+  readonly name: string;
+  readonly emptyDir?: object;
+  readonly hostPath?: { readonly path: string };
+  readonly configMap?: KeyProjection & { readonly name?: string };
+  readonly secret?: KeyProjection & { readonly secretName?: string };
+  readonly [source: string]: unknown;
+}
+
+/** The variable that names a volume's folder: `game-data` becomes `STADION_VOLUME_GAME_DATA`. */
+export const volumeVariable = (name: string): string => `STADION_VOLUME_${name.toUpperCase().replaceAll("-", "_")}`;

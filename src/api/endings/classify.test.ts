@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { controllerReference } from "../agones/controller-reference.ts";
 import type { GameServer, GameServerState } from "../agones/gameserver/gameserver.ts";
 import type { Node } from "../core/node.ts";
 import type { Pod } from "../core/pod.ts";
+import { controllerReference } from "../meta/object.ts";
 import { classifyEnding, reviseReason } from "./classify.ts";
 import { signalOf } from "./game-exit.ts";
 

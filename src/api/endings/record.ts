@@ -1,8 +1,7 @@
 /** `GameServerRecord` of stadion.dev/v1: the stored record of a failed game server. */
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { customResource } from "../agones/schema/custom-resource.ts";
-import { customResourceDefinition } from "../agones/schema/definition.ts";
+import { customResource, customResourceDefinition } from "../agones/schema/definition.ts";
 import { Int32, MapOf } from "../agones/schema/schema.ts";
 import type { CustomResourceDefinition } from "../core/custom-resource-definition.ts";
 import type { JsonObject } from "../meta/json.ts";

@@ -17,7 +17,7 @@ const nanosecondsOf: ReadonlyMap<string, bigint> = new Map([
   ["h", 3_600_000_000_000n],
 ]);
 const MILLISECOND = 1_000_000n;
-const MOST = 2n ** 63n - 1n;
+const MAX_NANOSECONDS = 2n ** 63n - 1n;
 
 /**
  * Milliseconds of a Go duration, negative ones too; whole milliseconds are exact, fractions down to the nanosecond below a month.
@@ -44,7 +44,7 @@ export function parseDuration(text: string): number {
     // Digits beyond the 18th cannot reach a nanosecond of any unit.
     const digits = fraction.slice(0, 18);
     total += BigInt(whole || 0) * scale + (BigInt(digits || 0) * scale) / 10n ** BigInt(digits.length);
-    if (total > MOST + (negative ? 1n : 0n)) throw invalid();
+    if (total > MAX_NANOSECONDS + (negative ? 1n : 0n)) throw invalid();
     position += consumed.length;
   }
   const milliseconds = Number(total / MILLISECOND) + Number(total % MILLISECOND) / 1e6;
@@ -54,7 +54,7 @@ export function parseDuration(text: string): number {
 /** Checks the integer part for overflow before its unit is applied. */
 const isBeyond = (digits: string): boolean => {
   const significant = digits.replace(/^0+/, "");
-  return significant.length > 19 || BigInt(significant || 0) > MOST + 1n;
+  return significant.length > 19 || BigInt(significant || 0) > MAX_NANOSECONDS + 1n;
 };
 
 /** Quotes as Go's time package does, escaping non-ASCII and unprintable characters as UTF-8 bytes. */

@@ -94,10 +94,10 @@ export const tooLong = (field: string, bytes: number): FieldError => ({
   reason: "FieldValueTooLong",
   body: `Too long: may not be more than ${bytes} ${bytes === 1 ? "byte" : "bytes"}`,
 });
-export const tooMany = (field: string, count: number, most: number): FieldError => ({
+export const tooMany = (field: string, count: number, max: number): FieldError => ({
   field,
   reason: "FieldValueTooMany",
-  body: `Too many: ${count}: must have at most ${most} ${most === 1 ? "item" : "items"}`,
+  body: `Too many: ${count}: must have at most ${max} ${max === 1 ? "item" : "items"}`,
 });
 
 /** `parent.child`, `parent[0]`, `parent[key]`; an empty parent gives the child alone. */

@@ -14,7 +14,7 @@ const labelValue = whole(LABEL_VALUE);
 const ascii = /^[ -~]*$/;
 
 const EMPTY = "must be non-empty";
-const tooLong = (most: number): string => `must be no more than ${most} characters`;
+const tooLong = (max: number): string => `must be no more than ${max} characters`;
 const mustMatch = (rule: string, pattern: string, ...examples: readonly string[]): string =>
   `${rule} (e.g. ${examples.map((example) => `'${example}', `).join(" or ")}regex used for validation is '${pattern}')`;
 
@@ -45,9 +45,9 @@ const NOT_LABEL_VALUE = mustMatch(
 );
 
 /** Kubernetes measures length in UTF-8 bytes, of which a UTF-16 code unit needs at most three. */
-function isLonger(value: string, most: number): boolean {
-  if (value.length > most) return true;
-  return value.length * 3 > most && !ascii.test(value) && new TextEncoder().encode(value).length > most;
+function isLonger(value: string, max: number): boolean {
+  if (value.length > max) return true;
+  return value.length * 3 > max && !ascii.test(value) && new TextEncoder().encode(value).length > max;
 }
 
 /** A namespace name, a container name: at most 63 of `a-z 0-9 -`. */

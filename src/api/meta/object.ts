@@ -91,3 +91,27 @@ export interface ResourceType<T extends KubeObject> {
   /** Turns wire JSON into the type: int64 fields become `bigint`. Never throws on unknown members; they are kept. */
   readonly decode: (json: JsonObject) => T;
 }
+
+/** `agones.dev/v1`, or `v1` in the core group. */
+export function apiVersionOf({ group, version }: { readonly group: string; readonly version: string }): string {
+  return group ? `${group}/${version}` : version;
+}
+
+/** The owner reference that makes `owner` the controller of another object; deletion of the owner waits for it. */
+export function controllerReference({ apiVersion, kind, metadata }: KubeObject): OwnerReference {
+  return {
+    apiVersion,
+    kind,
+    name: metadata.name ?? "",
+    uid: metadata.uid ?? "",
+    controller: true,
+    blockOwnerDeletion: true,
+  };
+}
+
+/** The total size limit for an object's annotations (apimachinery `TotalAnnotationSizeLimitB`). */
+export const ANNOTATIONS_MAX_BYTES = 256 * 1024;
+
+/** The size of labels or annotations as Kubernetes counts it: keys and values in UTF-8. */
+export const entriesBytes = (entries: Readonly<Record<string, string>>): number =>
+  Object.entries(entries).reduce((sum, [key, value]) => sum + Buffer.byteLength(key) + Buffer.byteLength(value), 0);

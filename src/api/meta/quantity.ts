@@ -133,10 +133,10 @@ export function quantityToString({ nano, format, text }: Quantity): string {
 }
 
 /** `value` without its factors of `base`, at most `most`, and how many they were. */
-function factorOut(value: bigint, base: bigint, most: number): readonly [bigint, number] {
+function factorOut(value: bigint, base: bigint, max: number): readonly [bigint, number] {
   let rest = value;
   let power = 0;
-  while (power < most && rest % base === 0n) {
+  while (power < max && rest % base === 0n) {
     rest /= base;
     power++;
   }

@@ -2,7 +2,7 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { VERSION } from "../agones/constants.ts";
-import { customResource } from "../agones/schema/custom-resource.ts";
+import { customResource } from "../agones/schema/definition.ts";
 import { ArrayOf, Int32, Int64 } from "../agones/schema/schema.ts";
 import type { KubeObject } from "../meta/object.ts";
 
@@ -58,3 +58,14 @@ export const GAMESERVERALLOCATIONPOLICIES = customResource<GameServerAllocationP
   },
   GameServerAllocationPolicySpec,
 );
+
+/**
+ * The Secrets in the release namespace that hold the installation's serving and CA keys. A policy that named one could
+ * make the allocator present that identity to any endpoint, so the chart reserves them, and the webhooks' Secret too.
+ */
+export const INSTALLATION_SECRETS: readonly string[] = [
+  "allocator-tls",
+  "allocator-tls-issuer",
+  "allocator-tls-next-issuer",
+  "stadion-ca",
+];

@@ -7,8 +7,8 @@ import { references } from "../arguments.ts";
 import { formatDescription } from "../describe/format.ts";
 import { RelatedObjects } from "../describe/related.ts";
 import { oneByOne } from "../one-by-one.ts";
+import type { ShowOptions } from "../printers.ts";
 import type { Session } from "../session.ts";
-import type { ShowOptions } from "../show-options.ts";
 import { checkNameOptions, nothing } from "./get.ts";
 
 type DescribeOptions = Omit<ShowOptions, "output">;

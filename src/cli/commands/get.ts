@@ -8,9 +8,8 @@ import { references } from "../arguments.ts";
 import { oneByOne } from "../one-by-one.ts";
 import { isTable, type Output, TABLE } from "../output.ts";
 import { hasOwnColumns } from "../own-columns.ts";
-import { printerFor } from "../printers.ts";
+import { addShowOptions, printerFor, type ShowOptions } from "../printers.ts";
 import type { Session } from "../session.ts";
-import { addShowOptions, type ShowOptions } from "../show-options.ts";
 
 /** `get`: prints objects of any kind as a server-side table, JSON, YAML or a JSONPath template. */
 export function addGet(program: Command, session: Session): void {

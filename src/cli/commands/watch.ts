@@ -8,13 +8,12 @@ import { pathOf } from "#kube/resource.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { references } from "../arguments.ts";
-import { printerFor } from "../printers.ts";
+import { addShowOptions, printerFor, type ShowOptions } from "../printers.ts";
 import type { Session } from "../session.ts";
-import { addShowOptions, type ShowOptions } from "../show-options.ts";
 import { acceptOf, checkNameOptions, nothing, tableQuery } from "./get.ts";
 
 /** Without an explicit timeout the server ends a watch within an hour, and every object would be printed again. */
-const LONGEST_SECONDS = 24 * 60 * 60;
+const MAX_SECONDS = 24 * 60 * 60;
 
 /** `watch`: prints objects, then each change to them. */
 export function addWatch(program: Command, session: Session): void {
@@ -58,7 +57,7 @@ async function watch(session: Session, words: readonly string[], options: ShowOp
     const changes = await transport.watch({
       method: "GET",
       path,
-      query: { ...query, watch: "true", resourceVersion, timeoutSeconds: String(LONGEST_SECONDS) },
+      query: { ...query, watch: "true", resourceVersion, timeoutSeconds: String(MAX_SECONDS) },
       accept,
       signal: session.signal,
     });

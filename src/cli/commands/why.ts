@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { withoutControls } from "#api/core/failure-line.ts";
+import { withoutControls } from "#api/core/pod-failure.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import type { JsonValue } from "#api/meta/json.ts";

@@ -1,7 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { controllerReference } from "#api/agones/controller-reference.ts";
 import { gameServerFromSet } from "#api/agones/fleet/children.ts";
 import { drainWarning, isRetired } from "#api/agones/gameserver/drain.ts";
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
@@ -9,6 +8,7 @@ import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NAMESPACES } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { controllerReference } from "#api/meta/object.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { AnyResource } from "#client/resources.ts";
 import type { Client } from "#kube/client.ts";

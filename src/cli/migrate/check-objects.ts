@@ -4,7 +4,7 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { timeZoneError } from "#api/autoscaling/schedule.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
-import { INSTALLATION_SECRETS } from "#api/multicluster/installation-secrets.ts";
+import { INSTALLATION_SECRETS } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { blocker, type Finding, warning } from "./finding.ts";
 import { valueAt } from "./helm-values.ts";
 import { gameNamespaces, type Snapshot, webhookSecrets } from "./snapshot.ts";

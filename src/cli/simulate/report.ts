@@ -1,7 +1,7 @@
 /** The outcome of `stadion simulate`, and its wording, which the table and the chart share. */
 import type { Scenario, SimulationResult } from "#simulation/model.ts";
 import { oneLine, textTable } from "../output.ts";
-import { listed, quoted } from "./trace/options.ts";
+import { excerpt, listed } from "./trace/options.ts";
 import { formatSeconds, formatTime } from "./trace/times.ts";
 import type { TraceSummary } from "./trace/trace.ts";
 
@@ -42,15 +42,15 @@ export function describeInput({ trace, scenario }: Report): readonly (readonly [
     trace.missingValues > 0 && counted(trace.missingValues, "missing value"),
     trace.duplicateRows > 0 && counted(trace.duplicateRows, "duplicate row"),
     trace.skippedRows > 0 && `${counted(trace.skippedRows, "row")} without a time`,
-    trace.ignoredColumns.length > 0 && `other columns (${listed(trace.ignoredColumns.map(quoted))})`,
+    trace.ignoredColumns.length > 0 && `other columns (${listed(trace.ignoredColumns.map(excerpt))})`,
   );
   return [
     [
       "Trace",
       joined(
         trace.file === "-" ? "standard input" : trace.file,
-        trace.series !== undefined && `series ${quoted(trace.series)}`,
-        `${quoted(trace.column)} read as ${meaning ?? trace.unit.replaceAll("-", " ")}`,
+        trace.series !== undefined && `series ${excerpt(trace.series)}`,
+        `${excerpt(trace.column)} read as ${meaning ?? trace.unit.replaceAll("-", " ")}`,
         `from ${formatNumber(trace.min)} to ${formatNumber(trace.max)}`,
       ),
     ],

@@ -1,15 +1,16 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
+import { fleet } from "#api/agones/testing/gameserver-fixture.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
 import { apiSocket } from "#local/connection.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { gameServerSpec, openCommandLine } from "#tests/command-line/command-line.ts";
-import { QUICK_START_FLEET, quickStart } from "./quick-start.ts";
+import { exampleOf, QUICK_START_FLEET, quickStart } from "./quick-start.ts";
 
 /** A real API without controllers, and a manifest with zero replicas, which is complete immediately. */
 async function cluster(replicas = 0, clock = systemClock) {
@@ -70,4 +71,40 @@ test("stops waiting when the fleet is deleted", async () => {
   await expect.poll(made).toBe(1);
   await client.delete(FLEETS, "default", QUICK_START_FLEET);
   await making;
+});
+
+describe("the fleet used in example commands", () => {
+  const of = (...fleets: readonly (readonly [name: string, replicas: number])[]) =>
+    exampleOf(fleets.map(([name, replicas]) => fleet({ replicas }, { name })))?.name;
+
+  test.each([
+    [
+      "is the quick-start fleet while it has servers",
+      [
+        ["arena", 2],
+        [QUICK_START_FLEET, 3],
+      ],
+      QUICK_START_FLEET,
+    ],
+    [
+      "falls back to a fleet that has servers",
+      [
+        ["empty", 0],
+        [QUICK_START_FLEET, 0],
+        ["arena", 1],
+      ],
+      "arena",
+    ],
+    [
+      "falls back to an empty fleet",
+      [
+        ["empty", 0],
+        ["void", 0],
+      ],
+      "empty",
+    ],
+    ["is undefined without fleets", [], undefined],
+  ] as const)("%s", (_, fleets, expected) => {
+    expect(of(...fleets)).toBe(expected);
+  });
 });

@@ -24,11 +24,11 @@ import { Snapshots } from "./read/snapshots.ts";
 import { decodeBody } from "./request/body.ts";
 import { parsePath, type ResourcePath } from "./request/path.ts";
 import { ResourceRegistry } from "./resources/registry.ts";
+import { reviewAt, serveReview } from "./reviews/reviews.ts";
 import { serveCollection } from "./serve/collection.ts";
 import { NonResourcePaths } from "./serve/non-resource.ts";
 import { serveObject } from "./serve/object.ts";
-import { reviewAt, serveReview } from "./serve/review.ts";
-import { pathNotFound, type ResourceRequest, type ServerContext, statusResponse } from "./serve/server-context.ts";
+import { pathNotFound, type ResourceRequest, type ServerContext, statusWithWarnings } from "./serve/server-context.ts";
 import { serveSubresource } from "./serve/subresource.ts";
 import type { PodLogs } from "./subresources/log.ts";
 import { AdmissionChain } from "./write/admission.ts";
@@ -128,7 +128,7 @@ async function serveStored(context: ServerContext, request: ApiRequest, path: Re
   try {
     return await serveTarget(context, target);
   } catch (error) {
-    if (error instanceof StatusError) return statusResponse(error.status, target.warnings);
+    if (error instanceof StatusError) return statusWithWarnings(error.status, target.warnings);
     throw error;
   }
 }
@@ -146,12 +146,12 @@ function serveTarget(context: ServerContext, target: ResourceRequest): MaybeProm
 }
 
 function errorResponse(error: unknown, request: ApiRequest, log: Logger): ApiResponse {
-  if (error instanceof StatusError) return statusResponse(error.status);
+  if (error instanceof StatusError) return statusWithWarnings(error.status);
   if (error instanceof ObjectTooLarge)
-    return statusResponse(statusError("RequestEntityTooLarge", error.message).status);
+    return statusWithWarnings(statusError("RequestEntityTooLarge", error.message).status);
   log.error({ error, method: request.method, path: request.path }, "request failed");
   const why = error instanceof StoreError ? `: ${error.message}` : "";
-  return statusResponse(
+  return statusWithWarnings(
     statusError("InternalError", `an error on the server has prevented the request from succeeding${why}`).status,
   );
 }

@@ -75,7 +75,7 @@ export interface NodeAgentOptions {
   readonly maxLogBytes?: number;
 }
 
-const WRITES_AT_ONCE = 32;
+const MAX_CONCURRENT_WRITES = 32;
 const DEFAULT_STOP_GRACE_MS = 10_000;
 const STOP_SLACK_MS = 5_000;
 const DEFAULT_LOG_BYTES = 10 * 1024 * 1024;
@@ -188,7 +188,7 @@ class ProcessNodeAgent implements NodeAgent {
     );
     const each: PodWorkerOptions = {
       writer: client,
-      turns: new Semaphore(WRITES_AT_ONCE),
+      turns: new Semaphore(MAX_CONCURRENT_WRITES),
       store,
       addresses: this.#node,
       runtime,

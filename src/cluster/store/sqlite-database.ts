@@ -144,10 +144,7 @@ export class SqliteDatabase {
    */
   commit(writes: readonly StoreWrite[], upTo = 0, slowDown?: () => void): void {
     try {
-      const next = writes.reduce(
-        (most, { revision }) => Math.max(most, revision),
-        Math.max(upTo, this.#state.revision),
-      );
+      const next = writes.reduce((max, { revision }) => Math.max(max, revision), Math.max(upTo, this.#state.revision));
       const reserved = this.#reserve(next);
       this.#db.exec("BEGIN IMMEDIATE");
       const staged = new Map<string, Place | undefined>();
@@ -165,7 +162,7 @@ export class SqliteDatabase {
         rows += (value === null ? 0 : 1) - (place ? 1 : 0);
         sum = (sum + checksum - (place?.checksum ?? 0) + sumModulus) % sumModulus;
       }
-      const highest = writes.reduce((most, { revision }) => Math.max(most, revision), this.#state.revision);
+      const highest = writes.reduce((max, { revision }) => Math.max(max, revision), this.#state.revision);
       const state = { revision: highest, reserved, rows, sum };
       this.#saveState.run(highest, reserved, rows, sum, stateChecksum(state));
       slowDown?.();

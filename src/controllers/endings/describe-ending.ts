@@ -49,7 +49,7 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
     templateHash: set && hashOf(set),
     nodeName: server.status?.nodeName || pod?.spec.nodeName,
     reason,
-    message: isFailure(reason) ? messageOf(server, pod) : undefined,
+    message: isFailure(reason) ? endingMessage(server, pod) : undefined,
     inMatch,
     lastState: before?.status?.state,
     createdAt: creationTimestamp ?? undefined,
@@ -81,7 +81,7 @@ export function outputOf({ spec }: GameServer, exit: GameExit | undefined): stri
 const wasInMatch = (server: GameServer): boolean =>
   server.status?.state === "Allocated" || matchStart(server) !== undefined;
 
-export function messageOf(server: GameServer, pod: Pod | undefined): string | undefined {
+export function endingMessage(server: GameServer, pod: Pod | undefined): string | undefined {
   const message =
     server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION] ??
     // Without a reason, the cached message quotes the game's output.

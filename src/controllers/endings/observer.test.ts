@@ -1,8 +1,7 @@
 import { Registry } from "prom-client";
 import { expect, onTestFinished, test } from "vitest";
-import { controllerReference } from "#api/agones/controller-reference.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
-import { type KubeObject, objectKey } from "#api/meta/object.ts";
+import { controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";

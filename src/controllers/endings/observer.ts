@@ -11,7 +11,7 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
 import type { ControllerInformers } from "../informers.ts";
-import { describeEnding, describeExit, messageOf, outputOf } from "./describe-ending.ts";
+import { describeEnding, describeExit, endingMessage, outputOf } from "./describe-ending.ts";
 import { StateTimer, type Timing } from "./state-timer.ts";
 
 /** How long a report waits for the game's exit. It exceeds a Pod's default grace period of 30 s. */
@@ -159,7 +159,7 @@ export class EndingObserver implements Runnable {
     stopping.cancelTimeout();
     const { server, exit } = stopping;
     const reason = reviseReason(stopping.ending.reason, server, pod);
-    const revised = reason !== stopping.ending.reason && { reason, message: messageOf(server, pod) };
+    const revised = reason !== stopping.ending.reason && { reason, message: endingMessage(server, pod) };
     const ending = { ...stopping.ending, ...revised, ...describeExit(exit) };
     const { namespace = "" } = server.metadata;
     this.#options.log.info({ gsKey: objectKey(server), ending }, "GameServer ended");

@@ -81,14 +81,14 @@ function activeShare(
   // Servers that are not available yet are limited to the surge. Within it they are kept, so that one that never
   // starts grows old enough to be reported. So are Ready ones, and those of a working version that wait for capacity.
   const kept = Math.min(spec, rollout.started ? left : Math.min(desired, busy + Math.max(ready, available + surge)));
-  const most = Math.max(kept, Math.min(left, busy + available + surge));
+  const max = Math.max(kept, Math.min(left, busy + available + surge));
   if (weight === undefined)
-    return { wanted: fleet.spec.paused ? Math.min(spec, left) : most, covers: Math.min(available, idle) };
+    return { wanted: fleet.spec.paused ? Math.min(spec, left) : max, covers: Math.min(available, idle) };
   if (weight === 0) return { wanted: 0, covers: 0 };
   const missing = troubleOf(carrier) === undefined ? 0 : idle - replicaCounts(carrier).ready;
   const share = Math.max((idle * weight) / 100, missing);
   return {
-    wanted: Math.min(most, Math.max(1, busy + Math.ceil(share))),
+    wanted: Math.min(max, Math.max(1, busy + Math.ceil(share))),
     covers: Math.min(available, Math.floor(share)),
   };
 }

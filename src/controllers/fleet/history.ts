@@ -1,5 +1,4 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import { controllerReference } from "#api/agones/controller-reference.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import {
   CHANGE_CAUSE_ANNOTATION,
@@ -14,7 +13,7 @@ import type { ControllerRevision } from "#api/core/resources.ts";
 import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import type { JsonValue } from "#api/meta/json.ts";
-import { objectKey } from "#api/meta/object.ts";
+import { controllerReference, objectKey } from "#api/meta/object.ts";
 import { isForbidden, unlessNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";

@@ -1,5 +1,5 @@
 import type { AggregatedStatus, Priority } from "#api/agones/common.ts";
-import { deletionOrder, type NodeLoad } from "#api/agones/fleet/deletion-order.ts";
+import { deletionOrder, type NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { isRetired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -19,7 +19,7 @@ export interface FleetView {
   /** The fleet's servers. Called only when a policy scales down, during a rollout, or while a node is out of service. */
   readonly servers: () => readonly GameServer[];
   /** By node name. */
-  readonly nodes: ReadonlyMap<string, NodeLoad>;
+  readonly nodes: ReadonlyMap<string, NodeServerCounts>;
 }
 
 export type CapacityKind = "counter" | "list";
@@ -139,17 +139,17 @@ function duringRollout(situation: Omit<Situation, "leaving">): Size {
   const missing = buffer - (capacity - count);
   if (capacity > max) return { replicas: atLeastOne(replicas), limit: "maximum" };
   const size = missing > 0n ? grown(situation, missing) : { replicas: atLeastOne(replicas) };
-  const least = capacity < min ? upToMinimum(situation) : size;
-  return least.replicas > size.replicas ? least : size;
+  const atMinimum = capacity < min ? upToMinimum(situation) : size;
+  return atMinimum.replicas > size.replicas ? atMinimum : size;
 }
 
 function upToMinimum({ replicas, capacity, fresh, min, max }: Omit<Situation, "leaving">): Size {
   if (fresh.capacity <= 0n) throw new PolicyError("cannot reach the minimum capacity: a new server has no capacity");
   const needed = ceilDiv(min - capacity, fresh.capacity);
-  const most = capacity > max ? 0n : (max - capacity) / fresh.capacity;
-  return needed <= most
+  const maxAdded = capacity > max ? 0n : (max - capacity) / fresh.capacity;
+  return needed <= maxAdded
     ? { replicas: atLeastOne(replicas + needed), limit: "minimum" }
-    : { replicas: atLeastOne(replicas + most), limit: "maximum" };
+    : { replicas: atLeastOne(replicas + maxAdded), limit: "maximum" };
 }
 
 function downToMaximum({ replicas, capacity, max, leaving }: Situation): Size {

@@ -1,11 +1,11 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { ChainEntry, FleetAutoscalerPolicy } from "#api/autoscaling/policy.ts";
+import type { FleetAutoscaleResponse } from "#api/autoscaling/review.ts";
 import { type FleetAutoscaleReview, reviewOf } from "#api/autoscaling/review.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { decidePolicy, type LinkPolicy, linksOf, type PolicyContext, type PolicyDecision } from "./decide-policy.ts";
 import type { Size } from "./decide-size.ts";
 import type { Evaluation } from "./decide-status.ts";
-import type { Reviewer } from "./reviewer.ts";
 
 /** The webhook and Wasm clients of a policy, one per chain entry. */
 export interface Reviewers {
@@ -67,4 +67,12 @@ async function sizeOf(link: LinkPolicy, place: number, options: EvaluateOptions)
 function presentSize({ spec, status }: Fleet): number {
   const { revision, stableRevision = revision, outdatedReplicas } = status?.rollout ?? {};
   return (outdatedReplicas || stableRevision !== revision ? spec.replicas : status?.replicas) ?? 0;
+}
+
+/** A user-provided webhook or Wasm module that decides a fleet's size. */
+export interface Reviewer {
+  /** Rejects if the response is missing or invalid, or on abort. Calls must not overlap. */
+  review(review: FleetAutoscaleReview, signal: AbortSignal): Promise<FleetAutoscaleResponse>;
+  /** Releases connections and threads. A review in progress fails. */
+  close(): void;
 }

@@ -1,9 +1,13 @@
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { UrlConfiguration, WasmPolicy } from "#api/autoscaling/policy.ts";
+import type { Clock } from "#runtime/clock.ts";
+import type { Logger } from "#runtime/logger.ts";
 import type { Recommendation } from "./decide-behavior.ts";
 import type { Evaluation } from "./decide-status.ts";
-import type { Asking, Reviewers } from "./evaluate.ts";
-import type { Reviewer } from "./reviewer.ts";
+import type { Asking, Reviewer, Reviewers } from "./evaluate.ts";
+import type { ResolveService } from "./policy-server.ts";
+import { openWasmPlugin } from "./wasm-plugin.ts";
+import { openWebhook } from "./webhook.ts";
 
 /** Factories for webhook and Wasm reviewers. */
 export interface ReviewerPorts {
@@ -71,3 +75,13 @@ export class PolicyState implements Reviewers {
     this.#reviewers.clear();
   }
 }
+
+/** Creates reviewers: HTTP clients for webhooks, and worker threads for Wasm modules. */
+export const openReviewers = (around: {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly resolveService?: ResolveService;
+}): ReviewerPorts => ({
+  webhook: (configuration) => openWebhook(configuration, around.clock, around.resolveService),
+  wasm: (policy) => openWasmPlugin(policy, around),
+});

@@ -5,9 +5,9 @@ import { checkWasmHash } from "#api/autoscaling/wasm.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
+import type { Reviewer } from "./evaluate.ts";
 import { PluginError } from "./extism-host.ts";
 import { PolicyServer, type ResolveService } from "./policy-server.ts";
-import type { Reviewer } from "./reviewer.ts";
 import type { WasmCall, WasmReply, WasmWorkerOptions } from "./wasm-worker.ts";
 import { readResponse } from "./webhook.ts";
 

@@ -2,8 +2,8 @@ import type { UrlConfiguration } from "#api/autoscaling/policy.ts";
 import { type FleetAutoscaleResponse, ReviewError, responseOf } from "#api/autoscaling/review.ts";
 import { type JsonValue, parseJson, stringifyJson } from "#api/meta/json.ts";
 import type { Clock } from "#runtime/clock.ts";
+import type { Reviewer } from "./evaluate.ts";
 import { PolicyServer, type ResolveService } from "./policy-server.ts";
-import type { Reviewer } from "./reviewer.ts";
 
 /** Far larger than any normal response. */
 const MAX_RESPONSE_BYTES = 1024 * 1024;

@@ -1,8 +1,8 @@
 import { CONTAINER_ANNOTATION, READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeforeReady, isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { failureLine } from "#api/core/failure-line.ts";
 import type { ContainerStatus, Pod } from "#api/core/pod.ts";
+import { containerFailure } from "#api/core/pod-failure.ts";
 import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
 import { type PodRules, withState } from "./decide-step.ts";
 
@@ -37,14 +37,6 @@ export function decideSucceeded(snapshot: PodSnapshot): PodVerdict {
   return { gameServer: withState(gameServer, "Shutdown"), note: { type: "Normal", reason: "Shutdown", message } };
 }
 
-/** Describes a failed container's exit, with the most relevant line of its output. */
-export function failureOf({ name, state }: ContainerStatus): string | undefined {
-  const { exitCode = 0, message = "" } = state?.terminated ?? {};
-  if (exitCode === 0) return undefined;
-  const why = failureLine(message);
-  return `container ${name} exited with code ${exitCode}${why && `: ${why}`}`;
-}
-
 const gameOf = ({ metadata, status }: Pod): ContainerStatus | undefined =>
   status?.containerStatuses?.find(({ name }) => name === metadata.annotations?.[CONTAINER_ANNOTATION]);
 
@@ -57,7 +49,7 @@ function podError({ status }: Pod): string | undefined {
 /** A game container that failed and will not restart, while other containers keep the Pod running. */
 function gameError(pod: Pod): string | undefined {
   const game = gameOf(pod);
-  return game && endedForGood(game, pod) ? failureOf(game) : undefined;
+  return game && endedForGood(game, pod) ? containerFailure(game) : undefined;
 }
 
 function endedForGood({ state }: ContainerStatus, { spec }: Pod): boolean {
@@ -80,21 +72,10 @@ function restartError(gameServer: GameServer, pod: Pod, { product }: PodRules): 
   const ready = gameServer.metadata.annotations?.[READY_CONTAINER_ID_ANNOTATION];
   // Only one cache has the annotation so far. The other's event will requeue the server.
   if (ready !== pod.metadata.annotations?.[READY_CONTAINER_ID_ANNOTATION]) return undefined;
-  if (endedForGood(game, pod)) return failureOf(game) ?? `container ${game.name} has exited`;
+  if (endedForGood(game, pod)) return containerFailure(game) ?? `container ${game.name} has exited`;
   if (isBeforeReady(gameServer)) return undefined;
   // Restarts from before the server was Ready are ignored.
   if (!game.state?.terminated && game.containerID === ready) return undefined;
   const state = game.state?.terminated ? game.state : game.lastState;
-  return failureOf({ ...game, ...(state && { state }) }) ?? `container ${game.name} has exited`;
-}
-
-/**
- * Describes why a Pod failed: its status message or reason, or else the exit of its first failed container with the most relevant
- * line of output. Returns `undefined` if the Pod has not failed.
- */
-export function whyFailed({ status }: Pod): string | undefined {
-  if (status?.phase !== "Failed") return undefined;
-  if (status.message || status.reason) return status.message || status.reason;
-  const all = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])];
-  return all.map(failureOf).find((failure) => failure !== undefined);
+  return containerFailure({ ...game, ...(state && { state }) }) ?? `container ${game.name} has exited`;
 }

@@ -7,9 +7,10 @@ import { isUnreachable } from "#api/agones/leaving-node.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { PODS } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
-import { controllerOf, objectKey } from "#api/meta/object.ts";
-import type { Client } from "#kube/client.ts";
+import { controllerOf, objectKey, splitKey } from "#api/meta/object.ts";
+import type { Client, Reader } from "#kube/client.ts";
 import { type Controller, createController, ExpectedRetry } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
@@ -22,7 +23,6 @@ import { decideHealth, decideSucceeded } from "./decide-health.ts";
 import { decideNodeLoss } from "./decide-node-health.ts";
 import { decideMigration, decideMissingPod, type PodSnapshot, type PodVerdict } from "./decide-pod-health.ts";
 import type { PodRules } from "./decide-step.ts";
-import { livePod } from "./live-pod.ts";
 
 export interface PodFollowerOptions {
   readonly client: Client;
@@ -170,4 +170,11 @@ function createFollower(
     });
   }
   return controller;
+}
+
+/** Reads a server's Pod from the API, bypassing the cache. Lists by name, because Agones' controller role may not `get` Pods. */
+export async function livePod(client: Pick<Reader, "list">, key: string): Promise<Pod | undefined> {
+  const { namespace, name } = splitKey(key);
+  const { items } = await client.list(PODS, { namespace, fieldSelector: `metadata.name=${name}` });
+  return items[0];
 }

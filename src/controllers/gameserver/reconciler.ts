@@ -7,8 +7,8 @@ import {
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { withReadyStamp } from "#api/agones/gameserver/lifetime.ts";
 import { withStaticPortsExpanded } from "#api/agones/gameserver/port-policy.ts";
+import { PodBuildError } from "#api/agones/pod/containers.ts";
 import { buildPod, DEFAULT_SERVICE_ACCOUNT, type PodOptions } from "#api/agones/pod/pod.ts";
-import { PodBuildError } from "#api/agones/pod/pod-build-error.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -27,7 +27,7 @@ import { OwnWrites } from "../own-writes.ts";
 import { type Allocation, type PortAllocator, PortsExhausted } from "../ports/port-allocator.ts";
 import { morePorts } from "../ports/port-range.ts";
 import { decideStep, maySkipStarting, type Note, type PodRules, withState } from "./decide-step.ts";
-import { livePod } from "./live-pod.ts";
+import { livePod } from "./pod-followers.ts";
 import { type Progress, trackProgress } from "./server-progress.ts";
 
 export interface GameServerOptions {

@@ -1,5 +1,5 @@
 import type { AllocationOverflow } from "#api/agones/common.ts";
-import { deletionOrder, type NodeLoad } from "#api/agones/fleet/deletion-order.ts";
+import { deletionOrder, type NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
@@ -28,7 +28,7 @@ export const isMarked = (
 export function decideOverflow(
   set: GameServerSet,
   servers: readonly GameServer[],
-  nodes: ReadonlyMap<string, NodeLoad>,
+  nodes: ReadonlyMap<string, NodeServerCounts>,
 ): readonly GameServer[] {
   const overflow = set.spec.allocationOverflow;
   if (!hasMarks(overflow)) return [];

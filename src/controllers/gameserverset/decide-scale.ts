@@ -1,5 +1,5 @@
 import { ERRORED_AT_ANNOTATION } from "#api/agones/constants.ts";
-import { deletionOrder, type NodeLoad } from "#api/agones/fleet/deletion-order.ts";
+import { deletionOrder, type NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { isRetired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -18,7 +18,7 @@ export interface ScaleSnapshot {
   readonly set: GameServerSet;
   /** The set's servers, including the controller's own writes. */
   readonly servers: readonly GameServer[];
-  readonly nodes: ReadonlyMap<string, NodeLoad>;
+  readonly nodes: ReadonlyMap<string, NodeServerCounts>;
   readonly limits: ScaleLimits;
   /** Milliseconds since the epoch. */
   readonly now: number;

@@ -2,8 +2,8 @@ import { ERROR_MESSAGE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { needsHostPort } from "#api/agones/gameserver/port-policy.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
+import { containerFailure } from "#api/core/pod-failure.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
-import { failureOf } from "../gameserver/decide-health.ts";
 import { morePorts } from "../ports/port-range.ts";
 import type { Obstacle } from "./decide-conditions.ts";
 
@@ -83,7 +83,7 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   if (storedEndReason(server) === "MaxStartingSeconds")
     return heldUpBy(pod) ?? "the game did not call the SDK's Ready() within lifetime.maxStartingSeconds";
   if (pod?.status?.message) return pod.status.message;
-  const failure = pod?.status?.containerStatuses?.map(failureOf).find((each) => each !== undefined);
+  const failure = pod?.status?.containerStatuses?.map(containerFailure).find((each) => each !== undefined);
   if (failure) return failure;
   const ended = pod?.status?.containerStatuses?.find(({ state: container }) => container?.terminated)?.name;
   const must = "a game must call Ready and keep running";

@@ -6,7 +6,7 @@ import type { Node } from "#api/core/node.ts";
 const NO_FLEET = "none";
 
 /** The Fleet that a GameServer is counted under. */
-export const fleetOf = ({ metadata: { labels } }: GameServer): string => labels?.[FLEET_LABEL] || NO_FLEET;
+export const metricFleetOf = ({ metadata: { labels } }: GameServer): string => labels?.[FLEET_LABEL] || NO_FLEET;
 
 type CountSample = Sample<"type" | "fleet_name" | "namespace">;
 
@@ -22,7 +22,7 @@ export class GameServerCounts {
     const peopled = new Set<string>();
     for (const server of servers) {
       const { namespace = "" } = server.metadata;
-      const labels = { type: server.status?.state ?? "", fleet_name: fleetOf(server), namespace };
+      const labels = { type: server.status?.state ?? "", fleet_name: metricFleetOf(server), namespace };
       peopled.add(fleetKey(labels));
       const counted = counts.get(seriesKey(labels)) ?? { labels, value: 0 };
       counted.value++;
@@ -52,7 +52,7 @@ export function playerSamples(
     const { name = "", namespace = "" } = server.metadata;
     const { count = 0n, capacity = 0n } = players;
     return {
-      labels: { fleet_name: fleetOf(server), name, namespace },
+      labels: { fleet_name: metricFleetOf(server), name, namespace },
       value: Number(which === "connected" ? count : capacity - count),
     };
   });

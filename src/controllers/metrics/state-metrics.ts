@@ -17,7 +17,7 @@ import { drainMetrics } from "./drain-metrics.ts";
 import { type EndingMetricsSources, endingMetrics } from "./ending-metrics.ts";
 import { aggregateSamples, replicaSamples, rolloutSamples } from "./fleet-samples.ts";
 import type { Sample } from "./game-server-samples.ts";
-import { fleetOf, GameServerCounts, nodeSamples, playerSamples, serversPerNode } from "./game-server-samples.ts";
+import { GameServerCounts, metricFleetOf, nodeSamples, playerSamples, serversPerNode } from "./game-server-samples.ts";
 import { rolloutMetrics } from "./rollout-metrics.ts";
 import { StateDurations } from "./state-durations.ts";
 
@@ -198,7 +198,7 @@ function countTransitions(registry: Registry, gameServers: Informer<GameServer>,
   const durations = new StateDurations();
   const labelsOf = (server: GameServer) => ({
     type: server.status?.state ?? "",
-    fleet_name: fleetOf(server),
+    fleet_name: metricFleetOf(server),
     namespace: server.metadata.namespace ?? "",
   });
   gameServers.addHandler({
@@ -244,7 +244,7 @@ function countAllocations(registry: Registry, { gameServers, fleets }: StateMetr
   const observe = (server: GameServer, old?: GameServer): void => {
     const state = server.status?.state;
     if (!gameServers.synced || state === old?.status?.state) return;
-    const labels = { fleet_name: fleetOf(server), namespace: server.metadata.namespace ?? "" };
+    const labels = { fleet_name: metricFleetOf(server), namespace: server.metadata.namespace ?? "" };
     if (state === "Allocated") allocations.inc(labels);
     if (state === "Shutdown" && old?.metadata.annotations?.[CLAIM_CHECK_ANNOTATION] && pendingClaim(old))
       timeouts.inc(labels);

@@ -25,7 +25,7 @@ export interface EventSeries {
 /** Events of a cluster-scoped object are kept here. */
 const DEFAULT_NAMESPACE = "default";
 /** Size of the LRU caches of series and objects. */
-const REMEMBERED = 4096;
+const MAX_ENTRIES = 4096;
 /** The rate limit for an object's Normal events, and for each reason of its Warnings. */
 const RATE = { burst: 25, refillMs: 300_000 };
 
@@ -75,13 +75,13 @@ export class EventCorrelator {
   }
 }
 
-/** Marks the entry as most recent, and evicts the oldest evictable entry if the cache is full. */
-function remember<V>(entries: Map<string, V>, key: string, value: V, mayGo: (value: V) => boolean): void {
+/** Marks the entry as most recent, and evicts the oldest evictable entry if the cache is full. `lru-cache` cannot protect entries. */
+function remember<V>(entries: Map<string, V>, key: string, value: V, canEvict: (value: V) => boolean): void {
   entries.delete(key);
   entries.set(key, value);
-  if (entries.size <= REMEMBERED) return;
+  if (entries.size <= MAX_ENTRIES) return;
   for (const [oldest, entry] of entries) {
-    if (!mayGo(entry)) continue;
+    if (!canEvict(entry)) continue;
     entries.delete(oldest);
     return;
   }

@@ -20,7 +20,7 @@ interface Waiting {
 /** A batch responds only when all its writes are on disk, and a Lease must never wait for the disk. */
 const LEASES_PREFIX = `/apis/${LEASES.group}/`;
 /** In characters of JSON: a full batch of such bodies stays below the 3 MiB that a request may carry. */
-const LONGEST_BODY = 8 * 1024;
+const MAX_BODY_LENGTH = 8 * 1024;
 
 /**
  * Combines the writes of one event loop turn into a single request to the embedded API server. Each write succeeds or
@@ -45,7 +45,7 @@ export function batchedTransport(transport: Transport): Transport {
 function mayBeBatched(request: TransportRequest): request is BatchedWrite {
   const { method, path, body = null, query, accept, signal, onResponse } = request;
   if (query || accept || signal || onResponse) return false;
-  return isWriteMethod(method) && !path.startsWith(LEASES_PREFIX) && stringifyJson(body).length <= LONGEST_BODY;
+  return isWriteMethod(method) && !path.startsWith(LEASES_PREFIX) && stringifyJson(body).length <= MAX_BODY_LENGTH;
 }
 
 async function send(transport: Transport, batch: readonly Waiting[]): Promise<void> {

@@ -78,7 +78,7 @@ export function httpTransport(options: HttpTransportOptions): HttpTransport {
     });
   };
   const openStream = (message: TransportRequest, bodyTimeoutMs: number) =>
-    opening.pass(() => send("streams", message, bodyTimeoutMs), message.signal);
+    opening.run(() => send("streams", message, bodyTimeoutMs), message.signal);
 
   return {
     exchange: async (message) => {

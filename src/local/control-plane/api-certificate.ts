@@ -2,8 +2,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { isServiceable, type KeyAndCertificate, selfSignedCertificate } from "#net/tls/self-signed.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { writePrivateFile } from "#runtime/private-file.ts";
-import { secretFile } from "./secret-file.ts";
+import { readPrivateFile, writePrivateFile } from "#runtime/private-file.ts";
 
 /** The API's certificate in a data folder; the kubeconfig hands it to clients. */
 export const certificateFile = (dataDir: string): string => join(dataDir, "tls.crt");
@@ -27,7 +26,10 @@ export async function apiCertificate(
 }
 
 async function load(dataDir: string): Promise<KeyAndCertificate | undefined> {
-  const [key, certificate] = await Promise.all([secretFile(keyFile(dataDir)), secretFile(certificateFile(dataDir))]);
+  const [key, certificate] = await Promise.all([
+    readPrivateFile(keyFile(dataDir)),
+    readPrivateFile(certificateFile(dataDir)),
+  ]);
   return key === undefined || certificate === undefined ? undefined : { key, certificate };
 }
 

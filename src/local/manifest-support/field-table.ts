@@ -3,8 +3,7 @@
 import type { Node } from "#api/core/node.ts";
 import { nodeMatches } from "#api/core/node-affinity.ts";
 import type { Container, PodSpec } from "#api/core/pod.ts";
-import { dataMounts } from "#api/core/pod.ts";
-import { volumeVariable } from "#api/core/volume.ts";
+import { dataMounts, volumeVariable } from "#api/core/pod.ts";
 
 export interface Machine {
   /** Empty until the node has registered. */

@@ -30,7 +30,7 @@ import type { Installation } from "../installation.ts";
 import { readNodeName, saveNodeName } from "../node-name.ts";
 import { followDevelopmentServers } from "./development-servers.ts";
 import { clusterImages } from "./image-resolver.ts";
-import { portEnvironment } from "./port-environment.ts";
+import { gameServerPortEnvironment } from "./port-environment.ts";
 import { withRequestedPorts } from "./requested-sdk-ports.ts";
 import { serverFacts } from "./server-facts.ts";
 
@@ -131,7 +131,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
     build: installation.agentBuild,
     settings: config.settings,
     baseEnvironment: Object.fromEntries(INHERITED.flatMap((name) => (env[name] ? [[name, env[name]]] : []))),
-    environmentFor: portEnvironment(gameServers.lister, client),
+    environmentFor: gameServerPortEnvironment(gameServers.lister, client),
     describeServer: serverFacts(gameServers),
     prepared: () => Promise.all([gameServers.ready(), images.runnable.ready()]),
     onStop: () => stop.abort(),
@@ -139,7 +139,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
 
   try {
     const running = runGroups(
-      [[gameServers, images.runnable, recorder].map(atOnce), [agent, developmentServers]],
+      [[gameServers, images.runnable, recorder].map(withoutWaiting), [agent, developmentServers]],
       stop.signal,
       log,
     );
@@ -152,7 +152,10 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
 }
 
 /** Drops `ready`, so that the Node registers while the caches fill. Pods wait for them through `prepared`. */
-const atOnce = (runnable: Runnable): Runnable => ({ name: runnable.name, run: (signal) => runnable.run(signal) });
+const withoutWaiting = (runnable: Runnable): Runnable => ({
+  name: runnable.name,
+  run: (signal) => runnable.run(signal),
+});
 
 /** Accepts a host name or an IP address. */
 const publicAddress = (address: string): NodeAddress => ({

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { notFound } from "#api/meta/status.ts";
-import { portEnvironment } from "./port-environment.ts";
+import { gameServerPortEnvironment } from "./port-environment.ts";
 
 const server: GameServer = {
   apiVersion: "agones.dev/v1",
@@ -35,7 +35,7 @@ const API_UNAVAILABLE = new Error("the API is away");
 
 /** Takes the cached server and the API's response. */
 const environmentWith = (cached: GameServer | undefined, stored: GameServer | Error = API_UNAVAILABLE) =>
-  portEnvironment(
+  gameServerPortEnvironment(
     { get: (key) => (key === "default/a" ? cached : undefined) },
     { get: () => (stored instanceof Error ? Promise.reject(stored) : Promise.resolve(stored as never)) },
   );

@@ -13,7 +13,7 @@ import type { Lister } from "#kube/runtime/informer.ts";
  * Provides `STADION_PORT_<NAME>` from the GameServer, since the Pod's ports have no names. Reads from the API if the cache lags
  * behind the Pod, and rejects if that fails, because variables cannot be set later.
  */
-export function portEnvironment(servers: Pick<Lister<GameServer>, "get">, reader: Pick<Reader, "get">) {
+export function gameServerPortEnvironment(servers: Pick<Lister<GameServer>, "get">, reader: Pick<Reader, "get">) {
   const serverOf = async (pod: Pod): Promise<GameServer | undefined> => {
     const cached = servers.get(objectKey(pod));
     if (cached && isControlledBy(pod, cached) && cached.status?.state !== "PortAllocation") return cached;

@@ -1,6 +1,6 @@
 /**
  * Reads YAML as JSON values, within the input limits and in linear time. The `yaml` package parses the text. Its checks
- * for duplicate keys and its alias resolution are quadratic, so `yaml-values.ts` does both instead.
+ * for duplicate keys and its alias resolution are quadratic, so `values.ts` does both instead.
  */
 import {
   Composer,
@@ -106,4 +106,15 @@ function located({ message, pos: [offset] }: YAMLError, source: string, lines: L
   const hint = unusualSpace(source, lines, [line, line - 1]);
   const position = `at line ${line}, column ${col}${hint ? ` (${hint})` : ""}`;
   return new SyntaxError(`${message} ${position}:\n\n${excerpt}\n${" ".repeat(indent)}^`);
+}
+
+/**
+ * Decodes a YAML or JSON file in UTF-8 or UTF-16, which is what `>` writes in Windows PowerShell. As in YAML 1.2 section 5.2,
+ * the encoding follows from the byte order mark, or from the zero byte of a leading ASCII character.
+ */
+export function decodeTextFile(bytes: Uint8Array): string {
+  const [first, second] = bytes;
+  if ((first === 0xfe && second === 0xff) || first === 0) return new TextDecoder("utf-16be").decode(bytes);
+  if ((first === 0xff && second === 0xfe) || second === 0) return new TextDecoder("utf-16le").decode(bytes);
+  return new TextDecoder().decode(bytes);
 }

@@ -41,15 +41,15 @@ export function decideCounter(
   if (!counter) return { refused: `counter not found: ${name}` };
   if (capacity !== undefined && capacity < 0n)
     return { refused: `out of range. Capacity must be greater than or equal to 0. Found Capacity: ${capacity}` };
-  const most = capacity ?? counter.capacity ?? 0n;
+  const max = capacity ?? counter.capacity ?? 0n;
   const asked = [
     ...(count === undefined ? [] : [count]),
     ...(countDiff === 0n ? [] : [(count ?? counter.count ?? 0n) + countDiff]),
   ];
-  const found = asked.find((value) => value < 0n || value > most);
+  const found = asked.find((value) => value < 0n || value > max);
   if (found !== undefined)
     return {
-      refused: `out of range. Count must be within range [0,Capacity]. Found Count: ${found}, Capacity: ${most}`,
+      refused: `out of range. Count must be within range [0,Capacity]. Found Count: ${found}, Capacity: ${max}`,
     };
   return {
     change: {
@@ -66,7 +66,7 @@ export function applyToCounter(counter: CounterStatus, { capacity, count, diff, 
   const sum = (count ?? counter.count ?? 0n) + diff;
   return withCount(
     { ...counter, capacity: capacity ?? counter.capacity ?? 0n },
-    ceiling === undefined ? sum : least(sum, ceiling),
+    ceiling === undefined ? sum : min(sum, ceiling),
   );
 }
 
@@ -86,8 +86,8 @@ export function mergeCounterChanges(older: CounterChange, newer: CounterChange):
     diff: begins.diff + newer.diff,
     ...(capacity !== undefined && { capacity }),
     ...(begins.count !== undefined && { count: begins.count }),
-    ...(ceilings.length > 0 && { ceiling: ceilings.reduce(least) }),
+    ...(ceilings.length > 0 && { ceiling: ceilings.reduce(min) }),
   };
 }
 
-const least = (a: bigint, b: bigint): bigint => (a < b ? a : b);
+const min = (a: bigint, b: bigint): bigint => (a < b ? a : b);

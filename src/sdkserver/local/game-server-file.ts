@@ -10,7 +10,7 @@ import { checkJsonLimits, InputLimitError, MAX_OBJECT_VALUES } from "#api/meta/i
 import { isJsonObject, type JsonValue, parseJson } from "#api/meta/json.ts";
 import { GameServerSchema } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { decodeTextFile } from "#runtime/text-file.ts";
+import { decodeTextFile } from "#runtime/yaml/documents.ts";
 import { toSdkGameServer } from "../sdk-message.ts";
 import { findTypeError, unknownFields } from "./manifest-errors.ts";
 

@@ -2,11 +2,11 @@ import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
-import { defaultGameServer } from "./default-game-server.ts";
+import { exampleGameServer } from "./example-game-server.ts";
 import { LocalGameServer } from "./local-game-server.ts";
 
 function open() {
-  const server = new LocalGameServer(defaultGameServer({ now: 0, gates: featureGates() }));
+  const server = new LocalGameServer(exampleGameServer({ now: 0, gates: featureGates() }));
   const versions: (string | undefined)[] = [];
   server.subscribe("", "", (seen) => versions.push(seen?.metadata.resourceVersion));
   const patch = (...operations: readonly JsonPatchOperation[]) =>

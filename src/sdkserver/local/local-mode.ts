@@ -11,7 +11,7 @@ import { levelLogger } from "../level-logger.ts";
 import { type ListenerPair, SdkListeners } from "../listeners.ts";
 import { initialState } from "../writes/stored-changes.ts";
 import { callLog } from "./call-log.ts";
-import { defaultGameServer } from "./default-game-server.ts";
+import { exampleGameServer } from "./example-game-server.ts";
 import { type FileListener, GameServerFile } from "./game-server-file.ts";
 import { LocalGameServer } from "./local-game-server.ts";
 import { type CallListener, observedMethods } from "./observed-methods.ts";
@@ -59,7 +59,7 @@ export async function runLocalMode(options: LocalModeOptions, signal: AbortSigna
   const uid = expected && String(Math.floor(random() * 2 ** 53));
   const file = options.file && !expected ? new GameServerFile(options.file, options) : undefined;
   const content = await file?.read();
-  const world = new LocalGameServer(content?.gameServer ?? defaultGameServer({ uid, now: clock.now(), gates }));
+  const world = new LocalGameServer(content?.gameServer ?? exampleGameServer({ uid, now: clock.now(), gates }));
   const log = followingLog(world, all, options.logLevel);
   const record = expected && new RequestRecord({ gameServer: () => world.current, log });
   logStateChanges(world, log, () => record?.ready());

@@ -6,7 +6,7 @@ import { SDK as AlphaSDK } from "#proto/gen/agones/dev/sdk/alpha/alpha_pb.ts";
 import { SDK as BetaSDK, type UpdateCounterRequestSchema } from "#proto/gen/agones/dev/sdk/beta/beta_pb.ts";
 import { SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import { silentLogger } from "#runtime/logger.ts";
-import { defaultGameServer } from "./default-game-server.ts";
+import { exampleGameServer } from "./example-game-server.ts";
 import { checkNames, RequestRecord } from "./request-record.ts";
 
 type Fields = Record<string, unknown>;
@@ -14,7 +14,7 @@ type Fields = Record<string, unknown>;
 function open() {
   const errors: string[] = [];
   const log = { ...silentLogger, error: (_fields: object, message: string) => void errors.push(message) };
-  const gameServer = defaultGameServer({ uid: "42", now: 1_760_000_000_000, gates: featureGates() });
+  const gameServer = exampleGameServer({ uid: "42", now: 1_760_000_000_000, gates: featureGates() });
   const record = new RequestRecord({ gameServer: () => gameServer, log });
   const call = (method: DescMethod, request: Fields = {}, response: Fields | RpcError = {}) => {
     const message = create(method.input, request);

@@ -3,8 +3,7 @@ import { readFile } from "node:fs/promises";
 import { isJsonObject, type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { writePrivateFile } from "#runtime/private-file.ts";
-import { restoreChanges } from "../writes/restore-changes.ts";
-import { initialState, type StoredChanges, storedAsJson } from "../writes/stored-changes.ts";
+import { initialState, restoreChanges, type StoredChanges, storedAsJson } from "../writes/stored-changes.ts";
 
 export interface SidecarState {
   /** True if the sidecar restarted. */

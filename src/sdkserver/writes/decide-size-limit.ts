@@ -3,8 +3,8 @@
  * here.
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/entries-size.ts";
 import { stringifyJson } from "#api/meta/json.ts";
+import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { applyCounts, isCountsChange } from "../counts/decide-counts.ts";
 import { allocationStamp, type Change, entries, SDK_WRITE_ANNOTATION, type StateChange } from "./decide-write.ts";
 

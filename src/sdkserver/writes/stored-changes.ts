@@ -1,6 +1,7 @@
 /** The on-disk format of the change journal. */
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import type { Logger } from "#runtime/logger.ts";
 import type { Change, StateChange } from "./decide-write.ts";
 import type { PendingChange } from "./pending-changes.ts";
 
@@ -107,3 +108,13 @@ const isSerial = (value: JsonValue | undefined): value is number => Number.isSaf
 /** Within what a date can hold, so that no later calculation fails. */
 const isTime = (value: JsonValue | undefined): boolean =>
   typeof value === "number" && value >= 0 && value <= 8.64e15 / 2;
+
+/** Restores the journal. A corrupt one is logged and discarded, so that the game keeps running. */
+export function restoreChanges(saved: JsonObject | undefined, log: Logger): StoredChanges {
+  try {
+    return restoredState(saved);
+  } catch (error) {
+    log.error({ error }, "discarding a corrupt SDK change journal");
+    return initialState();
+  }
+}

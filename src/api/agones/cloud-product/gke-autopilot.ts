@@ -8,7 +8,7 @@ import type { FeatureGates } from "../feature-gates.ts";
 import { filled, mapped } from "../filled.ts";
 import type { Eviction, GameServer, GameServerPort, GameServerSpec } from "../gameserver/gameserver.ts";
 import { needsHostPort } from "../gameserver/port-policy.ts";
-import { PodBuildError } from "../pod/pod-build-error.ts";
+import { PodBuildError } from "../pod/containers.ts";
 import { type CloudProduct, CloudProductError, type HostPortRange } from "./cloud-product.ts";
 import { generic } from "./generic.ts";
 

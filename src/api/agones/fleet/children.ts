@@ -1,7 +1,7 @@
-/** Builds child objects: a set's GameServers and a Fleet's sets. */
-import type { ObjectMeta } from "../../meta/object.ts";
+/** Builds a set's GameServers and a Fleet's sets, and finds the fleet that such a child belongs to. */
+import type { KubeObject, ObjectMeta } from "../../meta/object.ts";
+import { controllerReference } from "../../meta/object.ts";
 import { FLEET_LABEL, GAMESERVERSET_LABEL, GROUP, REPLACE_ANNOTATION, VERSION } from "../constants.ts";
-import { controllerReference } from "../controller-reference.ts";
 import type { FeatureGates } from "../feature-gates.ts";
 import type { GameServer } from "../gameserver/gameserver.ts";
 import type { Fleet, GameServerSet } from "./fleet.ts";
@@ -72,3 +72,9 @@ function childMetadata(
     ownerReferences: [...(template.ownerReferences ?? []), controllerReference(owner)],
   };
 }
+
+/** Empty for an object outside any fleet. */
+export const fleetOf = ({ metadata }: KubeObject): string => metadata.labels?.[FLEET_LABEL] ?? "";
+
+/** `namespace/fleet` of a server or set. */
+export const fleetKey = (object: KubeObject): string => `${object.metadata.namespace}/${fleetOf(object)}`;

@@ -2,9 +2,9 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { GameServer, GameServerState } from "../gameserver/gameserver.ts";
 import { stored } from "../testing/gameserver-fixture.ts";
-import { deletionOrder, type NodeLoad } from "./deletion-order.ts";
+import { deletionOrder, type NodeServerCounts } from "./deletion-order.ts";
 
-const counts = new Map<string, NodeLoad>([
+const counts = new Map<string, NodeServerCounts>([
   ["busy", { ready: 3, allocated: 4 }],
   ["calm", { ready: 1, allocated: 1 }],
   ["cool", { ready: 2, allocated: 0 }],

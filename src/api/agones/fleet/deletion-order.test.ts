@@ -5,7 +5,7 @@ import type { GameServer, GameServerState } from "../gameserver/gameserver.ts";
 import { availableCapacity, comparePriorities } from "../gameserver/priorities.ts";
 import { stored } from "../testing/gameserver-fixture.ts";
 import { type CapacityFixture, priorities } from "../testing/states-cases.ts";
-import { deletionOrder, type NodeLoad } from "./deletion-order.ts";
+import { deletionOrder, type NodeServerCounts } from "./deletion-order.ts";
 
 const server = (name: string, nodeName: string, state: GameServerState = "Ready", used?: bigint, createdAt?: string) =>
   stored(
@@ -13,7 +13,7 @@ const server = (name: string, nodeName: string, state: GameServerState = "Ready"
     { name, creationTimestamp: createdAt },
   );
 const names = (servers: readonly GameServer[]) => servers.map(({ metadata }) => metadata.name);
-const counts = new Map<string, NodeLoad>([
+const counts = new Map<string, NodeServerCounts>([
   ["busy", { ready: 3, allocated: 4 }],
   ["calm", { ready: 1, allocated: 1 }],
   ["cool", { ready: 2, allocated: 0 }],

@@ -6,7 +6,7 @@ import { isBeforeReady } from "../gameserver/predicates.ts";
 import { comparePriorities } from "../gameserver/priorities.ts";
 
 /** Ready and Allocated servers of a node. */
-export interface NodeLoad {
+export interface NodeServerCounts {
   readonly ready: number;
   readonly allocated: number;
   /** The node is leaving or NotReady. */
@@ -29,7 +29,7 @@ export function deletionOrder(
   strategy: SchedulingStrategy | undefined,
   priorities: readonly Priority[],
   servers: readonly GameServer[],
-  countsByNode: ReadonlyMap<string, NodeLoad>,
+  countsByNode: ReadonlyMap<string, NodeServerCounts>,
 ): GameServer[] {
   const byPriorityThen = (last: Compare<GameServer>): Compare<GameServer> =>
     anyOf((a, b) => comparePriorities(priorities, a, b), last);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { ControllerRevision } from "../../core/resources.ts";
-import { controllerReference } from "../controller-reference.ts";
+import { controllerReference } from "../../meta/object.ts";
 import type { Fleet } from "./fleet.ts";
 import type { RolloutStatus } from "./fleet-rollout.ts";
 import {

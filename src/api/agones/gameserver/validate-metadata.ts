@@ -1,9 +1,9 @@
 /** The Kubernetes rules for labels and annotations, on templates and on what is merged into a GameServer. */
 
-import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "../../meta/entries-size.ts";
 import { child, type FieldError, invalid, tooLong } from "../../meta/field.ts";
 import { isLabelValue, isQualifiedName } from "../../meta/names.ts";
 import type { ObjectMeta } from "../../meta/object.ts";
+import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "../../meta/object.ts";
 
 type StringMap = Readonly<Record<string, string>> | null | undefined;
 

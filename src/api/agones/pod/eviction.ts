@@ -4,7 +4,7 @@ import type { PodDisruptionBudget } from "../../core/disruption-budget.ts";
 import { quoted } from "../../meta/quote.ts";
 import { SAFE_TO_EVICT_ANNOTATION, SAFE_TO_EVICT_LABEL } from "../constants.ts";
 import type { Eviction } from "../gameserver/gameserver.ts";
-import { PodBuildError } from "./pod-build-error.ts";
+import { PodBuildError } from "./containers.ts";
 
 /** The cluster autoscaler's annotation and the disruption budget's label. Values in the template take precedence. */
 export interface EvictionMarks {

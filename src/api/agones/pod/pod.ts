@@ -5,6 +5,7 @@
 import { avoidNode } from "../../core/node-affinity.ts";
 import type { Container, ContainerPort, Pod, PodSpec, Protocol } from "../../core/pod.ts";
 import type { ObjectMeta } from "../../meta/object.ts";
+import { controllerReference } from "../../meta/object.ts";
 import type { CloudProduct } from "../cloud-product/cloud-product.ts";
 import { generic } from "../cloud-product/generic.ts";
 import {
@@ -19,13 +20,11 @@ import {
   SDK_VERSION_ANNOTATION,
   SIDECAR_NAME,
 } from "../constants.ts";
-import { controllerReference } from "../controller-reference.ts";
 import type { FeatureGates } from "../feature-gates.ts";
 import type { GameServer, GameServerPort } from "../gameserver/gameserver.ts";
 import { mappedPort } from "../gameserver/port-policy.ts";
-import { findContainer, podSpecOf, portContainers } from "./containers.ts";
+import { findContainer, PodBuildError, podSpecOf, portContainers } from "./containers.ts";
 import { NODE_SDK_PORTS, SDK_SERVER_KEY, usesNodeSdk } from "./node-sdk.ts";
-import { PodBuildError } from "./pod-build-error.ts";
 import { buildSidecar, SIDECAR_HEALTH_PORT, SIDECAR_STATE_VOLUME, type SidecarOptions } from "./sidecar.ts";
 
 export interface PodOptions {

@@ -1,7 +1,10 @@
 /** The common shape of the project's CustomResourceDefinitions: namespaced, with one served and stored version. */
 import type { TSchema } from "typebox";
+import * as Type from "typebox";
 import type { CustomResourceDefinition, CustomResourceVersion } from "../../core/custom-resource-definition.ts";
+import { int64Decoder } from "../../meta/int64.ts";
 import type { JsonObject } from "../../meta/json.ts";
+import type { KubeObject, ResourceType } from "../../meta/object.ts";
 import { VERSION } from "../constants.ts";
 
 export interface DefinitionNames {
@@ -40,4 +43,14 @@ export function objectSchema(
     ...(status && { status: { ...status, description: "The observed state." } }),
   };
   return { type: "object", description, properties, ...(required.length > 0 && { required }) } as unknown as JsonObject;
+}
+
+/** Describes a namespaced custom resource with the schemas of its spec and, where it has one, its status. */
+export function customResource<T extends KubeObject>(
+  names: Pick<ResourceType<T>, "group" | "version" | "kind" | "plural">,
+  spec: TSchema,
+  status?: TSchema,
+): ResourceType<T> {
+  const decode = int64Decoder(Type.Object({ spec, ...(status && { status }) }) as unknown as JsonObject);
+  return { ...names, namespaced: true, decode: (json) => decode(json) as unknown as T };
 }

@@ -80,6 +80,6 @@ const INT32_MAX = 2n ** 31n - 1n;
 /** An int-or-string holds an int32. An integer without a format is an int64. */
 function integerError(schema: JsonObject, value: number | bigint, path: string): string | undefined {
   const format = schema["x-kubernetes-int-or-string"] ? "int32" : schema.format;
-  const [least, most] = format === "int32" ? [-INT32_MAX - 1n, INT32_MAX] : [INT64_MIN, INT64_MAX];
-  return value < least || value > most ? `${path}: ${value} does not fit in ${format ?? "int64"}` : undefined;
+  const [min, max] = format === "int32" ? [-INT32_MAX - 1n, INT32_MAX] : [INT64_MIN, INT64_MAX];
+  return value < min || value > max ? `${path}: ${value} does not fit in ${format ?? "int64"}` : undefined;
 }

@@ -2,7 +2,7 @@
 import { isJsonObject, type JsonArray, type JsonValue, stringifyJson } from "../json.ts";
 
 /** What makes two items the same: the value of the merge key, or the item itself among scalars. */
-export function identityOf(item: JsonValue, mergeKey: string | undefined): string {
+export function mergeKeyOf(item: JsonValue, mergeKey: string | undefined): string {
   return stringifyJson(mergeKey !== undefined && isJsonObject(item) ? item[mergeKey] : item) ?? "";
 }
 
@@ -18,7 +18,7 @@ export function reorder(
 ): JsonArray {
   const wanted = positions(order, mergeKey);
   const stood = positions(original, mergeKey);
-  const place = (item: JsonValue, among: ReadonlyMap<string, number>) => among.get(identityOf(item, mergeKey)) ?? -1;
+  const place = (item: JsonValue, among: ReadonlyMap<string, number>) => among.get(mergeKeyOf(item, mergeKey)) ?? -1;
   const by = (among: ReadonlyMap<string, number>) => (a: JsonValue, b: JsonValue) => place(a, among) - place(b, among);
   const ordered = items.filter((item) => place(item, wanted) >= 0).sort(by(wanted));
   const others = items.filter((item) => place(item, wanted) < 0).sort(by(stood));
@@ -42,7 +42,7 @@ export function isOrderedAs(items: JsonArray, order: JsonArray, mergeKey: string
   const wanted = positions(order, mergeKey);
   let last = -1;
   return items.every((item) => {
-    const position = wanted.get(identityOf(item, mergeKey)) ?? -1;
+    const position = wanted.get(mergeKeyOf(item, mergeKey)) ?? -1;
     const follows = position >= last && position >= 0;
     last = position;
     return follows;
@@ -53,7 +53,7 @@ export function isOrderedAs(items: JsonArray, order: JsonArray, mergeKey: string
 function positions(list: JsonArray, mergeKey: string | undefined): ReadonlyMap<string, number> {
   const found = new Map<string, number>();
   for (const [position, item] of list.entries()) {
-    const identity = identityOf(item, mergeKey);
+    const identity = mergeKeyOf(item, mergeKey);
     if (!found.has(identity)) found.set(identity, position);
   }
   return found;

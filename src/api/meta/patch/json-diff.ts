@@ -2,7 +2,7 @@
 import { deepEqual } from "../equality.ts";
 import { isJsonObject, type JsonArray, type JsonObject, type JsonValue, stringifyJson } from "../json.ts";
 import type { JsonPatchOperation } from "./json-patch.ts";
-import { pointerTo } from "./json-pointer.ts";
+import { pointerTo } from "./json-patch.ts";
 
 /** If more items than this differ, the array is replaced whole. */
 const MAX_ITEMS = 64;
@@ -38,11 +38,11 @@ function diffObjects(operations: JsonPatchOperation[], path: string, from: JsonO
 }
 
 function diffArrays(operations: JsonPatchOperation[], path: string, from: JsonArray, to: JsonArray): void {
-  const most = Math.min(from.length, to.length);
+  const max = Math.min(from.length, to.length);
   let head = 0;
-  while (head < most && deepEqual(from[head], to[head])) head++;
+  while (head < max && deepEqual(from[head], to[head])) head++;
   let tail = 0;
-  while (tail < most - head && deepEqual(from.at(-1 - tail), to.at(-1 - tail))) tail++;
+  while (tail < max - head && deepEqual(from.at(-1 - tail), to.at(-1 - tail))) tail++;
   if (from.length === to.length && head === to.length) return;
 
   const whole: JsonPatchOperation = { op: "replace", path, value: to };

@@ -2,7 +2,6 @@
 import { deepEqual } from "../equality.ts";
 import { checkValueLimits, MAX_DEPTH, MAX_OBJECT_VALUES, tooDeep } from "../input-limits.ts";
 import { isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "../json.ts";
-import { parsePointer } from "./json-pointer.ts";
 
 /** One operation of a JSON Patch (RFC 6902). */
 export type JsonPatchOperation =
@@ -249,4 +248,17 @@ function sizeUpTo(limit: number, value: JsonValue | undefined): number {
     if (size > limit) break;
   }
   return size;
+}
+
+/** A pointer's unescaped reference tokens, or `undefined` if it is invalid. */
+export function parsePointer(pointer: string): readonly string[] | undefined {
+  if (pointer === "") return [];
+  if (!pointer.startsWith("/") || /~(?![01])/.test(pointer)) return undefined;
+  const tokens = pointer.slice(1).split("/");
+  return pointer.includes("~") ? tokens.map((token) => token.replaceAll("~1", "/").replaceAll("~0", "~")) : tokens;
+}
+
+/** `pointer` extended by one member name or array position. */
+export function pointerTo(pointer: string, token: string | number): string {
+  return `${pointer}/${String(token).replaceAll("~", "~0").replaceAll("/", "~1")}`;
 }

@@ -4,7 +4,7 @@
  * `$patch`, `$retainKeys`, `$setElementOrder/LIST`, `$deleteFromPrimitiveList/LIST`.
  */
 import { isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "../json.ts";
-import { identityOf, isOrderedAs, reorder } from "./element-order.ts";
+import { isOrderedAs, mergeKeyOf, reorder } from "./element-order.ts";
 
 const DIRECTIVE = "$patch";
 const RETAIN_KEYS = "$retainKeys";
@@ -144,8 +144,8 @@ function checkOrder(patch: JsonArray, order: JsonArray, mergeKey: string | undef
 }
 
 function withoutItems(list: JsonArray, deletions: JsonArray): JsonArray {
-  const gone = new Set(deletions.map((item) => identityOf(item, undefined)));
-  const left = list.filter((item) => !gone.has(identityOf(item, undefined)));
+  const gone = new Set(deletions.map((item) => mergeKeyOf(item, undefined)));
+  const left = list.filter((item) => !gone.has(mergeKeyOf(item, undefined)));
   return left.length === list.length ? list : left;
 }
 
@@ -165,26 +165,26 @@ function mergeList(original: JsonArray, patch: JsonArray, schema: Schema): JsonA
   const items = patch.map((item) => itemOf(item, key));
   const plain = items.filter((item) => item[DIRECTIVE] === undefined || item[DIRECTIVE] === "merge");
   if (items.some((item) => item[DIRECTIVE] === "replace")) return plainItems(plain);
-  const gone = new Set(items.filter((item) => item[DIRECTIVE] === "delete").map((item) => identityOf(item, key)));
-  const merged = original.filter((item) => !gone.has(identityOf(item, key)));
-  const places = new Map(merged.map((item, at): [string, number] => [identityOf(item, key), at]).reverse());
+  const gone = new Set(items.filter((item) => item[DIRECTIVE] === "delete").map((item) => mergeKeyOf(item, key)));
+  const merged = original.filter((item) => !gone.has(mergeKeyOf(item, key)));
+  const places = new Map(merged.map((item, at): [string, number] => [mergeKeyOf(item, key), at]).reverse());
   const merges = new Map<number, number>();
   for (const item of plain) {
-    const at = places.get(identityOf(item, key)) ?? merged.length;
+    const at = places.get(mergeKeyOf(item, key)) ?? merged.length;
     const count = (merges.get(at) ?? 0) + 1;
     if (count > MAX_SAME_KEY)
       throw new StrategicMergePatchError(`more than ${MAX_SAME_KEY} items of a list have the same ${key}`);
     merges.set(at, count);
     const before = merged[at];
     merged[at] = isJsonObject(before) ? mergeObject(before, item, schema.items()) : withoutDirectives(item);
-    places.set(identityOf(item, key), at);
+    places.set(mergeKeyOf(item, key), at);
   }
   return reorder(merged, plain, original, key);
 }
 
 /** Scalars of both lists, each once. */
 function union(original: JsonArray, patch: JsonArray): JsonArray {
-  return [...new Map([...original, ...patch].map((item) => [identityOf(item, undefined), item])).values()];
+  return [...new Map([...original, ...patch].map((item) => [mergeKeyOf(item, undefined), item])).values()];
 }
 
 function itemOf(item: JsonValue, key: string): JsonObject {

@@ -2,7 +2,7 @@
 import type { Options } from "csv-parse";
 import { parse } from "csv-parse/sync";
 import { isMissing, isNumber, splitRate } from "./numbers.ts";
-import { listed, MAX_LINE_LENGTH, quoted, TraceError, type TraceOptions, UNITS, type Unit } from "./options.ts";
+import { excerpt, listed, MAX_LINE_LENGTH, TraceError, type TraceOptions, UNITS, type Unit } from "./options.ts";
 import { isClock, parseTime } from "./times.ts";
 
 export interface Row {
@@ -74,7 +74,7 @@ export function findLayout(head: string, options: TraceOptions): Layout {
     rest,
   );
   if (valueColumn === timeColumn || valueColumn === clockColumn)
-    throw new TraceError(`--column ${quoted(names[valueColumn]!)} is the time column: choose the column of counts`);
+    throw new TraceError(`--column ${excerpt(names[valueColumn]!)} is the time column: choose the column of counts`);
   const labelColumn = rest.find((at) => at !== valueColumn && !numeric.includes(at) && columns.cells(at).length > 0);
   const label = options.series ?? (labelColumn === undefined ? "" : columns.cells(labelColumn)[0]!);
   return {
@@ -141,7 +141,7 @@ function noTable(head: string, tables: readonly Table[]): TraceError {
   const row = rows.find(({ cells }) => cells.length > 1 && cells.some(isNumber));
   if (row)
     return new TraceError(
-      `no date in ${listed(row.cells.map(quoted))}: a trace needs times such as 2024-03-01 13:00, or Unix timestamps`,
+      `no date in ${listed(row.cells.map(excerpt))}: a trace needs times such as 2024-03-01 13:00, or Unix timestamps`,
       row.line,
     );
   return new TraceError(
@@ -235,7 +235,7 @@ class Columns {
       (/^_?value$/i.test(name) ? unitOfName(label) : undefined);
     if (unit) return unit;
     throw this.#error(
-      `cannot tell what ${quoted(name)} counts: add --unit players for concurrent players, --unit servers for servers in use, --unit allocations for the requests in each interval, or a rate (${UNITS.slice(3).join(", ")})`,
+      `cannot tell what ${excerpt(name)} counts: add --unit players for concurrent players, --unit servers for servers in use, --unit allocations for the requests in each interval, or a rate (${UNITS.slice(3).join(", ")})`,
     );
   }
 
@@ -246,13 +246,13 @@ class Columns {
     if (found.length === 1) return found[0]!;
     throw this.#error(
       found.length === 0
-        ? `${flag} ${quoted(wanted)} matches no column: give a name or a number of ${this.#list(all)}`
-        : `${flag} ${quoted(wanted)} matches several columns: give a number of ${this.#list(found)}`,
+        ? `${flag} ${excerpt(wanted)} matches no column: give a name or a number of ${this.#list(all)}`
+        : `${flag} ${excerpt(wanted)} matches several columns: give a number of ${this.#list(found)}`,
     );
   }
 
   #list(columns: readonly number[]): string {
-    return listed(columns.map((at) => `${at + 1} ${quoted(this.#names[at] ?? "")}`));
+    return listed(columns.map((at) => `${at + 1} ${excerpt(this.#names[at] ?? "")}`));
   }
 
   #error(message: string): TraceError {

@@ -55,7 +55,7 @@ export class TraceError extends StadionError {
 }
 
 /** Text from the file, shortened and safe to print. */
-export function quoted(text: string): string {
+export function excerpt(text: string): string {
   const line = oneLine(text);
   return `"${line.length > 80 ? `${line.slice(0, 80)}…` : line}"`;
 }

@@ -7,8 +7,8 @@ import {
   DATE_ORDERS,
   type DateOrder,
   DECIMAL_MARKS,
+  excerpt,
   listed,
-  quoted,
   TraceError,
   type TraceOptions,
 } from "./options.ts";
@@ -119,16 +119,16 @@ export class Rows implements Disposable {
     if (this.#undated) throw this.#undated;
     if (time.abbreviation && timeZone === undefined)
       throw new TraceError(
-        `${time.abbreviation} in ${quoted(when)} does not identify a time zone: add --time-zone, such as America/Chicago`,
+        `${time.abbreviation} in ${excerpt(when)} does not identify a time zone: add --time-zone, such as America/Chicago`,
         line,
       );
     this.#checkWidth(line, cells);
     const rate = splitRate(count);
     if (rate.unit && rate.unit !== unit)
-      throw new TraceError(`${quoted(count)} is a rate, but the unit is ${unit}: use --unit ${rate.unit}`, line);
+      throw new TraceError(`${excerpt(count)} is a rate, but the unit is ${unit}: use --unit ${rate.unit}`, line);
     const value = parseNumber(rate.number);
     if (!value && !isMissing(count))
-      throw new TraceError(`${quoted(count)} is not a number: correct it, or empty the cell to skip the sample`, line);
+      throw new TraceError(`${excerpt(count)} is not a number: correct it, or empty the cell to skip the sample`, line);
     this.#order.observe(time.readings, when, line);
     if (value) this.#mark.observe(value, count, line);
     this.hasLocalTimes ||= time.isLocal;
@@ -139,8 +139,8 @@ export class Rows implements Disposable {
   finish(): void {
     const { series } = this.#options;
     if (this.#count === 0 && series !== undefined) {
-      const known = this.labels.size > 0 ? `: the file has ${listed([...this.labels].map(quoted))}` : "";
-      throw new TraceError(`no row belongs to --series ${quoted(series)}${known}`);
+      const known = this.labels.size > 0 ? `: the file has ${listed([...this.labels].map(excerpt))}` : "";
+      throw new TraceError(`no row belongs to --series ${excerpt(series)}${known}`);
     }
     this.#order.settle();
     this.#mark.settle();
@@ -170,7 +170,7 @@ export class Rows implements Disposable {
       const advice = /^[\d.,]+e\+?\d+$/i.test(when)
         ? "a spreadsheet has rounded the timestamp, so export the trace again"
         : "write it like 2024-03-01 13:00";
-      const error = new TraceError(`${quoted(when)} is not a valid time: ${advice}`, line);
+      const error = new TraceError(`${excerpt(when)} is not a valid time: ${advice}`, line);
       if (/\d/.test(date) && !SUMMARY.test(date)) throw error;
       // Summary rows may also stand above the first sample.
       if (this.#count > 0) this.#undated ??= error;
@@ -218,10 +218,10 @@ class Format<Name extends string> {
     const possible = this.#possible.filter((at) => !Number.isNaN(readings[at]));
     if (possible.length === 0)
       throw new TraceError(
-        `${quoted(text)} does not fit the format of ${this.#reason}: use one format throughout`,
+        `${excerpt(text)} does not fit the format of ${this.#reason}: use one format throughout`,
         line,
       );
-    if (possible.length < this.#possible.length) this.#reason = `${quoted(text)} in line ${line}`;
+    if (possible.length < this.#possible.length) this.#reason = `${excerpt(text)} in line ${line}`;
     this.#possible = possible;
     for (const a of possible)
       for (const b of possible)
@@ -237,7 +237,7 @@ class Format<Name extends string> {
     const choices = this.#possible.map(
       (at) => `${this.#flag} ${this.#names[at]} for ${this.#describe(conflict.readings[at]!)}`,
     );
-    throw new TraceError(`${quoted(conflict.text)} is ambiguous: add ${choices.join(", or ")}`, conflict.line);
+    throw new TraceError(`${excerpt(conflict.text)} is ambiguous: add ${choices.join(", or ")}`, conflict.line);
   }
 }
 

@@ -1,5 +1,5 @@
 /** Turns a trace's rows into samples in increasing time, and finds the gaps between them. */
-import { listed, MAX_VALUE, quoted, TraceError, type TraceOptions } from "./options.ts";
+import { excerpt, listed, MAX_VALUE, TraceError, type TraceOptions } from "./options.ts";
 import type { DatedRow, Rows } from "./rows.ts";
 import { formatTime, parseTime, type ZoneResolver, zoneResolver } from "./times.ts";
 
@@ -84,7 +84,7 @@ function orderError(rows: Rows, options: TraceOptions, row: DatedRow, backMs: nu
   const general = backMs === 0 ? "keep one row for each time" : "sort the rows by time";
   const advice =
     rows.labels.size > 1 && options.series === undefined
-      ? `if the file has several series (${listed([...rows.labels].map(quoted))}), choose one with --series; otherwise ${general}`
+      ? `if the file has several series (${listed([...rows.labels].map(excerpt))}), choose one with --series; otherwise ${general}`
       : mayBeClockChange
         ? `if daylight saving time ended then, add --time-zone, such as Europe/Berlin; otherwise ${general}`
         : general;

@@ -1,6 +1,6 @@
 /** Reads a demand trace. The whole file is checked before the first sample is simulated. */
 import { setImmediate } from "node:timers/promises";
-import { isConcurrent, listed, MAX_SPAN_YEARS, quoted, TraceError, type TraceOptions, type Unit } from "./options.ts";
+import { excerpt, isConcurrent, listed, MAX_SPAN_YEARS, TraceError, type TraceOptions, type Unit } from "./options.ts";
 import { type Rows, readRows } from "./rows.ts";
 import { type Dropped, type Interval, intervals, isNewestFirst, orderedSamples } from "./timeline.ts";
 import { DAY_MS, formatSeconds, formatTime } from "./times.ts";
@@ -97,7 +97,7 @@ async function traceOf(file: string, rows: Rows, options: TraceOptions, signal: 
   const column = names[valueColumn]!;
   if (survey.samples < 2) {
     const range = options.from || options.to ? " between --from and --to" : "";
-    throw new TraceError(`a trace needs at least 2 samples, but ${quoted(column)} has ${survey.samples}${range}`);
+    throw new TraceError(`a trace needs at least 2 samples, but ${excerpt(column)} has ${survey.samples}${range}`);
   }
   if (survey.coveredMs === 0) throw new TraceError("every interval between samples is a gap: raise --max-gap");
   if (survey.coveredMs < 1000) throw new TraceError("the samples cover less than a second");
@@ -115,11 +115,11 @@ async function traceOf(file: string, rows: Rows, options: TraceOptions, signal: 
       ...(count > 0 ? [`rows without a time were skipped: ${count}, the first in line ${firstLine}`] : []),
       ...(rows.seemsInterleaved
         ? [
-            `all rows were read as one series. If ${listed([...rows.labels].map(quoted))} are separate, choose one with --series`,
+            `all rows were read as one series. If ${listed([...rows.labels].map(excerpt))} are separate, choose one with --series`,
           ]
         : []),
       ...(SCALED_NAME.test(column)
-        ? [`${quoted(column)} was read as written: if it is scaled, export full counts`]
+        ? [`${excerpt(column)} was read as written: if it is scaled, export full counts`]
         : []),
       ...survey.warnings(),
     ],

@@ -140,13 +140,13 @@ function resourceErrors(container: JsonObject, path: string): FieldError[] {
       const amount = quantityOf(value);
       if (amount && compareQuantities(amount, ZERO) < 0)
         errors.push(invalid(at, quantityToString(amount), "must be greater than or equal to 0"));
-      const most = member === "requests" ? quantityOf(limits[name]) : undefined;
-      if (amount && most && compareQuantities(amount, most) > 0)
+      const max = member === "requests" ? quantityOf(limits[name]) : undefined;
+      if (amount && max && compareQuantities(amount, max) > 0)
         errors.push(
           invalid(
             child(path, "requests"),
             quantityToString(amount),
-            `must be less than or equal to ${name} limit of ${quantityToString(most)}`,
+            `must be less than or equal to ${name} limit of ${quantityToString(max)}`,
           ),
         );
     }

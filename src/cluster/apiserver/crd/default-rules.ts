@@ -2,7 +2,7 @@
 import { child, type FieldError, invalid, key } from "#api/meta/field.ts";
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
 import { objectAt } from "../resources/object-fields.ts";
-import { unknownMembers, validateValue } from "../schema/compile.ts";
+import { prunedMembers, validateValue } from "../schema/compile.ts";
 
 /** Violations of all defaults of a structural schema. */
 export function defaultErrors(schema: JsonObject, path: string, plain: ReadonlySet<JsonObject>): readonly FieldError[] {
@@ -22,7 +22,7 @@ export function defaultErrors(schema: JsonObject, path: string, plain: ReadonlyS
 function ownErrors(schema: JsonObject, field: string): readonly FieldError[] {
   const value = schema.default;
   if (value === undefined || value === null) return [];
-  const unpruned = unknownMembers(schema, value).length > 0;
+  const unpruned = prunedMembers(schema, value).length > 0;
   return [
     ...(unpruned ? [invalid(field, value, "must not have unknown fields")] : []),
     ...validateValue(schema, value, field),

@@ -1,5 +1,6 @@
 /** Serves each CustomResourceDefinition's resources from its commit until its removal. */
 import type { JsonObject } from "#api/meta/json.ts";
+import { apiVersionOf } from "#api/meta/object.ts";
 import { isNotFound, statusError } from "#api/meta/status.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { type Objects, RevisionExpired, type StoredObject } from "../../store/objects.ts";
@@ -9,7 +10,7 @@ import { isEstablished } from "../crd/crd-strategy.ts";
 import { customResource } from "../crd/custom-resources.ts";
 import { metaOf, objectAt, objectsAt, withMeta } from "../resources/object-fields.ts";
 import type { ResourceRegistry } from "../resources/registry.ts";
-import { apiVersionOf, collectionOf, keyOf, type ServedResource } from "../resources/served-resource.ts";
+import { collectionOf, keyOf, type ServedResource } from "../resources/served-resource.ts";
 import type { Writing } from "../write/context.ts";
 import { deleteInstances } from "./delete-instances.ts";
 

@@ -1,10 +1,10 @@
 /** Checks that a request body matches its URL. */
 import { invalid } from "#api/meta/field.ts";
 import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
+import { apiVersionOf } from "#api/meta/object.ts";
 import { badRequest, invalidObject } from "#api/meta/status.ts";
 import type { ResourceDefinition } from "../resource-definition.ts";
 import { asText, withMember } from "../resources/object-fields.ts";
-import { apiVersionOf } from "../resources/served-resource.ts";
 import { shapedMetadata } from "./shape.ts";
 
 type Described = Pick<ResourceDefinition, "group" | "version" | "kind" | "namespaced"> & { readonly custom?: boolean };

@@ -2,10 +2,11 @@
 import type { JsonResponse } from "#api/meta/exchange.ts";
 import { type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import type { WatchEvent } from "#api/meta/object.ts";
+import { apiVersionOf } from "#api/meta/object.ts";
 import type { StoredObject } from "../../store/objects.ts";
 import type { Representation } from "../request/accept.ts";
 import { objectAt } from "../resources/object-fields.ts";
-import { apiVersionOf, type ServedResource, shown } from "../resources/served-resource.ts";
+import { type ServedResource, shown } from "../resources/served-resource.ts";
 import { type IncludeObject, renderTable } from "../table/table.ts";
 import type { ListedPage } from "./list.ts";
 import type { EventForm } from "./watch.ts";

@@ -68,9 +68,5 @@ export const collectionOf = (group: string, plural: string): string => `${group}
 /** The key of an object in its collection. */
 export const keyOf = (namespace: string | undefined, name: string): string => `${namespace ?? ""}/${name}`;
 
-export function apiVersionOf({ group, version }: { readonly group: string; readonly version: string }): string {
-  return group ? `${group}/${version}` : version;
-}
-
 export const shown = (resource: ServedResource, stored: JsonObject): JsonObject =>
   resource.view ? resource.view.read(stored) : stored;

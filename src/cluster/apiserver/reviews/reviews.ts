@@ -1,10 +1,14 @@
 /** Create-only review kinds. They report a single administrator with full access. */
-import type { UserInfo } from "#api/meta/exchange.ts";
+import type { ApiRequest, ApiResponse, UserInfo } from "#api/meta/exchange.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { apiVersionOf } from "#api/meta/object.ts";
+import { identified } from "../metadata/identity.ts";
+import { decodeBody, objectBody } from "../request/body.ts";
+import type { ResourcePath } from "../request/path.ts";
 import type { ResourceDefinition } from "../resource-definition.ts";
 import { objectAt } from "../resources/object-fields.ts";
-import { apiVersionOf } from "../resources/served-resource.ts";
 import { builtinSchema } from "../schema/builtin.ts";
+import { methodNotAllowed, pathNotFound } from "../serve/server-context.ts";
 
 export interface Review {
   readonly group: string;
@@ -90,4 +94,18 @@ export function completeReview(review: Review, body: JsonObject, user: UserInfo)
     ...(body.spec !== undefined && { spec: body.spec }),
     status: review.evaluate(objectAt(body, "spec"), user),
   };
+}
+
+/** Requests for create-only review kinds. */
+export function reviewAt({ group, version, resource }: ResourcePath): Review | undefined {
+  return reviews.find((each) => each.group === group && each.version === version && each.plural === resource);
+}
+
+export function serveReview(request: ApiRequest, path: ResourcePath, review: Review): ApiResponse {
+  if (path.name !== undefined || review.namespaced !== (path.namespace !== undefined)) throw pathNotFound();
+  if (request.method !== "POST") throw methodNotAllowed();
+  const body = identified(review, objectBody(decodeBody(request, { findDuplicates: false })), {
+    namespace: path.namespace,
+  });
+  return { type: "json", status: 201, value: completeReview(review, body, request.user) };
 }

@@ -53,19 +53,19 @@ function itemsCheck(node: SchemaNode): readonly Validate[] {
 }
 
 function countChecks(schema: JsonObject): readonly Validate[] {
-  const { minItems: least, maxItems: most } = schema;
+  const { minItems: min, maxItems: max } = schema;
   const checks: Validate[] = [];
-  if (typeof least === "number") {
+  if (typeof min === "number") {
     checks.push((value, violations) => {
       const count = (value as JsonArray).length;
-      if (count >= least) return;
-      violations.add((path) => invalid(path, count, `${path} in body should have at least ${least} items`));
+      if (count >= min) return;
+      violations.add((path) => invalid(path, count, `${path} in body should have at least ${min} items`));
     });
   }
-  if (typeof most === "number") {
+  if (typeof max === "number") {
     checks.push((value, violations) => {
       const count = (value as JsonArray).length;
-      if (count > most) violations.add((path) => tooMany(path, count, most));
+      if (count > max) violations.add((path) => tooMany(path, count, max));
     });
   }
   return checks;

@@ -52,7 +52,7 @@ function errorsInside(
 }
 
 /** Paths inside a value, each with a leading dot or bracket, of members that pruning would drop. */
-export function unknownMembers(schema: JsonObject, value: JsonValue): readonly string[] {
+export function prunedMembers(schema: JsonObject, value: JsonValue): readonly string[] {
   const dropped: string[] = [];
   pruneValue(value, nodeOf(schema, structuralContext()), dropped);
   return reportable(dropped, (path) => path.length);

@@ -10,19 +10,19 @@ export function objectChecks(node: SchemaNode): readonly Validate[] {
 }
 
 function countChecks(schema: JsonObject): readonly Validate[] {
-  const { minProperties: least, maxProperties: most } = schema;
+  const { minProperties: min, maxProperties: max } = schema;
   const checks: Validate[] = [];
-  if (typeof least === "number") {
+  if (typeof min === "number") {
     checks.push((value, violations) => {
       const count = countMembers(value as JsonObject);
-      if (count >= least) return;
-      violations.add((path) => invalid(path, count, `${path} in body should have at least ${least} properties`));
+      if (count >= min) return;
+      violations.add((path) => invalid(path, count, `${path} in body should have at least ${min} properties`));
     });
   }
-  if (typeof most === "number") {
+  if (typeof max === "number") {
     checks.push((value, violations) => {
       const count = countMembers(value as JsonObject);
-      if (count > most) violations.add((path) => tooMany(path, count, most));
+      if (count > max) violations.add((path) => tooMany(path, count, max));
     });
   }
   return checks;

@@ -1,6 +1,6 @@
 import type { ApiRequest, ApiResponse, JsonResponse } from "#api/meta/exchange.ts";
 import { badRequest, type Status, type StatusError, statusError } from "#api/meta/status.ts";
-import { statusResponse as responseOf } from "#net/http/api-listener.ts";
+import { statusResponse } from "#net/http/api-listener.ts";
 import { warningHeaders } from "#net/http/warning-headers.ts";
 import type { Listing } from "../read/list.ts";
 import { type Rendering, renderObject } from "../read/render.ts";
@@ -73,5 +73,5 @@ export function writeResponse(
 }
 
 /** A Status response with its warnings. */
-export const statusResponse = (status: Status, warnings?: ReadonlySet<string>): JsonResponse =>
-  responseOf(status, warnings && warningHeaders(warnings));
+export const statusWithWarnings = (status: Status, warnings?: ReadonlySet<string>): JsonResponse =>
+  statusResponse(status, warnings && warningHeaders(warnings));

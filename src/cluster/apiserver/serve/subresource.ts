@@ -25,7 +25,7 @@ import {
   type ResourceRequest,
   requesterOf,
   type ServerContext,
-  statusResponse,
+  statusWithWarnings,
 } from "./server-context.ts";
 
 export function serveSubresource(context: ServerContext, target: ResourceRequest): MaybePromise<ApiResponse> {
@@ -110,7 +110,7 @@ async function bind(context: ServerContext, { request, path, resource }: Resourc
   const { dryRun } = writeOptions(request.query, "CreateOptions");
   const body = objectBody(decodeBody(request, { findDuplicates: false }));
   const address = { namespace: path.namespace ?? "", name: path.name ?? "", dryRun };
-  return statusResponse(await bindPod(context, resource, address, body));
+  return statusWithWarnings(await bindPod(context, resource, address, body));
 }
 
 async function evict(context: ServerContext, target: ResourceRequest): Promise<ApiResponse> {
@@ -133,7 +133,7 @@ async function evict(context: ServerContext, target: ResourceRequest): Promise<A
     request: wanted,
     dryRun: dryRun || dry,
   });
-  return statusResponse({ kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", code: 201 });
+  return statusWithWarnings({ kind: "Status", apiVersion: "v1", metadata: {}, status: "Success", code: 201 });
 }
 
 async function log(context: ServerContext, { request, path, resource }: ResourceRequest): Promise<ApiResponse> {

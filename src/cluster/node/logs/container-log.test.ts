@@ -13,7 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { failureLine } from "#api/core/failure-line.ts";
+import { failureLine } from "#api/core/pod-failure.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { NODE_FAILURES } from "../testing/node-failures.ts";
 import { logTail, rotateLog } from "./container-log.ts";

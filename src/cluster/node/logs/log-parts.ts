@@ -56,8 +56,8 @@ export class LogParts implements AsyncDisposable {
   async read(offset: number, length: number): Promise<Buffer> {
     const [handle, position] =
       offset < 0 && this.#older ? [this.#older.handle, offset - this.start] : [this.#present, offset];
-    const most = offset < 0 ? Math.min(length, -offset) : length;
-    const { bytesRead, buffer } = await handle.read(Buffer.alloc(most), { position });
+    const max = offset < 0 ? Math.min(length, -offset) : length;
+    const { bytesRead, buffer } = await handle.read(Buffer.alloc(max), { position });
     return buffer.subarray(0, bytesRead);
   }
 

@@ -53,7 +53,7 @@ export interface ContainerView {
 }
 
 const FIRST_BACKOFF_MS = 10_000;
-const LONGEST_BACKOFF_MS = 300_000;
+const MAX_BACKOFF_MS = 300_000;
 const BACKOFF_RESET_MS = 600_000;
 
 /** True for a native sidecar: an init container that keeps running. */
@@ -91,9 +91,9 @@ export function restartAt({ state, backoffMs = 0 }: ContainerView): number {
 export function nextBackoff({ state, backoffMs }: ContainerView): number {
   const { finishedAt, startedAt } = state.kind === "ended" ? state.end : { finishedAt: 0, startedAt: undefined };
   const lasted = startedAt !== undefined && finishedAt - startedAt > BACKOFF_RESET_MS;
-  return backoffMs === undefined || lasted ? FIRST_BACKOFF_MS : Math.min(2 * backoffMs, LONGEST_BACKOFF_MS);
+  return backoffMs === undefined || lasted ? FIRST_BACKOFF_MS : Math.min(2 * backoffMs, MAX_BACKOFF_MS);
 }
 
 /** The retry delay after the nth failure to create a container, counting from 1. */
 export const createBackoff = (attempts: number): number =>
-  Math.min(FIRST_BACKOFF_MS * 2 ** (attempts - 1), LONGEST_BACKOFF_MS);
+  Math.min(FIRST_BACKOFF_MS * 2 ** (attempts - 1), MAX_BACKOFF_MS);

@@ -24,7 +24,7 @@ export interface PodPublisherOptions {
 /** A start takes milliseconds, so waiting for it saves a ContainerCreating status update. */
 const HOLD_MS = 1_000;
 const FIRST_RETRY_MS = 500;
-const LONGEST_RETRY_MS = 10_000;
+const MAX_RETRY_MS = 10_000;
 
 export class PodPublisher {
   readonly #options: PodPublisherOptions;
@@ -122,7 +122,7 @@ export class PodPublisher {
       this.#busy = false;
       if (!this.#closed) this.#options.changed();
     };
-    this.#options.turns.pass(write).then(
+    this.#options.turns.run(write).then(
       () => {
         this.#failures = 0;
         done();
@@ -154,7 +154,7 @@ export class PodPublisher {
     } else if (this.#failures === 0) {
       this.#options.log.warn({ pod: `${namespace}/${name}`, error }, "Failed to update pod status; retrying");
     }
-    const waitMs = Math.min(FIRST_RETRY_MS * 2 ** this.#failures, LONGEST_RETRY_MS);
+    const waitMs = Math.min(FIRST_RETRY_MS * 2 ** this.#failures, MAX_RETRY_MS);
     this.#failures++;
     return conflict && this.#failures === 1 ? 0 : waitMs;
   }

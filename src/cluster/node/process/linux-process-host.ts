@@ -11,7 +11,7 @@ import { basename, dirname, join } from "node:path";
 import type { Clock } from "#runtime/clock.ts";
 import { sendSignal } from "#runtime/processes.ts";
 import { Rounds } from "../rounds.ts";
-import { commandLineOf, firstChild, isAlive, outputOf, processesWith, readStat } from "./proc-files.ts";
+import { commandLineOf, firstChild, isAlive, processesWith, readStat, stdoutPathOf } from "./proc-files.ts";
 import {
   type ExecRequest,
   type ExecResult,
@@ -125,7 +125,7 @@ class LinuxProcessHost implements ProcessHost {
     for (const { pid, value } of all) {
       if (value.startsWith(below)) continue;
       // An open log follows a moved folder but not a copy, whose agent must not adopt these processes.
-      const log = outputOf(pid);
+      const log = stdoutPathOf(pid);
       if (!log?.startsWith(below)) continue;
       const runFile = join(dirname(log), basename(value));
       if (logFileOf(runFile) === log) this.#moved.set(value, runFile);

@@ -65,7 +65,7 @@ export function commandLineOf(pid: number): readonly string[] {
 }
 
 /** The current path of a process's standard output, even if the file was moved. */
-export function outputOf(pid: number): string | undefined {
+export function stdoutPathOf(pid: number): string | undefined {
   try {
     return readlinkSync(`/proc/${pid}/fd/1`);
   } catch (error) {

@@ -2,12 +2,18 @@
 
 import { type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import type { ResourceType } from "#api/meta/object.ts";
-import { type KubeList, type KubeObject, objectKey, type WatchEvent, type WatchEventType } from "#api/meta/object.ts";
+import {
+  apiVersionOf,
+  type KubeList,
+  type KubeObject,
+  objectKey,
+  type WatchEvent,
+  type WatchEventType,
+} from "#api/meta/object.ts";
 import { applyMergePatch } from "#api/meta/patch/merge-patch.ts";
 import { alreadyExists, conflict, notFound, staleVersion } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import type { Client, DeleteOptions } from "#kube/client.ts";
-import { apiVersionOf } from "#kube/resource.ts";
 
 type Type = ResourceType<KubeObject>;
 type Watcher = (event: WatchEvent<KubeObject>) => void;

@@ -3,8 +3,8 @@ import { encodeFeatureGates, featureGates } from "#api/agones/feature-gates.ts";
 import { readConfig } from "#runtime/config.ts";
 import { createLogger } from "#runtime/logger.ts";
 import packageJson from "../../../package.json" with { type: "json" };
-import { logStartup } from "./first-lines.ts";
 import { CONTROLLER } from "./settings-kubernetes.ts";
+import { logStartup } from "./startup-log.ts";
 
 test("a program first logs its log level, version, feature gates and each setting by flag name", () => {
   const lines: string[] = [];

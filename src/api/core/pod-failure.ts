@@ -1,5 +1,8 @@
+/** Explains why a Pod or a container failed, in one line. */
+import type { ContainerStatus, Pod } from "./pod.ts";
+
 /** Longer lines are truncated, to keep conditions and events readable. */
-const LONGEST = 200;
+const MAX_LENGTH = 200;
 
 /** The prefixes with which language runtimes report a fatal error. */
 const CAUSE = /^\s*(?:Unhandled exception|panic|fatal|thread '.*' panicked|(?:[\w.]*\.)?\w*(?:Error|Exception))\b/i;
@@ -23,5 +26,24 @@ export function failureLine(text: string): string {
     .map((line) => withoutControls(line).trim())
     .filter((line) => line !== "" && !WRAPPER_PROGRESS.test(line));
   const line = lines.findLast((each) => CAUSE.test(each)) ?? lines.at(-1) ?? "";
-  return line.length > LONGEST ? `${line.slice(0, LONGEST)}…` : line;
+  return line.length > MAX_LENGTH ? `${line.slice(0, MAX_LENGTH)}…` : line;
+}
+
+/** Describes a failed container's exit, with the most relevant line of its output. */
+export function containerFailure({ name, state }: ContainerStatus): string | undefined {
+  const { exitCode = 0, message = "" } = state?.terminated ?? {};
+  if (exitCode === 0) return undefined;
+  const why = failureLine(message);
+  return `container ${name} exited with code ${exitCode}${why && `: ${why}`}`;
+}
+
+/**
+ * Describes why a Pod failed: its status message or reason, or else the exit of its first failed container with the most relevant
+ * line of output. Returns `undefined` if the Pod has not failed.
+ */
+export function whyFailed({ status }: Pod): string | undefined {
+  if (status?.phase !== "Failed") return undefined;
+  if (status.message || status.reason) return status.message || status.reason;
+  const all = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])];
+  return all.map(containerFailure).find((failure) => failure !== undefined);
 }

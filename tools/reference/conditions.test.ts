@@ -1,9 +1,13 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { type ConditionReasons, FLEET_CONDITIONS, GAMESERVERSET_CONDITIONS } from "../agones/fleet/condition-types.ts";
-import { FLEETAUTOSCALER_CONDITIONS } from "./fleetautoscaler.ts";
+import {
+  type ConditionReasons,
+  FLEET_CONDITIONS,
+  GAMESERVERSET_CONDITIONS,
+} from "../../src/api/agones/fleet/condition-types.ts";
+import { FLEETAUTOSCALER_CONDITIONS } from "../../src/api/autoscaling/fleetautoscaler.ts";
 
-const page = readFileSync(new URL("../../../docs/reference/conditions.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../docs/reference/conditions.md", import.meta.url), "utf8");
 const sections = new Map(
   page
     .split(/^## /m)

@@ -3,7 +3,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { timeText } from "#api/meta/time.ts";
 
 /** The GameServer that local mode serves without `--file`. `now` is in milliseconds since the epoch. */
-export function defaultGameServer({ uid = "1234", now, gates }: { uid?: string; now: number; gates: FeatureGates }) {
+export function exampleGameServer({ uid = "1234", now, gates }: { uid?: string; now: number; gates: FeatureGates }) {
   return {
     apiVersion: "agones.dev/v1",
     kind: "GameServer",
