@@ -109,6 +109,20 @@ test("a refused request counts toward demandPerMinute", async () => {
   expect((await demandAfter(6)) / (await demandAfter(2))).toBeCloseTo(3, 1);
 });
 
+test("refusals still count after allocations have overwritten the fleet label of the Ready servers", async () => {
+  const { world, traffic } = await autoscaled(2, { startMs: 60_000 });
+  await change(world, ADAPTIVE);
+  await traffic.idle(500);
+  for (let each = 0; each < 2; each++)
+    await world.allocate("arena", { metadata: { labels: { "agones.dev/fleet": "lobby" } } });
+  await traffic.idle(5000);
+  const before = (await adaptiveStatus(world))?.demandPerMinute ?? 0;
+  await Promise.all(Array.from({ length: 4 }, () => traffic.request()));
+  await traffic.idle(1500);
+  expect(traffic.refused).toBe(4);
+  expect((await adaptiveStatus(world))?.demandPerMinute).toBeGreaterThan(before);
+});
+
 test("requests that match no Ready server do not count as demand", async () => {
   const { world, traffic } = await autoscaled(5);
   await change(world, { ...ADAPTIVE, sync: { fixedInterval: { seconds: 1 } } });

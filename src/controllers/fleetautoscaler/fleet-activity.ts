@@ -1,5 +1,5 @@
 /** Feeds each adaptive buffer with what its fleet's servers do. Fleets without one cost a map lookup for each event. */
-import { FLEET_LABEL } from "#api/agones/constants.ts";
+import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { isRetired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -9,13 +9,12 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { ControllerInformers } from "../informers.ts";
-import { serversOfFleet } from "../informers.ts";
 import { AdaptiveBuffer, type AdaptiveDecision, type Supply, slackOf } from "./adaptive-buffer.ts";
 import { entryOf, fillOf } from "./decide-capacity.ts";
 import { amountOf, type FleetDemand } from "./decide-demand.ts";
 
 export interface FleetActivityOptions {
-  readonly informers: Pick<ControllerInformers, "fleets" | "gameServerSets" | "gameServers">;
+  readonly informers: Pick<ControllerInformers, "fleets" | "gameServers">;
   readonly clock: Clock;
 }
 
@@ -102,31 +101,40 @@ export class FleetActivity {
   #follow(autoscaler: FleetAutoscaler, fleet: Fleet, unit: BufferUnit): Followed {
     const { informers, clock } = this.#options;
     const identity = `${autoscaler.metadata.uid} ${fleet.metadata.uid} ${describeUnit(unit)}`;
-    const known = this.#followed.get(objectKey(fleet));
+    const key = objectKey(fleet);
+    const known = this.#followed.get(key);
     if (known?.identity === identity) return known;
-    const servers = serversOfFleet(informers, fleet);
+    const servers = informers.gameServers.lister.list().filter((server) => fleetKeyOf(server) === key);
+    const running = servers.flatMap((server) => capacityOf(server, unit) ?? []);
     const followed: Followed = {
       owner: objectKey(autoscaler),
       identity,
       unit,
       buffer: new AdaptiveBuffer(clock.monotonic(), known ? undefined : autoscaler.status?.adaptiveBuffer),
       starting: new Map(servers.filter(isStarting).map(({ metadata }) => [metadata.uid, undefined])),
-      free: servers.reduce((sum, server) => sum + (capacityOf(server, unit)?.free ?? 0), 0),
-      ready: servers.filter((server) => capacityOf(server, unit)?.isReady).length,
+      free: running.reduce((sum, { free }) => sum + free, 0),
+      ready: running.filter(({ isReady }) => isReady).length,
       lackedReadyAt: Number.NEGATIVE_INFINITY,
       refusing: false,
       drainedAt: Number.POSITIVE_INFINITY,
     };
-    this.#followed.set(objectKey(fleet), followed);
+    this.#followed.set(key, followed);
     return followed;
   }
 
   #changed(server: GameServer | undefined, old: GameServer | undefined): void {
-    const metadata = (server ?? old)?.metadata;
-    if (this.#followed.size === 0 || !metadata?.ownerReferences?.length) return;
-    const key = `${metadata.namespace}/${metadata.labels?.[FLEET_LABEL]}`;
+    if (this.#followed.size === 0) return;
+    const [from, to] = [old && fleetKeyOf(old), server && fleetKeyOf(server)];
+    if (from !== undefined) this.#record(from, server, old);
+    if (from === to || !server) return;
+    if (from !== undefined) this.#record(from, undefined, server);
+    if (to !== undefined) this.#record(to, server, undefined);
+  }
+
+  #record(key: string, server: GameServer | undefined, old: GameServer | undefined): void {
     const followed = this.#followed.get(key);
-    if (!followed) return;
+    const metadata = (server ?? old)?.metadata;
+    if (!followed || !metadata) return;
     const { buffer, starting, unit } = followed;
     const now = this.#options.clock.monotonic();
     const [before, after] = [old && capacityOf(old, unit), server && capacityOf(server, unit)];
@@ -155,6 +163,10 @@ export class FleetActivity {
     if (fleet) buffer.setSupply(now, supplyOf(followed, fleet));
   }
 }
+
+/** By label, as allocation selectors see it. A server that is relabelled or orphaned leaves its fleet's counts. */
+const fleetKeyOf = (server: GameServer): string | undefined =>
+  server.metadata.ownerReferences?.length ? fleetKey(server) : undefined;
 
 function supplyOf({ free, refusing }: Followed, { spec, status }: Fleet): Supply {
   if (free > 0 && !refusing) return "available";
