@@ -46,10 +46,15 @@ export const benchmark: Benchmark = async (report) => {
     });
     const figures = Object.entries(AUTOSCALERS).map(async ([name, autoscaler]): Promise<Figure[]> => {
       const real = await playOnCluster(cluster, name, autoscaler);
-      const simulated = play(autoscaler, {
-        ...TRACE,
-        scenario: { ...TRACE.scenario, serverStartSeconds: real.startSeconds },
-      });
+      const simulate = (serverStartSeconds: number) =>
+        play(autoscaler, { ...TRACE, scenario: { ...TRACE.scenario, serverStartSeconds } });
+      const simulated = simulate(real.startSeconds);
+      const nearby = Array.from(
+        { length: 21 },
+        (_, step) => simulate(real.startSeconds * (0.9 + step / 100)).idleServerHours,
+      );
+      const range = [Math.min(...nearby), Math.max(...nearby)].map((hours) => hours.toFixed(2)).join(" to ");
+      report(`${name}: start times within 10% give ${range} simulated idle hours`);
       report(`${name}: ${simulated.requests} requests, and servers started in ${real.startSeconds.toFixed(1)} s`);
       return [
         {

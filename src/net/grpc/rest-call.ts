@@ -69,7 +69,7 @@ export class CallScope implements CallContext {
 }
 
 /** Reads the body as text. Throws `ResourceExhausted` above `limit` bytes or if the buffer budget is exhausted. */
-export async function readText(request: IncomingMessage, limit: number, memory: MessageMemory): Promise<string> {
+export async function readBodyText(request: IncomingMessage, limit: number, memory: MessageMemory): Promise<string> {
   const body = new PartialMessage(memory);
   try {
     for await (const chunk of request as AsyncIterable<Buffer>) {

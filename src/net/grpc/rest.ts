@@ -14,7 +14,7 @@ import { jsonObjects } from "./json-sequence.ts";
 import { type Endpoint, type Listener, type ListenerOptions, OpenSockets, openServer } from "./listener.ts";
 import { messageFromJson, messageToJson, parseRequestJson } from "./message-json.ts";
 import { MessageMemory } from "./partial-message.ts";
-import { CallScope, readText } from "./rest-call.ts";
+import { CallScope, readBodyText } from "./rest-call.ts";
 import { requestMessage } from "./rest-request.ts";
 import { HTTP_STATUS, RPC_CODES, RpcError, toRpcError } from "./rpc-error.ts";
 import { acceptWebSocket, wantsWebSocket } from "./web-socket.ts";
@@ -157,7 +157,7 @@ async function answer(
     const pings = messagesOf(method, request, scope.memory);
     return send(response, method, await scope.bounded(bound.call(pings, scope)));
   }
-  const body = await readText(request, MESSAGE_LIMIT, scope.memory);
+  const body = await readBodyText(request, MESSAGE_LIMIT, scope.memory);
   const message = requestMessage(route, { variables, query, body });
   if (bound.kind === "unary") return send(response, method, await scope.bounded(bound.call(message, scope)));
   await stream(bound, method, message, response, scope);
