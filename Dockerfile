@@ -5,6 +5,7 @@ ARG NODE_IMAGE=docker.io/library/node:26.10.0-slim
 FROM --platform=$BUILDPLATFORM ${NODE_IMAGE} AS build
 WORKDIR /src
 COPY package.json package-lock.json ./
+COPY tools/node/package.json tools/node/
 RUN npm ci --ignore-scripts
 COPY . .
 RUN node tools/build.ts && node -p "tls.rootCertificates.join('\n')" > ca-certificates.crt

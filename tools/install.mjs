@@ -40,8 +40,8 @@ export function isInstalled() {
   const noted = `${root}node_modules/.package-lock.json`;
   if (!existsSync(noted) || !(hasNode() || isNewEnough())) return false;
   const { packages: installed } = JSON.parse(readFileSync(noted, "utf8"));
-  return Object.entries(packages).every(([path, { version, integrity, optional, devOptional }]) => {
-    if (path === "") return true;
+  return Object.entries(packages).every(([path, { version, integrity, optional, devOptional, link }]) => {
+    if (link || !path.startsWith("node_modules/")) return true;
     const found = installed[path];
     if (found === undefined) return optional === true || devOptional === true;
     return found.version === version && found.integrity === integrity && existsSync(`${root}${path}/package.json`);
@@ -51,7 +51,7 @@ export function isInstalled() {
 /** Installs into a temporary folder and then swaps it in, so that a running cluster keeps its Node.js and packages meanwhile. */
 async function replacePackages() {
   const { spawn } = await import("node:child_process");
-  const { copyFileSync, mkdtempSync, renameSync, rmSync } = await import("node:fs");
+  const { cpSync, mkdtempSync, renameSync, rmSync } = await import("node:fs");
   const beside = mkdtempSync(`${root}.install-`);
   // Overwrites npm's spinner.
   const clear = process.stderr.isTTY ? "\r\x1b[K" : "";
@@ -60,8 +60,8 @@ async function replacePackages() {
     console.error(clear + why);
     process.exit(code);
   };
-  for (const file of ["package.json", "package-lock.json", ".npmrc"])
-    if (existsSync(root + file)) copyFileSync(root + file, `${beside}/${file}`);
+  for (const file of ["package.json", "package-lock.json", ".npmrc", "tools/node/package.json"])
+    if (existsSync(root + file)) cpSync(root + file, `${beside}/${file}`, { dereference: true });
   const args = [
     "ci",
     "--no-audit",
@@ -70,6 +70,7 @@ async function replacePackages() {
     "--include=dev",
     "--ignore-scripts",
     "--no-global",
+    "--no-install-links",
     "--no-dry-run",
   ];
   // Use npm's own Node.js, since the one in `node_modules` is being replaced.

@@ -1,7 +1,7 @@
 /** npm's `prepare` step: builds the package for `npm pack` and for installs from git. Plain JavaScript, since it runs on Node.js 20. */
-import { existsSync, mkdirSync, realpathSync, unlinkSync } from "node:fs";
-import { join } from "node:path";
-import { needPinnedNode } from "../src/runtime/pinned-node.mjs";
+import { copyFileSync, existsSync, linkSync, mkdirSync, realpathSync, rmSync, unlinkSync } from "node:fs";
+import { basename, join } from "node:path";
+import { findInstalledNode, NODE_FOLDER, needPinnedNode } from "../src/runtime/pinned-node.mjs";
 import { isBundled, root } from "./bundled.mjs";
 import { install } from "./install.mjs";
 
@@ -10,7 +10,25 @@ if (process.env.npm_command === "exec" && isBundled()) process.exit(0);
 await install();
 await needPinnedNode();
 await import("./build.ts");
+packNode();
 removeLinkToTemporaryClone();
+
+/** The package holds the binary as a plain file. As a dependency, it would be linked as `node` in the scripts of users' projects. */
+function packNode() {
+  rmSync(join(root, "build/node"), { recursive: true, force: true });
+  const node = findInstalledNode();
+  if (node === undefined) return;
+  const folder = join(root, "build/node", NODE_FOLDER);
+  mkdirSync(folder, { recursive: true });
+  // Some platforms' packages have no license file.
+  for (const file of [node, join(node, "../../LICENSE")].filter(existsSync)) {
+    try {
+      linkSync(file, join(folder, basename(file)));
+    } catch {
+      copyFileSync(file, join(folder, basename(file)));
+    }
+  }
+}
 
 /**
  * For `npm install --global GIT_URL`, npm prepares a temporary clone with a nested install that inherits `--global`. That replaces the

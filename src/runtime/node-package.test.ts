@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -24,6 +24,7 @@ async function setUp() {
     const versions = { [NODE_VERSION]: { ...manifest, dist: { tarball: `${registry}archive.tgz`, integrity } } };
     if (url === "/archive.tgz") response.end(archive);
     else if (url === "/node-test") response.end(JSON.stringify({ name: manifest.name, versions }));
+    else if (url === "/node-stalled") server.emit("stalled", response);
     else response.writeHead(404).end("{}");
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -38,7 +39,7 @@ async function setUp() {
     server.close();
     rmSync(folder, { recursive: true });
   });
-  return { nodePackage: { name: manifest.name, integrity }, destination: join(folder, "cache", NODE_FILE) };
+  return { server, nodePackage: { name: manifest.name, integrity }, destination: join(folder, "cache", NODE_FILE) };
 }
 
 test("concurrent downloads both succeed, and leave only the binary", async () => {
@@ -57,9 +58,38 @@ test.each([
   expect(readdirSync(dirname(destination))).toEqual([]);
 });
 
+test("an aborted download stops npm and leaves nothing behind", async () => {
+  const { server, nodePackage, destination } = await setUp();
+  const abort = new AbortController();
+  const failed = expect(
+    downloadNode({ ...nodePackage, name: "node-stalled" }, destination, abort.signal),
+  ).rejects.toThrow("npm");
+  const [response] = await once(server, "stalled");
+  abort.abort();
+  await Promise.all([failed, once(response, "close")]);
+  expect(readdirSync(dirname(destination))).toEqual([]);
+});
+
+test("removes the folders of old downloads, and keeps those that may be running", async () => {
+  const { nodePackage, destination } = await setUp();
+  for (const name of [".download-old", ".download-new"]) mkdirSync(join(destination, "..", name), { recursive: true });
+  utimesSync(join(destination, "../.download-old"), 0, 0);
+  await downloadNode(nodePackage, destination);
+  expect(readdirSync(dirname(destination)).sort()).toEqual([".download-new", NODE_FILE]);
+});
+
+test("names the fix if the cache cannot be created, or npm is missing", async () => {
+  const { nodePackage, destination } = await setUp();
+  await expect(downloadNode(nodePackage, join(destination, "../../archive.tgz/node"))).rejects.toThrow(
+    "XDG_CACHE_HOME",
+  );
+  vi.stubEnv("PATH", dirname(destination));
+  await expect(downloadNode(nodePackage, destination)).rejects.toThrow("npm is not on the PATH");
+});
+
 test("downloads the same packages that a clone installs", () => {
   const { packages } = JSON.parse(readFileSync(new URL("../../package-lock.json", import.meta.url), "utf8"));
-  const locked = packages[""].bundleDependencies.map((name: string) => {
+  const locked = Object.keys(packages["tools/node"].optionalDependencies).map((name) => {
     const { os, cpu, version, integrity } = packages[`node_modules/${name}`];
     expect(version).toBe(NODE_VERSION);
     return [`${os}-${cpu}`, { name, integrity }];

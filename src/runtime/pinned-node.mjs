@@ -8,6 +8,9 @@ import { join, resolve } from "node:path";
 import { downloadNode, NODE_FILE, NODE_PACKAGES, NODE_VERSION } from "./node-package.mjs";
 
 const PLATFORM = `${process.platform}-${process.arch}`;
+/** The folder of this platform's binary, in the package and in the user's cache. */
+export const NODE_FOLDER = `node-${NODE_VERSION}-${PLATFORM}`;
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 const TOO_OLD = `Stadion needs Node.js 26.4 or later, and this is ${process.version} on ${PLATFORM}`;
 
 /** @param {string} version */
@@ -17,7 +20,7 @@ export function isNewEnough(version = process.versions.node) {
 }
 
 /**
- * The Node.js of this platform's npm package, wherever it was hoisted to. A project may depend on an older version of that package.
+ * The Node.js of this platform's npm package, which a clone installs. A user's project may have it too, in any version.
  * @returns {string | undefined}
  */
 export function findInstalledNode() {
@@ -31,46 +34,67 @@ export function findInstalledNode() {
   return undefined;
 }
 
+/** The copy that tools/prepare.mjs put into the package, if that was packed on this platform. */
+function findPackedNode() {
+  try {
+    return createRequire(import.meta.url).resolve(`#node/${NODE_FOLDER}/${NODE_FILE}`);
+  } catch {
+    return undefined;
+  }
+}
+
 /**
- * The running Node.js if it is new enough, else the installed one, else a copy in the user's cache, which is downloaded once.
- *
- * The npm package includes the Node.js of one platform only. It cannot depend on the others, because npm would link them as `node` in
- * the scripts of the user's project.
- * @param {(message: string) => void} [onDownload]
+ * Shared by concurrent calls.
+ * @type {Promise<void> | undefined}
+ */
+let download;
+
+/**
+ * The running Node.js if it is new enough, else the packed or installed one, else a copy in the user's cache, which is downloaded once.
+ * @param {{ readonly onDownload?: (message: string) => void; readonly signal?: AbortSignal }} [options]
  * @returns {Promise<string>}
  */
-export async function findNode(onDownload) {
+export async function findNode({ onDownload, signal } = {}) {
   if (isNewEnough()) return process.execPath;
-  const installed = findInstalledNode();
-  if (installed !== undefined) return installed;
+  const found = findPackedNode() ?? findInstalledNode();
+  if (found !== undefined) return found;
   const nodePackage = NODE_PACKAGES[PLATFORM];
   if (nodePackage === undefined) throw new Error(`${TOO_OLD}. Upgrade Node.js.`);
   const cache = process.env.XDG_CACHE_HOME || process.env.LOCALAPPDATA || join(homedir(), ".cache");
-  const cached = resolve(cache, "stadion", `node-${NODE_VERSION}-${PLATFORM}`, NODE_FILE);
+  const cached = resolve(cache, "stadion", NODE_FOLDER, NODE_FILE);
   if (existsSync(cached)) return cached;
   onDownload?.(`Downloading Node.js ${NODE_VERSION} to ${cached} (once) …`);
-  try {
-    await downloadNode(nodePackage, cached);
-  } catch (cause) {
-    const advice = "Upgrade Node.js, or try again where npm can reach its registry.";
-    throw new Error(`${TOO_OLD}. Downloading it failed. ${advice}\n${cause.message.trim()}`, { cause });
-  }
+  download ??= downloadNode(nodePackage, cached, signal).finally(() => {
+    download = undefined;
+  });
+  await download.catch((cause) => {
+    throw new Error(`${TOO_OLD}. Could not download Node.js ${NODE_VERSION}: ${cause.message}`, { cause });
+  });
   return cached;
 }
 
 /** Returns if this Node.js is new enough. Otherwise runs the same program on the pinned one and exits with its code. */
 export async function needPinnedNode() {
   if (isNewEnough()) return;
-  const fail = (error) => {
-    console.error(error.message);
+  const interrupted = new AbortController();
+  let child;
+  // Forward signals, and stay until the child has shut down. On Windows the console delivers them, and `kill` would terminate it.
+  for (const signal of SIGNALS)
+    process.on(signal, () => (child ? process.platform === "win32" || child.kill(signal) : interrupted.abort()));
+  const fail = (/** @type {string} */ message) => {
+    if (interrupted.signal.aborted) process.exit(130);
+    console.error(message);
     process.exit(1);
   };
-  const node = await findNode(console.error).catch(fail);
-  if (node === process.execPath) fail(new Error(`${TOO_OLD}. Delete ${node} and try again.`));
-  const child = spawn(node, process.argv.slice(1), { stdio: "inherit" });
-  // Forward signals, and stay until the child has shut down. On Windows the console delivers them, and `kill` would terminate it.
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
-    process.on(signal, () => process.platform === "win32" || child.kill(signal));
-  const [code] = await once(child, "exit").catch(fail);
+  const node = await findNode({ onDownload: console.error, signal: interrupted.signal }).catch((error) =>
+    fail(error.message),
+  );
+  const damaged = (/** @type {string} */ why) =>
+    fail(`${node} ${why}. If the file is damaged, delete it and install Stadion again.`);
+  if (interrupted.signal.aborted) process.exit(130);
+  if (node === process.execPath) damaged(`is Node.js ${process.version}`);
+  child = spawn(node, process.argv.slice(1), { stdio: "inherit" });
+  const [code, signal] = await once(child, "exit").catch((error) => damaged(`cannot be started (${error.code})`));
+  if (signal === "SIGSEGV" || signal === "SIGBUS") damaged(`crashed with ${signal}`);
   process.exit(code ?? 1);
 }

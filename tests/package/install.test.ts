@@ -15,7 +15,7 @@ import {
 import { delimiter, dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { userPath } from "#local/user-path.ts";
-import { isNewEnough } from "#runtime/pinned-node.mjs";
+import { isNewEnough, NODE_FOLDER } from "#runtime/pinned-node.mjs";
 import { version } from "../../src/bin/wiring/version.ts";
 import { askUdp } from "../harness/ask.ts";
 import { ROOT } from "../harness/cluster.ts";
@@ -106,6 +106,7 @@ function createProject(name: string) {
 
 async function expectOwnNode(project: string, packageManager = ["npm"]) {
   expect((await output(project, [...packageManager, "run", "which-node"])).split("\n")).toContain(NODES[0]);
+  expect(readdirSync(join(project, "node_modules/.bin"))).toEqual(["stadion"]);
 }
 
 describe.each(["tarball", "git"] as const)("installed from %s", (source) => {
@@ -115,6 +116,7 @@ describe.each(["tarball", "git"] as const)("installed from %s", (source) => {
     await expectOwnNode(project);
     const installed = snapshot(join(project, "node_modules/stadion"));
     expect(Object.keys(installed).filter((file) => /\.test\.|(?<!\.d)\.ts$/.test(file))).toEqual([]);
+    expect(Object.keys(installed)).toContain(`build/node/${NODE_FOLDER}/node`);
     expect(Object.keys(installed)).toContain("src/proto/allocation/allocation.proto");
     await playThroughCli(["npx", "--no", "--", "stadion"], project);
     for (const node of NODES) expect(await output(project, [node, "play.mjs"], node)).toBe("ACK: hello");
@@ -187,15 +189,6 @@ test.each([
   },
 );
 
-test("installed for another platform than it was packed on, it links no node command", async () => {
-  const project = createProject("windows");
-  const platform = ["--os=win32", "--cpu=x64"];
-  for (const command of [["install", sources.tarball], ["ci"]]) {
-    await output(project, ["npm", ...command, ...platform]);
-    expect(readdirSync(join(project, "node_modules/.bin"))).toEqual(["stadion"]);
-  }
-});
-
 const isOldNode = !isNewEnough(String(spawnSync(NODES[0]!, ["-p", "process.versions.node"]).stdout));
 
 describe.runIf(isOldNode)("without a Node.js for this platform in the package", () => {
@@ -208,8 +201,11 @@ describe.runIf(isOldNode)("without a Node.js for this platform in the package", 
     await output(createProject("download"), ["npm", "install", sources.tarball]);
     // The project has an old version of the same package, which must not be used.
     const name = `node-${process.platform}-${process.arch}`;
-    renameSync(join(project, "node_modules/stadion/node_modules", name), join(project, "node_modules", name));
-    writeFileSync(join(project, "node_modules", name, "package.json"), JSON.stringify({ name, version: "22.0.0" }));
+    const old = join(project, "node_modules", name);
+    mkdirSync(old);
+    renameSync(join(project, "node_modules/stadion/build/node", NODE_FOLDER), join(old, "bin"));
+    writeFileSync(join(old, "package.json"), JSON.stringify({ name, version: "22.0.0" }));
+    writeFileSync(join(project, "package.json"), JSON.stringify({ devEngines: { packageManager: { name: "pnpm" } } }));
   });
 
   test("the CLI downloads it once, and then runs offline", async () => {

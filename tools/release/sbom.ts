@@ -51,12 +51,11 @@ export function bundledComponents(files: Files): Component[] {
   return [...new Map(components.map((component) => [component.purl, component])).values()];
 }
 
-/** What npm packed from `bundleDependencies`: the Node.js binary for this platform. */
+/** The Node.js binary that the npm package holds for one platform. */
 export function packedComponents(files: Files): Component[] {
-  return [...files].flatMap(([path, content]) => {
-    if (!/\/node_modules\/(@[^/]+\/)?[^/]+\/package\.json$/.test(path)) return [];
-    const { name, version, license, bin } = JSON.parse(content.toString());
-    return [npmComponent(name, version, license), ...(bin?.node ? [nodeComponent(version)] : [])];
+  return [...files.keys()].flatMap((path) => {
+    const version = /\/build\/node\/node-([\d.]+)-[^/]+\/node(\.exe)?$/.exec(path)?.[1];
+    return version ? [nodeComponent(version)] : [];
   });
 }
 
