@@ -5,6 +5,7 @@ import {
   ROLE_GAMESERVER,
   ROLE_LABEL,
 } from "#api/agones/constants.ts";
+import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -37,6 +38,13 @@ export const BY_OWNER = "owner";
 /** Indexes Pods and GameServers by the name of their node. */
 export const BY_NODE = "node";
 
+/** Indexes GameServers by `fleetKeyOf`. */
+export const BY_FLEET = "fleet";
+
+/** The fleet that a server's label names, as allocation selectors see it. Undefined for a server without an owner. */
+export const fleetKeyOf = (server: GameServer): string | undefined =>
+  server.metadata.ownerReferences?.length ? fleetKey(server) : undefined;
+
 /** Creates the informers and the indexes that the controllers use, without starting them. */
 export function createControllerInformers(client: Client, options: CacheOptions): ControllerInformers {
   const sharePod = shareEqualParts<Pod>(({ metadata }) => metadata.namespace);
@@ -63,6 +71,7 @@ function addIndexes({ gameServers, gameServerSets, pods }: ControllerInformers):
   };
   gameServers.addIndex(BY_OWNER, ownerWith(GAMESERVERSET_LABEL));
   gameServerSets.addIndex(BY_OWNER, ownerWith(FLEET_LABEL));
+  gameServers.addIndex(BY_FLEET, (server) => [fleetKeyOf(server)].filter((key) => key !== undefined));
   gameServers.addIndex(BY_NODE, ({ status }) => (status?.nodeName ? [status.nodeName] : []));
   pods.addIndex(BY_NODE, ({ spec }) => (spec.nodeName ? [spec.nodeName] : []));
 }

@@ -2,8 +2,7 @@
 
 import { isIP } from "node:net";
 import { isDeepStrictEqual } from "node:util";
-import type { Secret } from "#api/core/resources.ts";
-import { SECRETS } from "#api/core/resources.ts";
+import { SECRETS, type Secret } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";

@@ -1,6 +1,5 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import type { KubeObject, ListMeta, ResourceType, WatchEvent } from "#api/meta/object.ts";
-import { apiVersionOf } from "#api/meta/object.ts";
+import { apiVersionOf, type KubeObject, type ListMeta, type ResourceType, type WatchEvent } from "#api/meta/object.ts";
 import type { Client, DeleteOptions, ListOptions, Patch, UpdateOptions } from "./client.ts";
 import { pathOf } from "./resource.ts";
 import { responseError } from "./transport/response-error.ts";

@@ -1,8 +1,7 @@
 /** `get()`, `logs()` and `delete()` of `LocalCluster`, as the host process runs them. */
 import { text } from "node:stream/consumers";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import type { KubeObject } from "#api/meta/object.ts";
-import { apiVersionOf } from "#api/meta/object.ts";
+import { apiVersionOf, type KubeObject } from "#api/meta/object.ts";
 import { isNotFound, unlessNotFound } from "#api/meta/status.ts";
 import { affectedBy, deleteObject } from "#client/delete.ts";
 import { StadionError } from "#client/errors.ts";

@@ -2,8 +2,7 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
-import type { JsonObject } from "#api/meta/json.ts";
-import { parseJson, stringifyJson } from "#api/meta/json.ts";
+import { type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
 import { templateOf } from "../world/changes.ts";
 import { missingFromFleets } from "./final-checks.ts";
 import { INITIAL_SCORE } from "./records.ts";

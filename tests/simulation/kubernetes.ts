@@ -2,8 +2,7 @@
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
-import type { ResourceType } from "#api/meta/object.ts";
-import { controllerOf, type KubeObject } from "#api/meta/object.ts";
+import { controllerOf, type KubeObject, type ResourceType } from "#api/meta/object.ts";
 import { createScheduler } from "#cluster/scheduler/scheduler.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { silentLogger as log } from "#runtime/logger.ts";

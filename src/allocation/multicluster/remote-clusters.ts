@@ -1,7 +1,6 @@
 /** Sends a request to one other cluster, with retries over its endpoints. */
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
-import type { Secret } from "#api/core/resources.ts";
-import { SECRETS } from "#api/core/resources.ts";
+import { SECRETS, type Secret } from "#api/core/resources.ts";
 import { isForbidden } from "#api/meta/status.ts";
 import type { ConnectionInfo } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Reader } from "#kube/client.ts";

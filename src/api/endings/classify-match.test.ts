@@ -3,8 +3,7 @@ import type { GameServer, GameServerState } from "../agones/gameserver/gameserve
 import type { Node } from "../core/node.ts";
 import type { Pod } from "../core/pod.ts";
 import { controllerReference } from "../meta/object.ts";
-import type { Surroundings } from "./classify.ts";
-import { matchOutcome } from "./classify.ts";
+import { matchOutcome, type Surroundings } from "./classify.ts";
 
 const server = (state: GameServerState, metadata = {}): GameServer => ({
   apiVersion: "agones.dev/v1",

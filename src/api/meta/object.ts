@@ -1,4 +1,4 @@
-/** Types every Kubernetes object shares (apimachinery `meta/v1`). All are read-only: change a copy. */
+/** The metadata that every Kubernetes object has (apimachinery `meta/v1`), and its helpers. The types are read-only: change a copy. */
 import type { JsonObject } from "./json.ts";
 
 export interface OwnerReference {

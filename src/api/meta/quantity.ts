@@ -132,7 +132,7 @@ export function quantityToString({ nano, format, text }: Quantity): string {
   return `${mantissa}${decimalSuffixes[power]}`;
 }
 
-/** `value` without its factors of `base`, at most `most`, and how many they were. */
+/** Divides `value` by `base` up to `max` times. Returns the quotient and the number of divisions. */
 function factorOut(value: bigint, base: bigint, max: number): readonly [bigint, number] {
   let rest = value;
   let power = 0;

@@ -1,6 +1,5 @@
 /** Empties a terminating namespace, then finalizes it. */
-import type { Namespace } from "#api/core/resources.ts";
-import { NAMESPACES } from "#api/core/resources.ts";
+import { NAMESPACES, type Namespace } from "#api/core/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { isNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";

@@ -1,7 +1,6 @@
 /** Creates the default ServiceAccount and a disruption budget in each namespace. */
 import type { PodDisruptionBudget } from "#api/core/disruption-budget.ts";
-import type { Namespace } from "#api/core/resources.ts";
-import { DISRUPTION_BUDGETS, SERVICE_ACCOUNTS } from "#api/core/resources.ts";
+import { DISRUPTION_BUDGETS, type Namespace, SERVICE_ACCOUNTS } from "#api/core/resources.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { isAlreadyExists, isForbidden, isNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";

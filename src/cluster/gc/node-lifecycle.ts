@@ -4,8 +4,7 @@
  */
 
 import type { Node, NodeCondition, Taint } from "#api/core/node.ts";
-import type { Lease } from "#api/core/resources.ts";
-import { NODES } from "#api/core/resources.ts";
+import { type Lease, NODES } from "#api/core/resources.ts";
 import { isConflict, isNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";

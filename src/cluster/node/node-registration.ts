@@ -3,8 +3,7 @@
 import { arch, availableParallelism, platform, release, totalmem, type } from "node:os";
 import type { Node, NodeAddress, NodeCondition } from "#api/core/node.ts";
 import type { ResourceList } from "#api/core/pod.ts";
-import type { Lease } from "#api/core/resources.ts";
-import { LEASES, NODES } from "#api/core/resources.ts";
+import { LEASES, type Lease, NODES } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { isAlreadyExists, isNotFound } from "#api/meta/status.ts";

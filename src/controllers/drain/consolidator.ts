@@ -1,5 +1,4 @@
-import { FLEET_LABEL, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
-import { allowsMoves } from "#api/agones/fleet/moving-servers.ts";
+import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { buildPod, type PodOptions } from "#api/agones/pod/pod.ts";
@@ -13,6 +12,7 @@ import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { isUnschedulable } from "../gameserver/decide-step.ts";
 import { BY_NODE, type ControllerInformers } from "../informers.ts";
+import { isMovable } from "./movable.ts";
 import { type Occupied, Room } from "./room.ts";
 
 export interface ConsolidatorOptions {
@@ -205,17 +205,3 @@ const nameOf = ({ metadata }: Node): string => metadata.name ?? "";
 
 const isLeavingItsNode = (server: GameServer): boolean =>
   server.metadata.annotations?.[REPLACE_ANNOTATION] === "NodeLeaving" && isDeletable(server);
-
-/** True if a set would replace the server, and its fleet has not opted out. False while either is missing from the cache. */
-export function isMovable(
-  server: GameServer,
-  { fleets, gameServerSets }: Pick<ControllerInformers, "fleets" | "gameServerSets">,
-): boolean {
-  const { namespace } = server.metadata;
-  const owner = controllerOf(server);
-  const set = gameServerSets.lister.get(`${namespace}/${owner?.name}`);
-  if (!set || set.metadata.uid !== owner?.uid) return false;
-  const fleetName = set.metadata.labels?.[FLEET_LABEL];
-  const decider = fleetName ? fleets.lister.get(`${namespace}/${fleetName}`) : set;
-  return !!decider && allowsMoves(decider);
-}

@@ -14,9 +14,9 @@ import type { WorkQueueMetrics } from "#runtime/metrics.ts";
 import { BY_NODE, BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import type { Consolidator } from "./consolidator.ts";
-import { isMovable } from "./consolidator.ts";
 import { decideDrain } from "./decide-drain.ts";
 import { LeavingNodes } from "./leaving-nodes.ts";
+import { isMovable } from "./movable.ts";
 
 export interface DrainOptions {
   readonly client: Pick<Client, "update">;

@@ -9,8 +9,7 @@ import {
   revisionWith,
   templateHash,
 } from "#api/agones/fleet/rollout.ts";
-import type { ControllerRevision } from "#api/core/resources.ts";
-import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
+import { CONTROLLER_REVISIONS, type ControllerRevision } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { controllerReference, objectKey } from "#api/meta/object.ts";

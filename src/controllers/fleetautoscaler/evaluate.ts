@@ -1,7 +1,6 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { ChainEntry, FleetAutoscalerPolicy } from "#api/autoscaling/policy.ts";
-import type { FleetAutoscaleResponse } from "#api/autoscaling/review.ts";
-import { type FleetAutoscaleReview, reviewOf } from "#api/autoscaling/review.ts";
+import { type FleetAutoscaleResponse, type FleetAutoscaleReview, reviewOf } from "#api/autoscaling/review.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { decidePolicy, type LinkPolicy, linksOf, type PolicyContext, type PolicyDecision } from "./decide-policy.ts";
 import type { Size } from "./decide-size.ts";

@@ -1,5 +1,4 @@
 /** Feeds each adaptive buffer with what its fleet's servers do. Fleets without one cost a map lookup for each event. */
-import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { isRetired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -8,7 +7,7 @@ import { type BufferUnit, buffersOf, describeUnit } from "#api/autoscaling/buffe
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { Clock } from "#runtime/clock.ts";
-import type { ControllerInformers } from "../informers.ts";
+import { BY_FLEET, type ControllerInformers, fleetKeyOf } from "../informers.ts";
 import { AdaptiveBuffer, type AdaptiveDecision, type Supply, slackOf } from "./adaptive-buffer.ts";
 import { entryOf, fillOf } from "./decide-capacity.ts";
 import { amountOf, type FleetDemand } from "./decide-demand.ts";
@@ -83,8 +82,8 @@ export class FleetActivity {
     if (followed) followed.drainedAt = inUse(fleet, followed.unit) + slackOf(decision, buffer);
   }
 
-  refused(fleetKey: string, demand: FleetDemand): void {
-    const followed = this.#followed.get(fleetKey);
+  refused(key: string, demand: FleetDemand): void {
+    const followed = this.#followed.get(key);
     const now = this.#options.clock.monotonic();
     // A request that no Ready server suits is not helped by more of them.
     if (!followed || (followed.ready > 0 && now - followed.lackedReadyAt > REFUSAL_DELAY_MS)) return;
@@ -94,8 +93,8 @@ export class FleetActivity {
   }
 
   /** The autoscaler was deleted, or no longer targets this fleet. */
-  forget(autoscalerKey: string, fleetKey: string): void {
-    if (this.#followed.get(fleetKey)?.owner === autoscalerKey) this.#followed.delete(fleetKey);
+  forget(autoscalerKey: string, key: string): void {
+    if (this.#followed.get(key)?.owner === autoscalerKey) this.#followed.delete(key);
   }
 
   #follow(autoscaler: FleetAutoscaler, fleet: Fleet, unit: BufferUnit): Followed {
@@ -104,7 +103,7 @@ export class FleetActivity {
     const key = objectKey(fleet);
     const known = this.#followed.get(key);
     if (known?.identity === identity) return known;
-    const servers = informers.gameServers.lister.list().filter((server) => fleetKeyOf(server) === key);
+    const servers = informers.gameServers.lister.byIndex(BY_FLEET, key);
     const running = servers.flatMap((server) => capacityOf(server, unit) ?? []);
     const followed: Followed = {
       owner: objectKey(autoscaler),
@@ -122,6 +121,7 @@ export class FleetActivity {
     return followed;
   }
 
+  /** A server that is relabelled or orphaned leaves its fleet's counts. */
   #changed(server: GameServer | undefined, old: GameServer | undefined): void {
     if (this.#followed.size === 0) return;
     const [from, to] = [old && fleetKeyOf(old), server && fleetKeyOf(server)];
@@ -163,10 +163,6 @@ export class FleetActivity {
     if (fleet) buffer.setSupply(now, supplyOf(followed, fleet));
   }
 }
-
-/** By label, as allocation selectors see it. A server that is relabelled or orphaned leaves its fleet's counts. */
-const fleetKeyOf = (server: GameServer): string | undefined =>
-  server.metadata.ownerReferences?.length ? fleetKey(server) : undefined;
 
 function supplyOf({ free, refusing }: Followed, { spec, status }: Fleet): Supply {
   if (free > 0 && !refusing) return "available";

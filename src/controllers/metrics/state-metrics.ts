@@ -16,8 +16,14 @@ import { bufferLimitSamples, bufferSizeSamples, statusSamples } from "./autoscal
 import { drainMetrics } from "./drain-metrics.ts";
 import { type EndingMetricsSources, endingMetrics } from "./ending-metrics.ts";
 import { aggregateSamples, replicaSamples, rolloutSamples } from "./fleet-samples.ts";
-import type { Sample } from "./game-server-samples.ts";
-import { GameServerCounts, metricFleetOf, nodeSamples, playerSamples, serversPerNode } from "./game-server-samples.ts";
+import {
+  GameServerCounts,
+  metricFleetOf,
+  nodeSamples,
+  playerSamples,
+  type Sample,
+  serversPerNode,
+} from "./game-server-samples.ts";
 import { rolloutMetrics } from "./rollout-metrics.ts";
 import { StateDurations } from "./state-durations.ts";
 

@@ -1,5 +1,4 @@
-import type { Lease } from "#api/core/resources.ts";
-import { LEASES } from "#api/core/resources.ts";
+import { LEASES, type Lease } from "#api/core/resources.ts";
 import { isAlreadyExists, isConflict, unlessNotFound } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";

@@ -1,8 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { JsonObject, JsonValue } from "#api/meta/json.ts";
-import type { ResourceType } from "#api/meta/object.ts";
-import { type KubeObject, objectKey, type WatchEvent } from "#api/meta/object.ts";
+import { type KubeObject, objectKey, type ResourceType, type WatchEvent } from "#api/meta/object.ts";
 import { statusError } from "#api/meta/status.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";

@@ -1,5 +1,4 @@
-import type { ResourceType } from "#api/meta/object.ts";
-import { type KubeObject, objectKey, type WatchEvent } from "#api/meta/object.ts";
+import { type KubeObject, objectKey, type ResourceType, type WatchEvent } from "#api/meta/object.ts";
 import { isExpired, isThrottled } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";

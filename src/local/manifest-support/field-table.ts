@@ -2,8 +2,7 @@
 
 import type { Node } from "#api/core/node.ts";
 import { nodeMatches } from "#api/core/node-affinity.ts";
-import type { Container, PodSpec } from "#api/core/pod.ts";
-import { dataMounts, volumeVariable } from "#api/core/pod.ts";
+import { type Container, dataMounts, type PodSpec, volumeVariable } from "#api/core/pod.ts";
 
 export interface Machine {
   /** Empty until the node has registered. */

@@ -1,6 +1,5 @@
 /** Builds a set's GameServers and a Fleet's sets, and finds the fleet that such a child belongs to. */
-import type { KubeObject, ObjectMeta } from "../../meta/object.ts";
-import { controllerReference } from "../../meta/object.ts";
+import { controllerReference, type KubeObject, type ObjectMeta } from "../../meta/object.ts";
 import { FLEET_LABEL, GAMESERVERSET_LABEL, GROUP, REPLACE_ANNOTATION, VERSION } from "../constants.ts";
 import type { FeatureGates } from "../feature-gates.ts";
 import type { GameServer } from "../gameserver/gameserver.ts";

@@ -2,8 +2,7 @@
 
 import { child, type FieldError, invalid, tooLong } from "../../meta/field.ts";
 import { isLabelValue, isQualifiedName } from "../../meta/names.ts";
-import type { ObjectMeta } from "../../meta/object.ts";
-import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "../../meta/object.ts";
+import { ANNOTATIONS_MAX_BYTES, entriesBytes, type ObjectMeta } from "../../meta/object.ts";
 
 type StringMap = Readonly<Record<string, string>> | null | undefined;
 

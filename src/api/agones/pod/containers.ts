@@ -1,4 +1,4 @@
-/** Finds the relevant containers in a game server's pod template. */
+/** Finds the relevant containers in a game server's pod template, and defines the error for a template that is unusable. */
 import type { Container, PodSpec } from "../../core/pod.ts";
 import type { GameServerSpec } from "../gameserver/gameserver.ts";
 

@@ -4,8 +4,7 @@
  */
 import { avoidNode } from "../../core/node-affinity.ts";
 import type { Container, ContainerPort, Pod, PodSpec, Protocol } from "../../core/pod.ts";
-import type { ObjectMeta } from "../../meta/object.ts";
-import { controllerReference } from "../../meta/object.ts";
+import { controllerReference, type ObjectMeta } from "../../meta/object.ts";
 import type { CloudProduct } from "../cloud-product/cloud-product.ts";
 import { generic } from "../cloud-product/generic.ts";
 import {

@@ -1,4 +1,4 @@
-/** The common shape of the project's CustomResourceDefinitions: namespaced, with one served and stored version. */
+/** Describes the project's kinds, as a CustomResourceDefinition and as a client's resource type. All are namespaced, with one version. */
 import type { TSchema } from "typebox";
 import * as Type from "typebox";
 import type { CustomResourceDefinition, CustomResourceVersion } from "../../core/custom-resource-definition.ts";

@@ -2,7 +2,6 @@
 import { deepEqual } from "../equality.ts";
 import { isJsonObject, type JsonArray, type JsonObject, type JsonValue, stringifyJson } from "../json.ts";
 import type { JsonPatchOperation } from "./json-patch.ts";
-import { pointerTo } from "./json-patch.ts";
 
 /** If more items than this differ, the array is replaced whole. */
 const MAX_ITEMS = 64;
@@ -67,4 +66,9 @@ function diffItems(
   for (let position = shared; position < to.length - tail; position++)
     operations.push({ op: "add", path: pointerTo(path, position), value: to[position] as JsonValue });
   return operations;
+}
+
+/** `pointer` extended by one member name or array position. */
+export function pointerTo(pointer: string, token: string | number): string {
+  return `${pointer}/${String(token).replaceAll("~", "~0").replaceAll("/", "~1")}`;
 }

@@ -257,8 +257,3 @@ export function parsePointer(pointer: string): readonly string[] | undefined {
   const tokens = pointer.slice(1).split("/");
   return pointer.includes("~") ? tokens.map((token) => token.replaceAll("~1", "/").replaceAll("~0", "~")) : tokens;
 }
-
-/** `pointer` extended by one member name or array position. */
-export function pointerTo(pointer: string, token: string | number): string {
-  return `${pointer}/${String(token).replaceAll("~", "~0").replaceAll("/", "~1")}`;
-}

@@ -3,8 +3,7 @@
 import { child, type FieldError, forbidden, invalid, required } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { isLabelValue, isQualifiedName } from "#api/meta/names.ts";
-import type { ObjectMeta, OwnerReference } from "#api/meta/object.ts";
-import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
+import { ANNOTATIONS_MAX_BYTES, entriesBytes, type ObjectMeta, type OwnerReference } from "#api/meta/object.ts";
 import type { ResourceDefinition } from "../resource-definition.ts";
 import { metaOf } from "../resources/object-fields.ts";
 import type { ResourceRules } from "../resources/served-resource.ts";

@@ -1,8 +1,7 @@
 /** Renders responses in the negotiated representation: the object, a Table or metadata only. */
 import type { JsonResponse } from "#api/meta/exchange.ts";
 import { type JsonObject, stringifyJson } from "#api/meta/json.ts";
-import type { WatchEvent } from "#api/meta/object.ts";
-import { apiVersionOf } from "#api/meta/object.ts";
+import { apiVersionOf, type WatchEvent } from "#api/meta/object.ts";
 import type { StoredObject } from "../../store/objects.ts";
 import type { Representation } from "../request/accept.ts";
 import { objectAt } from "../resources/object-fields.ts";

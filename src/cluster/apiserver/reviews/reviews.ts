@@ -96,7 +96,6 @@ export function completeReview(review: Review, body: JsonObject, user: UserInfo)
   };
 }
 
-/** Requests for create-only review kinds. */
 export function reviewAt({ group, version, resource }: ResourcePath): Review | undefined {
   return reviews.find((each) => each.group === group && each.version === version && each.plural === resource);
 }

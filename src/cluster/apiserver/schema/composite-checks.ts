@@ -5,8 +5,7 @@
 import { invalid } from "#api/meta/field.ts";
 import { isJsonObject, type JsonValue } from "#api/meta/json.ts";
 import { nodeOf, referenceOf, type SchemaNode } from "./node.ts";
-import type { Validate } from "./violations.ts";
-import { type Violation, Violations } from "./violations.ts";
+import { type Validate, type Violation, Violations } from "./violations.ts";
 
 type Attempt = (value: JsonValue, depth: number) => readonly Violation[];
 

@@ -1,8 +1,7 @@
 /** Requests for subresources. */
 
 import type { ApiResponse } from "#api/meta/exchange.ts";
-import type { JsonObject } from "#api/meta/json.ts";
-import { isJsonObject } from "#api/meta/json.ts";
+import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
 import { badRequest, isNotFound, notFound, statusError } from "#api/meta/status.ts";
 import { warningHeaders } from "#net/http/warning-headers.ts";
 import { decodeBody, objectBody } from "../request/body.ts";

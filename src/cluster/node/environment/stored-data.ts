@@ -1,5 +1,4 @@
-import type { ConfigMap, Secret } from "#api/core/resources.ts";
-import { CONFIG_MAPS, SECRETS } from "#api/core/resources.ts";
+import { CONFIG_MAPS, type ConfigMap, SECRETS, type Secret } from "#api/core/resources.ts";
 import { isNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import { ContainerConfigError } from "./downward-api.ts";

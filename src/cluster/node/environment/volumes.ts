@@ -3,8 +3,7 @@
 import { existsSync } from "node:fs";
 import { chmod, mkdir, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
-import type { Container, Pod } from "#api/core/pod.ts";
-import { dataMounts, type Volume, volumeVariable } from "#api/core/pod.ts";
+import { type Container, dataMounts, type Pod, type Volume, volumeVariable } from "#api/core/pod.ts";
 import type { Reader } from "#kube/client.ts";
 import type { Environment } from "./container-environment.ts";
 import { ContainerConfigError } from "./downward-api.ts";

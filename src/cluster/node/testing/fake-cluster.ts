@@ -1,12 +1,12 @@
 /** A minimal in-memory API server for node tests, with resource versions, watches and graceful pod deletion. */
 
 import { type JsonValue, stringifyJson } from "#api/meta/json.ts";
-import type { ResourceType } from "#api/meta/object.ts";
 import {
   apiVersionOf,
   type KubeList,
   type KubeObject,
   objectKey,
+  type ResourceType,
   type WatchEvent,
   type WatchEventType,
 } from "#api/meta/object.ts";
