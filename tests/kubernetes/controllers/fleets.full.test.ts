@@ -20,7 +20,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
   const { servers, hasServers, withFleet, change, setOf } = fleetActions(() => cluster);
 
   test.each(["10%", "25%"])(
-    "a rolling update in steps of %s completes, and exceeds the replica count by at most three steps, while servers are allocated and shut down",
+    "a rolling update in steps of %s completes, and exceeds the replica count by at most one step, while servers are allocated and shut down",
     async (step) => {
       const name = `steps-${step.slice(0, 2)}`;
       const target = 8;
