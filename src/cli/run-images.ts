@@ -9,7 +9,7 @@ import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { isNotFound } from "#api/meta/status.ts";
-import type { Build, ImageCommand, ImageMap } from "#api/stadion/image-map.ts";
+import { type Build, type ImageCommand, type ImageMap, wrapperArguments } from "#api/stadion/image-map.ts";
 import { statOf } from "#client/builds.ts";
 import { changeImages, imagesOf, loadImages } from "#client/images.ts";
 import type { Client } from "#kube/client.ts";
@@ -35,12 +35,16 @@ export interface RunImage {
 export async function chooseRunImage(
   client: Client,
   fleet: string,
-  wanted: Required<ImageCommand>,
+  requested: Required<ImageCommand>,
   current: Fleet | undefined,
 ): Promise<RunImage> {
   const map = { ...(await loadImages(client)) };
   const [running = ""] = current ? imagesOf(current) : [];
   const stored = map[running];
+  // The node agent runs its own wrapper, so a changed path to it is no reason to replace servers.
+  const args = stored && wrapperArguments(stored);
+  const wanted =
+    args && deepEqual(args, wrapperArguments(requested)) ? { ...requested, command: stored.command } : requested;
   if (current && stored && !stored.build && running === runImage(fleet, { ...wanted, build: undefined }))
     map[running] = { ...stored, build: await inferBuild(client, current, wanted.build) };
   const known = Object.keys(map).filter((image) => isRunImage(image, fleet) && deepEqual(map[image], wanted));

@@ -69,7 +69,7 @@ const INSTALLATION = {
   version: "1.2.3",
   controlPlane: "",
   nodeAgent: "",
-  wrapper: "",
+  wrapper: "/stadion/dist/wrap.mjs",
   sdkServer: "",
   agentBuild: "1-0",
   quickStart: "",

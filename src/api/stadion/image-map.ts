@@ -67,3 +67,12 @@ export function mappedCommand(map: ImageMap, image: string): ImageCommand | unde
   const name = [image, withoutTag(image)].find((each) => Object.hasOwn(map, each));
   return name === undefined ? undefined : map[name];
 }
+
+/**
+ * The wrapper's arguments, if `stadion run` made this command for a game without an SDK. The two words before them are the paths of
+ * Node.js and of the wrapper at that time, which an upgrade may have moved.
+ */
+export function wrapperArguments({ command: [, script = "", ...args] }: ImageCommand): readonly string[] | undefined {
+  const isWrapper = /[\\/](dist[\\/]wrap\.mjs|bin[\\/]wrap\.ts)$/.test(script);
+  return isWrapper && /^--(ready-on|stop|drain)-/.test(args[0] ?? "") ? args : undefined;
+}

@@ -1,4 +1,5 @@
 import { CONFIG_MAPS } from "#api/core/resources.ts";
+import { escapeDollars } from "#api/core/variables.ts";
 import {
   IMAGE_MAP_NAME,
   IMAGE_MAP_NAMESPACE,
@@ -6,6 +7,7 @@ import {
   isBuiltInImage,
   mappedCommand,
   readImageMap,
+  wrapperArguments,
 } from "#api/stadion/image-map.ts";
 import type { ImageCommand, ImageResolver } from "#cluster/node/image-resolver.ts";
 import type { Client } from "#kube/client.ts";
@@ -22,12 +24,14 @@ export function clusterImages(options: {
   client: Client;
   /** Entry file of the simple game server that comes with Stadion. */
   simpleGameServer: string;
+  /** Entry file of the wrapper. */
+  wrapper: string;
   /** If true, the simple game server listens on all interfaces instead of loopback. */
   isPublic: boolean;
   clock: Clock;
   log: Logger;
 }): ImageResolver & { readonly runnable: Required<Runnable> } {
-  const { client, simpleGameServer, isPublic, clock, log } = options;
+  const { client, simpleGameServer, wrapper, isPublic, clock, log } = options;
   const listeners = new Set<() => void>();
   let map: ImageMap = {};
   const informer = createInformer(client, CONFIG_MAPS, {
@@ -49,10 +53,16 @@ export function clusterImages(options: {
     command: [process.execPath, simpleGameServer],
     ...(isPublic && { env: { LISTEN_ADDRESS: "0.0.0.0" } }),
   };
+  const resolve = (image: string): ImageCommand | undefined => {
+    const mapped = mappedCommand(map, image);
+    if (!mapped) return isBuiltInImage(image) ? builtIn : undefined;
+    const args = wrapperArguments(mapped);
+    return args ? { ...mapped, command: [...[process.execPath, wrapper].map(escapeDollars), ...args] } : mapped;
+  };
 
   return {
     runnable: informer,
-    resolve: (image) => mappedCommand(map, image) ?? (isBuiltInImage(image) ? builtIn : undefined),
+    resolve,
     onChange: (changed) => {
       listeners.add(changed);
       return () => listeners.delete(changed);

@@ -101,6 +101,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
   const images = clusterImages({
     client,
     simpleGameServer: installation.simpleGameServer,
+    wrapper: installation.wrapper,
     isPublic: Boolean(config.nodeAddress),
     clock,
     log,
