@@ -51,7 +51,7 @@ export function isInstalled() {
 /** Installs into a temporary folder and then swaps it in, so that a running cluster keeps its Node.js and packages meanwhile. */
 async function replacePackages() {
   const { spawn } = await import("node:child_process");
-  const { cpSync, mkdtempSync, renameSync, rmSync } = await import("node:fs");
+  const { copyFileSync, mkdtempSync, renameSync, rmSync } = await import("node:fs");
   const beside = mkdtempSync(`${root}.install-`);
   // Overwrites npm's spinner.
   const clear = process.stderr.isTTY ? "\r\x1b[K" : "";
@@ -60,8 +60,9 @@ async function replacePackages() {
     console.error(clear + why);
     process.exit(code);
   };
+  mkdirSync(`${beside}/tools/node`, { recursive: true });
   for (const file of ["package.json", "package-lock.json", ".npmrc", "tools/node/package.json"])
-    if (existsSync(root + file)) cpSync(root + file, `${beside}/${file}`, { dereference: true });
+    if (existsSync(root + file)) copyFileSync(root + file, `${beside}/${file}`);
   const args = [
     "ci",
     "--no-audit",
@@ -70,7 +71,6 @@ async function replacePackages() {
     "--include=dev",
     "--ignore-scripts",
     "--no-global",
-    "--no-install-links",
     "--no-dry-run",
   ];
   // Use npm's own Node.js, since the one in `node_modules` is being replaced.

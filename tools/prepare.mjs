@@ -1,5 +1,15 @@
 /** npm's `prepare` step: builds the package for `npm pack` and for installs from git. Plain JavaScript, since it runs on Node.js 20. */
-import { copyFileSync, existsSync, linkSync, mkdirSync, realpathSync, rmSync, unlinkSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  unlinkSync,
+} from "node:fs";
 import { basename, join } from "node:path";
 import { findInstalledNode, NODE_FOLDER, needPinnedNode } from "../src/runtime/pinned-node.mjs";
 import { isBundled, root } from "./bundled.mjs";
@@ -15,17 +25,20 @@ removeLinkToTemporaryClone();
 
 /** The package holds the binary as a plain file. As a dependency, it would be linked as `node` in the scripts of users' projects. */
 function packNode() {
-  rmSync(join(root, "build/node"), { recursive: true, force: true });
   const node = findInstalledNode();
   if (node === undefined) return;
-  const folder = join(root, "build/node", NODE_FOLDER);
-  mkdirSync(folder, { recursive: true });
+  const parent = join(root, "build/node");
+  mkdirSync(join(parent, NODE_FOLDER), { recursive: true });
+  for (const name of readdirSync(parent))
+    if (name !== NODE_FOLDER) rmSync(join(parent, name), { recursive: true, force: true });
   // Some platforms' packages have no license file.
   for (const file of [node, join(node, "../../LICENSE")].filter(existsSync)) {
+    const target = join(parent, NODE_FOLDER, basename(file));
+    const isPacked = () => statSync(target, { throwIfNoEntry: false })?.size === statSync(file).size;
     try {
-      linkSync(file, join(folder, basename(file)));
+      linkSync(file, target);
     } catch {
-      copyFileSync(file, join(folder, basename(file)));
+      if (!isPacked()) copyFileSync(file, target);
     }
   }
 }

@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
-import { mkdir, mkdtemp, readdir, rename, rm, stat } from "node:fs/promises";
+import { mkdir, mkdtemp, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -66,15 +66,14 @@ export async function downloadNode({ name, integrity }, destination, signal) {
       "--fetch-retries=1",
       "--fetch-retry-mintimeout=2000",
     ];
-    await run("npm", ["pack", `${name}@${NODE_VERSION}`, ...flags], {
-      env,
-      signal,
-      shell: process.platform === "win32",
-    });
+    const args = ["pack", `${name}@${NODE_VERSION}`, ...flags];
+    if (process.platform === "win32")
+      await run(process.env.ComSpec ?? "cmd.exe", ["/d", "/c", "npm", ...args], { env }, signal);
+    else await run("npm", args, { env }, signal);
     const archive = `${name}-${NODE_VERSION}.tgz`;
     const actual = await checksumOf(join(folder, archive));
     if (actual !== integrity) throw new Error(`${archive} has the checksum ${actual}, but must have ${integrity}`);
-    await run("tar", ["-xzf", archive, `package/bin/${NODE_FILE}`], { cwd: folder, signal });
+    await run("tar", ["-xzf", archive, `package/bin/${NODE_FILE}`], { cwd: folder }, signal);
     await moveIntoPlace(join(folder, "package", "bin", NODE_FILE), destination);
   } finally {
     await remove(folder);
@@ -102,12 +101,16 @@ async function createTemporaryFolder(parent) {
  * @param {string} program
  * @param {readonly string[]} args
  * @param {import("node:child_process").ExecFileOptions} options
+ * @param {AbortSignal | undefined} signal
  * @returns {Promise<void>}
  */
-function run(program, args, options) {
+function run(program, args, options, signal) {
+  signal?.throwIfAborted();
   return new Promise((resolve, reject) => {
     const limits = { timeout: TIMEOUT_MS, killSignal: "SIGKILL", windowsHide: true };
-    execFile(program, args, { ...options, ...limits }, (error, _, stderr) => {
+    const child = execFile(program, args, { ...options, ...limits }, (error, _, stderr) => {
+      signal?.removeEventListener("abort", kill);
+      if (signal?.aborted) return reject(signal.reason);
       if (!error) return resolve();
       // npm prints a stack trace and the error's properties after some messages.
       const output = stderr.replace(/^npm (?:error|ERR!) (?: |}).*\n/gm, "").trim();
@@ -119,6 +122,12 @@ function run(program, args, options) {
             : `failed:\n${output || error.message}`;
       reject(new Error(`${program} ${why}`, { cause: error }));
     });
+    // With its own `signal` option, execFile would return before the program has exited.
+    const kill = () => {
+      for (const stream of child.stdio) stream?.destroy();
+      child.kill("SIGKILL");
+    };
+    signal?.addEventListener("abort", kill);
   });
 }
 
@@ -135,6 +144,9 @@ async function checksumOf(file) {
  * @param {string} destination
  */
 async function moveIntoPlace(file, destination) {
+  // Otherwise a power failure could leave an empty file, which runs as a script that does nothing.
+  const handle = await open(file, "r+");
+  await handle.sync().finally(() => handle.close());
   for (let attempt = 1; !existsSync(destination); attempt++) {
     await rename(file, destination).catch((error) => {
       if (attempt === 20 || !["EPERM", "EBUSY", "EACCES"].includes(error.code)) throw error;

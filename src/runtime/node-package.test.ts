@@ -63,7 +63,7 @@ test("an aborted download stops npm and leaves nothing behind", async () => {
   const abort = new AbortController();
   const failed = expect(
     downloadNode({ ...nodePackage, name: "node-stalled" }, destination, abort.signal),
-  ).rejects.toThrow("npm");
+  ).rejects.toThrow("aborted");
   const [response] = await once(server, "stalled");
   abort.abort();
   await Promise.all([failed, once(response, "close")]);

@@ -50,13 +50,13 @@ function findPackedNode() {
 let download;
 
 /**
- * The running Node.js if it is new enough, else the packed or installed one, else a copy in the user's cache, which is downloaded once.
+ * The running Node.js if it is new enough, else the installed or packed one, else a copy in the user's cache, which is downloaded once.
  * @param {{ readonly onDownload?: (message: string) => void; readonly signal?: AbortSignal }} [options]
  * @returns {Promise<string>}
  */
 export async function findNode({ onDownload, signal } = {}) {
   if (isNewEnough()) return process.execPath;
-  const found = findPackedNode() ?? findInstalledNode();
+  const found = findInstalledNode() ?? findPackedNode();
   if (found !== undefined) return found;
   const nodePackage = NODE_PACKAGES[PLATFORM];
   if (nodePackage === undefined) throw new Error(`${TOO_OLD}. Upgrade Node.js.`);
@@ -90,11 +90,14 @@ export async function needPinnedNode() {
     fail(error.message),
   );
   const damaged = (/** @type {string} */ why) =>
-    fail(`${node} ${why}. If the file is damaged, delete it and install Stadion again.`);
+    fail(`${node} ${why}. Upgrade your own Node.js to 26.4, or delete that file and install Stadion again.`);
   if (interrupted.signal.aborted) process.exit(130);
   if (node === process.execPath) damaged(`is Node.js ${process.version}`);
-  child = spawn(node, process.argv.slice(1), { stdio: "inherit" });
-  const [code, signal] = await once(child, "exit").catch((error) => damaged(`cannot be started (${error.code})`));
+  const runChild = async () => {
+    child = spawn(node, process.argv.slice(1), { stdio: "inherit" });
+    return once(child, "exit");
+  };
+  const [code, signal] = await runChild().catch((error) => damaged(`cannot be started (${error.code})`));
   if (signal === "SIGSEGV" || signal === "SIGBUS") damaged(`crashed with ${signal}`);
   process.exit(code ?? 1);
 }
