@@ -85,6 +85,9 @@ agree("pagination with limit and continue", async (api) => {
 
 agree("list resource versions", async (api) => {
   await createThreeFleets(api);
+  // Version 0 is served from a cache that may lag. A list at the last write's version waits for that cache.
+  const { resourceVersion } = (await api.quietly("GET", `${FLEETS}/c`)).metadata as JsonObject;
+  await api.quietly("GET", `${FLEETS}?resourceVersion=${resourceVersion}`);
   await api.get(`${FLEETS}?resourceVersion=0`);
   await api.get(`${FLEETS}?resourceVersion=abc`);
   await api.get(`${FLEETS}?resourceVersion=0&resourceVersionMatch=Exact`);
