@@ -24,7 +24,7 @@ async function start() {
   return { url, ask };
 }
 
-test("the example keeps a share of the servers free, as the fleet's label says, and never fewer than two", async () => {
+test("the webhook keeps the share of servers free that the fleet's label sets, and at least two", async () => {
   const { url, ask } = await start();
   expect(await ask(0)).toEqual({ uid: "review-1", scale: true, replicas: 2 });
   expect(await ask(30)).toMatchObject({ replicas: 40 });

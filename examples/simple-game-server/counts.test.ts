@@ -16,7 +16,7 @@ const range = (count: number, capacity: number) =>
 describe("a counter", () => {
   it.each<readonly [title: string, dialogue: readonly (readonly [say: string, reply: string])[]]>([
     [
-      "counts up and down, exactly at once",
+      "shows each increment and decrement immediately",
       [
         ["GET_COUNTER_COUNT rooms", "COUNTER: 1"],
         ["INCREMENT_COUNTER rooms 9", "SUCCESS"],
@@ -32,7 +32,7 @@ describe("a counter", () => {
       ],
     ],
     [
-      "stays as it is when it is refused",
+      "is unchanged by a rejected command",
       [
         ["INCREMENT_COUNTER rooms 50", `ERROR: could not increment Counter rooms by amount 50: ${range(51, 10)}`],
         ["DECREMENT_COUNTER rooms 2", `ERROR: could not decrement Counter rooms by amount 2: ${range(-1, 10)}`],
@@ -53,7 +53,7 @@ describe("a counter", () => {
       ],
     ],
     [
-      "is exact beyond what a number holds",
+      "stays exact beyond 2^53",
       [
         [`SET_COUNTER_COUNT huge ${MAX_INT64 - 1n}`, "SUCCESS"],
         ["INCREMENT_COUNTER huge 1", "SUCCESS"],
@@ -62,7 +62,7 @@ describe("a counter", () => {
       ],
     ],
     [
-      "must be there, and be told enough",
+      "returns an error for an unknown name or missing arguments",
       [
         ["GET_COUNTER_COUNT same", "ERROR: -1"],
         ["GET_COUNTER_CAPACITY same", "ERROR: -1"],
@@ -81,7 +81,7 @@ describe("a counter", () => {
     for (const [text, reply] of dialogue) expect([text, await say(text)]).toEqual([text, `${reply}\n`]);
   });
 
-  it("is written to the object, and answers over TCP as well", async () => {
+  it("is written to the GameServer, and its commands also work over TCP", async () => {
     const { say, api, port } = await play(["--tcp"], {}, { status });
     expect(await say("GET_COUNTER_COUNT rooms")).toBe("COUNTER: 1\n");
     await say("INCREMENT_COUNTER rooms 2");
@@ -94,7 +94,7 @@ describe("a counter", () => {
 describe("a list", () => {
   it.each<readonly [title: string, dialogue: readonly (readonly [say: string, reply: string])[]]>([
     [
-      "takes values and gives them back, exactly at once",
+      "shows added and removed values immediately",
       [
         ["GET_LIST_CAPACITY players", "CAPACITY: 3"],
         ["GET_LIST_LENGTH players", "LENGTH: 2"],
@@ -112,7 +112,7 @@ describe("a list", () => {
       ],
     ],
     [
-      "stays as it is when it is refused",
+      "is unchanged by a rejected command",
       [
         ["APPEND_LIST_VALUE players c", "SUCCESS"],
         [
@@ -135,7 +135,7 @@ describe("a list", () => {
       ],
     ],
     [
-      "must be there, and be told enough",
+      "returns an error for an unknown name or missing arguments",
       [
         ["GET_LIST_CAPACITY none", "ERROR: -1"],
         ["GET_LIST_LENGTH none", "ERROR: -1"],
@@ -158,7 +158,7 @@ describe("players", () => {
     gates: "PlayerTracking=true",
   };
 
-  it("connect and disconnect, and are counted exactly at once", async () => {
+  it("are counted immediately when they connect and disconnect", async () => {
     const { say, api } = await play([], {}, tracked);
     for (const [text, reply] of [
       ["PLAYER_CAPACITY", "2"],

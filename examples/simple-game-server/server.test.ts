@@ -12,8 +12,8 @@ afterEach(async () => {
 });
 
 it.skipIf(!existsSync("/proc/net/udp")).each([
-  ["on loopback alone", "", "0100007F"],
-  ["where it is told to", "127.0.0.2", "0200007F"],
+  ["on loopback by default", "", "0100007F"],
+  ["on LISTEN_ADDRESS", "127.0.0.2", "0200007F"],
 ])("listens %s", async (_where, address, inProc) => {
   const { port, state } = await play(["--tcp"], { LISTEN_ADDRESS: address });
   await expect.poll(state, ready).toBe("RequestReady");
@@ -23,7 +23,7 @@ it.skipIf(!existsSync("/proc/net/udp")).each([
 });
 
 describe("over UDP", () => {
-  it("answers every command with its exact reply, and does what it says", async () => {
+  it("executes each command and sends its exact reply", async () => {
     const { api, say, state, game } = await play();
     await expect.poll(state, ready).toBe("RequestReady");
     expect(await say("Hello World !")).toBe("ACK: Hello World !\n");
@@ -107,7 +107,7 @@ describe("over UDP", () => {
 });
 
 describe("over TCP", () => {
-  it("answers each line, with one more line end", async () => {
+  it("replies to each line with an extra newline", async () => {
     const { port, state, say } = await play(["--tcp"]);
     await expect.poll(state, ready).toBe("RequestReady");
     expect(await sayTcp(port, "Hello World !")).toBe("ACK TCP: Hello World !\n\n");
@@ -127,7 +127,7 @@ describe("settings", () => {
     await expect.poll(state, ready).toBe("RequestReady");
   });
 
-  it("serve on for a while after being told to end", async () => {
+  it("--gracefulTerminationDelaySec keeps the server replying after SIGTERM", async () => {
     const { say, game } = await play(["--gracefulTerminationDelaySec", "2"]);
     expect(await say("here")).toBe("ACK: here\n");
     game.process.kill("SIGTERM");
@@ -136,7 +136,7 @@ describe("settings", () => {
     expect(await game.exit).toBe(0);
   });
 
-  it("leave out UDP", async () => {
+  it("-udp=false leaves the UDP port free", async () => {
     const { port, state } = await play(["-udp=false"], { TCP: "True" });
     await expect.poll(state, ready).toBe("RequestReady");
     expect(await sayTcp(port, "here")).toBe("ACK TCP: here\n\n");
@@ -147,7 +147,7 @@ describe("settings", () => {
     await once(socket, "listening");
   });
 
-  it("shut down some time after an allocation", async () => {
+  it("-readyIterations returns to Ready after an allocation, and shuts down after the last one", async () => {
     const { say, state } = await play(["-automaticShutdownDelaySec=1", "-readyIterations", "2"]);
     await expect.poll(state, ready).toBe("RequestReady");
     await say("ALLOCATE");
@@ -157,7 +157,7 @@ describe("settings", () => {
     await expect.poll(state, ready).toBe("Shutdown");
   });
 
-  it("take the port of the game server's status with passthrough", async () => {
+  it("PASSTHROUGH listens on the port in the GameServer's status", async () => {
     const { api, game } = await play([], { PASSTHROUGH: "TRUE" });
     const port = await freePort();
     api.write({ status: { state: "Scheduled", ports: [{ name: "default", port }] } });
@@ -172,14 +172,14 @@ describe("settings", () => {
       ["-automaticShutdownDelaySec=1", "-automaticShutdownDelayMin=1"],
       "automaticShutdownDelaySec and automaticShutdownDelayMin are mutually exclusive",
     ],
-  ])("refuse %j", async (args, message) => {
+  ])("%j exits with 1 and a message", async (args, message) => {
     const game = start(args, {});
     expect(await game.exit).toBe(1);
     expect(game.output()).toContain(message);
   });
 });
 
-it("outlives its SDK server, and finds it again", async () => {
+it("keeps running while the SDK server is down, and reconnects", async () => {
   const pings: string[] = [];
   const listen = (port: number) => {
     const server = createServer((request, response) => {
