@@ -3,10 +3,10 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { get } from "node:http";
+import { createServer, get } from "node:http";
 import { join } from "node:path";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
-import type { ServiceEndpoints } from "#local/service-endpoints.ts";
+import { DEFAULT_ALLOCATOR_PORT, type ServiceEndpoints } from "#local/service-endpoints.ts";
 import { intermediateCa } from "#net/testing/intermediate-ca.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { createCertificate } from "#net/tls/x509.ts";
@@ -98,7 +98,11 @@ test("a second cluster rejects a busy --allocator-port, picks a free one by defa
   const refused = await second.launch("--allocator-port", String(portOf(endpoints.allocatorUrl))).ended;
   expect(refused.err).toMatch(/in use.*--allocator-port/);
 
-  await second.start("--no-quick-start", "--allocator-mtls");
+  // Keep it off the default port, which another test file's cluster could take during the crash. That cluster may hold it already.
+  const holder = createServer()
+    .on("error", () => {})
+    .listen(DEFAULT_ALLOCATOR_PORT, "127.0.0.1");
+  await second.start("--no-quick-start", "--allocator-mtls").finally(() => holder.close());
   const { allocatorUrl, allocatorCertificates = "" } = await endpointsOf(second);
   const read = (name: string): string => readFileSync(join(allocatorCertificates, name), "utf8");
   const tls = { ca: read("ca.crt"), certificate: read("client.crt"), key: read("client.key") };
