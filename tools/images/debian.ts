@@ -10,12 +10,9 @@ export const isSharedLibrary = (path: string): boolean => /\.so(\.\d+)*$/.test(p
 
 /** The packages that own these files, each as `NAME:ARCH`. */
 export function debianPackagesOf(paths: readonly string[]): string[] {
-  const owners = paths.flatMap((path) => {
-    // Where /lib is a link to /usr/lib, dpkg knows a file by only one of its two paths.
-    const real = realpathSync(path);
-    return /^(\S+): \//m.exec(dpkgQuery("--search", real, real.replace(/^\/usr/, "")))?.[1] ?? [];
-  });
-  return [...new Set(owners)];
+  // Where /lib is a link to /usr/lib, dpkg knows a file by only one of its two paths.
+  const candidates = paths.map((path) => realpathSync(path)).flatMap((real) => [real, real.replace(/^\/usr/, "")]);
+  return [...new Set(dpkgQuery("--search", ...candidates).match(/^\S+(?=: \/)/gm))];
 }
 
 /** The copyright files of the packages that own the libraries, and the license texts that those refer to. */
