@@ -8,7 +8,11 @@ Exception lastError = null;
 using var sdk = new AgonesSDK { OnError = error => lastError = error };
 var watches = new Dictionary<string, IDisposable>();
 
-await Protocol.Serve(async (command, a, b) => command switch
+// On .NET, the code after an await runs on the SDK's threads, as in a console game.
+if (Type.GetType("Mono.Runtime") == null) Protocol.Serve(Execute).GetAwaiter().GetResult();
+else MainThread.Run(() => Protocol.Serve(Execute));
+
+async Task<object> Execute(string command, string a, string b) => command switch
 {
     "connect" => await Connect(long.Parse(a), long.Parse(b)),
     "health" => Run(() => sdk.HealthAsync()),
@@ -42,7 +46,7 @@ await Protocol.Serve(async (command, a, b) => command switch
     "player-capacity" => await sdk.Alpha().GetPlayerCapacityAsync(),
     "set-player-capacity" => await Done(sdk.Alpha().SetPlayerCapacityAsync(long.Parse(a))),
     _ => throw new ArgumentException($"unknown command {command}"),
-});
+};
 
 async Task<object> Connect(long connectMs, long callMs)
 {
