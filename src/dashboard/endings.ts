@@ -38,7 +38,7 @@ export function endedServers(cache: ClusterCache, namespace: string): EndedServe
 export const failedMatches = (ended: readonly EndedServer[], now: number): EndedServer[] =>
   ended.filter(({ ending }) => rankOf(ending) === 0 && now - ending.time < FAILED_MATCH_MS);
 
-export const fleetKeyOf = ({ namespace, fleet }: EndedServer): string => `${namespace}/${fleet ?? ""}`;
+export const endedFleetKey = ({ namespace, fleet }: EndedServer): string => `${namespace}/${fleet ?? ""}`;
 
 /** Undefined if the server is still running, or unknown. */
 export function endedServer(cache: ClusterCache, uid: string): EndedServer | undefined {

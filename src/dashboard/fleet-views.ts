@@ -13,7 +13,7 @@ import { isForbidden } from "#api/meta/status.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { leavingNodes, nodeNotices } from "./departures.ts";
-import { type EndedServer, endedServers, failedMatches, fleetKeyOf } from "./endings.ts";
+import { type EndedServer, endedFleetKey, endedServers, failedMatches } from "./endings.ts";
 import { conditionWith, findProblems, RECENT_FAILURE_MS, worstProblems } from "./problems.ts";
 import {
   type AutoscalerSummary,
@@ -59,7 +59,7 @@ function healthOf({ cache, query: { namespace }, now }: ViewContext): Health {
     now,
     problems: findProblems(cache, namespace, ended, now),
     failed,
-    failedByFleet: Map.groupBy(failed, fleetKeyOf),
+    failedByFleet: Map.groupBy(failed, endedFleetKey),
   };
 }
 

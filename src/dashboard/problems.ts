@@ -8,7 +8,7 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
-import { describeEnding, type EndedServer, endedServer, fleetKeyOf } from "./endings.ts";
+import { describeEnding, type EndedServer, endedFleetKey, endedServer } from "./endings.ts";
 import type { Lifecycle } from "./lifecycles.ts";
 import type { Page, Problem } from "./protocol.ts";
 import { countPhases, createdAt, paginate, phaseOf, refOf } from "./summaries.ts";
@@ -57,7 +57,7 @@ export function findProblems(
     .map((server) => {
       const { namespace, name, uid, ending } = server;
       const finding = warning("Server failed recently", describeEnding(ending));
-      return { key: fleetKeyOf(server), problem: { kind: "GameServer", namespace, name, uid, ...finding } as const };
+      return { key: endedFleetKey(server), problem: { kind: "GameServer", namespace, name, uid, ...finding } as const };
     });
   const groups = Map.groupBy([...current, ...recent], ({ key, problem }) =>
     key.endsWith("/") ? problem.uid : `${key} ${problem.title}`,
