@@ -9,7 +9,13 @@ import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { isNotFound } from "#api/meta/status.ts";
-import { type Build, type ImageCommand, type ImageMap, wrapperArguments } from "#api/stadion/image-map.ts";
+import {
+  type Build,
+  type ImageCommand,
+  type ImageMap,
+  RUN_IMAGE_PREFIX,
+  wrapperArguments,
+} from "#api/stadion/image-map.ts";
 import { statOf } from "#client/builds.ts";
 import { changeImages, imagesOf, loadImages } from "#client/images.ts";
 import type { Client } from "#kube/client.ts";
@@ -20,7 +26,7 @@ function runImage(fleet: string, { command, cwd = "", build }: ImageCommand): st
     .update(JSON.stringify(build ? [command, cwd, build] : [command, cwd]))
     .digest("hex")
     .slice(0, 8);
-  return `stadion.local/${fleet}:${tag}`;
+  return `${RUN_IMAGE_PREFIX}${fleet}:${tag}`;
 }
 
 export interface RunImage {
@@ -71,7 +77,7 @@ async function inferBuild(client: Client, { metadata }: Fleet, today: Build): Pr
   return Object.fromEntries(Object.entries(today).map(([path, print]) => [path, isNewer(path) ? "unknown" : print]));
 }
 
-export const isRunImage = (image: string, fleet: string): boolean => image.startsWith(`stadion.local/${fleet}:`);
+export const isRunImage = (image: string, fleet: string): boolean => image.startsWith(`${RUN_IMAGE_PREFIX}${fleet}:`);
 
 /** Removes the mappings for fleets of this name, except those that a fleet, set or revision still uses. */
 export async function forgetRunImages(client: Client, fleet: string): Promise<void> {

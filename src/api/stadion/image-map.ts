@@ -60,6 +60,9 @@ const SIMPLE_GAME_SERVER =
 /** An image without its tag or digest: `host:5000/name:tag` is `host:5000/name`. */
 const withoutTag = (image: string): string => image.replace(/(@[^/]*|:[^/:]*)$/, "");
 
+/** The start of the names of the images that Stadion maps itself. */
+export const RUN_IMAGE_PREFIX = "stadion.local/";
+
 export const isBuiltInImage = (image: string): boolean => SIMPLE_GAME_SERVER.test(image);
 
 /** Looks an image up by its exact name, then by its name without a tag. */
@@ -69,10 +72,10 @@ export function mappedCommand(map: ImageMap, image: string): ImageCommand | unde
 }
 
 /**
- * The wrapper's arguments, if `stadion run` made this command for a game without an SDK. The two words before them are the paths of
+ * The wrapper's arguments, if `stadion run` made this command for a game without an SDK. The first two elements are the paths of
  * Node.js and of the wrapper at that time, which an upgrade may have moved.
  */
 export function wrapperArguments({ command: [, script = "", ...args] }: ImageCommand): readonly string[] | undefined {
   const isWrapper = /[\\/](dist[\\/]wrap\.mjs|bin[\\/]wrap\.ts)$/.test(script);
-  return isWrapper && /^--(ready-on|stop|drain)-/.test(args[0] ?? "") ? args : undefined;
+  return isWrapper && /^--ready-on-(log|port)(=|$)/.test(args[0] ?? "") && args.includes("--") ? args : undefined;
 }

@@ -57,16 +57,22 @@ test.each([
   ["/clone/node", "/clone/src/bin/wrap.ts"],
 ])("a command stored with %s and %s runs on the current Node.js and wrapper", async (node, wrapper) => {
   const args = ["--ready-on-log=up", "--", "/game", "$(PORT)"];
-  const { images } = await open({ game: { command: [node, wrapper, ...args], cwd: "/project" } });
-  expect(await images.resolve("game")).toEqual({
+  const { images } = await open({ "stadion.local/game:1": { command: [node, wrapper, ...args], cwd: "/project" } });
+  expect(await images.resolve("stadion.local/game:1")).toEqual({
     command: [process.execPath, "/stadion/dist/wrap.mjs", ...args],
     cwd: "/project",
   });
 });
 
-test("a game's own script named wrap.mjs is run as stored", async () => {
-  const command = ["/usr/bin/node", "/game/dist/wrap.mjs", "--port=7777"];
-  expect(await commandOf((await open({ game: { command } })).images, "game")).toEqual(command);
+test.each([
+  ["stadion.local/game:1", "--port=7777"],
+  ["stadion.local/game:1", "--drain-timeout 30"],
+  ["stadion.local/game:1", "--stop-after=5 -- map"],
+  ["stadion.local/game:1", "--ready-on-port 7777"],
+  ["game:1", "--ready-on-port 8303 -- ./server"],
+])("in %s, the user's own wrap.mjs with %s is run as stored", async (image, args) => {
+  const command = ["/usr/bin/node", "/game/dist/wrap.mjs", ...args.split(" ")];
+  expect(await commandOf((await open({ [image]: { command } })).images, image)).toEqual(command);
 });
 
 test("the simple game server is built in, under each of its names and tags, unless it is mapped", async () => {

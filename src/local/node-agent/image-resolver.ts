@@ -6,6 +6,7 @@ import {
   type ImageMap,
   isBuiltInImage,
   mappedCommand,
+  RUN_IMAGE_PREFIX,
   readImageMap,
   wrapperArguments,
 } from "#api/stadion/image-map.ts";
@@ -56,7 +57,7 @@ export function clusterImages(options: {
   const resolve = (image: string): ImageCommand | undefined => {
     const mapped = mappedCommand(map, image);
     if (!mapped) return isBuiltInImage(image) ? builtIn : undefined;
-    const args = wrapperArguments(mapped);
+    const args = image.startsWith(RUN_IMAGE_PREFIX) && wrapperArguments(mapped);
     return args ? { ...mapped, command: [...[process.execPath, wrapper].map(escapeDollars), ...args] } : mapped;
   };
 
