@@ -1,5 +1,15 @@
 /** Installs what package-lock.json lists, unless it is already installed. Plain JavaScript, since it runs on Node.js 20. */
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { findInstalledNode, isNewEnough } from "../src/runtime/pinned-node.mjs";
@@ -29,17 +39,21 @@ function linkNode() {
   if (hasNode() || !node?.startsWith(join(root, "node_modules"))) return;
   const bin = join(root, "node_modules", ".bin");
   mkdirSync(bin, { recursive: true });
-  rmSync(join(bin, "node"), { force: true });
-  if (process.platform === "win32") writeFileSync(join(bin, "node.cmd"), `@"%~dp0${relative(bin, node)}" %*\r\n`);
-  else symlinkSync(relative(bin, node), join(bin, "node"));
+  // Renamed into place, because another run may be doing the same.
+  const link = join(bin, `node-${process.pid}`);
+  const isWindows = process.platform === "win32";
+  rmSync(link, { force: true });
+  if (isWindows) writeFileSync(link, `@"%~dp0${relative(bin, node)}" %*\r\n`);
+  else symlinkSync(relative(bin, node), link);
+  renameSync(link, join(bin, isWindows ? "node.cmd" : "node"));
 }
 
 /** Whether npm has recorded every locked package as installed. Packages for other platforms may be missing. */
 export function isInstalled() {
   const { packages } = JSON.parse(readFileSync(`${root}package-lock.json`, "utf8"));
-  const noted = `${root}node_modules/.package-lock.json`;
-  if (!existsSync(noted) || !(hasNode() || isNewEnough())) return false;
-  const { packages: installed } = JSON.parse(readFileSync(noted, "utf8"));
+  const installedLock = `${root}node_modules/.package-lock.json`;
+  if (!existsSync(installedLock) || !(hasNode() || isNewEnough())) return false;
+  const { packages: installed } = JSON.parse(readFileSync(installedLock, "utf8"));
   return Object.entries(packages).every(([path, { version, integrity, optional, devOptional, link }]) => {
     if (link || !path.startsWith("node_modules/")) return true;
     const found = installed[path];
@@ -51,18 +65,17 @@ export function isInstalled() {
 /** Installs into a temporary folder and then swaps it in, so that a running cluster keeps its Node.js and packages meanwhile. */
 async function replacePackages() {
   const { spawn } = await import("node:child_process");
-  const { copyFileSync, mkdtempSync, renameSync, rmSync } = await import("node:fs");
-  const beside = mkdtempSync(`${root}.install-`);
+  const temporary = mkdtempSync(`${root}.install-`);
   // Overwrites npm's spinner.
   const clear = process.stderr.isTTY ? "\r\x1b[K" : "";
   const giveUp = (code, why) => {
-    rmSync(beside, { recursive: true, force: true, maxRetries: 5 });
+    rmSync(temporary, { recursive: true, force: true, maxRetries: 5 });
     console.error(clear + why);
     process.exit(code);
   };
-  mkdirSync(`${beside}/tools/node`, { recursive: true });
+  mkdirSync(`${temporary}/tools/node`, { recursive: true });
   for (const file of ["package.json", "package-lock.json", ".npmrc", "tools/node/package.json"])
-    if (existsSync(root + file)) copyFileSync(root + file, `${beside}/${file}`);
+    if (existsSync(root + file)) copyFileSync(root + file, `${temporary}/${file}`);
   const args = [
     "ci",
     "--no-audit",
@@ -80,20 +93,23 @@ async function replacePackages() {
   const { npm_config_local_prefix: _, ...env } = process.env;
   // In their own process group, npm and its children get each signal once, from this process.
   const grouped = process.platform !== "win32";
-  const options = { cwd: beside, env, stdio: ["ignore", 2, 2], detached: grouped };
+  const options = { cwd: temporary, env, stdio: ["ignore", 2, 2], detached: grouped };
   const child = npm ? spawn(node, [npm, ...args], options) : spawn("npm", args, { ...options, shell: !grouped });
   const { why, stopped } = await endOf(child, grouped);
   if (stopped) giveUp(130, "Installation was interrupted; nothing was changed.");
   if (why !== 0) giveUp(1, `Installation failed (exit code ${why}); see npm's output above.`);
-  const [before, after, place] = [`${beside}/before`, `${beside}/node_modules`, `${root}node_modules`];
+  // Another run may have finished first, and be using its packages.
+  linkNode();
+  if (isInstalled()) return rmSync(temporary, { recursive: true, force: true });
+  const [before, after, destination] = [`${temporary}/before`, `${temporary}/node_modules`, `${root}node_modules`];
   try {
-    if (existsSync(place)) renameSync(place, before);
+    if (existsSync(destination)) renameSync(destination, before);
   } catch (error) {
     // Windows cannot rename the folder while the Node.js in it is running.
     giveUp(1, `Cannot replace node_modules (${error.code}). Stop the cluster if it is running, then run "npm ci".`);
   }
-  renameSync(after, place);
-  rmSync(beside, { recursive: true, force: true });
+  renameSync(after, destination);
+  rmSync(temporary, { recursive: true, force: true });
 }
 
 /** Time for npm to exit after a signal. It is short, because the result is discarded. */

@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 
 /** A folder with only the files that the installer needs. */
 let clone: string;
@@ -51,6 +51,7 @@ if (existsSync(clone + "/slow")) {
   setInterval(() => {}, 1000);
   await new Promise(() => {});
 }
+while (process.env.WAIT_FOR && !existsSync(process.env.WAIT_FOR)) await new Promise((resolve) => setTimeout(resolve, 10));
 const { packages } = JSON.parse(readFileSync("package-lock.json", "utf8"));
 const wanted = Object.entries(packages).filter(([path, { dev, optional }]) => path && !optional && !(dev && !process.argv.includes("--include=dev")));
 for (const [path, found] of wanted) {
@@ -132,6 +133,18 @@ test("keeps the old node_modules in place while it installs a changed lockfile",
   expect(install().status).toBe(0);
   expect(calls().slice(1)).toHaveLength(1);
   for (const call of calls().slice(1)) expect(call).toMatch(/^ci .*Node is there$/);
+  expect(leftOver()).toEqual([]);
+});
+
+test("keeps the node_modules that a concurrent run installed first", async () => {
+  const inUse = join(clone, "node_modules/in-use");
+  const slower = spawn(process.execPath, command(), { env: { ...environment(), WAIT_FOR: inUse }, stdio: "ignore" });
+  onTestFinished(() => void slower.kill());
+  await expect.poll(calls).toHaveLength(1);
+  expect(install().status).toBe(0);
+  writeFileSync(inUse, "");
+  expect(await once(slower, "close")).toEqual([0, null]);
+  expect(packages()).toEqual(["in-use", "needed", "tool"]);
   expect(leftOver()).toEqual([]);
 });
 
