@@ -6,6 +6,7 @@ import { existsSync, globSync } from "node:fs";
 import { onPath } from "#tests/harness/on-path.ts";
 import { installEtcd, installTools, tool } from "../../tools/kubernetes-tools.ts";
 import { runTests, runVitest } from "../../tools/tests/vitest.ts";
+import { buildPreviousRelease } from "./pod-cluster/previous-release.ts";
 import { missingRequirements } from "./pod-cluster/start.ts";
 import { runAttached, withTemporaryCluster } from "./pod-cluster/temporary.ts";
 
@@ -30,10 +31,10 @@ function skip(tests: string, missing: readonly string[]): boolean {
 }
 
 /** Vitest's file filters are the arguments before the first option. */
-function selectsPodTests(): boolean {
+function selectsPodTests(pattern = "*.test.ts"): boolean {
   const firstOption = filters.findIndex((argument) => argument.startsWith("-"));
   const names = firstOption < 0 ? filters : filters.slice(0, firstOption);
-  const files = globSync(`${import.meta.dirname}/pods/*.test.ts`);
+  const files = globSync(`${import.meta.dirname}/pods/${pattern}`);
   return names.length === 0 || files.some((file) => names.some((name) => file.includes(name)));
 }
 
@@ -47,7 +48,12 @@ async function main(): Promise<boolean> {
   if (process.env.STADION_CLUSTER || !selectsPodTests()) return runTests(vitestArgs());
   const missing = missingRequirements();
   if (missing.length > 0) return skip("Tests with real Pods", missing) && runTests(vitestArgs("--project=!pods"));
-  // The cluster has no outside network, and some of these tests download their clients.
+  // The cluster has no outside network. Building the previous release downloads packages, as do some tests without Pods.
+  try {
+    if (!smoke && selectsPodTests("upgrade.full.test.ts")) buildPreviousRelease();
+  } catch (error) {
+    console.error(`The upgrade tests will fail, because the previous release could not be built: ${error}`);
+  }
   process.env[EARLIER_RESULTS] = JSON.stringify(runVitest(vitestArgs("--project=!pods", "--passWithNoTests")));
   // A process cannot change its own network namespace from Node, so this script runs itself again inside.
   return (await withTemporaryCluster((sandbox) => runAttached(sandbox, process.argv))) === 0;

@@ -17,6 +17,7 @@ import { removeWorkers } from "./start.ts";
 
 export const RELEASE = "stadion";
 export const SYSTEM = "agones-system";
+export const TEST_VALUES: string = join(import.meta.dirname, "values.yaml");
 export const INSTALL_COMMAND = [
   "helm",
   "upgrade",
@@ -25,7 +26,7 @@ export const INSTALL_COMMAND = [
   "--install",
   "--create-namespace",
   `--namespace=${SYSTEM}`,
-  `--values=${join(import.meta.dirname, "values.yaml")}`,
+  `--values=${TEST_VALUES}`,
 ];
 
 export class PodCluster {
