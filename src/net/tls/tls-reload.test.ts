@@ -5,7 +5,9 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { systemClock } from "#runtime/clock.ts";
 import { type Logger, silentLogger } from "#runtime/logger.ts";
+import type { Runnable } from "#runtime/runnable.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { loadClientAuthorities } from "./client-authorities.ts";
 import { createAuthority } from "./tls-authority.ts";
 import { CertificateError, type CertificateFiles, loadCertificate } from "./tls-reload.ts";
 
@@ -24,14 +26,18 @@ const filesIn = (path: string): CertificateFiles => ({ certFile: join(path, "a.c
 /** A clock whose sleeps end at once and whose timers never fire, so only file system events trigger a reload. */
 const instantClock = { ...clock, sleep: async () => {}, after: () => () => {} };
 
-async function reloading(files: CertificateFiles, log: Logger = silentLogger) {
-  const certificate = await loadCertificate(files, { clock: instantClock, log });
+function runDuringTest(reloader: Runnable): void {
   const stop = new AbortController();
-  const running = certificate.run(stop.signal);
+  const running = reloader.run(stop.signal);
   onTestFinished(async () => {
     stop.abort();
     await running;
   });
+}
+
+async function reloading(files: CertificateFiles, log: Logger = silentLogger) {
+  const certificate = await loadCertificate(files, { clock: instantClock, log });
+  runDuringTest(certificate);
   return certificate;
 }
 
@@ -48,6 +54,26 @@ test("a renewed key pair is passed to onChange listeners", async () => {
   writeFileSync(files.certFile, second.certificate);
   await vi.waitFor(() => expect(changes.at(-1)).toEqual(second));
   expect(certificate.current).toEqual(second);
+});
+
+test("a key pair written between the first load and the start of the watch is loaded", async () => {
+  const files = filesIn(folder());
+  const [first, second] = [await issue("first"), await issue("second")];
+  writeFileSync(files.certFile, first.certificate);
+  writeFileSync(files.keyFile, first.key);
+  const certificate = await loadCertificate(files, { clock: instantClock, log: silentLogger });
+  writeFileSync(files.certFile, second.certificate);
+  writeFileSync(files.keyFile, second.key);
+  runDuringTest(certificate);
+  await expect.poll(() => certificate.current).toEqual(second);
+});
+
+test("a client CA written between the first load and the start of the watch is trusted", async () => {
+  const path = folder();
+  const authorities = await loadClientAuthorities(path, { clock: instantClock, log: silentLogger });
+  writeFileSync(join(path, "client.crt"), authority.certificate);
+  runDuringTest(authorities);
+  await expect.poll(() => authorities.current.certificates.map(({ subject }) => subject)).toEqual(["CN=test"]);
 });
 
 test("reloads when symbolic links are swapped, as in a mounted Secret", async () => {

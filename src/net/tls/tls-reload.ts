@@ -81,7 +81,7 @@ export async function loadCertificate(
   };
 }
 
-/** Calls `reload` shortly after anything changes in the folders, and once a minute, until `signal` aborts. */
+/** Calls `reload` shortly after the start and after any change in the folders, and once a minute, until `signal` aborts. */
 export async function reloadOnChange(
   folders: readonly string[],
   reload: () => Promise<void>,
@@ -89,6 +89,8 @@ export async function reloadOnChange(
 ): Promise<void> {
   let changed = Promise.withResolvers<void>();
   const watchers = watchFolders(folders, () => changed.resolve(), log);
+  // The files may have changed since the caller read them, as kubelet updates mounted Secrets just after a container starts.
+  changed.resolve();
   const end = aborted(signal);
   try {
     while (!signal.aborted) {
