@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { systemClock } from "#runtime/clock.ts";
 import { type Logger, silentLogger } from "#runtime/logger.ts";
-import type { Runnable } from "#runtime/runnable.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { runDuringTest } from "#tests/harness/allocator-fixtures.ts";
 import { loadClientAuthorities } from "./client-authorities.ts";
 import { createAuthority } from "./tls-authority.ts";
 import { CertificateError, type CertificateFiles, loadCertificate } from "./tls-reload.ts";
@@ -26,18 +26,13 @@ const filesIn = (path: string): CertificateFiles => ({ certFile: join(path, "a.c
 /** A clock whose sleeps end at once and whose timers never fire, so only file system events trigger a reload. */
 const instantClock = { ...clock, sleep: async () => {}, after: () => () => {} };
 
-function runDuringTest(reloader: Runnable): void {
-  const stop = new AbortController();
-  const running = reloader.run(stop.signal);
-  onTestFinished(async () => {
-    stop.abort();
-    await running;
-  });
-}
-
+/** Resolves after the reload at start, so that only the folder watch can find a later change. */
 async function reloading(files: CertificateFiles, log: Logger = silentLogger) {
-  const certificate = await loadCertificate(files, { clock: instantClock, log });
+  const schedulePoll = vi.fn(instantClock.after);
+  const certificate = await loadCertificate(files, { clock: { ...instantClock, after: schedulePoll }, log });
   runDuringTest(certificate);
+  // A poll is scheduled at the start and after each reload.
+  await vi.waitFor(() => expect(schedulePoll.mock.calls.length).toBeGreaterThan(1));
   return certificate;
 }
 
