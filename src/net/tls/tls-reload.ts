@@ -91,11 +91,11 @@ export async function reloadOnChange(
   const watchers = watchFolders(folders, () => changed.resolve(), log);
   // The files may have changed since the caller read them, as kubelet updates mounted Secrets just after a container starts.
   changed.resolve();
-  const end = aborted(signal);
+  void aborted(signal).then(() => changed.resolve());
   try {
     while (!signal.aborted) {
       const cancel = clock.after(POLL_MS, () => changed.resolve());
-      await Promise.race([changed.promise, end]);
+      await changed.promise;
       cancel();
       if (signal.aborted) break;
       await clock.sleep(SETTLE_MS, signal);
