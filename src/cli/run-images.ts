@@ -101,7 +101,7 @@ export async function imagesInUse(client: Client): Promise<ImageMap> {
 }
 
 function isMadeByRun([image, mapping]: readonly [string, ImageCommand]): boolean {
-  const fleet = /^stadion\.local\/([^/:]+):/.exec(image)?.[1];
+  const fleet = /\/([^/:]+):/.exec(image)?.[1];
   if (fleet === undefined) return false;
   // A tag that was made before builds were recorded depends only on the command.
   return image === runImage(fleet, mapping) || image === runImage(fleet, { ...mapping, build: undefined });

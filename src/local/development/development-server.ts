@@ -5,6 +5,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { developmentReady } from "#api/agones/gameserver/address.ts";
 import type { GameServer, GameServerPort, GameServerProtocol } from "#api/agones/gameserver/gameserver.ts";
 import { portVariable } from "#api/core/variables.ts";
+import { RUN_IMAGE_PREFIX } from "#api/stadion/image-map.ts";
 
 /** The pid of `stadion dev`. When that process exits, the node agent deletes the server. */
 export const DEV_PROCESS_ANNOTATION = "stadion.dev/dev-process";
@@ -41,7 +42,7 @@ export function developmentServer(options: DevelopmentServerOptions): GameServer
     },
     spec: {
       // Required by the schema, but unused without a Pod.
-      template: { spec: { containers: [{ name: "game-server", image: `stadion.local/${program}` }] } },
+      template: { spec: { containers: [{ name: "game-server", image: RUN_IMAGE_PREFIX + program }] } },
       ...template?.spec,
       ports,
     },
