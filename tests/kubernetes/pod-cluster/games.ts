@@ -11,6 +11,7 @@ import { parse } from "yaml";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { SDK_SERVER_KEY } from "#api/agones/pod/node-sdk.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { PODS } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { applyMergePatch } from "#api/meta/patch/merge-patch.ts";
 import { askUdp } from "#tests/harness/ask.ts";
@@ -171,4 +172,9 @@ export async function mtlsAllocator(cluster: PodCluster, overrides: RequestOptio
     assert.equal(response.statusCode, 200, reply);
     return JSON.parse(reply) as Match;
   };
+}
+
+/** The image of the SDK sidecar in a match's Pod. */
+export async function sidecarOf({ client }: PodCluster, { gameServerName }: Match): Promise<string | undefined> {
+  return (await client.get(PODS, "default", gameServerName)).spec.initContainers?.[0]?.image;
 }

@@ -7,14 +7,13 @@ import { CHART } from "../../../tools/chart/files.ts";
 import { prepareStandIn, standInImage } from "../pod-cluster/agones-stand-in.ts";
 import { PodCluster, RELEASE } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
-import { assertPlaying, type Match, mtlsAllocator, send, startMatch } from "../pod-cluster/games.ts";
+import { assertPlaying, type Match, mtlsAllocator, send, sidecarOf, startMatch } from "../pod-cluster/games.ts";
 
 test.each(["helm3", "helm"] as const)(
   "matches and client certificates survive both directions with %s",
   async (helm) => {
     const cluster = await PodCluster.connect(helm);
     const podOf = ({ gameServerName }: Match) => cluster.client.get(PODS, "default", gameServerName);
-    const sidecarOf = async (match: Match) => (await podOf(match)).spec.initContainers?.[0]?.image;
     await cluster.reset();
     onTestFinished(() => cluster.reset());
     await cluster.helm("install", RELEASE, await prepareStandIn(cluster.sandbox), "--create-namespace");
@@ -44,14 +43,14 @@ test.each(["helm3", "helm"] as const)(
       await expect(cluster.install(`${path}=${value}`)).rejects.toThrow(new RegExp(`${path}: .* would (delete|lose)`));
     await cluster.install();
     const newMatch = await startMatch(cluster, "after-switch");
-    expect(await sidecarOf(newMatch)).toBe(SIDECAR_IMAGE);
+    expect(await sidecarOf(cluster, newMatch)).toBe(SIDECAR_IMAGE);
     await assertPlaying(cluster, await retry(() => allocate("arena")));
     await assertPlaying(cluster, oldMatch);
     expect(await snapshot()).toEqual(before);
 
     await cluster.helm("rollback", RELEASE, "1");
     await cluster.untilServing();
-    expect(await sidecarOf(await startMatch(cluster, "after-rollback"))).toBe(standInImage("sdk"));
+    expect(await sidecarOf(cluster, await startMatch(cluster, "after-rollback"))).toBe(standInImage("sdk"));
     await assertPlaying(cluster, await retry(() => allocate("arena")));
     await assertPlaying(cluster, oldMatch);
     await assertPlaying(cluster, newMatch);

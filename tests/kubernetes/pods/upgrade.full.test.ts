@@ -14,6 +14,7 @@ import {
   type Match,
   mtlsAllocator,
   send,
+  sidecarOf,
   spreadFleet,
   startMatch,
   untilReady,
@@ -47,10 +48,6 @@ async function snapshot({ client }: PodCluster) {
   };
 }
 
-async function sidecarOf({ client }: PodCluster, name = ""): Promise<string | undefined> {
-  return (await client.get(PODS, "default", name)).spec.initContainers?.[0]?.image;
-}
-
 test.each([
   ["helm", "--reset-then-reuse-values"],
   ["helm3", "--reuse-values"],
@@ -78,7 +75,7 @@ test.each([
       await untilReady(cluster, name, 2);
       matches.push(await retry(() => allocate(name)));
     }
-    expect(await sidecarOf(cluster, matches.at(-2)?.gameServerName)).toBe(sidecar);
+    expect(await sidecarOf(cluster, matches.at(-2) as Match)).toBe(sidecar);
   };
 
   const expectNothingReplacedBy = async (...helmArgs: readonly string[]) => {
