@@ -4,10 +4,11 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { BasicConstraintsExtension, X509CertificateGenerator } from "@peculiar/x509";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { hasKeyIdentifier } from "#net/tls/x509.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
+import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { postAllocation } from "#tests/harness/allocator-clients.ts";
 import { allocatedAs, openTestService, runDuringTest } from "#tests/harness/allocator-fixtures.ts";
 import { eventually } from "#tests/harness/eventually.ts";
@@ -64,4 +65,23 @@ test("a renewal does not restore a CA that was removed from the trusted ones", a
   const { clientAuthorities } = await allocatorTls(folder, ["127.0.0.1"], { clock, log });
   expect(existsSync(join(folder, "client.crt"))).toBe(true);
   expect(clientAuthorities?.current.certificates).toEqual([]);
+});
+
+test("a failed renewal is retried after a minute, not after its own writes", async () => {
+  const { folder } = await oldFolder();
+  for (const name of ["client.crt", "client.key"]) rmSync(join(folder, name));
+  mkdirSync(join(folder, "client.key"));
+  const [clock, error] = [new FakeClock(Date.now()), vi.fn()];
+  const after = vi.spyOn(clock, "after");
+  const tls = await allocatorTls(folder, ["127.0.0.1"], { clock, log: { ...log, error } });
+  runDuringTest({ name: "certificates", run: tls.run });
+  // Each of the two watched folders schedules a poll after its first pass.
+  await vi.waitFor(() => expect(after.mock.calls.filter(([delay]) => delay === 60_000)).toHaveLength(2));
+  expect(error).toHaveBeenCalledExactlyOnceWith(expect.anything(), "failed to renew the allocator certificates");
+
+  rmSync(join(folder, "client.key"), { recursive: true });
+  await eventually(async () => {
+    await clock.advance(60_000);
+    expect(existsSync(join(folder, "client.crt"))).toBe(true);
+  });
 });

@@ -15,6 +15,8 @@ import { writePrivateFile } from "#runtime/private-file.ts";
 
 const AUTHORITY = { commonName: "stadion-allocator-ca" };
 const TRUSTED_CA = "client-ca/stadion.crt";
+/** A renewal writes to the watched folder, so a failed one would otherwise trigger the next at once. */
+const RETRY_MS = 60_000;
 
 export interface AllocatorTls extends ServerTls {
   /** Applies changes to the folder until `signal` aborts. */
@@ -34,11 +36,16 @@ export async function allocatorTls(
   try {
     if (!existsSync(join(folder, "ca.crt"))) await createFiles(folder, clock.now());
     const issuer = await loadAuthority(folder, clock.now());
+    let retryAt = 0;
     const renewIfRequested = async (): Promise<void> => {
-      if (existsSync(join(folder, "client.crt")) || !existsSync(join(folder, "ca.crt"))) return;
+      if (clock.now() < retryAt || existsSync(join(folder, "client.crt")) || !existsSync(join(folder, "ca.crt")))
+        return;
       await renew(folder, issuer, clock.now()).then(
         () => log.info({ folder }, "allocator certificates renewed"),
-        (error: unknown) => log.error({ error, folder }, "failed to renew the allocator certificates"),
+        (error: unknown) => {
+          retryAt = clock.now() + RETRY_MS;
+          log.error({ error, folder }, "failed to renew the allocator certificates");
+        },
       );
     };
     await renewIfRequested();
