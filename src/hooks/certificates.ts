@@ -43,7 +43,7 @@ export interface CertificateSettings {
 export async function ensureCertificates(context: CertificateContext, settings: CertificateSettings): Promise<void> {
   const { namespaces, allocatorHosts, webhookSecret, renewClients, renewServers } = settings;
   // The allocator's Pods start once their serving certificate exists, so client CAs go in before it. kubelet may have mounted
-  // their Secret while it was empty, and then updates it as the container starts.
+  // the client CA Secret while it was empty, and then updates it as the container starts.
   await ensureClientCertificates(context, split(namespaces), renewClients);
   if (allocatorHosts) await ensureAllocatorCertificate(context, split(allocatorHosts), renewServers);
   if (!webhookSecret) return;

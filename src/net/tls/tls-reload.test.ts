@@ -31,8 +31,8 @@ async function reloading(files: CertificateFiles, log: Logger = silentLogger) {
   const schedulePoll = vi.fn(instantClock.after);
   const certificate = await loadCertificate(files, { clock: { ...instantClock, after: schedulePoll }, log });
   runDuringTest(certificate);
-  // A poll is scheduled at the start and after each reload.
-  await vi.waitFor(() => expect(schedulePoll.mock.calls.length).toBeGreaterThan(1));
+  // A poll is scheduled after each reload.
+  await vi.waitFor(() => expect(schedulePoll).toHaveBeenCalled());
   return certificate;
 }
 
@@ -51,12 +51,12 @@ test("a renewed key pair is passed to onChange listeners", async () => {
   expect(certificate.current).toEqual(second);
 });
 
-test("a key pair written between the first load and the start of the watch is loaded", async () => {
+test("a key pair written between the first load and the start of the watch is loaded without delay", async () => {
   const files = filesIn(folder());
   const [first, second] = [await issue("first"), await issue("second")];
   writeFileSync(files.certFile, first.certificate);
   writeFileSync(files.keyFile, first.key);
-  const certificate = await loadCertificate(files, { clock: instantClock, log: silentLogger });
+  const certificate = await loadCertificate(files, { clock: new FakeClock(clock.now()), log: silentLogger });
   writeFileSync(files.certFile, second.certificate);
   writeFileSync(files.keyFile, second.key);
   runDuringTest(certificate);

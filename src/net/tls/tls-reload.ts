@@ -81,7 +81,7 @@ export async function loadCertificate(
   };
 }
 
-/** Calls `reload` shortly after the start and after any change in the folders, and once a minute, until `signal` aborts. */
+/** Calls `reload` at the start, shortly after any change in the folders, and once a minute, until `signal` aborts. */
 export async function reloadOnChange(
   folders: readonly string[],
   reload: () => Promise<void>,
@@ -89,18 +89,18 @@ export async function reloadOnChange(
 ): Promise<void> {
   let changed = Promise.withResolvers<void>();
   const watchers = watchFolders(folders, () => changed.resolve(), log);
-  // The files may have changed since the caller read them, as kubelet updates mounted Secrets just after a container starts.
-  changed.resolve();
   void aborted(signal).then(() => changed.resolve());
   try {
     while (!signal.aborted) {
+      // The first pass finds changes made since the caller read the files. For example, kubelet can update a mounted Secret
+      // just after a container starts.
+      await reload();
       const cancel = clock.after(POLL_MS, () => changed.resolve());
       await changed.promise;
       cancel();
       if (signal.aborted) break;
       await clock.sleep(SETTLE_MS, signal);
       changed = Promise.withResolvers<void>();
-      await reload();
     }
   } finally {
     for (const watcher of watchers) watcher.close();
