@@ -101,8 +101,8 @@ export async function imagesInUse(client: Client): Promise<ImageMap> {
 }
 
 function isMadeByRun([image, mapping]: readonly [string, ImageCommand]): boolean {
-  const fleet = /\/([^/:]+):/.exec(image)?.[1];
-  if (fleet === undefined) return false;
+  if (!image.startsWith(RUN_IMAGE_PREFIX)) return false;
+  const [fleet = ""] = image.slice(RUN_IMAGE_PREFIX.length).split(/[/:]/);
   // A tag that was made before builds were recorded depends only on the command.
   return image === runImage(fleet, mapping) || image === runImage(fleet, { ...mapping, build: undefined });
 }
