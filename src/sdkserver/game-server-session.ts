@@ -6,9 +6,9 @@
  * and player calls are the exception: they also see pending changes.
  */
 
+import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
-import { CLAIM_CHECK_ANNOTATION, CLAIM_CHECKED_ANNOTATION } from "#api/allocation/claim.ts";
 import { isHealthPaused } from "#api/core/health-pause.ts";
 import type { Writer } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -80,7 +80,7 @@ export class GameServerSession {
   readonly #countsEvents: TokenBucket;
   #unhealthy: boolean;
   #stopping = false;
-  #lastClaimCheck: string | undefined;
+  #lastCheck: string | undefined;
   #unsubscribe = (): void => {};
 
   constructor(options: SessionOptions) {
@@ -125,7 +125,7 @@ export class GameServerSession {
   start(): void {
     const { source, namespace, name } = this.#options;
     this.#newest.subscribe((gameServer) => {
-      if (gameServer) this.#replyToClaimCheck(gameServer);
+      if (gameServer) this.#replyToCheck(gameServer);
       else this.#end();
     });
     this.#unsubscribe = source.subscribe(namespace, name, (gameServer) => this.#see(gameServer));
@@ -275,12 +275,12 @@ export class GameServerSession {
     await this.#changes.submit(change);
   }
 
-  /** Changes are written in order, so the reply proves to the controller that no confirmation is still pending here. */
-  #replyToClaimCheck({ metadata: { annotations } }: GameServer): void {
-    const value = annotations?.[CLAIM_CHECK_ANNOTATION];
-    if (!value || value === this.#lastClaimCheck || this.#stopping) return;
-    this.#lastClaimCheck = value;
-    this.#submitInBackground({ type: "annotation", key: CLAIM_CHECKED_ANNOTATION, value });
+  /** Changes are written in order, so the reply proves to the controller that no earlier call is still pending here. */
+  #replyToCheck({ metadata: { annotations } }: GameServer): void {
+    const value = annotations?.[SDK_CHECK_ANNOTATION];
+    if (!value || value === this.#lastCheck || this.#stopping) return;
+    this.#lastCheck = value;
+    this.#submitInBackground({ type: "annotation", key: SDK_REPLY_ANNOTATION, value });
   }
 
   /** Submits a change that no call is waiting for. */

@@ -1,4 +1,5 @@
 /** Simulated nodes that start every bound Pod instantly, and the games on them. */
+import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { Node } from "#api/core/node.ts";
@@ -12,6 +13,8 @@ export class Nodes {
   readonly #client: Client;
   /** Whether games call Ready once they run. */
   gamesBecomeReady = true;
+  /** Whether the SDK servers of running Pods reply to the controller's checks. */
+  sdkServersReply = true;
   /** How games exit as soon as they run or become Ready. Undefined if they keep running. */
   gamesEnd: "Failed" | "Succeeded" | "FailedWhenReady" | undefined;
 
@@ -67,7 +70,15 @@ export class Nodes {
         await this.setState(server, "RequestReady");
       else if (this.gamesEnd === "FailedWhenReady" && server.status?.state === "Ready")
         await tried(this.#client.get(PODS, "default", name).then((pod) => this.endGame(pod, "Failed")));
+      else if (this.sdkServersReply && running.has(objectKey(server))) await this.#reply(server);
     }
+  }
+
+  async #reply({ metadata, ...server }: GameServer): Promise<void> {
+    const check = metadata.annotations?.[SDK_CHECK_ANNOTATION];
+    if (!check || check === metadata.annotations?.[SDK_REPLY_ANNOTATION]) return;
+    const annotations = { ...metadata.annotations, [SDK_REPLY_ANNOTATION]: check };
+    await tried(this.#client.update(GAMESERVERS, { ...server, metadata: { ...metadata, annotations } }));
   }
 
   async #start(pod: Pod): Promise<void> {

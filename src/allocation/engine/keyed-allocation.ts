@@ -9,9 +9,10 @@
  * Otherwise it makes sure that the named version is gone, so that step 2 can never happen, and records an attempt of its own.
  */
 
+import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { CLAIM_CHECK_ANNOTATION, pendingClaim } from "#api/allocation/claim.ts";
+import { pendingClaim } from "#api/allocation/claim.ts";
 import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
 import { type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
@@ -146,7 +147,7 @@ export class KeyedAllocation {
 
   /** Avoids returning a server that is about to be shut down. */
   #awaitClaimCheck(server: GameServer): void {
-    const isChecked = pendingClaim(server) && server.metadata.annotations?.[CLAIM_CHECK_ANNOTATION] !== undefined;
+    const isChecked = pendingClaim(server) && server.metadata.annotations?.[SDK_CHECK_ANNOTATION] !== undefined;
     if (isChecked && ++this.#reads < READS_DURING_CLAIM_CHECK) throw new StaleRecord("the claim has timed out");
   }
 

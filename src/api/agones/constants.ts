@@ -45,6 +45,12 @@ export const DRAIN_DEADLINE_ANNOTATION = "stadion.dev/drain-deadline";
 export const REPLACE_ANNOTATION = "stadion.dev/replace";
 /** On a server that a set started as such a replacement: the name of the marked server. */
 export const REPLACES_ANNOTATION = "stadion.dev/replaces";
+/**
+ * A new value asks the SDK server to write every call that it has acknowledged. It then copies the value to the reply.
+ * The keys mention claims because released SDK servers reply only to these.
+ */
+export const SDK_CHECK_ANNOTATION = "stadion.dev/claim-check";
+export const SDK_REPLY_ANNOTATION = "stadion.dev/claim-checked";
 /** Added by the write that moves a server to Error: the cause. */
 export const ERROR_MESSAGE_ANNOTATION = "stadion.dev/error-message";
 /** Added by the write with which Stadion ends a server: the reason. */

@@ -1,5 +1,5 @@
 /** The annotations behind `claimTimeoutSeconds`. */
-import { LAST_ALLOCATED_ANNOTATION } from "../agones/constants.ts";
+import { LAST_ALLOCATED_ANNOTATION, SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "../agones/constants.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
 
 /** `START/DEADLINE` in RFC 3339. It applies only while `START` is the time of the server's last allocation. */
@@ -8,10 +8,6 @@ export const CLAIM_WINDOW_ANNOTATION = "stadion.dev/claim-window";
 export const CLAIM_KEY_ANNOTATION = "stadion.dev/claim-key";
 /** Confirms the match, with any value. A game sets it by calling `SetAnnotation("claimed", "true")`. */
 export const CLAIMED_ANNOTATION = "agones.dev/sdk-claimed";
-/** Set to the window by the controller after the deadline, to ask the SDK server for any confirmation that it has not written yet. */
-export const CLAIM_CHECK_ANNOTATION = "stadion.dev/claim-check";
-/** Set to the window by the SDK server, together with or after everything that the game requested before the check. */
-export const CLAIM_CHECKED_ANNOTATION = "stadion.dev/claim-checked";
 
 export interface PendingClaim {
   readonly window: string;
@@ -40,7 +36,7 @@ export function claimAnnotations(
   keyRecord: string | undefined,
 ): Record<string, string> {
   const annotations = { ...metadata.annotations };
-  for (const key of [CLAIM_WINDOW_ANNOTATION, CLAIM_KEY_ANNOTATION, CLAIM_CHECK_ANNOTATION, CLAIM_CHECKED_ANNOTATION])
+  for (const key of [CLAIM_WINDOW_ANNOTATION, CLAIM_KEY_ANNOTATION, SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION])
     delete annotations[key];
   if (timeoutSeconds && status?.state === "Ready") {
     delete annotations[CLAIMED_ANNOTATION];

@@ -1,8 +1,10 @@
 /** Decides why a game server ended. The log line, the metric, records, canaries and the dashboard all use this. */
+
+import { SDK_CHECK_ANNOTATION } from "../agones/constants.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
 import { isBeforeReady, isDevelopment, isTerminal } from "../agones/gameserver/predicates.ts";
 import { isAbandoned } from "../allocation/abandoned.ts";
-import { CLAIM_CHECK_ANNOTATION, pendingClaim } from "../allocation/claim.ts";
+import { pendingClaim } from "../allocation/claim.ts";
 import type { Node } from "../core/node.ts";
 import type { Pod, PodCondition } from "../core/pod.ts";
 import { isControlledBy } from "../meta/object.ts";
@@ -55,7 +57,7 @@ export const isBeforeReadyCall = (server: GameServer): boolean =>
 
 /** Set if the server is Allocated, but no players came. */
 export function unusedMatch(server: GameServer): EndReason | undefined {
-  if (server.metadata.annotations?.[CLAIM_CHECK_ANNOTATION] && pendingClaim(server)) return "ClaimTimeout";
+  if (server.metadata.annotations?.[SDK_CHECK_ANNOTATION] && pendingClaim(server)) return "ClaimTimeout";
   return isAbandoned(server) ? "Abandoned" : undefined;
 }
 

@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from "vitest";
+import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { CLAIM_CHECK_ANNOTATION, CLAIM_CHECKED_ANNOTATION, CLAIMED_ANNOTATION } from "#api/allocation/claim.ts";
+import { CLAIMED_ANNOTATION } from "#api/allocation/claim.ts";
 import { statusError } from "#api/meta/status.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
@@ -30,8 +31,8 @@ async function allocated(startAfterMs = 0, first = request) {
   const gameServers = createInformer(api.client, GAMESERVERS, { clock, log });
   gameServers.addHandler({
     update: ({ metadata }) => {
-      const check = metadata.annotations?.[CLAIM_CHECK_ANNOTATION];
-      if (check && !conditions.sdkSilent) void annotate(CLAIM_CHECKED_ANNOTATION, check);
+      const check = metadata.annotations?.[SDK_CHECK_ANNOTATION];
+      if (check && !conditions.sdkSilent) void annotate(SDK_REPLY_ANNOTATION, check);
     },
   });
   const client = withFaults(api.client, ({ verb }) => {
@@ -116,7 +117,7 @@ test("a server is kept if its SDK server replies while the API does not answer t
   await stateAfter(10_000);
   conditions.readFault = { type: "delay", until: world.clock.sleep(20_000) };
   await stateAfter(5000);
-  await annotate(CLAIM_CHECKED_ANNOTATION, (await world.get("a")).metadata.annotations?.[CLAIM_CHECK_ANNOTATION]);
+  await annotate(SDK_REPLY_ANNOTATION, (await world.get("a")).metadata.annotations?.[SDK_CHECK_ANNOTATION]);
   expect(await stateAfter(1000)).toBe("Allocated");
 });
 
@@ -180,8 +181,8 @@ describe("a repeat of a key, on a replica that has just started", () => {
     const { world, repeat, conditions, annotate, stateAfter } = await keyedClaim();
     conditions.sdkSilent = true;
     await stateAfter(10_000);
-    const check = (await world.get("a")).metadata.annotations?.[CLAIM_CHECK_ANNOTATION];
-    world.clock.after(400, () => void annotate(CLAIM_CHECKED_ANNOTATION, check));
+    const check = (await world.get("a")).metadata.annotations?.[SDK_CHECK_ANNOTATION];
+    world.clock.after(400, () => void annotate(SDK_REPLY_ANNOTATION, check));
     expect(await world.until(repeat())).toBe("b");
   });
 

@@ -1,13 +1,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import {
-  CLAIM_CHECK_ANNOTATION,
-  CLAIM_CHECKED_ANNOTATION,
-  CLAIM_KEY_ANNOTATION,
-  type PendingClaim,
-  pendingClaim,
-} from "#api/allocation/claim.ts";
+import { CLAIM_KEY_ANNOTATION, type PendingClaim, pendingClaim } from "#api/allocation/claim.ts";
 import { ALLOCATIONKEYS, RECLAIMED_ANNOTATION } from "#api/allocation/coordination.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
 import { objectKey } from "#api/meta/object.ts";
@@ -20,6 +14,7 @@ import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
+import { SdkCheck } from "../sdk-check.ts";
 
 export interface ClaimControllerOptions {
   readonly client: Pick<Client, "get" | "update">;
@@ -37,8 +32,6 @@ const PROBE_MS = 1000;
 const MAX_SILENCE_MS = 3000;
 /** The time that a matchmaker gets to repeat its confirmation after an outage. */
 export const OUTAGE_GRACE_MS = 30_000;
-/** The time after which a missing reply from the SDK server is reported. */
-const REPLY_MS = 10_000;
 /** The queue key of the probe. It is not a valid object key. */
 const PROBE_KEY = "(api probe)";
 
@@ -46,7 +39,7 @@ interface Tracked extends PendingClaim {
   server: GameServer;
   /** The deadline, extended by outages. */
   dueAt: number;
-  askedAt?: number;
+  readonly check: SdkCheck;
 }
 
 /**
@@ -100,7 +93,9 @@ class ClaimReconciler {
       const grace = now - claim.start > MAX_SILENCE_MS ? OUTAGE_GRACE_MS : 0;
       // The allocator's clock may differ, so a claim that was seen to begin gets its full length from now.
       const dueAt = isChange ? now + (claim.deadline - claim.start) : claim.deadline;
-      this.#claims.set(objectKey(server), { ...claim, server, dueAt: Math.max(dueAt, now + grace) });
+      // One attempt is enough, because silence does not end the server.
+      const check = new SdkCheck(this.#options.clock, 1);
+      this.#claims.set(objectKey(server), { ...claim, server, check, dueAt: Math.max(dueAt, now + grace) });
     }
     return true;
   }
@@ -124,17 +119,11 @@ class ClaimReconciler {
     const now = clock.now();
     if (now < claim.dueAt) return { requeueAfterMs: claim.dueAt - now };
     if (now - this.#lastResponse > MAX_SILENCE_MS) return { requeueAfterMs: PROBE_MS };
-    const { server, window } = claim;
-    const { annotations = {} } = server.metadata;
-    if (annotations[CLAIM_CHECK_ANNOTATION] !== window) {
-      const metadata = { ...server.metadata, annotations: { ...annotations, [CLAIM_CHECK_ANNOTATION]: window } };
-      return void (await this.#call(client.update(GAMESERVERS, { ...server, metadata })));
-    }
-    if (annotations[CLAIM_CHECKED_ANNOTATION] === window) return this.#shutDown(claim);
-    claim.askedAt ??= now;
-    if (now < claim.askedAt + REPLY_MS) return { requeueAfterMs: claim.askedAt + REPLY_MS - now };
+    const { server, check } = claim;
+    const result = await check.poll(server, (asking) => this.#call(client.update(GAMESERVERS, asking)));
+    if (typeof result === "object") return result;
     // A development server may have no SDK server at all.
-    if (isDevelopment(server)) return this.#shutDown(claim);
+    if (result === "replied" || isDevelopment(server)) return this.#shutDown(claim);
     recorder.event(
       server,
       "Warning",

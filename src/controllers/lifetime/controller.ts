@@ -2,8 +2,8 @@ import { drainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isMarkedForAge } from "#api/agones/gameserver/lifetime.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import type { Pod } from "#api/core/pod.ts";
 import { objectKey } from "#api/meta/object.ts";
-import { isConflict } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -12,11 +12,12 @@ import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
+import { SdkCheck } from "../sdk-check.ts";
 import { decideLifetime, type Period, periodOf } from "./decide-lifetime.ts";
 
 export interface LifetimeControllerOptions {
   readonly client: Pick<Client, "update">;
-  readonly informers: { readonly gameServers: Informer<GameServer> };
+  readonly informers: { readonly gameServers: Informer<GameServer>; readonly pods: Pick<Informer<Pod>, "lister"> };
   readonly recorder: EventRecorder;
   readonly clock: Clock;
   readonly log: Logger;
@@ -25,8 +26,8 @@ export interface LifetimeControllerOptions {
 
 /** How far the clock that stored a time may be behind this one. */
 export const MAX_CLOCK_SKEW_MS = 60_000;
-/** After an outage, a call to Ready may still be waiting in the SDK server. */
-const OUTAGE_GRACE_MS = 30_000;
+/** A limit applies without a reply after this many checks: the SDK server may be dead, or from Agones. */
+const CHECK_ATTEMPTS = 3;
 /** Bounds how long the queue keeps the timer of a deleted server. */
 const MAX_WAIT_MS = 600_000;
 const WORKERS = 8;
@@ -35,8 +36,9 @@ const EVENT_REASONS = { starting: "MaxStartingSeconds", idle: "MaxReadySeconds",
 
 interface Tracked {
   /** A monotonic time at or after the start of the server's current period. */
-  startedBy: number;
-  isOutdated: boolean;
+  readonly startedBy: number;
+  readonly isOutdated: boolean;
+  readonly check: SdkCheck;
 }
 
 /**
@@ -45,7 +47,7 @@ interface Tracked {
  */
 export function createLifetimeController(options: LifetimeControllerOptions): Controller {
   const { client, recorder, clock } = options;
-  const { gameServers } = options.informers;
+  const { gameServers, pods } = options.informers;
   const tracked = new Map<string, Tracked>();
 
   const reconcile = async (key: string): Promise<Outcome> => {
@@ -57,11 +59,12 @@ export function createLifetimeController(options: LifetimeControllerOptions): Co
     const decision = decideLifetime({ server, period, elapsedMs, isOutdated: entry.isOutdated, now: clock.now() });
     if (!decision) return;
     if ("waitMs" in decision) return { requeueAfterMs: Math.min(Math.ceil(decision.waitMs), MAX_WAIT_MS) };
-    const written = await client.update(GAMESERVERS, decision.write).catch((error: unknown) => {
-      if (period.kind === "starting" && !isConflict(error))
-        entry.startedBy = Math.max(entry.startedBy, startWithGrace(period, clock));
-      throw error;
-    });
+    // A server that has no node has no game to make a call.
+    if (decision.isAtLimit && (server.status?.nodeName || pods.lister.get(key)?.spec.nodeName)) {
+      const result = await entry.check.poll(server, (asking) => client.update(GAMESERVERS, asking));
+      if (typeof result === "object") return result;
+    }
+    const written = await client.update(GAMESERVERS, decision.write);
     if (decision.note) recorder.event(written, decision.note.type, EVENT_REASONS[period.kind], decision.note.message);
   };
 
@@ -87,6 +90,7 @@ export function createLifetimeController(options: LifetimeControllerOptions): Co
     tracked.set(key, {
       startedBy: hasBegun ? clock.monotonic() : (known?.startedBy ?? estimateStart(server, period, clock)),
       isOutdated: (hasChanged || !!known?.isOutdated) && isAnnotated,
+      check: known && !hasChanged ? known.check : new SdkCheck(clock, CHECK_ATTEMPTS),
     });
     controller.enqueue(key);
   };
@@ -101,10 +105,5 @@ function estimateStart({ metadata, status }: GameServer, period: Period, clock: 
   const hasNoPod = status?.state === "PortAllocation" || status?.state === "Creating";
   if (period.storedStart === undefined || hasNoPod) return now;
   const start = Math.max(period.storedStart, Date.parse(metadata.creationTimestamp ?? "") || 0);
-  const estimate = now - (clock.now() - start - MAX_CLOCK_SKEW_MS);
-  return Math.min(now, period.kind === "starting" ? Math.max(estimate, startWithGrace(period, clock)) : estimate);
+  return Math.min(now, now - (clock.now() - start - MAX_CLOCK_SKEW_MS));
 }
-
-/** The start with which a period ends after the grace time, or after its full length if that is shorter. */
-const startWithGrace = ({ limitMs = 0 }: Period, clock: Clock): number =>
-  clock.monotonic() - Math.max(0, limitMs - OUTAGE_GRACE_MS);

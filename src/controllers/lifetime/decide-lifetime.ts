@@ -65,7 +65,12 @@ export interface LifetimeSnapshot {
 }
 
 export type LifetimeDecision =
-  | { readonly write: GameServer; readonly note?: { readonly type: "Normal" | "Warning"; readonly message: string } }
+  | {
+      readonly write: GameServer;
+      readonly note?: { readonly type: "Normal" | "Warning"; readonly message: string };
+      /** The write ends the server, or has its set end it. */
+      readonly isAtLimit?: true;
+    }
   | { readonly waitMs: number }
   | undefined;
 
@@ -87,7 +92,7 @@ export function decideLifetime(snapshot: LifetimeSnapshot): LifetimeDecision {
 function decideStarting(server: GameServer): LifetimeDecision {
   const message = `The server was not Ready within ${server.spec.lifetime?.maxStartingSeconds}s`;
   const write = endedBy(server, isInSet(server) ? "Unhealthy" : "Shutdown", "MaxStartingSeconds");
-  return { write, note: { type: "Warning", message } };
+  return { write, isAtLimit: true, note: { type: "Warning", message } };
 }
 
 function decideIdle(server: GameServer): LifetimeDecision {
@@ -96,12 +101,12 @@ function decideIdle(server: GameServer): LifetimeDecision {
   const idle = `The server has been idle for ${spec.lifetime?.maxReadySeconds}s`;
   if (!isInSet(server)) {
     const write = endedBy(server, "Shutdown", "MaxReadySeconds");
-    return { write, note: { type: "Normal", message: `${idle}; shutting down` } };
+    return { write, isAtLimit: true, note: { type: "Normal", message: `${idle}; shutting down` } };
   }
   if (metadata.annotations?.[REPLACE_ANNOTATION] !== undefined) return undefined;
   const annotations = { ...metadata.annotations, [REPLACE_ANNOTATION]: "MaxReadySeconds" };
   const write = { ...server, metadata: { ...metadata, annotations } };
-  return { write, note: { type: "Normal", message: `${idle}; starting a replacement` } };
+  return { write, isAtLimit: true, note: { type: "Normal", message: `${idle}; starting a replacement` } };
 }
 
 /** A warning that is late, for example after an outage, postpones the end so that the game gets its full notice. */
@@ -113,7 +118,8 @@ function decideMatch({ server, elapsedMs, now }: LifetimeSnapshot, limitMs: numb
     const waitMs = Math.max(leftMs, (warning.deadline ?? 0) - now);
     if (waitMs > 0) return { waitMs };
     const message = `The match has run for ${limitMs / 1000}s; shutting down`;
-    return { write: endedBy(server, "Shutdown", "MaxAllocatedSeconds"), note: { type: "Warning", message } };
+    const write = endedBy(server, "Shutdown", "MaxAllocatedSeconds");
+    return { write, isAtLimit: true, note: { type: "Warning", message } };
   }
   if (leftMs > noticeMs) return { waitMs: leftMs - noticeMs };
   const deadline = Math.ceil((now + noticeMs) / 1000) * 1000;

@@ -3,9 +3,9 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { NodeTaints } from "#api/agones/leaving-node.ts";
-import { CLAIM_CHECK_ANNOTATION, pendingClaim } from "#api/allocation/claim.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
+import { storedEndReason } from "#api/endings/end-reason.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Runnable } from "#runtime/runnable.ts";
@@ -252,8 +252,7 @@ function countAllocations(registry: Registry, { gameServers, fleets }: StateMetr
     if (!gameServers.synced || state === old?.status?.state) return;
     const labels = { fleet_name: metricFleetOf(server), namespace: server.metadata.namespace ?? "" };
     if (state === "Allocated") allocations.inc(labels);
-    if (state === "Shutdown" && old?.metadata.annotations?.[CLAIM_CHECK_ANNOTATION] && pendingClaim(old))
-      timeouts.inc(labels);
+    if (state === "Shutdown" && old && storedEndReason(server) === "ClaimTimeout") timeouts.inc(labels);
   };
   gameServers.addHandler({ add: observe, update: observe });
   fleets.addHandler({

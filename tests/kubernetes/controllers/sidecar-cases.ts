@@ -17,17 +17,18 @@ export function sidecarCases(cluster: () => RigCluster): void {
   beforeAll(() => bundle(ROOT, join(ROOT, "dist")));
 
   /** A server whose Pod is running and whose game has made no call yet. */
-  const scheduled = async (name: string, health: GameServer["spec"]["health"] = { disabled: true }): Promise<void> => {
+  const scheduled = async (name: string, more: Partial<GameServer["spec"]> = {}): Promise<void> => {
     await cluster().client.create(GAMESERVERS, {
       apiVersion: "agones.dev/v1",
       kind: "GameServer",
       metadata: { name, namespace: "default" },
       spec: {
         ports: [{ name: "play", containerPort: 7777 }],
-        health,
+        health: { disabled: true },
         counters: { rooms: { count: 1n, capacity: 9_007_199_254_740_993n } },
         lists: { maps: { capacity: 2n, values: ["dust"] } },
         template: { spec: { containers: [{ name: "game", image: SILENT_IMAGE }] } },
+        ...more,
       },
     });
     await hasState(name, "Scheduled");
@@ -89,7 +90,7 @@ export function sidecarCases(cluster: () => RigCluster): void {
   });
 
   test("a game that stops sending health pings becomes Unhealthy", async () => {
-    await scheduled("silent", { periodSeconds: 1, failureThreshold: 2 });
+    await scheduled("silent", { health: { periodSeconds: 1, failureThreshold: 2 } });
     await using program = sidecar("silent");
     const sdk = await program.client();
     await sdk.ready();
@@ -98,8 +99,33 @@ export function sidecarCases(cluster: () => RigCluster): void {
     await hasState("silent", "Unhealthy");
   });
 
+  test("a lifetime limit waits for the sidecar's reply, and then ends the server", async () => {
+    await scheduled("limited", { lifetime: { maxReadySeconds: 2 } });
+    await using program = sidecar("limited");
+    await (await program.client()).ready();
+    await hasState("limited", "Ready");
+    program.signal("SIGSTOP");
+    const { metadata } = await eventually(async () => {
+      const checked = await server("limited");
+      expect(checked.metadata.annotations).toHaveProperty(["stadion.dev/claim-check"]);
+      expect(checked.status?.state).toBe("Ready");
+      return checked;
+    }).finally(() => program.signal("SIGCONT"));
+    const { resourceVersion } = metadata;
+    const watch = { namespace: "default", fieldSelector: "metadata.name=limited", resourceVersion };
+    for await (const events of await cluster().client.watch(GAMESERVERS, watch)) {
+      const ended = events.map(({ object }) => object as GameServer).find(({ status }) => status?.state === "Shutdown");
+      if (ended)
+        return expect(ended.metadata.annotations).toMatchObject({
+          "stadion.dev/claim-checked": metadata.annotations?.["stadion.dev/claim-check"],
+          "stadion.dev/end-reason": "MaxReadySeconds",
+        });
+    }
+    expect.unreachable("the watch ended before the server");
+  });
+
   test("a Ready game stays Ready when its sidecar restarts, and is served again", async () => {
-    await scheduled("again", { periodSeconds: 1, failureThreshold: 1 });
+    await scheduled("again", { health: { periodSeconds: 1, failureThreshold: 1 } });
     {
       await using program = sidecar("again");
       const sdk = await program.client();
