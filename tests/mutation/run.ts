@@ -13,7 +13,7 @@ const FOLDER = "build/mutation";
 
 const SUBJECTS = [
   "src/**/decide-*.ts",
-  "src/allocation/engine/{select,ranking,candidate-index,bucket,version-weights,tie-breaker}.ts",
+  "src/allocation/engine/{precedence,select,ranking,candidate-index,bucket,version-weights,tie-breaker}.ts",
   "src/api/allocation/match.ts",
 ];
 

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
+import { ELIGIBILITY } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
@@ -20,13 +21,13 @@ const event = fc.oneof(
 /** The servers a request could get, each with its version. */
 const offered = ({ index }: AllocationCache): readonly GameServer[] =>
   compileSelectors("default", { selectors: [{}, { gameServerState: "Allocated" }] }, featureGates())
-    .flatMap((selector) => index.buckets(selector))
+    .flatMap((selector) => index.buckets(selector, ELIGIBILITY.normal))
     .flatMap(({ all }) => all);
 
 test("the index has the newest version of each server once, except while it is being written", () => {
   fc.assert(
     fc.property(fc.array(event, { maxLength: 60 }), (events) => {
-      const cache = new AllocationCache(new CandidateIndex({ nodes: new Map() }));
+      const cache = new AllocationCache(new CandidateIndex({ nodes: new Map() }), () => ELIGIBILITY.normal);
       const newest = new Map<string, GameServer>();
       const claimed = new Map<string, Entry>();
       let version = 100;

@@ -1,5 +1,7 @@
+import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { NodeAvailability } from "#api/agones/leaving-node.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import type { CandidateIndex } from "./candidate-index.ts";
 import { deleteFrom } from "./selector-watches.ts";
@@ -14,8 +16,6 @@ export interface Entry {
   projected: GameServer | undefined;
   /** The version that is in the index. */
   indexed: GameServer | undefined;
-  /** The availability of its node when that version was indexed. */
-  indexedAs: NodeAvailability;
   /** Consecutive writes that failed. */
   failures: number;
   /** Until this monotonic time, other matching servers are preferred. */
@@ -30,23 +30,24 @@ export interface Entry {
  */
 export class AllocationCache {
   readonly index: CandidateIndex;
+  readonly eligibilityOf: (server: GameServer) => Eligibility;
   readonly #entries = new Map<string | undefined, Entry>();
   readonly #byNode = new Map<string, Set<Entry>>();
-  readonly #availabilityOf: (node: string) => NodeAvailability;
 
-  constructor(index: CandidateIndex, availabilityOf: (node: string) => NodeAvailability = () => "Available") {
+  constructor(index: CandidateIndex, eligibilityOf: (server: GameServer) => Eligibility) {
     this.index = index;
-    this.#availabilityOf = availabilityOf;
-  }
-
-  /** The availability of the server's node. */
-  availabilityOf(server: GameServer): NodeAvailability {
-    return this.#availabilityOf(nodeOf(server));
+    this.eligibilityOf = eligibilityOf;
   }
 
   /** Call when the availability of a node has changed. */
   nodeChanged(node: string): void {
     for (const entry of this.#byNode.get(node) ?? []) this.#reindex(entry);
+  }
+
+  /** Call when a set has been rejected, or no longer is. */
+  setChanged({ metadata: { namespace, name = "" } }: GameServerSet): void {
+    for (const server of [...this.index.withLabel(namespace, GAMESERVERSET_LABEL, name)])
+      this.#reindex(this.entryOf(server) as Entry);
   }
 
   entryOf({ metadata }: GameServer): Entry | undefined {
@@ -68,7 +69,6 @@ export class AllocationCache {
       server,
       projected: undefined,
       indexed: undefined,
-      indexedAs: "Available",
       failures: 0,
       avoidUntil: 0,
       recorded: undefined,
@@ -95,13 +95,14 @@ export class AllocationCache {
   }
 
   #reindex(entry: Entry): void {
-    const { server, projected, indexed, indexedAs } = entry;
+    const { server, projected, indexed } = entry;
     const available = !projected || projected.metadata.annotations?.[MERGE_ANNOTATION] === "true";
-    entry.indexed = available && this.entryOf(server) === entry ? (projected ?? server) : undefined;
-    entry.indexedAs = this.availabilityOf(server);
-    if (entry.indexed === indexed && entry.indexedAs === indexedAs) return;
-    if (indexed) this.index.remove(indexed, indexedAs);
-    if (entry.indexed) this.index.add(entry.indexed, entry.indexedAs);
+    const eligibility = this.eligibilityOf(server);
+    const isCandidate = available && eligibility.rank !== "Never" && this.entryOf(server) === entry;
+    entry.indexed = isCandidate ? (projected ?? server) : undefined;
+    if (indexed && entry.indexed === indexed && this.index.eligibilityOf(indexed) === eligibility) return;
+    if (indexed) this.index.remove(indexed);
+    if (entry.indexed) this.index.add(entry.indexed, eligibility);
   }
 }
 

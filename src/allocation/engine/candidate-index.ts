@@ -1,88 +1,112 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { fleetOf } from "#api/agones/fleet/children.ts";
-import { isWithdrawn } from "#api/agones/gameserver/drain.ts";
+import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { NodeAvailability } from "#api/agones/leaving-node.ts";
+import type { MatchName } from "#api/allocation/match.ts";
 import { Bucket, type Query } from "./bucket.ts";
 import type { RankingContext } from "./ranking.ts";
 import { deleteFrom, MAX_FEW, SelectorWatches } from "./selector-watches.ts";
 
+const STATES = ["Ready", "Allocated"] as const;
+
 export interface CompiledSelector extends Query {
   /** From `scopeName`. */
   readonly scope: string;
-  readonly state: "Ready" | "Allocated";
+  readonly state: (typeof STATES)[number];
   readonly fleet: string | undefined;
   /** From `labelTerms`. */
   readonly labels: readonly string[];
+  readonly name: MatchName | undefined;
+  readonly namespace: string;
 }
 
 export const scopeName = (namespace: string | undefined, state: CompiledSelector["state"]): string =>
   `${namespace}/${state}`;
 
+const labelTerm = (scope: string, key: string, value: string | undefined): string => `${scope} ${key}=${value}`;
+
 /** The index terms for labels in a scope. The fleet's label needs none, because it chooses the bucket. */
 export function labelTerms(scope: string, labels: Readonly<Record<string, string>> | null | undefined): string[] {
   const terms: string[] = [];
-  for (const key in labels) if (key !== FLEET_LABEL) terms.push(`${scope} ${key}=${labels[key]}`);
+  for (const key in labels) if (key !== FLEET_LABEL) terms.push(labelTerm(scope, key, labels[key]));
   return terms;
 }
 
-/** Servers on leaving and NotReady nodes have scopes of their own, so that a normal search never visits them. */
-const LAST_RESORT = "last resort ";
-
-/** The same selector, for the servers on leaving and NotReady nodes. */
-export const asLastResort = (selector: CompiledSelector): CompiledSelector => ({
-  ...selector,
-  scope: LAST_RESORT + selector.scope,
-  labels: selector.labels.map((term) => LAST_RESORT + term),
-});
-
 const NO_SERVERS: ReadonlySet<GameServer> = new Set();
 
-/** The Ready and Allocated servers, in one bucket for each namespace, state and fleet, and by label. */
+/** The Ready and Allocated servers, in one bucket for each namespace, state, eligibility and fleet, and by label. */
 export class CandidateIndex {
   readonly context: RankingContext;
-  /** By scope, then by fleet name (empty for none). */
+  /** By `bucketsKey`, then by fleet name (empty for none). */
   readonly #scopes = new Map<string, Map<string, Bucket>>();
   readonly #byLabel = new Map<string, Set<GameServer>>();
+  readonly #lastResorts = new Map<GameServer, Eligibility>();
   readonly #watches = new SelectorWatches();
 
   constructor(context: RankingContext) {
     this.context = context;
   }
 
-  add(server: GameServer, node: NodeAvailability = "Available"): void {
-    const scope = scopeOf(server, node);
+  /** `eligibility` must be one of `ALLOCATABLE`. */
+  add(server: GameServer, eligibility: Eligibility = ELIGIBILITY.normal): void {
+    const scope = scopeOf(server);
     if (!scope) return;
-    const fleets = this.#scopes.getOrInsert(scope, new Map());
+    if (eligibility !== ELIGIBILITY.normal) this.#lastResorts.set(server, eligibility);
+    const fleets = this.#scopes.getOrInsert(bucketsKey(scope, eligibility), new Map());
     fleets.getOrInsertComputed(fleetOf(server), () => new Bucket(this.context)).add(server);
     const terms = labelTerms(scope, server.metadata.labels);
     for (const term of terms) this.#byLabel.getOrInsertComputed(term, () => new Set()).add(server);
     this.#watches.add(server, [scope, ...terms]);
   }
 
-  /** The arguments must be those of `add`. */
-  remove(server: GameServer, node: NodeAvailability = "Available"): void {
-    const scope = scopeOf(server, node);
+  remove(server: GameServer): void {
+    const scope = scopeOf(server);
     if (!scope) return;
-    const fleets = this.#scopes.get(scope);
+    const key = bucketsKey(scope, this.eligibilityOf(server));
+    this.#lastResorts.delete(server);
+    const fleets = this.#scopes.get(key);
     const bucket = fleets?.get(fleetOf(server));
     bucket?.remove(server);
     if (bucket?.all.length === 0) fleets?.delete(fleetOf(server));
-    if (fleets?.size === 0) this.#scopes.delete(scope);
+    if (fleets?.size === 0) this.#scopes.delete(key);
     const terms = labelTerms(scope, server.metadata.labels);
     for (const term of terms) deleteFrom(this.#byLabel, term, server);
     this.#watches.remove(server, [scope, ...terms]);
   }
 
+  /** The eligibility with which a server was added. */
+  eligibilityOf(server: GameServer): Eligibility {
+    return this.#lastResorts.get(server) ?? ELIGIBILITY.normal;
+  }
+
+  /** The servers that have a label other than the fleet's. */
+  *withLabel(namespace: string | undefined, key: string, value: string): Generator<GameServer> {
+    for (const state of STATES) yield* this.#byLabel.get(labelTerm(scopeName(namespace, state), key, value)) ?? [];
+  }
+
+  /** True if the selector asks for one particular match. A label names one only if no second server has it. */
+  isNamedBy({ name, namespace }: CompiledSelector): boolean {
+    if (!name) return false;
+    return (
+      name.byListValue ||
+      name.labels.some(
+        (label) =>
+          this.withLabel(namespace, ...label)
+            .drop(1)
+            .next().done,
+      )
+    );
+  }
+
   /** The buckets that can contain a match: one if the selector names a fleet, otherwise all of the namespace. */
-  buckets({ scope, fleet }: CompiledSelector): readonly Bucket[] {
-    const fleets = this.#scopes.get(scope);
+  buckets({ scope, fleet }: CompiledSelector, eligibility: Eligibility): readonly Bucket[] {
+    const fleets = this.#scopes.get(bucketsKey(scope, eligibility));
     if (fleet === undefined) return [...(fleets?.values() ?? [])];
     const bucket = fleets?.get(fleet);
     return bucket ? [bucket] : [];
   }
 
-  /** A small set that contains every match of the selector, if one is known. */
+  /** A small set that contains every match of the selector, whatever its eligibility, if one is known. */
   few(selector: CompiledSelector): ReadonlySet<GameServer> | undefined {
     const tracked = this.#watches.matchesOf(watchKey(selector));
     if (tracked) return tracked;
@@ -96,20 +120,15 @@ export class CandidateIndex {
    * `track` costs one search now, and makes later ones cheap while the selector has few matches.
    */
   watch(selector: CompiledSelector, listener: () => void, track: boolean): void {
-    this.#watch(selector, listener, track);
-    this.#watch(asLastResort(selector), listener, track);
-  }
-
-  #watch(selector: CompiledSelector, listener: () => void, track: boolean): void {
     const key = watchKey(selector);
     this.#watches.watch(key, this.#rarestLabel(selector) ?? selector.scope, selector.matches, listener);
-    if (track && !this.#watches.matchesOf(key))
-      this.#watches.track(key, this.few(selector) ?? Iterator.from(this.buckets(selector)).flatMap(({ all }) => all));
+    if (!track || this.#watches.matchesOf(key)) return;
+    const buckets = ALLOCATABLE.values().flatMap((eligibility) => this.buckets(selector, eligibility));
+    this.#watches.track(key, this.few(selector) ?? buckets.flatMap(({ all }) => all));
   }
 
   unwatch(selector: CompiledSelector, listener: () => void): void {
     this.#watches.unwatch(watchKey(selector), listener);
-    this.#watches.unwatch(LAST_RESORT + watchKey(selector), listener);
   }
 
   /** Call when the counts of a node have changed. */
@@ -130,8 +149,10 @@ export class CandidateIndex {
 
 const watchKey = ({ scope, selectorKey }: CompiledSelector): string => scope + selectorKey;
 
-function scopeOf(server: GameServer, node: NodeAvailability): string | undefined {
-  const state = server.status?.state;
-  if (node === "Unavailable" || isWithdrawn(server) || (state !== "Ready" && state !== "Allocated")) return undefined;
-  return (node === "LastResort" ? LAST_RESORT : "") + scopeName(server.metadata.namespace, state);
+/** Last resorts have buckets of their own, so that a normal search never visits them. */
+const bucketsKey = (scope: string, { reason }: Eligibility): string => scope + reason;
+
+function scopeOf({ metadata, status }: GameServer): string | undefined {
+  const state = status?.state;
+  return state === "Ready" || state === "Allocated" ? scopeName(metadata.namespace, state) : undefined;
 }

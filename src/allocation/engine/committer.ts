@@ -40,9 +40,10 @@ export class Committer {
   async commit(entry: Entry, tickets: readonly Ticket[]): Promise<Ticket[]> {
     const { cache, clock, gates, maxListItems } = this.#options;
     const base = entry.server;
-    const node = cache.availabilityOf(base);
+    const eligibility = cache.eligibilityOf(base);
     const attempts = await prepare(tickets, base);
-    const isOutdated = entry.server !== base || node === "Unavailable" || cache.availabilityOf(base) !== node;
+    const isOutdated =
+      entry.server !== base || eligibility.rank === "Never" || cache.eligibilityOf(base) !== eligibility;
     const retry: Ticket[] = [];
     const steps: Step[] = [];
     for (const ticket of tickets) {

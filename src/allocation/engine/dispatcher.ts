@@ -1,16 +1,17 @@
 import { fleetKey } from "#api/agones/fleet/children.ts";
+import type { Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { NodeAvailability } from "#api/agones/leaving-node.ts";
 import { applyAllocation } from "#api/allocation/apply.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import { type AllocationError, notUpdated, overloadError } from "../allocation-error.ts";
 import type { Entry } from "./allocation-cache.ts";
 import { Batch } from "./batch.ts";
-import { asLastResort, type CompiledSelector } from "./candidate-index.ts";
+import type { CompiledSelector } from "./candidate-index.ts";
 import { Committer, type CommitterOptions } from "./committer.ts";
 import { startBy } from "./deadlines.ts";
 import { explainTicket } from "./explain-ticket.ts";
+import { type Selected, selectServer } from "./precedence.ts";
 import type { Matcher } from "./ranking.ts";
 import { select } from "./select.ts";
 import { fits, matchesTicket, type Ticket } from "./ticket.ts";
@@ -28,12 +29,6 @@ export interface DispatcherOptions extends CommitterOptions {
   readonly weights: VersionWeights;
   readonly isLiving: Matcher;
   readonly random: () => number;
-}
-
-interface Selected {
-  readonly server: GameServer;
-  /** It must finish a write first. */
-  readonly busy: boolean;
 }
 
 const OVERLOAD = "requests for the API server to serve this one in time";
@@ -108,12 +103,12 @@ export class Dispatcher {
   /** What the request would get now. */
   preview(ticket: Ticket): AllocationResult {
     const { clock, gates, maxListItems } = this.#options;
-    const server = this.#select(ticket)?.server;
-    this.#explain(ticket, server);
-    if (!server) return { state: "UnAllocated" };
+    const selected = this.#select(ticket);
+    this.#explain(ticket, selected);
+    if (!selected) return { state: "UnAllocated" };
     return {
       state: "Allocated",
-      gameServer: applyAllocation(server, ticket.spec, clock.now(), gates, maxListItems).gameServer,
+      gameServer: applyAllocation(selected.server, ticket.spec, clock.now(), gates, maxListItems).gameServer,
     };
   }
 
@@ -169,7 +164,7 @@ export class Dispatcher {
     const verdict = this.#busy.has(entry) ? "start" : this.#askForSlot(ticket, ticket.fleet, hasTurn);
     if (verdict === "wait") return "turn";
     if (verdict === "refuse") return void outcome.reject(overloaded(ticket));
-    if (ticket.spec.explain) this.#explain(ticket, selected.server);
+    if (ticket.spec.explain) this.#explain(ticket, selected);
     this.#assign(ticket, entry, selected.server);
     return undefined;
   }
@@ -197,49 +192,42 @@ export class Dispatcher {
     else outcome.reject(overloaded(ticket));
   }
 
-  /** Leaving and NotReady nodes are considered only if no selector has a match elsewhere. */
   #select(ticket: Ticket): Selected | undefined {
-    return this.#selectOn("Available", ticket) ?? this.#selectOn("LastResort", ticket);
-  }
-
-  /** The server for the first selector that matches any on such nodes. */
-  #selectOn(nodes: NodeAvailability, ticket: Ticket): Selected | undefined {
     const { cache, weights } = this.#options;
-    const isThere: Matcher = (server) => cache.availabilityOf(server) === nodes;
-    for (const each of ticket.selectors) {
-      const selector = nodes === "LastResort" ? asLastResort(each) : each;
-      const server = this.#available(ticket, selector, isThere);
-      if (server) {
-        const weighted = selector.state === "Ready" && weights.redirect(ticket, selector, server);
-        return { server: (weighted && this.#available(ticket, weighted, isThere)) || server, busy: false };
-      }
-      const projected = this.#busyMatch(ticket, selector, isThere);
-      if (projected) return { server: projected, busy: true };
-    }
-    return undefined;
+    return selectServer(ticket, cache.index, weights, (selector, eligibility) => {
+      const available = this.#available(ticket, selector, eligibility);
+      const server = available ?? this.#busyMatch(ticket, selector, eligibility);
+      return server && { server, busy: !available };
+    });
   }
 
   /** A server that will match the selector once its write has ended. */
-  #busyMatch(ticket: Ticket, selector: CompiledSelector, also: Matcher): GameServer | undefined {
+  #busyMatch(
+    ticket: Ticket,
+    selector: CompiledSelector,
+    eligibility: Eligibility,
+    also: Matcher = () => true,
+  ): GameServer | undefined {
     if (selector.state !== "Allocated") return undefined;
-    for (const { projected } of this.#busy.keys()) {
-      if (projected?.metadata.namespace !== ticket.namespace) continue;
-      if (selector.matches(projected) && fits(ticket, projected) && also(projected)) return projected;
+    for (const { server, projected } of this.#busy.keys()) {
+      if (projected?.metadata.namespace !== ticket.namespace || !selector.matches(projected)) continue;
+      if (this.#options.cache.eligibilityOf(server) === eligibility && fits(ticket, projected) && also(projected))
+        return projected;
     }
     return undefined;
   }
 
-  #available(ticket: Ticket, selector: CompiledSelector, isThere: Matcher): GameServer | undefined {
+  #available(ticket: Ticket, selector: CompiledSelector, eligibility: Eligibility): GameServer | undefined {
     const { cache, clock, isLiving, random, ties } = this.#options;
     // Queueing behind a write of this replica is cheaper than a conflict with a write of another.
     const staysInShare =
       ties?.hasCompetition(clock.monotonic()) &&
-      this.#busyMatch(ticket, selector, (server) => isThere(server) && ties.isOwn(server));
+      this.#busyMatch(ticket, selector, eligibility, (server) => ties.isOwn(server));
     // The next servers in the shares of busy replicas may be taken already.
     const canSkip = selector.state === "Ready" && selector.preference.priorities.length === 0;
     let contested = (canSkip && ties?.contested(clock.monotonic(), this.#limiter.running)) || 0;
     let avoided: GameServer | undefined;
-    const eligible: Matcher = (server) => {
+    const usable: Matcher = (server) => {
       const entry = cache.entryOf(server);
       if (!entry || !isLiving(server) || !fits(ticket, server) || this.#busy.get(entry)?.accepts(ticket) === false)
         return false;
@@ -249,7 +237,7 @@ export class Dispatcher {
       avoided ??= server;
       return false;
     };
-    return select(selector, cache.index, eligible, random) ?? avoided;
+    return select(selector, cache.index, usable, random, eligibility) ?? avoided;
   }
 
   /** True if a server matches whose write may still fail. Refusing the request now could be wrong. */
@@ -259,7 +247,7 @@ export class Dispatcher {
       .keys()
       .some(
         ({ server }) =>
-          matchesTicket(ticket, server) && fits(ticket, server) && cache.availabilityOf(server) !== "Unavailable",
+          matchesTicket(ticket, server) && fits(ticket, server) && cache.eligibilityOf(server).rank !== "Never",
       );
   }
 
@@ -301,7 +289,7 @@ export class Dispatcher {
     this.drain();
   }
 
-  #explain(ticket: Ticket, selected?: GameServer): void {
-    ticket.explanation = explainTicket(ticket, selected && this.#options.cache.availabilityOf(selected), this.#options);
+  #explain(ticket: Ticket, selected?: Selected): void {
+    ticket.explanation = explainTicket(ticket, selected, this.#options);
   }
 }

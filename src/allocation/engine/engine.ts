@@ -1,5 +1,6 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
+import { allocationWeight, eligibilityOf } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
@@ -47,7 +48,7 @@ export interface Living {
 export interface EngineOptions {
   readonly client: Client;
   readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready">;
-  /** The sets whose allocation weight is followed. Without it, a canary's versions are treated alike. */
+  /** The sets whose allocation weight is followed. Without it, all versions are treated alike. */
   readonly weightedSets?: Pick<Informer<GameServerSet>, "addHandler">;
   /** Refusals are reported where an autoscaler has an adaptive buffer. Without it, none are. */
   readonly autoscalers?: Pick<Informer<FleetAutoscaler>, "addHandler">;
@@ -108,8 +109,10 @@ export class AllocationEngine {
     const nextMark = (): string => `${replica}.${(++serial).toString(36)}`;
     const ties = options.replicated ? new TieBreaker(replica) : undefined;
     const index = new CandidateIndex({ nodes: nodeCounts.counts, tieRank: ties?.rank });
-    const cache = new AllocationCache(index, (node) => nodeCounts.availabilityOf(node));
     const weights = new VersionWeights(random);
+    const cache = new AllocationCache(index, (server) =>
+      eligibilityOf(server, nodeCounts.availabilityOf(server.status?.nodeName ?? ""), weights.setOf(server)),
+    );
     const dispatcher = new Dispatcher({
       ...options,
       cache,
@@ -135,7 +138,17 @@ export class AllocationEngine {
       this.#abandoned.observe(server);
       dispatcher.drain();
     };
-    options.weightedSets?.addHandler(weights);
+    const reweigh = (set: GameServerSet, before: GameServerSet | undefined, after: GameServerSet | undefined): void => {
+      weights.replace(before, after);
+      if ((allocationWeight(before) === 0) === (allocationWeight(after) === 0)) return;
+      cache.setChanged(set);
+      dispatcher.drain();
+    };
+    options.weightedSets?.addHandler({
+      add: (set) => reweigh(set, undefined, set),
+      update: (set, old) => reweigh(set, old, set),
+      delete: (set) => reweigh(set, set, undefined),
+    });
     nodeCounts.subscribe((node) => index.nodeChanged(node));
     nodeCounts.subscribeToAvailability((node) => {
       cache.nodeChanged(node);

@@ -150,12 +150,12 @@ test("the explanation has clauses for leaving and terminating nodes", async () =
   };
   await cordon(client, "node-1");
   expect(await explain()).toEqual([
-    "selectors[0] matched 1 of 2 (state Ready removed 0, node is not leaving or NotReady removed 1)",
+    "selectors[0] matched 1 of 2 (state Ready removed 0, node is not leaving removed 1)",
   ]);
   await taint(client, "node-2", SPOT_TAINT);
   expect(await explain()).toEqual([
     "selectors[0] matched 1 of 2 (state Ready removed 0, node is not terminating or unreachable removed 1, " +
-      "last resort: node is leaving or NotReady removed 0)",
+      "last resort: node is leaving removed 0)",
   ]);
 });
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
-import { retired } from "#api/agones/gameserver/drain.ts";
+import { ALLOCATABLE, ELIGIBILITY } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
-import { asLastResort, CandidateIndex, type CompiledSelector } from "./candidate-index.ts";
+import { CandidateIndex, type CompiledSelector } from "./candidate-index.ts";
 import type { Matcher, RankingContext } from "./ranking.ts";
 import { compileSelectors, select } from "./select.ts";
 
@@ -34,28 +34,21 @@ describe("a server is selected", () => {
     expect([pick(), pick(compile({ gameServerState: "Allocated" }))]).toEqual(["Ready", "Allocated"]);
   });
 
-  test.each<[string, GameServer]>([
-    ["is retired", retired(serverOf("a"))],
-    [
-      "is being deleted",
-      { ...serverOf("a"), metadata: { ...serverOf("a").metadata, deletionTimestamp: "2030-01-01T00:00:00Z" } },
-    ],
-    ["is in another namespace", { ...serverOf("a"), metadata: { name: "a", namespace: "other" } }],
-  ])("never if it %s", (_, server) => {
-    expect(indexOf([server]).pick()).toBeUndefined();
+  test("never if it is in another namespace", () => {
+    expect(indexOf([{ ...serverOf("a"), metadata: { name: "a", namespace: "other" } }]).pick()).toBeUndefined();
   });
 
   test.each([{}, { matchLabels: { map: "dust" } }])(
-    "on a leaving node only as a last resort, and never on an unavailable one, with the selector %j",
+    "only for its own eligibility, with the selector %j",
     (selector) => {
-      const { index, pick } = indexOf([]);
-      const lastResort = asLastResort(compile(selector));
-      index.add(labelled("a", { map: "dust" }), "Unavailable");
-      const leaving = labelled("b", { map: "dust" });
-      index.add(leaving, "LastResort");
-      expect([pick(compile(selector)), pick(lastResort)]).toEqual([undefined, "b"]);
-      index.remove(leaving, "LastResort");
-      expect(pick(lastResort)).toBeUndefined();
+      const { index } = indexOf([]);
+      const picks = () =>
+        ALLOCATABLE.flatMap((each) => (select(compile(selector), index, () => true, Math.random, each) ? [each] : []));
+      const server = labelled("a", { map: "dust" });
+      index.add(server, ELIGIBILITY.rejected);
+      expect(picks()).toEqual([ELIGIBILITY.rejected]);
+      index.remove(server);
+      expect(picks()).toEqual([]);
     },
   );
 
@@ -169,19 +162,19 @@ test.each([
 describe.each([{ matchLabels: { map: "dust" } }, { matchExpressions: [{ key: "map", operator: "Exists" }] }])(
   "a request that waits for %j",
   (selector) => {
-    test.each(["Available", "LastResort"] as const)(
-      "is woken by a match on a node that is %s, until it leaves",
-      (node) => {
+    test.each([ELIGIBILITY.normal, ELIGIBILITY.expiring])(
+      "is woken by a match of rank $rank, until it leaves",
+      (eligibility) => {
         const { index } = indexOf([]);
         let wakes = 0;
         const listener = () => void wakes++;
         index.watch(compile(selector), listener, false);
-        index.add(labelled("other", {}), node);
+        index.add(labelled("other", {}), eligibility);
         expect(wakes).toBe(0);
-        index.add(labelled("a", { map: "dust" }), node);
+        index.add(labelled("a", { map: "dust" }), eligibility);
         expect(wakes).toBe(1);
         index.unwatch(compile(selector), listener);
-        index.add(labelled("b", { map: "dust" }), node);
+        index.add(labelled("b", { map: "dust" }), eligibility);
         expect(wakes).toBe(1);
       },
     );

@@ -1,9 +1,10 @@
 import { hash } from "node:crypto";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import { ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { selectorMatcher } from "#api/allocation/match.ts";
+import { matchNameOf, selectorMatcher } from "#api/allocation/match.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import type { Bucket, Query } from "./bucket.ts";
 import { type CandidateIndex, type CompiledSelector, labelTerms, scopeName } from "./candidate-index.ts";
@@ -31,9 +32,11 @@ export function compileSelectors(
     const state = selector.gameServerState === "Allocated" ? "Allocated" : "Ready";
     const scope = scopeName(namespace, state);
     return {
+      namespace,
       scope,
       state,
       labels: labelTerms(scope, selector.matchLabels),
+      name: matchNameOf(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
       matches: selectorMatcher({ ...selector, gameServerState: state }, gates),
       selectorKey: keyOf(selector),
@@ -43,30 +46,33 @@ export function compileSelectors(
   });
 }
 
-/** The best server that matches the selector and is `eligible`. Distributed scheduling without priorities picks one at random. */
+/** The best server of one eligibility that matches the selector and is `usable`. Distributed scheduling without priorities picks one at random. */
 export function select(
   selector: CompiledSelector,
   index: CandidateIndex,
-  eligible: Matcher,
+  usable: Matcher,
   random: () => number,
+  eligibility: Eligibility = ELIGIBILITY.normal,
 ): GameServer | undefined {
   const { preference } = selector;
   const isRandom = !preference.packed && preference.priorities.length === 0;
   const few = index.few(selector);
   if (few) {
-    const matching = few.size === 0 ? [] : [...few].filter((server) => selector.matches(server) && eligible(server));
+    const matching = [...few].filter(
+      (server) => index.eligibilityOf(server) === eligibility && selector.matches(server) && usable(server),
+    );
     if (matching.length < 2) return matching[0];
     if (isRandom) return matching[Math.floor(random() * matching.length)];
     const ranking = new Ranking(preference, index.context);
     for (const server of matching) ranking.add(server);
     return ranking.best(() => true, undefined)?.server;
   }
-  const buckets = index.buckets(selector);
-  if (isRandom) return atRandom(selector, buckets, eligible, random);
+  const buckets = index.buckets(selector, eligibility);
+  if (isRandom) return atRandom(selector, buckets, usable, random);
   let best: Candidate | undefined;
   for (const bucket of buckets)
     best = bucket.search(selector, (ranking, matches) =>
-      ranking.best((server) => matches(server) && eligible(server), best),
+      ranking.best((server) => matches(server) && usable(server), best),
     );
   return best?.server;
 }
@@ -75,7 +81,7 @@ export function select(
 function atRandom(
   query: Query,
   buckets: readonly Bucket[],
-  eligible: Matcher,
+  usable: Matcher,
   random: () => number,
 ): GameServer | undefined {
   const total = buckets.reduce((sum, { all }) => sum + all.length, 0);
@@ -84,13 +90,13 @@ function atRandom(
     let position = Math.floor(random() * total);
     for (const { all } of buckets) {
       const server = all[position];
-      if (server && query.matches(server) && eligible(server)) return server;
+      if (server && query.matches(server) && usable(server)) return server;
       if (server) break;
       position -= all.length;
     }
   }
   const matching = buckets
     .flatMap((bucket) => bucket.search(query, (ranking, matches) => [...ranking.servers].filter(matches)))
-    .filter(eligible);
+    .filter(usable);
   return matching[Math.floor(random() * matching.length)];
 }

@@ -1,4 +1,3 @@
-import { isWithdrawn } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
@@ -46,7 +45,7 @@ export interface Ticket {
 }
 
 export const matchesTicket = ({ namespace, selectors }: Ticket, server: GameServer): boolean =>
-  server.metadata.namespace === namespace && !isWithdrawn(server) && selectors.some(({ matches }) => matches(server));
+  server.metadata.namespace === namespace && selectors.some(({ matches }) => matches(server));
 
 /** Once a server has rejected a request, sizes are checked in advance so that a full fleet does not cost a write for each server. */
 export function fits({ unfit, spec }: Ticket, { metadata }: GameServer): boolean {

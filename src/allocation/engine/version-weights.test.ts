@@ -56,9 +56,15 @@ test.each([
   expect([await newOf(5), await newOf(5)]).toEqual([first, then]);
 });
 
-test("a selector that names a GameServerSet overrides the weight, and removing the weight label ends the weighting", async () => {
-  const { newOf, sets } = await release(0, { new: 6, old: 6 });
+test("a selector that names a GameServerSet overrides a canary's weight", async () => {
+  const { newOf } = await release(1, { new: 6, old: 6 });
   expect(await newOf(3, { selectors: [{ matchLabels: { [GAMESERVERSET_LABEL]: "new" } }, {}] })).toBe(3);
+});
+
+test("a rejected version is reached only without a fallback, until its weight label is removed", async () => {
+  const { newOf, sets } = await release(0, { new: 6, old: 6 });
+  const rejected = { matchLabels: { [GAMESERVERSET_LABEL]: "new" } };
+  expect([await newOf(3, { selectors: [rejected, {}] }), await newOf(3, { selectors: [rejected] })]).toEqual([0, 3]);
   sets.update?.(canarySet(), canarySet(0));
   expect(await newOf(3)).toBe(3);
 });
@@ -77,14 +83,7 @@ test("a weight stays in force when another set of the fleet is deleted", async (
 });
 
 test("a weight never moves a request to another fleet", async () => {
-  const { newOf, world } = await release(0, { new: 1, old: 0 });
+  const { newOf, world } = await release(1, { new: 1, old: 0 });
   await world.make(serverOf("other", {}, { [FLEET_LABEL]: "lobby", mode: "duel" }));
   expect(await newOf(1, { selectors: [{ matchLabels: { mode: "duel" } }] })).toBe(1);
-});
-
-test("a weight does not apply to requests that join a match", async () => {
-  const { newOf, world } = await release(0, { new: 1, old: 1 });
-  expect(await newOf(2)).toBe(1);
-  await world.settle();
-  expect(await newOf(1, { selectors: [{ gameServerState: "Allocated" }] })).toBe(1);
 });

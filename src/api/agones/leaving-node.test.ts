@@ -13,18 +13,18 @@ test.each([
   ["a node without conditions", node(), undefined, "Available"],
   ["a Ready node", ready("True"), undefined, "Available"],
   ["a scale-down candidate", tainted({ key: "DeletionCandidateOfClusterAutoscaler" }), undefined, "Available"],
-  ["a cordoned node", node({ spec: { unschedulable: true } }), "cordoned", "LastResort"],
-  ["a deleted node", node({ metadata: { deletionTimestamp: "2030-05-01T12:00:00Z" } }), "being deleted", "LastResort"],
-  ["a disrupted node", tainted({ key: "karpenter.sh/disrupted" }), "taint karpenter.sh/disrupted", "LastResort"],
+  ["a cordoned node", node({ spec: { unschedulable: true } }), "cordoned", "Leaving"],
+  ["a deleted node", node({ metadata: { deletionTimestamp: "2030-05-01T12:00:00Z" } }), "being deleted", "Leaving"],
+  ["a disrupted node", tainted({ key: "karpenter.sh/disrupted" }), "taint karpenter.sh/disrupted", "Leaving"],
   [
     "a disrupted node with a spot interruption taint",
     tainted({ key: "karpenter.sh/disrupted" }, { key: SPOT }),
     `taint ${SPOT}`,
     "Unavailable",
   ],
-  ["a NotReady node", ready("False", "PLEG is not healthy"), undefined, "LastResort"],
+  ["a NotReady node", ready("False", "PLEG is not healthy"), undefined, "NotReady"],
   ["a node that is shutting down", ready("False", "node is shutting down"), "shutting down", "Unavailable"],
-  ["a node that misses heartbeats", ready("Unknown"), undefined, "LastResort"],
+  ["a node that misses heartbeats", ready("Unknown"), undefined, "NotReady"],
   [
     "an unreachable node",
     node({ spec: { taints: [{ key: "node.kubernetes.io/unreachable", effect: "NoExecute" }] } }),
@@ -52,7 +52,7 @@ test("reports the earliest deadline of several taints", () => {
 test("configured taint lists replace the defaults, but the maintenance taint always applies", () => {
   const taints = { leaving: ["example.com/retiring"], termination: [] };
   expect(nodeAvailability(tainted({ key: SPOT }), taints)).toBe("Available");
-  expect(nodeAvailability(tainted({ key: "example.com/retiring" }), taints)).toBe("LastResort");
+  expect(nodeAvailability(tainted({ key: "example.com/retiring" }), taints)).toBe("Leaving");
   expect(nodeDeparture(tainted({ key: "stadion.dev/maintenance", value: "kernel" }), taints)).toEqual({
     cause: "taint stadion.dev/maintenance",
     terminating: true,

@@ -76,8 +76,8 @@ function terminationBy(taint: Taint, { termination }: NodeTaints, seenAt?: numbe
   return { ...departure, deadline: start + listed.noticeMs };
 }
 
-/** `LastResort`: its servers are allocated only when no other server matches. `Unavailable`: they never are. */
-export type NodeAvailability = "Available" | "LastResort" | "Unavailable";
+/** What this means for a node's servers is decided in `gameserver/eligibility.ts`. */
+export type NodeAvailability = "Available" | "Leaving" | "NotReady" | "Unavailable";
 
 /**
  * True if Kubernetes has lost contact with the node and will evict its Pods. It withholds this taint when most nodes stop
@@ -88,12 +88,13 @@ export const isUnreachable = ({ spec }: Node): boolean =>
 
 /**
  * An unreachable node is unavailable: its games are probably gone. A caller can retry a refusal or try another cluster, but cannot
- * tell that an address is dead. Missed heartbeats alone only make it a last resort, so that they cannot stop all allocation.
+ * tell that an address is dead. Missed heartbeats alone only make it NotReady, so that they cannot stop all allocation.
  */
 export function nodeAvailability(node: Node, taints: NodeTaints = DEFAULT_NODE_TAINTS): NodeAvailability {
   const departure = nodeDeparture(node, taints);
   if (departure?.terminating || isUnreachable(node)) return "Unavailable";
-  return departure || (readyCondition(node)?.status ?? "True") !== "True" ? "LastResort" : "Available";
+  if ((readyCondition(node)?.status ?? "True") !== "True") return "NotReady";
+  return departure ? "Leaving" : "Available";
 }
 
 const readyCondition = ({ status }: Node): NodeCondition | undefined =>

@@ -1,9 +1,15 @@
 /** Matches game servers against selectors. */
 import type { CounterStatus, ListStatus } from "../agones/common.ts";
+import { FLEET_LABEL } from "../agones/constants.ts";
 import type { FeatureGates } from "../agones/feature-gates.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
 import { labelSelectorMatcher } from "../meta/label-selector.ts";
-import type { CounterSelector, GameServerSelector, ListSelector } from "./gameserverallocation.ts";
+import type {
+  CounterSelector,
+  GameServerAllocationSpec,
+  GameServerSelector,
+  ListSelector,
+} from "./gameserverallocation.ts";
 
 type Test = (gameServer: GameServer) => boolean;
 
@@ -30,6 +36,29 @@ export function selectorMatcher(selector: GameServerSelector, gates: FeatureGate
     }
   }
   return (gameServer) => tests.every((test) => test(gameServer));
+}
+
+/** What a selector may identify one running match by. */
+export interface MatchName {
+  /** It requires a value in a list, such as a player. */
+  readonly byListValue: boolean;
+  readonly labels: readonly (readonly [key: string, value: string])[];
+}
+
+/**
+ * Undefined if any server with room would do. Games show room through capacity or through a flag, so labels identify nothing
+ * beside a condition on capacity, nor does a label that is `true` or `false` or that the request changes.
+ */
+export function matchNameOf(selector: GameServerSelector, spec: GameServerAllocationSpec): MatchName | undefined {
+  const { gameServerState, matchLabels, counters, lists, players } = selector;
+  if (gameServerState !== "Allocated") return undefined;
+  if (Object.values(lists ?? {}).some(({ containsValue }) => containsValue)) return { byListValue: true, labels: [] };
+  const bounds = [...Object.values(counters ?? {}), ...Object.values(lists ?? {}), players ?? {}];
+  if (bounds.some((each) => Object.values(each).some(Boolean))) return undefined;
+  const labels = Object.entries(matchLabels ?? {}).filter(([key]) => key !== FLEET_LABEL);
+  const isFlag = ([key, value]: readonly [string, string]): boolean =>
+    /^(true|false)$/i.test(value) || (own(spec.metadata?.labels, key) ?? value) !== value;
+  return { byListValue: false, labels: labels.filter((label) => !isFlag(label)) };
 }
 
 function playersTest({ minAvailable, maxAvailable }: NonNullable<GameServerSelector["players"]>): Test {

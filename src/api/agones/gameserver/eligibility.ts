@@ -17,11 +17,15 @@ export interface Eligibility {
 export const ELIGIBILITY = {
   normal: { rank: "Normal", reason: "" },
   nodeLeaving: { rank: "LastResort", reason: "node is leaving" },
+  nodeNotReady: { rank: "LastResort", reason: "node is NotReady" },
   rejected: { rank: "LastResort", reason: "version is rejected" },
   expiring: { rank: "LastResort", reason: "lifetime is ending" },
   nodeUnavailable: { rank: "Never", reason: "node is terminating or unreachable" },
   deleting: { rank: "Never", reason: "being deleted" },
 } as const satisfies Record<string, Eligibility>;
+
+/** In the order in which allocation tries them. */
+export const ALLOCATABLE: readonly Eligibility[] = Object.values(ELIGIBILITY).filter(({ rank }) => rank !== "Never");
 
 /**
  * The worst entry of `ELIGIBILITY` that applies.
@@ -34,7 +38,8 @@ export function eligibilityOf(server: GameServer, node: NodeAvailability, set: G
   if (node === "Unavailable") return ELIGIBILITY.nodeUnavailable;
   if (drainWarning(server, "lifetime")) return ELIGIBILITY.expiring;
   if (allocationWeight(set) === 0) return ELIGIBILITY.rejected;
-  return node === "Available" ? ELIGIBILITY.normal : ELIGIBILITY.nodeLeaving;
+  if (node === "NotReady") return ELIGIBILITY.nodeNotReady;
+  return node === "Leaving" ? ELIGIBILITY.nodeLeaving : ELIGIBILITY.normal;
 }
 
 /** The set's percentage of its fleet's allocations, if it has one. */
