@@ -189,7 +189,7 @@ class Matchmaker implements Disposable {
     };
     const headers = { "idempotency-key": key, "grpc-timeout": `${DEADLINE_MS}m` };
     const sentAt = clock.monotonic();
-    const outcome = await postAllocation(this.#port, request, {
+    const outcome: Pick<Attempt, "server" | "error"> = await postAllocation(this.#port, request, {
       headers,
       signal: AbortSignal.timeout(DEADLINE_MS),
     }).then(
@@ -197,7 +197,7 @@ class Matchmaker implements Disposable {
         status === 200 ? { server: String(body.gameServerName) } : { error: `${status} ${body.message}` },
       (error: Error) => ({ error: error.name === "AbortError" ? "no response within the deadline" : error.message }),
     );
-    if ("server" in outcome) this.received.add(outcome.server);
+    if (outcome.server) this.received.add(outcome.server);
     return { sentAt, ms: clock.monotonic() - sentAt, ...outcome };
   }
 }
