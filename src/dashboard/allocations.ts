@@ -1,23 +1,26 @@
 /** Allocation requests from the page: dry runs and real ones. */
 import { featureGates } from "#api/agones/feature-gates.ts";
+import { ALLOCATABLE, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { isActive } from "#api/agones/gameserver/predicates.ts";
 import { unknownMembers } from "#api/agones/schema/structural-schema.ts";
 import { typeError } from "#api/agones/schema/type-error.ts";
 import { convertSelectors, defaultAllocation } from "#api/allocation/defaults.ts";
-import { selectorClauses } from "#api/allocation/explain.ts";
+import { type Clause, eligibilityClauses, selectorClauses } from "#api/allocation/explain.ts";
 import {
   type GameServerAllocation,
   GameServerAllocationSpec,
   type GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
+import { nameTest, selectorMatcher } from "#api/allocation/match.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
 import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import { apiVersionOf } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
+import type { EligibilityOf } from "#client/eligibility.ts";
 import { pathOf } from "#kube/resource.ts";
 import { decodeYaml } from "#net/http/body-text.ts";
 import type { Backend } from "./options.ts";
@@ -38,16 +41,21 @@ const GATES = featureGates({ CountsAndLists: true, PlayerAllocationFilter: true 
 export function dryRun({ caches, curl }: Pick<Backend, "caches" | "curl">, body: JsonObject): DryRun {
   const request = parseRequest(body);
   const { namespace } = refOf(request);
-  const { servers } = caches.for(namespace);
+  const cache = caches.for(namespace);
+  const { servers } = cache;
   if (!servers.informer.synced)
     throw servers.error ?? statusError("ServiceUnavailable", "The game servers are still loading");
   const candidates = servers.in(namespace).toSorted(byName);
-  const { spec } = convertSelectors(defaultAllocation(request, GATES));
+  const { spec = {} } = convertSelectors(defaultAllocation(request, GATES));
+  const eligibilityOf = cache.eligibility();
+  const chosen = chosenEligibility(spec, candidates, eligibilityOf);
+  const extra = eligibilityClauses(eligibilityOf, chosen);
   return {
     yaml: toYaml(request),
     curl: curl(pathOf(GAMESERVERALLOCATIONS, namespace), stringifyJson(request)),
-    multiCluster: spec?.multiClusterSetting?.enabled === true,
-    selectors: (spec?.selectors ?? []).map((selector) => explain(selector, candidates)),
+    multiCluster: spec.multiClusterSetting?.enabled === true,
+    ...(chosen?.rank === "LastResort" && { lastResort: chosen.reason }),
+    selectors: (spec.selectors ?? []).map((selector) => explain(selector, candidates, extra)),
   };
 }
 
@@ -63,15 +71,41 @@ export async function allocate({ transport }: Backend, body: JsonObject): Promis
   return { state: status?.state ?? "UnAllocated", name: status?.gameServerName ?? "", addresses: addressesOf(status) };
 }
 
-function explain(selector: GameServerSelector, candidates: readonly GameServer[]): DryRun["selectors"][number] {
+/** The eligibility of the server that the request would get, leaving aside a canary's weight. */
+function chosenEligibility(
+  spec: GameServerAllocationSpec,
+  candidates: readonly GameServer[],
+  eligibilityOf: EligibilityOf,
+): Eligibility | undefined {
+  const running = candidates.filter((server) => isActive(server) && eligibilityOf(server).rank !== "Never");
+  const isShared = (key: string, value: string): boolean =>
+    running.filter(({ metadata }) => metadata.labels?.[key] === value).length > 1;
+  const found = new Set<Eligibility>();
+  for (const selector of spec.selectors ?? []) {
+    const own = new Set(
+      running.filter(selectorMatcher({ gameServerState: "Ready", ...selector }, GATES)).map(eligibilityOf),
+    );
+    const best = ALLOCATABLE.find((each) => own.has(each));
+    if (!best) continue;
+    if (best.rank === "Normal" || nameTest(selector, spec)(isShared)) return best;
+    found.add(best);
+  }
+  return ALLOCATABLE.find((each) => found.has(each));
+}
+
+function explain(
+  selector: GameServerSelector,
+  candidates: readonly GameServer[],
+  extra: readonly Clause[],
+): DryRun["selectors"][number] {
   const examples = (servers: readonly GameServer[]): string[] =>
     servers.slice(0, MAX_EXAMPLES).map((server) => refOf(server).name);
-  const alive = { clause: "not being deleted", matches: (server: GameServer) => !isBeingDeleted(server) };
   let remaining = candidates;
-  const clauses = [...selectorClauses(selector, GATES), alive].flatMap(({ clause, matches }) => {
+  const clauses = [...selectorClauses(selector, GATES), ...extra].flatMap((each) => {
+    const { clause, matches } = each;
     const { kept = [], removed = [] } = Object.groupBy(remaining, (server) => (matches(server) ? "kept" : "removed"));
     remaining = kept;
-    return clause === alive.clause && removed.length === 0
+    return extra.includes(each) && removed.length === 0
       ? []
       : { clause, removed: removed.length, examples: examples(removed) };
   });

@@ -15,6 +15,7 @@ import { disruptionTarget } from "#api/endings/classify.ts";
 import { GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
+import { type EligibilityOf, observedEligibility } from "#client/eligibility.ts";
 import { trimNode } from "#kube/caches/cache-transforms.ts";
 import type { Reader } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -101,6 +102,11 @@ export class ClusterCache {
     return [this.#silence, this.servers.error, this.fleets.error].find(
       (error) => error && !isForbidden(error) && !isNotFound(error),
     );
+  }
+
+  /** Returns a function that is valid for one frame. */
+  eligibility(): EligibilityOf {
+    return observedEligibility(this.nodes.lister.list(), this.sets.lister.list());
   }
 
   stop(): void {

@@ -10,6 +10,7 @@ import { semanticEqual } from "#api/meta/equality.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden } from "#api/meta/status.ts";
+import { type EligibilityOf, restrictionOf } from "#client/eligibility.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { leavingNodes, nodeNotices } from "./departures.ts";
@@ -146,7 +147,7 @@ export function fleetView(context: ViewContext): View {
     rolloutNote: conditionWith(fleet, "ServersInUse", "NewServersNotReady")?.message,
     autoscaler: autoscaler && summarizeAutoscaler(autoscaler, events),
     usage: [...usage("Counter", "counters"), ...usage("List", "lists")],
-    nodes: groupByNode(cache.servers.lister.byIndex("fleet", key), nodeNotices(cache), page),
+    nodes: groupByNode(cache.servers.lister.byIndex("fleet", key), nodeNotices(cache), cache.eligibility(), page),
     events,
   };
 }
@@ -247,6 +248,7 @@ function summarizeAutoscaler(
 function groupByNode(
   servers: readonly GameServer[],
   notices: ReadonlyMap<string, NodeNotice>,
+  eligibilityOf: EligibilityOf,
   page: number,
 ): Page<NodeGroup> {
   const groups = [...Map.groupBy(servers, ({ status }) => status?.nodeName ?? "")];
@@ -264,7 +266,12 @@ function groupByNode(
   const cells = (group: GameServer[]): NodeGroup["servers"] =>
     group
       .sort(byName)
-      .map((server) => ({ name: refOf(server).name, phase: phaseOf(server), drain: drainOf(server)?.kind }))
+      .map((server) => ({
+        name: refOf(server).name,
+        phase: phaseOf(server),
+        drain: drainOf(server)?.kind,
+        restriction: restrictionOf(server, eligibilityOf),
+      }))
       .sort((a, b) => PHASES.indexOf(a.phase) - PHASES.indexOf(b.phase));
   return {
     ...nodes,

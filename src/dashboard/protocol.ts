@@ -7,6 +7,7 @@ export type Counts = Record<Phase, number>;
 
 /** The lists' filters that are not phases. */
 export const DRAINING_FILTER = "Draining";
+export const AVOIDED_FILTER = "Avoided";
 export const FAILED_MATCH_FILTER = "FailedMatch";
 
 export const PAGE_SIZE = 50;
@@ -88,6 +89,12 @@ export interface Drain {
   readonly deadline?: number;
 }
 
+/** Why allocation avoids a running server. */
+export interface Restriction {
+  readonly rank: "LastResort" | "Never";
+  readonly reason: string;
+}
+
 export interface NodeNotice {
   readonly kind: "Leaving" | "Terminating" | "Not ready";
   readonly cause: string;
@@ -117,6 +124,7 @@ export interface ServerRow extends Ref {
   readonly players?: Pick<Usage, "count" | "capacity">;
   readonly matchStart?: number;
   readonly drain?: Drain;
+  readonly restriction?: Restriction;
   readonly ending?: Ending;
 }
 
@@ -209,7 +217,12 @@ export interface NodeGroup {
   readonly counts: Counts;
   readonly notice?: NodeNotice;
   /** Absent when there are too many to draw one by one. */
-  readonly servers?: readonly { readonly name: string; readonly phase: Phase; readonly drain?: Drain["kind"] }[];
+  readonly servers?: readonly {
+    readonly name: string;
+    readonly phase: Phase;
+    readonly drain?: Drain["kind"];
+    readonly restriction?: Restriction;
+  }[];
 }
 
 export interface AutoscalerSummary {
@@ -314,6 +327,8 @@ export interface DryRun {
   readonly yaml: string;
   readonly curl: string;
   readonly multiCluster: boolean;
+  /** Set if the request would get a last resort: the reason. */
+  readonly lastResort?: string;
   readonly selectors: readonly {
     readonly candidates: number;
     readonly matched: number;

@@ -6,6 +6,7 @@ import { revisionsOf, revisionWith } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { matchStart } from "#api/agones/gameserver/state-times.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
+import { restrictionOf } from "#client/eligibility.ts";
 import type { EndedServer } from "./endings.ts";
 import type { NodeNotice, ServerRow } from "./protocol.ts";
 import { drainOf } from "./server-drain.ts";
@@ -17,6 +18,7 @@ export function serverRows(
   { cache, historyOf }: ViewContext,
   notices: ReadonlyMap<string, NodeNotice>,
 ): (server: GameServer) => ServerRow {
+  const eligibilityOf = cache.eligibility();
   const bySet = new Map<string, Pick<ServerRow, "revision" | "outdated">>();
   const releaseOf = (server: GameServer): Pick<ServerRow, "revision" | "outdated"> => {
     const key = `${server.metadata.namespace}/${server.metadata.labels?.[GAMESERVERSET_LABEL]}`;
@@ -37,6 +39,7 @@ export function serverRows(
     players: playersOf(server),
     matchStart: phaseOf(server) === "Allocated" ? matchStart(server) : undefined,
     drain: drainOf(server),
+    restriction: restrictionOf(server, eligibilityOf),
     nodeNotice: notices.get(server.status?.nodeName ?? ""),
   });
 }

@@ -4,12 +4,21 @@ import { stringify } from "yaml";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
+import { restrictionOf } from "#client/eligibility.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { nodeNotices } from "./departures.ts";
 import { type EndedServer, endedServer, endedServers } from "./endings.ts";
 import { serverProblems, worstProblems } from "./problems.ts";
-import { DRAINING_FILTER, FAILED_MATCH_FILTER, type Ref, type Transition, type Usage, type View } from "./protocol.ts";
+import {
+  AVOIDED_FILTER,
+  DRAINING_FILTER,
+  FAILED_MATCH_FILTER,
+  type Ref,
+  type Transition,
+  type Usage,
+  type View,
+} from "./protocol.ts";
 import { drainOf } from "./server-drain.ts";
 import { endedRow, serverRows } from "./server-rows.ts";
 import {
@@ -40,13 +49,18 @@ export function serversView(context: ViewContext): View {
     imageOf(server.spec),
     ...addressesOf(server.status).map(({ address }) => address),
   ];
+  const eligibilityOf = cache.eligibility();
+  const hasPhase = (server: GameServer): boolean => {
+    if (phase === AVOIDED_FILTER) return !!restrictionOf(server, eligibilityOf);
+    return phase === DRAINING_FILTER ? !!drainOf(server) : phaseOf(server) === phase;
+  };
   const matching = cache.servers
     .in(namespace)
     .filter(
       (server) =>
         (!fleet || fleetLabelOf(server) === fleet) &&
         (!node || server.status?.nodeName === node) &&
-        (!phase || (phase === DRAINING_FILTER ? drainOf(server) : phaseOf(server) === phase)) &&
+        (!phase || hasPhase(server)) &&
         (search.length === 0 || matchesSearch(search, server.metadata, searchable(server))),
     );
   const servers = paginate(matching.sort(byName), page);

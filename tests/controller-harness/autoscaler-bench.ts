@@ -70,7 +70,7 @@ export class Bench {
       client,
       informers,
       autoscalers,
-      nodeCounts: { counts: new Map() },
+      nodeCounts: { counts: new Map(), availabilityOf: () => "Available" },
       gates,
       reviewers: { webhook: ({ url = "" }) => this.webhooks.open(url), wasm: () => this.webhooks.open("wasm") },
       recorder: this.recorder,

@@ -2,7 +2,7 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { fleetOf } from "#api/agones/fleet/children.ts";
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { MatchName } from "#api/allocation/match.ts";
+import type { NameTest } from "#api/allocation/match.ts";
 import { Bucket, type Query } from "./bucket.ts";
 import type { RankingContext } from "./ranking.ts";
 import { deleteFrom, MAX_FEW, SelectorWatches } from "./selector-watches.ts";
@@ -16,8 +16,7 @@ export interface CompiledSelector extends Query {
   readonly fleet: string | undefined;
   /** From `labelTerms`. */
   readonly labels: readonly string[];
-  readonly name: MatchName | undefined;
-  readonly namespace: string;
+  readonly namesMatch: NameTest;
 }
 
 export const scopeName = (namespace: string | undefined, state: CompiledSelector["state"]): string =>
@@ -82,20 +81,6 @@ export class CandidateIndex {
   /** The servers that have a label other than the fleet's. */
   *withLabel(namespace: string | undefined, key: string, value: string): Generator<GameServer> {
     for (const state of STATES) yield* this.#byLabel.get(labelTerm(scopeName(namespace, state), key, value)) ?? [];
-  }
-
-  /** True if the selector asks for one particular match. A label names one only if no second server has it. */
-  isNamedBy({ name, namespace }: CompiledSelector): boolean {
-    if (!name) return false;
-    return (
-      name.byListValue ||
-      name.labels.some(
-        (label) =>
-          this.withLabel(namespace, ...label)
-            .drop(1)
-            .next().done,
-      )
-    );
   }
 
   /** The buckets that can contain a match: one if the selector names a fleet, otherwise all of the namespace. */

@@ -1,7 +1,6 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { fleetOf } from "#api/agones/fleet/children.ts";
-import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
-import { type Clause, explainSelectors } from "#api/allocation/explain.ts";
+import { type Clause, eligibilityClauses, explainSelectors } from "#api/allocation/explain.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import type { AllocationCache } from "./allocation-cache.ts";
 import type { Selected } from "./precedence.ts";
@@ -14,32 +13,18 @@ interface ExplainContext {
   readonly isLiving: Matcher;
 }
 
-/** The condition that each eligibility fails, from worst to best. */
-const CONDITIONS: ReadonlyMap<Eligibility, string> = new Map<Eligibility, string>([
-  [ELIGIBILITY.deleting, "not being deleted"],
-  [ELIGIBILITY.nodeUnavailable, "node is not terminating or unreachable"],
-  [ELIGIBILITY.expiring, "lifetime is not ending"],
-  [ELIGIBILITY.rejected, "version is not rejected"],
-  [ELIGIBILITY.nodeNotReady, "node is Ready"],
-  [ELIGIBILITY.nodeLeaving, "node is not leaving"],
-]);
-
-/** Explains a request's selectors, followed by the engine's own conditions. A last resort is removed if a better server was selected. */
+/** Explains a request's selectors, followed by the engine's own conditions. */
 export function explainTicket(
   ticket: Ticket,
   selected: Selected | undefined,
   { cache, gates, isLiving }: ExplainContext,
 ): SelectorExplanation[] {
   const chosen = selected && cache.eligibilityOf(selected.server);
-  const accepted = chosen ? ALLOCATABLE.slice(0, ALLOCATABLE.indexOf(chosen) + 1) : ALLOCATABLE;
-  const extra: Clause[] = [];
-  for (const [eligibility, clause] of CONDITIONS)
-    if (!accepted.includes(eligibility))
-      extra.push({ clause, matches: (server) => cache.eligibilityOf(server) !== eligibility });
-  extra.push(
+  const extra: Clause[] = [
+    ...eligibilityClauses(cache.eligibilityOf, chosen),
     { clause: "process is running", matches: isLiving },
     { clause: "accepts the update", matches: (server) => fits(ticket, server) },
-  );
+  ];
   const turn = selected?.turn;
   if (turn)
     extra.push({

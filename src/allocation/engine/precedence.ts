@@ -23,10 +23,11 @@ export function selectServer(
   weights: VersionWeights,
   find: Find,
 ): Selected | undefined {
-  const { selectors } = ticket;
+  const { namespace, selectors } = ticket;
+  const isShared = (key: string, value: string): boolean => !index.withLabel(namespace, key, value).drop(1).next().done;
   for (const eligibility of ALLOCATABLE)
     for (const selector of selectors) {
-      if (index.isNamedBy(selector)) {
+      if (selector.namesMatch(isShared)) {
         const match = eligibility === ELIGIBILITY.normal && findFirst([selector], ALLOCATABLE, find);
         if (match) return match;
         continue;

@@ -4,7 +4,7 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { matchNameOf, selectorMatcher } from "#api/allocation/match.ts";
+import { nameTest, selectorMatcher } from "#api/allocation/match.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import type { Bucket, Query } from "./bucket.ts";
 import { type CandidateIndex, type CompiledSelector, labelTerms, scopeName } from "./candidate-index.ts";
@@ -32,11 +32,10 @@ export function compileSelectors(
     const state = selector.gameServerState === "Allocated" ? "Allocated" : "Ready";
     const scope = scopeName(namespace, state);
     return {
-      namespace,
       scope,
       state,
       labels: labelTerms(scope, selector.matchLabels),
-      name: matchNameOf(selector, spec),
+      namesMatch: nameTest(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
       matches: selectorMatcher({ ...selector, gameServerState: state }, gates),
       selectorKey: keyOf(selector),

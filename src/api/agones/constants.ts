@@ -10,7 +10,7 @@ export const FLEET_LABEL = "agones.dev/fleet";
 export const SAFE_TO_EVICT_LABEL = "agones.dev/safe-to-evict";
 /**
  * On the new version's GameServerSet while a canary is in progress or a rollout is aborted: the percentage of the
- * fleet's allocations from Ready that its servers receive, from 0 to 100.
+ * fleet's allocations that its servers receive, from 0 to 100.
  */
 export const ALLOCATION_WEIGHT_LABEL = "stadion.dev/allocation-weight";
 

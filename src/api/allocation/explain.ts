@@ -1,5 +1,6 @@
 /** Reports how many game servers each clause of a selector removes. */
 import type { FeatureGates } from "../agones/feature-gates.ts";
+import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "../agones/gameserver/eligibility.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
 import type { GameServerSelector, SelectorExplanation } from "./gameserverallocation.ts";
 import { MAX_EXPLAIN_TESTS } from "./limits.ts";
@@ -13,6 +14,28 @@ export interface Clause {
 /** The selector's conditions, in the order in which they are reported. */
 export const selectorClauses = (selector: GameServerSelector, gates: FeatureGates): Clause[] =>
   splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) }));
+
+/** The condition that each eligibility fails, from worst to best. */
+const CONDITIONS: readonly (readonly [Eligibility, string])[] = [
+  [ELIGIBILITY.deleting, "not being deleted"],
+  [ELIGIBILITY.nodeUnavailable, "node is not terminating or unreachable"],
+  [ELIGIBILITY.expiring, "lifetime is not ending"],
+  [ELIGIBILITY.rejected, "version is not rejected"],
+  [ELIGIBILITY.nodeNotReady, "node is Ready"],
+  [ELIGIBILITY.nodeLeaving, "node is not leaving"],
+];
+
+/** Removes the servers that are never allocated, and the last resorts that are worse than the server that was `chosen`. */
+export function eligibilityClauses(
+  eligibilityOf: (server: GameServer) => Eligibility,
+  chosen: Eligibility | undefined,
+): Clause[] {
+  const accepted = chosen ? ALLOCATABLE.slice(0, ALLOCATABLE.indexOf(chosen) + 1) : ALLOCATABLE;
+  return CONDITIONS.filter(([eligibility]) => !accepted.includes(eligibility)).map(([eligibility, clause]) => ({
+    clause,
+    matches: (server) => eligibilityOf(server) !== eligibility,
+  }));
+}
 
 /**
  * Applies each selector's clauses in order, then `extra`. A server is counted under the first clause that it fails. Selectors

@@ -38,27 +38,23 @@ export function selectorMatcher(selector: GameServerSelector, gates: FeatureGate
   return (gameServer) => tests.every((test) => test(gameServer));
 }
 
-/** What a selector may identify one running match by. */
-export interface MatchName {
-  /** It requires a value in a list, such as a player. */
-  readonly byListValue: boolean;
-  readonly labels: readonly (readonly [key: string, value: string])[];
-}
+/** Tells whether a selector names one running match, given a way to tell whether several servers have a label. */
+export type NameTest = (isShared: (key: string, value: string) => boolean) => boolean;
 
 /**
- * Undefined if any server with room would do. Games show room through capacity or through a flag, so labels identify nothing
- * beside a condition on capacity, nor does a label that is `true` or `false` or that the request changes.
+ * A selector names a match by a list value, such as a player, or by a label that no other server has. Games show room through
+ * capacity or a flag, so a label names nothing beside a condition on capacity, or if it is a boolean or the request changes it.
  */
-export function matchNameOf(selector: GameServerSelector, spec: GameServerAllocationSpec): MatchName | undefined {
+export function nameTest(selector: GameServerSelector, spec: GameServerAllocationSpec): NameTest {
   const { gameServerState, matchLabels, counters, lists, players } = selector;
-  if (gameServerState !== "Allocated") return undefined;
-  if (Object.values(lists ?? {}).some(({ containsValue }) => containsValue)) return { byListValue: true, labels: [] };
+  if (gameServerState !== "Allocated") return () => false;
+  if (Object.values(lists ?? {}).some(({ containsValue }) => containsValue)) return () => true;
   const bounds = [...Object.values(counters ?? {}), ...Object.values(lists ?? {}), players ?? {}];
-  if (bounds.some((each) => Object.values(each).some(Boolean))) return undefined;
-  const labels = Object.entries(matchLabels ?? {}).filter(([key]) => key !== FLEET_LABEL);
-  const isFlag = ([key, value]: readonly [string, string]): boolean =>
+  if (bounds.some((each) => Object.values(each).some(Boolean))) return () => false;
+  const isFlag = (key: string, value: string): boolean =>
     /^(true|false)$/i.test(value) || (own(spec.metadata?.labels, key) ?? value) !== value;
-  return { byListValue: false, labels: labels.filter((label) => !isFlag(label)) };
+  const labels = Object.entries(matchLabels ?? {}).filter(([key, value]) => key !== FLEET_LABEL && !isFlag(key, value));
+  return (isShared) => labels.some(([key, value]) => !isShared(key, value));
 }
 
 function playersTest({ minAvailable, maxAvailable }: NonNullable<GameServerSelector["players"]>): Test {

@@ -4,6 +4,8 @@ import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
+import { retired } from "#api/agones/gameserver/drain.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { CUSTOM_RESOURCE_DEFINITIONS, NODES } from "#api/core/resources.ts";
 import { parseJson } from "#api/meta/json.ts";
@@ -55,6 +57,38 @@ test("shows the running components and fleets", async () => {
   expect(parseJson((await run("status -o json")).out)).toMatchObject({
     nodes: [{ name: "n", ready: true, memory: "24684096Ki" }],
     gameServers: { PortAllocation: 1 },
+  });
+});
+
+test("counts the servers that allocation avoids, by fleet and reason", async () => {
+  const { run, client, server, agent } = await openCommandLine();
+  agent.running = { pid: 42, version: "1", ready: true };
+  await server.make(FLEETS.replace("fleets", "gameserversets"), {
+    ...fleetManifest("bad", 0),
+    kind: "GameServerSet",
+    metadata: { name: "bad", labels: { "stadion.dev/allocation-weight": "0" } },
+  });
+  for (const [name, set, change] of [
+    ["a", "bad", (same: GameServer) => same],
+    ["b", "bad", (same: GameServer) => same],
+    ["c", "good", (same: GameServer) => same],
+    ["d", "good", retired],
+  ] as const) {
+    const created = await client.create(
+      GAMESERVERS,
+      gameServer(name, { "agones.dev/fleet": "arena", "agones.dev/gameserverset": set }),
+    );
+    await client.update(GAMESERVERS, change({ ...created, status: { ...created.status, state: "Allocated" } }));
+  }
+  expect((await run("status")).out).toContain(
+    "Fleet default/arena: 2 servers take new players only as a last resort (version is rejected)\n" +
+      "Fleet default/arena: 1 server takes no new players (being deleted)",
+  );
+  expect(parseJson((await run("status -o json")).out)).toMatchObject({
+    avoidedGameServers: [
+      { fleet: "arena", rank: "LastResort" },
+      { rank: "Never", reason: "being deleted" },
+    ],
   });
 });
 

@@ -1,9 +1,8 @@
 import type { Command } from "commander";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { MAINTENANCE_TAINT, nodeDeparture } from "#api/agones/leaving-node.ts";
-import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { ABANDONED_LABEL, isAbandoned } from "#api/allocation/abandoned.ts";
-import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NODES } from "#api/core/resources.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
@@ -11,6 +10,7 @@ import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
+import { observedEligibility } from "#client/eligibility.ts";
 import { StadionError } from "#client/errors.ts";
 import type { Reader } from "#kube/client.ts";
 import { TransportError } from "#kube/transport/transport.ts";
@@ -19,6 +19,7 @@ import { type ClusterWarning, clusterWarnings } from "#local/manifest-support/cl
 import { orphanedGames } from "#local/orphaned-games.ts";
 import { describeAllocator, readEndpoints, type ServiceEndpoints } from "#local/service-endpoints.ts";
 import { autoscalerWarnings } from "../autoscaler-warnings.ts";
+import { type AvoidedServers, countAvoided, describeAvoided } from "../avoided-servers.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 
@@ -100,13 +101,15 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
       return [];
     }
   };
-  const [{ agent, hangs }, nodes, fleets, servers, autoscalers] = await Promise.all([
+  const [{ agent, hangs }, nodes, fleets, servers, autoscalers, sets] = await Promise.all([
     kubernetes ? { agent: undefined, hangs: false } : asked(session.agent),
     itemsOf(NODES),
     itemsOf(FLEETS),
     itemsOf(GAMESERVERS),
-    listAutoscalers(client, kubernetes?.namespace),
+    listOptional(client, FLEETAUTOSCALERS, kubernetes?.namespace),
+    listOptional(client, GAMESERVERSETS, kubernetes?.namespace),
   ]);
+  const avoided = countAvoided(servers, observedEligibility(nodes, sets));
   const abandoned = servers
     .filter(isAbandoned)
     .map(({ metadata: { namespace = "", name = "" } }) => ({ namespace, name }));
@@ -140,6 +143,7 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
     })),
     gameServers: countByState(servers),
     ...(leaving.length > 0 && { leavingNodes: leaving }),
+    ...(avoided.length > 0 && { avoidedGameServers: avoided }),
     ...(abandoned.length > 0 && { abandonedGameServers: abandoned }),
     warnings: [
       ...(kubernetes ? [] : await clusterWarnings(client, { nodes, fleets, servers })),
@@ -176,14 +180,15 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
   if (silent.length > 0) throw new StadionError("Refused", `not ready: node ${silent.join(", ")}`);
 }
 
-/** Autoscalers only add warnings, so a user who may not list them still gets the report. */
-async function listAutoscalers(
+/** For kinds that only add detail, so that a user who may not list them still gets the report. */
+async function listOptional<T extends KubeObject>(
   client: Reader,
+  type: ResourceType<T>,
   fallbackNamespace: string | undefined,
-): Promise<readonly FleetAutoscaler[]> {
+): Promise<readonly T[]> {
   for (const namespace of new Set([undefined, fallbackNamespace])) {
     try {
-      return (await client.list(FLEETAUTOSCALERS, { namespace })).items;
+      return (await client.list(type, { namespace })).items;
     } catch (error) {
       if (!isForbidden(error) && !isNotFound(error)) throw error;
     }
@@ -221,6 +226,7 @@ function printReport({ terminal, kubernetes, commandPrefix }: Session, report: R
     terminal.out(`Node ${name} ${state}${canUndo ? `. To undo: ${commandPrefix} drain --undo` : ""}`);
   }
   if (fleets.length > 0) printFleets(terminal, fleets);
+  if (report.avoidedGameServers) terminal.out(`\n${report.avoidedGameServers.map(describeAvoided).join("\n")}`);
   if (report.abandonedGameServers) printAbandoned(terminal, report.abandonedGameServers);
   if (report.warnings.length > 0) terminal.out("");
   for (const { object, message } of report.warnings) terminal.out(`Warning: ${object}: ${oneLine(message)}`);
@@ -284,5 +290,6 @@ interface Report extends Partial<ServiceEndpoints> {
     readonly terminating: boolean;
     readonly deadline?: string;
   }[];
+  readonly avoidedGameServers?: readonly AvoidedServers[];
   readonly abandonedGameServers?: readonly { readonly namespace: string; readonly name: string }[];
 }

@@ -1,9 +1,11 @@
 import { randomUUID } from "node:crypto";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { eligibilityOf } from "#api/agones/gameserver/eligibility.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
-import { objectKey } from "#api/meta/object.ts";
+import { isControlledBy, objectKey } from "#api/meta/object.ts";
 import { isConflict, isNotFound, isRejected } from "#api/meta/status.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
@@ -22,6 +24,7 @@ import { decideObstacle } from "./decide-obstacle.ts";
 import { decideStatus, type Evaluation, type Finding } from "./decide-status.ts";
 import { evaluate } from "./evaluate.ts";
 import { FleetActivity } from "./fleet-activity.ts";
+import type { FleetView } from "./fleet-view.ts";
 import { type PendingResult, PolicyState, type ReviewerPorts } from "./policy-state.ts";
 import { scaleFleet } from "./scale-fleet.ts";
 import { WaitingDemand } from "./waiting-demand.ts";
@@ -31,7 +34,7 @@ export interface FleetAutoscalerOptions {
   readonly informers: Pick<ControllerInformers, "fleets" | "gameServerSets" | "gameServers">;
   /** Must not be running yet, because the controller adds an index by fleet. */
   readonly autoscalers: Informer<FleetAutoscaler>;
-  readonly nodeCounts: Pick<NodeCounts, "counts">;
+  readonly nodeCounts: Pick<NodeCounts, "counts" | "availabilityOf">;
   readonly gates: FeatureGates;
   readonly reviewers: ReviewerPorts;
   readonly recorder: EventRecorder;
@@ -199,18 +202,13 @@ class FleetAutoscalerReconciler {
 
   /** Evaluates the policy in the background, and requeues the key when the result is ready. */
   async #ask(key: string, autoscaler: FleetAutoscaler, fleet: Fleet, state: PolicyState): Promise<void> {
-    const { informers, nodeCounts, gates, clock, uid = randomUUID } = this.#options;
+    const { gates, clock, uid = randomUUID } = this.#options;
     state.asking = true;
     const usage = this.demand.usageOf(fleet);
     if (usage.waiting > 0) state.dueAt = Math.min(state.dueAt, clock.monotonic() + FAST_SYNC_MS);
     const adaptive = this.#activity.decide(autoscaler, fleet, usage.demand);
     const evaluation = await evaluate(autoscaler.spec.policy, {
-      view: {
-        fleet,
-        sets: informers.gameServerSets.lister.byIndex(BY_OWNER, fleet.metadata.uid ?? ""),
-        servers: () => serversOfFleet(informers, fleet),
-        nodes: nodeCounts.counts,
-      },
+      view: this.#viewOf(fleet),
       gates,
       now: clock.now(),
       bounds: boundsOf(autoscaler, adaptive?.size),
@@ -228,6 +226,20 @@ class FleetAutoscalerReconciler {
       freshUntil: clock.monotonic() + syncIntervalMs(autoscaler),
     };
     this.#enqueue(key);
+  }
+
+  #viewOf(fleet: Fleet): FleetView {
+    const { informers, nodeCounts } = this.#options;
+    const sets = informers.gameServerSets.lister.byIndex(BY_OWNER, fleet.metadata.uid ?? "");
+    const setOf = (server: GameServer) => sets.find((set) => isControlledBy(server, set));
+    return {
+      fleet,
+      sets,
+      servers: () => serversOfFleet(informers, fleet),
+      nodes: nodeCounts.counts,
+      eligibilityOf: (server) =>
+        eligibilityOf(server, nodeCounts.availabilityOf(server.status?.nodeName ?? ""), setOf(server)),
+    };
   }
 
   #adjust(

@@ -1,6 +1,6 @@
 /** A Counter policy while some servers should get no more players. New servers have 10 slots, and the buffer is 15. */
 import { expect, test } from "vitest";
-import { retired } from "#api/agones/gameserver/drain.ts";
+import { ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
 import { buildSet, IN_SET } from "../testing/fixtures.ts";
@@ -13,9 +13,10 @@ interface Situation {
   readonly servers?: readonly Filled[];
   /** The other set. By default it has an older template, and is scaled to zero. */
   readonly set?: { readonly wants?: number; readonly has?: number; readonly slots?: number };
-  readonly isAborted?: boolean;
-  readonly isCordoned?: boolean;
-  readonly first?: (server: GameServer) => GameServer;
+  /** Of the servers on that node. */
+  readonly eligibility?: Eligibility;
+  /** How many servers are there, instead of only the first. */
+  readonly onNode?: number;
   readonly policy?: Partial<CapacityPolicy>;
 }
 
@@ -26,25 +27,28 @@ const current = { wants: 0, slots: 10 };
 function decide({
   servers = [match, [0, 10]],
   set = {},
-  isAborted,
-  isCordoned,
-  first = (server) => server,
+  eligibility = ELIGIBILITY.normal,
+  onNode = 1,
   policy,
 }: Situation): Size {
   const { wants = 0, has = 1, slots = 20 } = set;
   const view = viewOf("counter", [0, 10], servers);
   const { template } = viewOf("counter", [0, slots], []).fleet.spec;
-  const abort = isAborted ? ({ reason: "AbortRequested", message: "" } as const) : undefined;
-  const own = ({ metadata, status, ...server }: GameServer): GameServer =>
-    first({ ...server, metadata: { ...metadata, ...IN_SET }, status: { ...status, nodeName: "node-2" } });
+  const own = ({ metadata, status, ...server }: GameServer): GameServer => ({
+    ...server,
+    metadata: { ...metadata, ...IN_SET },
+    status: { ...status, nodeName: "node-2" },
+  });
+  const placed = view.servers().map((server, index) => (index < onNode ? own(server) : server));
   return decideCapacity(
     "counter",
     { key: "key", bufferSize: 15, maxCapacity: 1000n, ...policy },
     {
-      fleet: { ...view.fleet, status: { ...view.fleet.status, rollout: { gameServerSet: "set", abort } } },
+      fleet: view.fleet,
       sets: [buildSet("set", wants, { replicas: has, allocatedReplicas: has }, { spec: { template } })],
-      servers: () => view.servers().map((server, index) => (index === 0 ? own(server) : server)),
-      nodes: new Map([...view.nodes, ["node-2", { ready: 0, allocated: 1, avoided: isCordoned }]]),
+      servers: () => placed,
+      nodes: new Map([...view.nodes, ["node-2", { ready: 0, allocated: 1, avoided: true }]]),
+      eligibilityOf: ({ status }) => (status?.nodeName === "node-2" ? eligibility : ELIGIBILITY.normal),
     },
   );
 }
@@ -54,12 +58,24 @@ test.each<[string, Situation, number]>([
   ["count if the outdated set is empty", { set: { has: 0 } }, 2],
   ["count while the outdated set keeps the server", { set: { wants: 1 } }, 2],
   ["do not count once the outdated set is scaled down", {}, 3],
-  ["do not count in an aborted set", { set: current, isAborted: true }, 3],
-  ["do not count on a cordoned node", { set: current, isCordoned: true }, 3],
-  ["do not count on a retired server", { set: { wants: 1 }, first: retired }, 3],
+  ["do not count on a last resort", { set: current, eligibility: ELIGIBILITY.expiring }, 3],
+  ["do not count on a server that is never allocated", { set: { wants: 1 }, eligibility: ELIGIBILITY.deleting }, 3],
 ])("a match's free slots %s", (_, situation, replicas) => {
   expect(decide(situation)).toEqual({ replicas });
 });
+
+test.each<[keyof typeof ELIGIBILITY, onNode: number, replicas: number]>([
+  ["nodeLeaving", 1, 2],
+  ["rejected", 1, 2],
+  ["nodeNotReady", 1, 3],
+  ["nodeNotReady", 4, 4],
+])(
+  "the fleet grows by at most its buffer, for idle servers that nothing replaces: %s, %i",
+  (cause, onNode, replicas) => {
+    const servers = Array<Filled>(4).fill([0, 10]);
+    expect(decide({ servers, set: current, eligibility: ELIGIBILITY[cause], onNode })).toEqual({ replicas });
+  },
+);
 
 test.each<[string, Situation, Size]>([
   ["counts the free slots of current matches", { servers: [match, match, match] }, { replicas: 3 }],

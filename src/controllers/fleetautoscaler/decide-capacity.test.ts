@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
-import { type CapacityKind, decideCapacity } from "./decide-capacity.ts";
+import { decideCapacity } from "./decide-capacity.ts";
 import { PolicyError } from "./decide-size.ts";
+import type { CapacityKind } from "./fleet-view.ts";
 import { type Filled, viewOf } from "./testing/fleet-view-fixture.ts";
 
 interface Row {
@@ -346,11 +347,4 @@ test("counters above Number.MAX_SAFE_INTEGER are exact", () => {
   const fleet = { ...view.fleet, status: { replicas: 2, counters: { key: { count: huge - 1n, capacity: huge } } } };
   const policy: CapacityPolicy = { key: "key", bufferSize: 3, minCapacity: 0n, maxCapacity: 2n ** 63n - 1n };
   expect(decideCapacity("counter", policy, { ...view, fleet })).toEqual({ replicas: 4 });
-});
-
-test("free slots on an avoided node do not count toward the buffer", () => {
-  const view = viewOf("counter", [0, 10], times(2, [2, 10, "Allocated"]));
-  const policy = policyOf({ buffer: 15, limits: [0, 100] });
-  const nodes = new Map([["node-1", { ready: 0, allocated: 2, avoided: true }]]);
-  expect([view, { ...view, nodes }].map((each) => decideCapacity("counter", policy, each).replicas)).toEqual([2, 4]);
 });

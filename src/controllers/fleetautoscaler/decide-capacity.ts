@@ -1,7 +1,6 @@
 import type { AggregatedStatus, Priority } from "#api/agones/common.ts";
-import { deletionOrder, type NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
+import { deletionOrder } from "#api/agones/fleet/deletion-order.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { isRetired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
@@ -10,25 +9,15 @@ import { hasTemplateOf } from "../fleet/decide-revision.ts";
 import { replicaCounts } from "../fleet/decide-shrink.ts";
 import { isMarked } from "../gameserverset/decide-overflow.ts";
 import { type BufferBounds, bufferOf, ceilDiv, PolicyError, replicasOf, type Size, withBuffer } from "./decide-size.ts";
-
-/** A fleet as a policy sees it. */
-export interface FleetView {
-  readonly fleet: Fleet;
-  /** The fleet's sets. Default: none is outdated. */
-  readonly sets?: readonly GameServerSet[];
-  /** The fleet's servers. Called only when a policy scales down, during a rollout, or while a node is out of service. */
-  readonly servers: () => readonly GameServer[];
-  /** By node name. */
-  readonly nodes: ReadonlyMap<string, NodeServerCounts>;
-}
-
-export type CapacityKind = "counter" | "list";
-
-/** How full one server is: a counter's count, or the number of a list's values. */
-export interface Fill {
-  readonly count: bigint;
-  readonly capacity: bigint;
-}
+import {
+  avoidedServers,
+  type CapacityKind,
+  entryOf,
+  type Fill,
+  type FleetView,
+  fillOf,
+  strandedServers,
+} from "./fleet-view.ts";
 
 /** The inputs for scaling up and down. */
 interface Situation {
@@ -71,9 +60,10 @@ export function decideCapacity(
 
   const replicas = BigInt(fleet.status?.replicas ?? 0);
   const leaving = () => leavingFills(kind, key, view);
+  const avoided = new Set(avoidedServers(view));
   const size =
-    outdated.length > 0 || hasMatchOnAvoidedNode(view)
-      ? duringRollout({ ...inUse(kind, key, view, outdated, fresh), fresh, buffer, min, max })
+    outdated.length > 0 || avoided.size > 0
+      ? duringRollout({ ...inUse(kind, key, view, { outdated, avoided, fresh, buffer }), fresh, buffer, min, max })
       : resized({ replicas, count, capacity, fresh, buffer, min, max, leaving });
   return withBuffer(size, buffer, bounds);
 }
@@ -87,44 +77,37 @@ function resized(situation: Situation): Size {
   return free === buffer ? { replicas: replicasOf(replicas) } : grown(situation, buffer - free);
 }
 
-const isOnAvoidedNode = ({ status }: GameServer, nodes: FleetView["nodes"]): boolean =>
-  !!nodes.get(status?.nodeName ?? "")?.avoided;
+/** The sets that have or want servers of another template than the fleet's. */
+const outdatedSets = ({ fleet, sets = [] }: FleetView): readonly GameServerSet[] =>
+  sets.filter((set) => set.spec.replicas + replicaCounts(set).replicas > 0 && !hasTemplateOf(fleet, set));
 
-const hasMatchOnAvoidedNode = ({ servers, nodes }: FleetView): boolean =>
-  nodes.values().some(({ avoided }) => avoided) &&
-  servers().some((server) => !isDeletable(server) && isOnAvoidedNode(server, nodes));
-
-/** The sets that have or want servers of another template than the fleet's, or of an aborted one. */
-function outdatedSets({ fleet, sets = [] }: FleetView): readonly GameServerSet[] {
-  const { abort, gameServerSet } = fleet.status?.rollout ?? {};
-  const isAborted = ({ metadata }: GameServerSet): boolean => !!abort && metadata.name === gameServerSet;
-  return sets.filter(
-    (set) => set.spec.replicas + replicaCounts(set).replicas > 0 && (isAborted(set) || !hasTemplateOf(fleet, set)),
-  );
+interface Draining extends Pick<Situation, "fresh" | "buffer"> {
+  readonly outdated: readonly GameServerSet[];
+  readonly avoided: ReadonlySet<GameServer>;
 }
 
 /**
- * The totals of the servers in use, including Ready ones that have less room than a new one. A server that is draining,
- * because it is outdated, retired or on a node that is out of service, counts as full: it should get no more players.
+ * The totals of the servers in use, including Ready ones that have less room than a new one, and stranded ones up to the
+ * size of the buffer. A server that allocation avoids, or that a rollout drains, counts as full.
  */
 function inUse(
   kind: CapacityKind,
   key: string,
-  { servers, nodes }: FleetView,
-  outdated: readonly GameServerSet[],
-  fresh: Fill,
+  view: FleetView,
+  { outdated, avoided, fresh, buffer }: Draining,
 ): Pick<Situation, "replicas" | "count" | "capacity"> {
+  const room = fresh.capacity - fresh.count;
+  const stranded = new Set(strandedServers(view).slice(0, room > 0n ? Number(ceilDiv(buffer, room)) : 0));
   const totals = { replicas: 0n, count: 0n, capacity: 0n };
-  for (const server of servers()) {
+  for (const server of view.servers()) {
     const { count, capacity } = fillOf(kind, server.status, key) ?? NOTHING;
     const isReady = server.status?.state === "Ready" && !isBeingDeleted(server);
-    const isOccupied = isReady && count > 0n && capacity - count < fresh.capacity - fresh.count;
-    if (isDeletable(server) && !isOccupied) continue;
+    const isOccupied = isReady && count > 0n && capacity - count < room;
+    if (isDeletable(server) && !isOccupied && !stranded.has(server)) continue;
     const set = outdated.find(({ metadata }) => metadata.uid === controllerOf(server)?.uid);
     const isSurplus = set && (set.spec.replicas < replicaCounts(set).busy || isMarked(server, set));
-    const isDraining = isSurplus || isOnAvoidedNode(server, nodes) || isRetired(server);
     totals.replicas++;
-    totals.count += isDraining ? capacity : count;
+    totals.count += isSurplus || avoided.has(server) ? capacity : count;
     totals.capacity += capacity;
   }
   return totals;
@@ -218,21 +201,4 @@ function totalsOf({ status }: Fleet, kind: CapacityKind, key: string): Aggregate
   if (totals) return totals;
   if ((status?.replicas ?? 0) === 0) return {};
   throw new PolicyError(`the fleet's status has no ${kind} ${JSON.stringify(key)}`);
-}
-
-export function fillOf(
-  kind: CapacityKind,
-  from: Pick<NonNullable<GameServer["status"]>, "counters" | "lists"> | undefined,
-  key: string,
-): Fill | undefined {
-  if (kind === "counter") {
-    const counter = entryOf(from?.counters, key);
-    return counter && { count: counter.count ?? 0n, capacity: counter.capacity ?? 0n };
-  }
-  const list = entryOf(from?.lists, key);
-  return list && { count: BigInt(list.values?.length ?? 0), capacity: list.capacity ?? 0n };
-}
-
-export function entryOf<T>(map: Readonly<Record<string, T>> | null | undefined, key: string): T | undefined {
-  return map && Object.hasOwn(map, key) ? map[key] : undefined;
 }

@@ -8,8 +8,9 @@ import type {
   WasmPolicy,
 } from "#api/autoscaling/policy.ts";
 import { isActive } from "#api/autoscaling/schedule.ts";
-import { type CapacityKind, decideCapacity, type FleetView } from "./decide-capacity.ts";
+import { decideCapacity } from "./decide-capacity.ts";
 import { type BufferBounds, decideBuffer, PolicyError, type Size } from "./decide-size.ts";
+import { type CapacityKind, type FleetView, strandedServers } from "./fleet-view.ts";
 
 /** Any policy except a chain. It can appear in a chain, in a schedule or on its own. */
 export type LinkPolicy = SimplePolicy | Omit<ChainEntry, "id">;
@@ -36,7 +37,8 @@ export function decidePolicy(policy: LinkPolicy, context: PolicyContext): Policy
   switch (policy.type) {
     case "Buffer": {
       const buffer = member(policy.buffer, "buffer");
-      return { type: "size", size: decideBuffer(buffer, view.fleet.status?.allocatedReplicas ?? 0, bounds) };
+      const allocated = view.fleet.status?.allocatedReplicas ?? 0;
+      return { type: "size", size: decideBuffer(buffer, allocated, bounds, strandedServers(view).length) };
     }
     case "Webhook":
       return { type: "askWebhook", webhook: member(policy.webhook, "webhook") };

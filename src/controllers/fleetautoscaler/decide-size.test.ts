@@ -109,3 +109,11 @@ test.each<[string, number | string, BufferBounds, Size]>([
 ])("with 10 Allocated servers, %s", (_, bufferSize, bounds, expected) => {
   expect(decideBuffer({ bufferSize, maxReplicas: 100 }, 10, bounds)).toEqual(expected);
 });
+
+test.each([
+  [1, 6],
+  [3, 8],
+  [50, 8],
+])("with 2 matches and a buffer of 3, %i stranded servers give %i replicas", (stranded, replicas) => {
+  expect(decideBuffer({ bufferSize: 3, maxReplicas: 100 }, 2, {}, stranded)).toEqual({ replicas });
+});

@@ -65,11 +65,19 @@ export const withBuffer = (size: Size, buffer: bigint, { adaptive }: BufferBound
 /**
  * The Allocated servers plus the buffer, which is a count or a share of the total. Reserved servers do not count as in
  * use. The result is clamped to the policy's limits; if they conflict, the maximum wins.
+ *
+ * @param stranded idle servers that are no buffer. At most one buffer is added for them, in case new servers end up like them.
  */
-export function decideBuffer(policy: BufferPolicy, allocatedReplicas: number, bounds: BufferBounds = {}): Size {
+export function decideBuffer(
+  policy: BufferPolicy,
+  allocatedReplicas: number,
+  bounds: BufferBounds = {},
+  stranded = 0,
+): Size {
   const allocated = BigInt(allocatedReplicas);
   const buffer = bufferOf(policy.bufferSize ?? 0, allocated, bounds);
-  return withBuffer(clamped(allocated + buffer, policy), buffer, bounds);
+  const extra = stranded < buffer ? BigInt(stranded) : buffer;
+  return withBuffer(clamped(allocated + buffer + extra, policy), buffer, bounds);
 }
 
 function clamped(wanted: bigint, { minReplicas = 0, maxReplicas }: BufferPolicy): Size {

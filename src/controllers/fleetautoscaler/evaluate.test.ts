@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import { ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { ChainEntry, FleetAutoscalerPolicy } from "#api/autoscaling/policy.ts";
 import type { FleetAutoscaleReview } from "#api/autoscaling/review.ts";
 import type { Evaluation } from "./decide-status.ts";
@@ -18,6 +19,7 @@ async function evaluated(
   policy: FleetAutoscalerPolicy,
   responses: Readonly<Record<number, Error | object>> = {},
   rollout?: RolloutStatus,
+  eligibility: Eligibility = ELIGIBILITY.normal,
 ) {
   const calls: { readonly place: number; readonly decision: Asking; readonly review: FleetAutoscaleReview }[] = [];
   const view = viewOf(
@@ -30,7 +32,11 @@ async function evaluated(
   );
   const { spec, status } = view.fleet;
   const evaluation = await evaluate(policy, {
-    view: { ...view, fleet: { ...view.fleet, spec: { ...spec, replicas: 1 }, status: { ...status, rollout } } },
+    view: {
+      ...view,
+      eligibilityOf: () => eligibility,
+      fleet: { ...view.fleet, spec: { ...spec, replicas: 1 }, status: { ...status, rollout } },
+    },
     gates: featureGates(),
     now: Date.UTC(2030, 0, 1),
     uid: () => "review-1",
@@ -126,4 +132,13 @@ describe("a chain", () => {
   test("without entries fails", async () => {
     expect((await evaluated(chain())).evaluation).toEqual(failed("the chain has no entries", true));
   });
+});
+
+test.each([
+  [ELIGIBILITY.normal, { capacity: 2n, allocatedCapacity: 1n }],
+  [ELIGIBILITY.expiring, { capacity: 1n, allocatedCapacity: 0n }],
+  [ELIGIBILITY.deleting, { capacity: 1n, allocatedCapacity: 0n }],
+])("a webhook is told only of the free slots of normal matches: %j", async (eligibility, key) => {
+  const { calls } = await evaluated(webhook, {}, undefined, eligibility);
+  expect(calls[0]?.review.request?.status).toMatchObject({ replicas: 2, counters: { key } });
 });

@@ -5,6 +5,7 @@ import { messageOf } from "#runtime/describe-error.ts";
 import { decidePolicy, type LinkPolicy, linksOf, type PolicyContext, type PolicyDecision } from "./decide-policy.ts";
 import type { Size } from "./decide-size.ts";
 import type { Evaluation } from "./decide-status.ts";
+import { withoutAvoidedSlots } from "./fleet-view.ts";
 
 /** The webhook and Wasm clients of a policy, one per chain entry. */
 export interface Reviewers {
@@ -55,7 +56,7 @@ async function sizeOf(link: LinkPolicy, place: number, options: EvaluateOptions)
   const decision = decidePolicy(link, options);
   if (decision.type === "inactive") return undefined;
   if (decision.type === "size") return decision.size;
-  const { fleet } = options.view;
+  const fleet = withoutAvoidedSlots(options.view);
   options.signal.throwIfAborted();
   const review: FleetAutoscaleReview = reviewOf(fleet, options.uid(), options.gates, options.waitingReplicas);
   const { scale, replicas } = await options.reviewers.of(place, decision).review(review, options.signal);

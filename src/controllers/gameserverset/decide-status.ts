@@ -2,7 +2,6 @@ import type { AggregatedPlayerStatus, AggregatedStatus } from "#api/agones/commo
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServerSet, GameServerSetStatus } from "#api/agones/fleet/fleet.ts";
 import { addAggregates, saturatingAdd } from "#api/agones/gameserver/counters-and-lists.ts";
-import { isRetired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 
@@ -53,15 +52,12 @@ function players(living: readonly GameServer[]): AggregatedPlayerStatus {
 function counts(set: GameServerSet, living: readonly GameServer[]): Pick<GameServerSetStatus, "counters" | "lists"> {
   const counters = seeded(set.spec.template.spec.counters);
   const lists = seeded(set.spec.template.spec.lists);
-  for (const server of living) {
-    const { status } = server;
-    // No allocation can use a retired server's free capacity, so an autoscaler must not count it as buffer.
-    const add = (sums: Sums, name: string, count: bigint, capacity: bigint): void =>
-      addTo(sums, name, count, isRetired(server) ? count : capacity, status?.state === "Allocated");
+  for (const { status } of living) {
+    const isAllocated = status?.state === "Allocated";
     for (const [name, counter] of Object.entries(status?.counters ?? {}))
-      add(counters, name, counter.count ?? 0n, counter.capacity ?? 0n);
+      addTo(counters, name, counter.count ?? 0n, counter.capacity ?? 0n, isAllocated);
     for (const [name, list] of Object.entries(status?.lists ?? {}))
-      add(lists, name, BigInt(list.values?.length ?? 0), list.capacity ?? 0n);
+      addTo(lists, name, BigInt(list.values?.length ?? 0), list.capacity ?? 0n, isAllocated);
   }
   return {
     ...(counters.size > 0 && { counters: Object.fromEntries(counters) }),

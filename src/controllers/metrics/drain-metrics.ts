@@ -1,6 +1,8 @@
 import { Counter, Gauge, type Registry } from "prom-client";
-import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
+import { GAMESERVERSET_LABEL, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
+import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { isMoveReason } from "#api/agones/fleet/moving-servers.ts";
+import { eligibilityOf } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { type NodeTaints, nodeAvailability, nodeDeparture } from "#api/agones/leaving-node.ts";
@@ -9,12 +11,13 @@ import type { Informer } from "#kube/runtime/informer.ts";
 
 interface DrainSources {
   readonly gameServers: Informer<GameServer>;
+  readonly gameServerSets: Informer<GameServerSet>;
   readonly nodes: Informer<Node>;
   readonly taints?: NodeTaints;
 }
 
 /** Metrics of nodes that are going away. No series has a node's name, so their number is fixed. */
-export function drainMetrics(registry: Registry, { gameServers, nodes, taints }: DrainSources): void {
+export function drainMetrics(registry: Registry, { gameServers, gameServerSets, nodes, taints }: DrainSources): void {
   /** Counts the label values that `read` returns, and reports 0 for the other `values`. */
   const gauge = (
     name: string,
@@ -81,14 +84,17 @@ export function drainMetrics(registry: Registry, { gameServers, nodes, taints }:
 
   const lastResorts = new Counter({
     name: "stadion_last_resort_allocations_total",
-    help: "Transitions of game servers into Allocated on a leaving or NotReady node",
+    help: "Transitions of game servers into Allocated on a leaving or NotReady node, or of a rejected version",
     registers: [registry],
   });
   gameServers.addHandler({
-    update: ({ status }, old) => {
+    update: (server, old) => {
+      const { metadata, status } = server;
       if (status?.state !== "Allocated" || old.status?.state === "Allocated") return;
       const node = nodes.lister.get(status.nodeName ?? "");
-      if (node && nodeAvailability(node, taints) !== "Available") lastResorts.inc();
+      const set = gameServerSets.lister.get(`${metadata.namespace}/${metadata.labels?.[GAMESERVERSET_LABEL]}`);
+      if (eligibilityOf(server, node ? nodeAvailability(node, taints) : "Available", set).rank !== "Normal")
+        lastResorts.inc();
     },
   });
 }

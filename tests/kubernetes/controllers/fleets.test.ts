@@ -1,13 +1,15 @@
 /** Fleets that are scaled and updated during matches, with a controller in a separate process, on both API servers. */
 import { afterAll, beforeAll, describe, expect, type TestContext, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { requestPatch } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import { changeObject, fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
+import type { JsonObject } from "#api/meta/json.ts";
+import { changeObject, fleetOf, templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";
 import { fleetActions } from "./fleet-actions.ts";
-import { inState, setsOf } from "./objects.ts";
+import { allocateWith, inState, setsOf } from "./objects.ts";
 
 const PATH = "/apis/agones.dev/v1/namespaces/default/fleets";
 
@@ -210,6 +212,40 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
         lists: { players: { allocatedCount: 2n, allocatedCapacity: 5n, count: 2n, capacity: 10n } },
       }),
     );
+  });
+
+  test("a shared server of an aborted build gets only the requests that name its match", async () => {
+    const withRooms = (version: string): Fleet["spec"]["template"] => ({
+      spec: { ...templateOf(version).spec, counters: { rooms: { capacity: 20n } } },
+    });
+    const stored = () => cluster.client.get(FLEETS, "default", "rooms");
+    const matchLabels = { "agones.dev/fleet": "rooms" };
+    const room = { gameServerState: "Allocated", matchLabels, counters: { rooms: { minAvailable: 1 } } };
+    const match = { gameServerState: "Allocated", matchLabels: { match: "rooms-1" } };
+    const counters = { rooms: { action: "Increment", amount: 1 } };
+    const versionFor = async (selector: JsonObject): Promise<string> => {
+      const name = await allocateWith(cluster, { selectors: [selector, { matchLabels }], counters });
+      return versionOf(await cluster.client.get(GAMESERVERS, "default", name ?? "none"));
+    };
+
+    await withFleet("rooms", 3, { template: withRooms("1"), strategy: { canary: { steps: [{ weight: 50 }] } } });
+    await eventually(async () => expect((await stored()).status?.rollout?.stableRevision).toBe(1));
+    await change("rooms", { template: withRooms("2") });
+    await eventually(async () => {
+      const set = (await setOf("game:2", "rooms"))?.metadata.name ?? "none";
+      const selectors = [{ matchLabels: { "agones.dev/gameserverset": set } }];
+      expect(await allocateWith(cluster, { selectors, metadata: { labels: match.matchLabels } })).toBeDefined();
+    });
+    await eventually(async () =>
+      expect((await patch("rooms", requestPatch(await stored(), "abort"))).status).toBe(200),
+    );
+    await eventually(async () =>
+      expect((await setOf("game:2", "rooms"))?.metadata.labels).toMatchObject({ "stadion.dev/allocation-weight": "0" }),
+    );
+    await hasServers("rooms", { Allocated: 1, Ready: 2 });
+
+    for (let each = 0; each < 5; each++) expect(await versionFor(room)).toBe("1");
+    expect(await versionFor(match)).toBe("2");
   });
 
   test("Allocated servers beyond the replica count or on an old version are marked as overflow", async () => {

@@ -50,14 +50,17 @@ export const allocate = (cluster: RigCluster, fleet: string): Promise<string | u
   allocateBy(cluster, { "agones.dev/fleet": fleet });
 
 /** Like `allocate`, with any labels. */
-export async function allocateBy(
-  { server }: RigCluster,
+export const allocateBy = (
+  cluster: RigCluster,
   matchLabels: Readonly<Record<string, string>>,
-): Promise<string | undefined> {
+): Promise<string | undefined> => allocateWith(cluster, { selectors: [{ matchLabels }] });
+
+/** Like `allocate`, with any spec. */
+export async function allocateWith({ server }: RigCluster, spec: JsonObject): Promise<string | undefined> {
   const answer = await server.call("POST", "/apis/allocation.agones.dev/v1/namespaces/default/gameserverallocations", {
     apiVersion: "allocation.agones.dev/v1",
     kind: "GameServerAllocation",
-    spec: { selectors: [{ matchLabels }] },
+    spec,
   });
   const { status } = answer.body as { readonly status?: JsonObject };
   return status?.state === "Allocated" ? String(status.gameServerName) : undefined;

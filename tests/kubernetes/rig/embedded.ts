@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { AllocationEngine } from "#allocation/engine/engine.ts";
 import { allocatorOver } from "#allocation/wire-allocator.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
-import { GAMESERVERS } from "#api/agones/resources.ts";
+import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { CUSTOM_RESOURCE_DEFINITIONS } from "#api/core/resources.ts";
 import { buildCustomResourceDefinitions, type CrdOptions } from "#api/definitions/crds.ts";
 import { createHttpServer } from "#cluster/apiserver/http-server.ts";
@@ -42,10 +42,11 @@ export async function startEmbedded(
   const user = { username: "system:stadion", groups: ["system:masters"] };
   const client = createClient(inProcessTransport((request) => server.handler(request), user));
   const gameServers = createInformer(client, GAMESERVERS, { clock, log });
+  const weightedSets = createInformer(client, GAMESERVERSETS, { clock, log });
   const nodeCounts = new NodeCounts();
   gameServers.addHandler(nodeCounts);
   const recorder = createEventRecorder(client, { component: "GameServerAllocation-Allocator", clock, log });
-  const engine = new AllocationEngine({ client, gameServers, nodeCounts, gates, recorder, clock });
+  const engine = new AllocationEngine({ client, gameServers, weightedSets, nodeCounts, gates, recorder, clock });
   const { allocate, runnables } = allocatorOver(engine, { client, gates, clock, log });
   const objects = await openObjectStore(new MemoryStore(), { volatile: () => false, clock, log });
   const server = createApiServer({
@@ -57,7 +58,7 @@ export async function startEmbedded(
     version,
   });
   const stop = new AbortController();
-  const running = runGroups([[server], [gameServers, recorder, ...runnables]], stop.signal, log);
+  const running = runGroups([[server], [gameServers, weightedSets, recorder, ...runnables]], stop.signal, log);
   await server.ready();
   for (const definition of buildCustomResourceDefinitions(options))
     await client.create(CUSTOM_RESOURCE_DEFINITIONS, definition);

@@ -329,7 +329,7 @@ test.each([
 );
 
 test("marks leaving nodes, and the servers that are draining or being replaced", async () => {
-  const { client, expectFrame } = await setUp();
+  const { client, call, expectFrame } = await setUp();
   await client.create(FLEETS, fleetOf("arena", 0));
   const spec = { unschedulable: true };
   await client.create(NODES, { apiVersion: "v1", kind: "Node", metadata: { name: "node-1" }, spec });
@@ -361,6 +361,20 @@ test("marks leaving nodes, and the servers that are draining or being replaced",
   await expectFrame("view=servers&state=Draining", {
     view: { servers: { items: [busy, { drain: { kind: "Replacing" } }] } },
   });
+  await expectFrame("view=servers&state=Avoided", {
+    view: { servers: { items: [{ restriction: { rank: "Never" } }, { restriction: { reason: "node is leaving" } }] } },
+  });
+  const dryRun = async (selectors: string) =>
+    JSON.parse(
+      (await call("/api/dry-run", { namespace: "default", manifest: `spec: {selectors: ${selectors}}` })).text,
+    );
+  expect((await dryRun("[{gameServerState: Allocated}, {}]")).selectors).toMatchObject([
+    { matched: 0, clauses: [{}, { clause: "node is not terminating or unreachable", examples: ["busy"] }] },
+    { examples: ["other"], clauses: [{}, { clause: "node is not leaving", examples: ["idle"] }] },
+  ]);
+  await client.delete(GAMESERVERS, "default", "other");
+  await expectFrame("view=servers&state=Ready", { view: { servers: { total: 1 } } });
+  expect(await dryRun("[{}]")).toMatchObject({ lastResort: "node is leaving", selectors: [{ examples: ["idle"] }] });
 });
 
 test("describes an autoscaler's percentage buffer with its minimum and maximum", async () => {

@@ -72,7 +72,7 @@ spec:
                                 format: int32
                                 minimum: 1
                                 maximum: 100
-                                description: The percentage of allocations from Ready that the new version receives. At least the previous step's.
+                                description: The percentage of allocations that the new version receives. At least the previous step's.
                               minMatches:
                                 type: integer
                                 format: int32

@@ -12,8 +12,7 @@ const CanaryStep = Type.Object({
   weight: Int32({
     minimum: 1,
     maximum: 100,
-    description:
-      "The percentage of allocations from Ready that the new version receives. At least the previous step's.",
+    description: "The percentage of allocations that the new version receives. At least the previous step's.",
   }),
   minMatches: Type.Optional(
     Int32({ minimum: 1, description: "How many matches must end on the new version during this step." }),

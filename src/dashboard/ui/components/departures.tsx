@@ -1,6 +1,6 @@
 /** Nodes that are going away, and the servers that have to leave. */
 import type { VNode } from "preact";
-import type { Drain, LeavingNode, NodeNotice, Page } from "../../protocol.ts";
+import type { Drain, LeavingNode, NodeNotice, Page, Restriction } from "../../protocol.ts";
 import { formatNumber, plural } from "../format.ts";
 import { href } from "../route.ts";
 import { Badge, Card, Notice, Table, When } from "./basics.tsx";
@@ -35,6 +35,12 @@ export const DrainNotice = ({ drain: { kind, reason, deadline } }: { drain: Drai
       </>
     )}
   </Notice>
+);
+
+export const RANK_TITLES = { LastResort: "Last resort", Never: "No new players" } as const;
+
+export const RestrictionBadge = ({ restriction: { rank } }: { restriction: Restriction }): VNode => (
+  <Badge tone={rank === "Never" ? "error" : "warning"}>{RANK_TITLES[rank]}</Badge>
 );
 
 export function LeavingNodes({ nodes, namespace }: { nodes: Page<LeavingNode>; namespace: string }): VNode | null {

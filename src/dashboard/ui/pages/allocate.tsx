@@ -146,7 +146,13 @@ function Outcome({
   );
 }
 
-function Explanation({ namespace, dryRun: { selectors, multiCluster } }: { namespace: string; dryRun: DryRun }): VNode {
+function Explanation({
+  namespace,
+  dryRun: { selectors, multiCluster, lastResort },
+}: {
+  namespace: string;
+  dryRun: DryRun;
+}): VNode {
   const used = selectors.findIndex(({ matched }) => matched > 0);
   const names = (examples: readonly string[], count: number): VNode => (
     <div class="row muted">
@@ -162,6 +168,7 @@ function Explanation({ namespace, dryRun: { selectors, multiCluster } }: { names
   return (
     <>
       {used < 0 && <Notice tone="warning">No server matches this request.</Notice>}
+      {lastResort && <Notice tone="warning">The request would get a last resort: {lastResort}.</Notice>}
       {multiCluster && <Notice tone="info">The dry run covers only this cluster.</Notice>}
       {[...selectors.entries()].map(([index, { candidates, clauses, matched, examples }]) => {
         let remaining = candidates;

@@ -1,9 +1,9 @@
 import type { VNode } from "preact";
-import { type AutoscalerSummary, type FleetView, PHASES, total } from "../../protocol.ts";
+import { type AutoscalerSummary, type FleetView, type NodeGroup, PHASES, total } from "../../protocol.ts";
 import { DeleteFleet, ScaleFleet } from "../components/actions.tsx";
 import { Age, Card, Empty, Facts, PageHeader, type PageProps, Pager } from "../components/basics.tsx";
 import { Charts } from "../components/charts.tsx";
-import { NodeStatus } from "../components/departures.tsx";
+import { NodeStatus, RANK_TITLES } from "../components/departures.tsx";
 import { FailedMatches } from "../components/endings.tsx";
 import { Revisions } from "../components/revisions.tsx";
 import { CanaryCard, Rollout } from "../components/rollout.tsx";
@@ -86,13 +86,17 @@ const Autoscaler = ({ policy, desired, reasons, lastScaled, lastChange }: Autosc
   />
 );
 
-const describeCell = (name: string, phase: string, drain: string | undefined): string =>
-  `${name}: ${phase}${drain ? `, ${drain}` : ""}`;
+type Cell = NonNullable<NodeGroup["servers"]>[number];
+
+const isMarked = ({ drain, restriction }: Cell): boolean => !!(drain ?? restriction);
+
+const describeCell = ({ name, phase, drain, restriction }: Cell): string =>
+  `${name}: ${[phase, drain, restriction && `${RANK_TITLES[restriction.rank]} (${restriction.reason})`].filter(Boolean).join(", ")}`;
 
 /** The cells are not tab stops, since there can be hundreds. Each node links to the list of its servers. */
 function NodeGrid({ view: { nodes, fleet } }: { view: FleetView }): VNode {
   const { namespace } = fleet;
-  const hasDraining = nodes.items.some(({ servers }) => servers?.some(({ drain }) => drain));
+  const hasDraining = nodes.items.some(({ servers }) => servers?.some(isMarked));
   const fullest = Math.max(...nodes.items.map(({ counts }) => total(counts)));
   return (
     <Card
@@ -100,7 +104,7 @@ function NodeGrid({ view: { nodes, fleet } }: { view: FleetView }): VNode {
       aside={
         <>
           {PHASES.map((phase) => fleet.counts[phase] > 0 && <Mark key={phase} phase={phase} />)}
-          {hasDraining && <span class="mark draining-key">Draining or replacing</span>}
+          {hasDraining && <span class="mark draining-key">Draining, replacing or avoided</span>}
         </>
       }
     >
@@ -115,15 +119,15 @@ function NodeGrid({ view: { nodes, fleet } }: { view: FleetView }): VNode {
             {notice && <NodeStatus notice={notice} />}
             {servers ? (
               <div class="cells">
-                {servers.map(({ name, phase, drain }) => (
+                {servers.map((cell) => (
                   <a
-                    key={name}
-                    class={`mark ${phase}${drain ? " draining" : ""}`}
+                    key={cell.name}
+                    class={`mark ${cell.phase}${isMarked(cell) ? " draining" : ""}`}
                     tabIndex={-1}
-                    title={describeCell(name, phase, drain)}
-                    href={serverHref({ namespace, name })}
+                    title={describeCell(cell)}
+                    href={serverHref({ namespace, name: cell.name })}
                   >
-                    {describeCell(name, phase, drain)}
+                    {describeCell(cell)}
                   </a>
                 ))}
               </div>

@@ -14,7 +14,7 @@ import {
   Table,
   When,
 } from "../components/basics.tsx";
-import { DrainNotice, NodeStatus } from "../components/departures.tsx";
+import { DrainNotice, NodeStatus, RestrictionBadge } from "../components/departures.tsx";
 import { describeExit, describeMatch, LastLine } from "../components/endings.tsx";
 import { Logs } from "../components/logs.tsx";
 import { Addresses, Events, Mark, Problems, StateBadge, UsageCard } from "../components/status.tsx";
@@ -57,6 +57,12 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
                 </>
               ) : (
                 "None"
+              ),
+              Allocation: server.restriction && (
+                <div class="row">
+                  <RestrictionBadge restriction={server.restriction} />
+                  <span class="muted">{server.restriction.reason}</span>
+                </div>
               ),
               Image: image && <code>{image}</code>,
               Revision: revision,

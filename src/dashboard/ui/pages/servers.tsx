@@ -1,5 +1,12 @@
 import type { VNode } from "preact";
-import { DRAINING_FILTER, FAILED_MATCH_FILTER, PHASES, type ServerRow, type ServersView } from "../../protocol.ts";
+import {
+  AVOIDED_FILTER,
+  DRAINING_FILTER,
+  FAILED_MATCH_FILTER,
+  PHASES,
+  type ServerRow,
+  type ServersView,
+} from "../../protocol.ts";
 import {
   Age,
   Badge,
@@ -13,7 +20,7 @@ import {
   Table,
   When,
 } from "../components/basics.tsx";
-import { NodeBadge } from "../components/departures.tsx";
+import { NodeBadge, RestrictionBadge } from "../components/departures.tsx";
 import { describeExit, describeMatch, LastLine } from "../components/endings.tsx";
 import { Icon } from "../components/icon.tsx";
 import { StateBadge, Version } from "../components/status.tsx";
@@ -60,16 +67,17 @@ const ENDED_COLUMNS: readonly Column<ServerRow>[] = [
 ];
 
 /** Titles by the value of the `state` parameter. */
-const RUNNING_TABS = [...PHASES, DRAINING_FILTER].map((state) => [state, state]);
+const RUNNING_TABS = [...PHASES, DRAINING_FILTER, AVOIDED_FILTER].map((state) => [state, state]);
 const ENDED_TABS = [
   [FAILED_MATCH_FILTER, "Failed matches"],
   ["Failed", "All failures"],
 ];
 
 const State = ({ server }: { server: ServerRow }): VNode => (
-  <div class="row tight" title={server.drain?.reason}>
+  <div class="row tight" title={server.drain?.reason ?? server.restriction?.reason}>
     <StateBadge server={server} />
     {server.drain && <Badge tone="warning">{server.drain.kind}</Badge>}
+    {server.restriction && <RestrictionBadge restriction={server.restriction} />}
   </div>
 );
 

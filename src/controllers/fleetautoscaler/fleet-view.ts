@@ -1,0 +1,92 @@
+/** A fleet as a policy sees it, and which of its servers are no buffer. */
+import type { AggregatedStatus } from "#api/agones/common.ts";
+import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
+import type { NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import { allowsMoves } from "#api/agones/fleet/moving-servers.ts";
+import { ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
+
+export interface FleetView {
+  readonly fleet: Fleet;
+  /** The fleet's sets. Default: none is outdated. */
+  readonly sets?: readonly GameServerSet[];
+  readonly servers: () => readonly GameServer[];
+  /** By node name. */
+  readonly nodes: ReadonlyMap<string, NodeServerCounts>;
+  /** Default: every server is normal. */
+  readonly eligibilityOf?: (server: GameServer) => Eligibility;
+}
+
+export type CapacityKind = "counter" | "list";
+
+/** How full one server is: a counter's count, or the number of a list's values. */
+export interface Fill {
+  readonly count: bigint;
+  readonly capacity: bigint;
+}
+
+/** The servers that take new players only as a last resort, or never. */
+export const avoidedServers = ({ servers, eligibilityOf }: FleetView): readonly GameServer[] =>
+  eligibilityOf ? servers().filter((server) => eligibilityOf(server).rank !== "Normal" && !isBeingDeleted(server)) : [];
+
+/**
+ * The avoided Ready servers that nothing is going to replace, so that the fleet must grow to have its buffer elsewhere.
+ * Growing for the others would replace them twice.
+ */
+export function strandedServers(view: FleetView): readonly GameServer[] {
+  const { fleet, nodes, eligibilityOf } = view;
+  if (!nodes.values().some(({ avoided }) => avoided)) return [];
+  return avoidedServers(view).filter((server) => {
+    if (server.status?.state !== "Ready" || server.metadata.annotations?.[REPLACE_ANNOTATION]) return false;
+    const eligibility = eligibilityOf?.(server);
+    return eligibility === ELIGIBILITY.nodeNotReady || (eligibility === ELIGIBILITY.nodeLeaving && !allowsMoves(fleet));
+  });
+}
+
+/** For policies that see only totals: the fleet without the free slots of its avoided servers in use. */
+export function withoutAvoidedSlots(view: FleetView): Fleet {
+  const { fleet } = view;
+  const { counters, lists } = fleet.status ?? {};
+  const inUse = counters || lists ? avoidedServers(view).filter((server) => !isDeletable(server)) : [];
+  if (inUse.length === 0) return fleet;
+  const reduced = (kind: CapacityKind, totals: typeof counters) =>
+    Object.fromEntries(
+      Object.entries(totals ?? {}).map(([key, total]) => [
+        key,
+        inUse.reduce((left, server) => withoutFreeSlots(left, server, fillOf(kind, server.status, key)), total),
+      ]),
+    );
+  const status = { ...fleet.status, counters: reduced("counter", counters), lists: reduced("list", lists) };
+  return { ...fleet, status };
+}
+
+/** The totals may be older than the server, so no capacity falls below its count. */
+function withoutFreeSlots(total: AggregatedStatus, { status }: GameServer, fill: Fill | undefined): AggregatedStatus {
+  if (!fill) return total;
+  const free = fill.capacity - fill.count;
+  const less = (capacity = 0n, count = 0n): bigint => (capacity - free > count ? capacity - free : count);
+  return {
+    ...total,
+    capacity: less(total.capacity, total.count),
+    ...(status?.state === "Allocated" && { allocatedCapacity: less(total.allocatedCapacity, total.allocatedCount) }),
+  };
+}
+
+export function fillOf(
+  kind: CapacityKind,
+  from: Pick<NonNullable<GameServer["status"]>, "counters" | "lists"> | undefined,
+  key: string,
+): Fill | undefined {
+  if (kind === "counter") {
+    const counter = entryOf(from?.counters, key);
+    return counter && { count: counter.count ?? 0n, capacity: counter.capacity ?? 0n };
+  }
+  const list = entryOf(from?.lists, key);
+  return list && { count: BigInt(list.values?.length ?? 0), capacity: list.capacity ?? 0n };
+}
+
+export function entryOf<T>(map: Readonly<Record<string, T>> | null | undefined, key: string): T | undefined {
+  return map && Object.hasOwn(map, key) ? map[key] : undefined;
+}
