@@ -1,3 +1,4 @@
+import type { Routing } from "#api/allocation/placement.ts";
 import { type Status, StatusError, type StatusReason, statusError } from "#api/meta/status.ts";
 import { type RpcCode, toRpcError } from "#net/grpc/rpc-error.ts";
 
@@ -6,7 +7,8 @@ export type AllocationErrorCode = RpcCode | "Invalid";
 
 export interface AllocationErrorOptions extends ErrorOptions {
   readonly outcomeUnknown?: boolean;
-  readonly status?: Status;
+  readonly status?: Status | undefined;
+  readonly routing?: Routing;
 }
 
 /** The only error that allocation rejects with, in this process, through the processor and across clusters. */
@@ -17,12 +19,24 @@ export class AllocationError extends Error {
   readonly outcomeUnknown: boolean;
   /** The aggregated API's response if the request was refused. Other errors are internal errors there. */
   readonly status: Status | undefined;
+  /** Where a multi-cluster request went. */
+  readonly routing: Routing;
 
   constructor(code: AllocationErrorCode, message: string, options: AllocationErrorOptions = {}) {
     super(message, options);
     this.code = code;
     this.outcomeUnknown = options.outcomeUnknown ?? false;
     this.status = options.status;
+    this.routing = options.routing ?? {};
+  }
+
+  /** A copy with these changes. */
+  with({
+    message = this.message,
+    ...changes
+  }: AllocationErrorOptions & { readonly message?: string }): AllocationError {
+    const { cause, outcomeUnknown, status, routing } = this;
+    return new AllocationError(this.code, message, { cause, outcomeUnknown, status, routing, ...changes });
   }
 }
 
@@ -61,6 +75,12 @@ export const overloadError = (what: string, retryAfterSeconds = 1): AllocationEr
 
 export const isOverload = ({ code, message }: Pick<AllocationError, "code" | "message">): boolean =>
   code === "Unavailable" && message.startsWith(OVERLOAD_PREFIX);
+
+/** The cluster cannot store AllocationKeys, as under Agones' roles, or has reached its limit. It allocated nothing. */
+export const refusesKeys = ({ message }: AllocationError): boolean =>
+  /^(too many new idempotency keys|could not record the idempotency key: .*(cannot (create|get) resource|could not find the requested resource))/.test(
+    message,
+  );
 
 /** Clients of Agones match this message. */
 export const notUpdated = (cause: unknown, outcomeUnknown = false): AllocationError =>

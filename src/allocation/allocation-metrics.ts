@@ -3,8 +3,10 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import { isOverload, toAllocationError } from "./allocation-error.ts";
 import type { EngineMetrics } from "./engine/engine.ts";
+import { type ClusterMetrics, createClusterMetrics } from "./multicluster/cluster-metrics.ts";
 
 export interface AllocationMetrics extends EngineMetrics {
+  readonly clusters: ClusterMetrics;
   /** A request was refused as overloaded before it was read. */
   overloaded(): void;
   /** Records the duration and outcome of a whole request, including validation and remote calls. */
@@ -51,6 +53,7 @@ export function createAllocationMetrics(registry: Registry): AllocationMetrics {
     registers,
   });
   return {
+    clusters: createClusterMetrics(registry),
     abandoned: () => abandoned.inc(),
     overloaded: () => overloaded.inc(),
     succeeded: (count) => attempts.observe(count),

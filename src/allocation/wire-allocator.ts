@@ -18,16 +18,14 @@ import type { Runnable } from "#runtime/runnable.ts";
 import type { AllocationMetrics } from "./allocation-metrics.ts";
 import { type Allocate, fromEngine, validating } from "./allocator.ts";
 import { AllocationEngine, type EngineOptions } from "./engine/engine.ts";
+import type { ApiCheck } from "./multicluster/api-check.ts";
+import type { ClusterOptions } from "./multicluster/cluster-monitor.ts";
 import { multiCluster } from "./multicluster/multi-cluster.ts";
-import { RemoteClusters, type RemoteTimeouts } from "./multicluster/remote-clusters.ts";
 import { limitRequests, type RequestLimitOptions } from "./request-limits.ts";
 
-export interface AllocatorOptions extends RequestLimitOptions {
+export interface AllocatorOptions extends RequestLimitOptions, ClusterOptions {
   readonly client: Client;
   readonly gates: FeatureGates;
-  readonly remoteTimeouts?: RemoteTimeouts;
-  /** `namespace/name` of Secrets that policies may not use. */
-  readonly reservedSecrets?: readonly string[];
   readonly metrics?: AllocationMetrics;
   readonly clock: Clock;
   readonly log: Logger;
@@ -37,6 +35,8 @@ export interface WiredAllocator {
   readonly allocate: Allocate;
   /** Counts a request that was refused as overloaded before it reached `allocate`. */
   readonly onOverload?: (() => void) | undefined;
+  /** Tells the probes of other clusters whether this one can allocate. */
+  readonly checkApi: ApiCheck;
   /** These must be ready before the first request, and run until the last has finished. */
   readonly runnables: readonly Runnable[];
 }
@@ -44,12 +44,13 @@ export interface WiredAllocator {
 /** Adds validation, limits, multi-cluster allocation and metrics to an engine. */
 export function allocatorOver(engine: AllocationEngine, options: AllocatorOptions): WiredAllocator {
   const { gates, metrics } = options;
-  const remotes = new RemoteClusters(options);
-  const allocate = validating(limitRequests(multiCluster(fromEngine(engine, gates), remotes, options), options), gates);
+  const clusters = multiCluster(fromEngine(engine, gates), options);
+  const allocate = validating(limitRequests(clusters.allocate, options), gates);
   return {
     allocate: metrics ? (request, call) => metrics.measure(request, () => allocate(request, call)) : allocate,
     onOverload: metrics?.overloaded,
-    runnables: [remotes],
+    checkApi: clusters.checkApi,
+    runnables: [clusters.monitor],
   };
 }
 

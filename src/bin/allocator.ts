@@ -38,12 +38,13 @@ async function main(config: Config<typeof ALLOCATOR.options>): Promise<void> {
   const clientAuthorities =
     certificate && !config.disableMtls ? await loadClientAuthorities(config.clientCaDir, { clock, log }) : undefined;
   const reloaders = [certificate, clientAuthorities].filter((each) => each !== undefined);
-  const { allocate, onOverload, runnables } = configuredAllocator(config, { surface, gates, clock, log });
+  const { allocate, onOverload, checkApi, runnables } = configuredAllocator(config, { surface, gates, clock, log });
   let service: AllocatorService;
   const listeners = whileOpen("allocator service", async () => {
     service = await openAllocatorService({
       allocate,
       onOverload,
+      checkApi,
       gates,
       host: config.listenAddress,
       httpPort,

@@ -9,12 +9,13 @@ import {
   GROUP,
   VERSION,
 } from "#api/allocation/gameserverallocation.ts";
+import { describeCluster, type Routing } from "#api/allocation/placement.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import type { ApiGroup } from "#api/meta/admission.ts";
 import { parseDuration } from "#api/meta/duration.ts";
 import type { ApiRequest, ApiResponse } from "#api/meta/exchange.ts";
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
-import { badRequest, StatusError, statusError } from "#api/meta/status.ts";
+import { badRequest, type Status, type StatusCause, StatusError, statusError } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import { pageNotFound } from "#net/http/respond.ts";
 import { warningHeaders } from "#net/http/warning-headers.ts";
@@ -61,12 +62,29 @@ async function serve(request: ApiRequest, allocate: Allocate, clock: Clock): Pro
     return { type: "json", status: 201, value: response as unknown as JsonObject, ...(headers && { headers }) };
   } catch (error) {
     if (!(error instanceof AllocationError)) throw error;
-    if (error.status) throw new StatusError(error.status);
-    if (isOverload(error) && !error.outcomeUnknown)
-      throw statusError("TooManyRequests", error.message, { retryAfterSeconds: 1 });
-    if (request.signal.aborted) throw statusError("Timeout", "the client disconnected");
-    throw statusError("InternalError", goErrorText(error));
+    throw new StatusError(withRouting(statusOf(error, request.signal), error.routing));
   }
+}
+
+function statusOf(error: AllocationError, caller: AbortSignal): Status {
+  if (error.status) return { ...error.status, message: error.message };
+  if (isOverload(error) && !error.outcomeUnknown)
+    return statusError("TooManyRequests", error.message, { retryAfterSeconds: 1 }).status;
+  if (caller.aborted) return statusError("Timeout", "the client disconnected").status;
+  return statusError("InternalError", goErrorText(error)).status;
+}
+
+/** Adds a cause for a key that is stuck in a cluster, and one for each explained cluster. */
+function withRouting(status: Status, { pinnedCluster, clusters = [] }: Routing): Status {
+  const causes: StatusCause[] = clusters.map((each) => ({
+    reason: each.result,
+    message: describeCluster(each),
+    field: "status.clusters",
+  }));
+  if (pinnedCluster !== undefined)
+    causes.unshift({ reason: "OutcomeUnknown", message: pinnedCluster, field: "status.pinnedCluster" });
+  if (causes.length === 0) return status;
+  return { ...status, details: { ...status.details, causes: [...(status.details?.causes ?? []), ...causes] } };
 }
 
 /** The `timeout` parameter that Kubernetes clients send. The API server has already refused an invalid one. */

@@ -31,6 +31,7 @@ export function runDuringTest(...runnables: readonly Runnable[]): void {
 export interface TestCluster {
   readonly client: Client;
   readonly allocate: Allocate;
+  readonly checkApi: () => Promise<unknown>;
 }
 
 /** An API server with these game servers, and an allocator on it. */
@@ -41,9 +42,9 @@ export async function openTestCluster(
   const { client, close } = await openTestApi({ clock, random: Math.random });
   onTestFinished(close);
   for (const server of servers) await client.create(GAMESERVERS, server);
-  const { allocate, runnables } = wireAllocator({ client, gates, clock, log, ...options });
+  const { allocate, checkApi, runnables } = wireAllocator({ client, gates, clock, log, ...options });
   runDuringTest(...runnables);
-  return { client, allocate };
+  return { client, allocate, checkApi };
 }
 
 export async function openTestService(

@@ -37,6 +37,7 @@ export function fromRequest(request: AllocationRequest, gates: FeatureGates): Ga
       multiClusterSetting: multiCluster && {
         enabled: multiCluster.enabled,
         policySelector: multiCluster.policySelector ? fromLabels(multiCluster.policySelector) : {},
+        ...withoutEmpty({ latencies: multiCluster.latencies.map(fieldsOf), maxLatencyMs: multiCluster.maxLatencyMs }),
       },
       required: required && selector(required),
       preferred: request.preferredGameServerSelectors.map(selector),
@@ -102,6 +103,8 @@ export function toRequest({ metadata, spec = {} }: GameServerAllocation): Alloca
     multiClusterSetting: {
       enabled: multiCluster?.enabled,
       policySelector: toLabels(multiCluster?.policySelector ?? {}),
+      latencies: multiCluster?.latencies?.slice(),
+      maxLatencyMs: multiCluster?.maxLatencyMs,
     },
     gameServerSelectors: spec.selectors?.map(toSelector),
     scheduling: Scheduling[spec.scheduling ?? "Packed"],

@@ -5,10 +5,12 @@ import type {
   GameServerAllocationStatus,
   SelectorExplanation,
 } from "#api/allocation/gameserverallocation.ts";
+import type { ClusterExplanation } from "#api/allocation/placement.ts";
 import type { NodeAddress } from "#api/core/node.ts";
 import {
   type AllocationResponse,
   AllocationResponseSchema,
+  type ClusterExplanation as ClusterMessage,
   type SelectorExplanation as ExplanationMessage,
   SelectorExplanationSchema,
 } from "#proto/gen/allocation/allocation_pb.ts";
@@ -22,12 +24,13 @@ export function toResponse(status: GameServerAllocationStatus): AllocationRespon
     counters: mapValues(status.counters, ({ count = 0n, capacity = 0n }) => ({ count, capacity })),
     lists: mapValues(status.lists, ({ values, capacity = 0n }) => ({ values: values?.slice(), capacity })),
     explanation: status.explanation?.map(toExplanation),
+    clusters: status.clusters?.slice(),
   });
 }
 
 /** Completes `request` with the server that another process allocated for it. */
 export function fromResponse(request: GameServerAllocation, response: AllocationResponse): GameServerAllocation {
-  const { gameServerName, source, address, nodeName, metadata, replayed } = response;
+  const { gameServerName, source, address, nodeName, metadata, replayed, region } = response;
   const details = withoutEmpty({
     ports: response.ports.map(({ name, port }) => ({ ...withoutEmpty({ name }), port })),
     address,
@@ -38,6 +41,8 @@ export function fromResponse(request: GameServerAllocation, response: Allocation
     lists: mapValues(response.lists, fieldsOf),
     replayed,
     explanation: response.explanation.map(fromExplanation),
+    region,
+    clusters: response.clusters.map(fromClusterExplanation),
   });
   return {
     ...request,
@@ -45,6 +50,9 @@ export function fromResponse(request: GameServerAllocation, response: Allocation
     status: { state: "Allocated", gameServerName, source, ...details },
   };
 }
+
+export const fromClusterExplanation = (message: ClusterMessage): ClusterExplanation =>
+  fieldsOf(message) as ClusterExplanation;
 
 export const toExplanation = (explanation: SelectorExplanation): ExplanationMessage =>
   create(SelectorExplanationSchema, { ...explanation, clauses: explanation.clauses.slice() });

@@ -1,63 +1,79 @@
 import { expect, test } from "vitest";
+import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
-import { silentLogger as log } from "#runtime/logger.ts";
-import { openAllocationWorld, requestOf } from "#tests/controller-harness/allocation.ts";
-import { AllocationError } from "../allocation-error.ts";
-import { multiCluster } from "./multi-cluster.ts";
-import type { RemoteClusters } from "./remote-clusters.ts";
+import { withFaults } from "#kube/testing/fault-injection.ts";
+import { openFakeClusters } from "./testing/fake-clusters.ts";
 
-const EMPTY = new AllocationError("ResourceExhausted", "empty");
-
-/** The clusters `near` and `far`, in that order. Each call of `send` goes through a new replica. */
-async function twoClusters() {
-  const world = await openAllocationWorld();
-  const { client } = world.api;
-  for (const [priority, clusterName] of ["near", "far"].entries())
-    await client.create(GAMESERVERALLOCATIONPOLICIES, {
-      apiVersion: "multicluster.agones.dev/v1",
-      kind: "GameServerAllocationPolicy",
-      metadata: { name: clusterName, namespace: "default" },
-      spec: {
-        priority,
-        weight: 1n,
-        connectionInfo: { clusterName, namespace: "default", allocationEndpoints: [clusterName] },
-      },
-    });
-  const request = {
-    ...requestOf({ idempotencyKey: "k", multiClusterSetting: { enabled: true } }),
-    metadata: { namespace: "default" },
-  };
-  const send = (failures: Record<string, AllocationError> = {}): Promise<string | undefined> => {
-    const allocate: RemoteClusters["allocate"] = async ({ clusterName = "" }, allocation) => {
-      if (failures[clusterName]) throw failures[clusterName];
-      return { ...allocation, status: { state: "Allocated", gameServerName: "server", source: clusterName } };
-    };
-    const replica = multiCluster(() => expect.unreachable(), { allocate }, { client, clock: world.clock, log });
-    return replica(request, { signal: new AbortController().signal }).then(
-      ({ status }) => status?.source,
-      ({ message }) => message,
-    );
-  };
-  return { world, send };
-}
-
-test("repeats go to the cluster that allocated, even when a preferred one has servers again", async () => {
-  const { world, send } = await twoClusters();
-  expect(await world.until(Promise.all([1, 2, 3].map(() => send({ near: EMPTY }))))).toEqual(["far", "far", "far"]);
-  for (let repeat = 0; repeat < 10; repeat++) expect(await send()).toBe("far");
+const KEY = { idempotencyKey: "k" };
+const latenciesOf = (times: Record<string, number>) => ({
+  multiClusterSetting: {
+    maxLatencyMs: 100,
+    latencies: Object.entries(times).map(([region, ms]) => ({ player: "a", region, ms })),
+  },
 });
 
-test("after an unknown outcome, no repeat tries another cluster", async () => {
-  const { world, send } = await twoClusters();
-  expect(await send({ near: new AllocationError("DeadlineExceeded", "timed out", { outcomeUnknown: true }) })).toBe(
-    "timed out",
-  );
-  expect(await world.until(send({ near: new AllocationError("Unavailable", "down") }))).toBe("down");
-  expect(await send()).toBe("near");
+test("repeats go to the cluster that allocated, even when a preferred one has servers again", async () => {
+  const { world, endpoint, send, start, startReplica } = await openFakeClusters(["near", "far"]);
+  const other = await startReplica("second");
+  endpoint("near").behavior = "empty";
+  const concurrent = await world.until(Promise.all([start(KEY), other.start(KEY), start(KEY)]));
+  expect(concurrent.map(({ outcome }) => outcome)).toEqual(["far", "far", "far"]);
+  endpoint("near").behavior = "working";
+  for (let repeat = 0; repeat < 10; repeat++) expect(await send(KEY)).toMatchObject({ outcome: "far" });
+});
+
+test("after an unknown outcome, the caller is told in time, and no repeat tries another cluster", async () => {
+  const { clock, endpoint, send, startReplica } = await openFakeClusters(["near", "far"]);
+  const routing = { pinnedCluster: "near" };
+  endpoint("near").behavior = "hanging";
+  expect(await send(KEY)).toMatchObject({ outcome: "DeadlineExceeded", ms: 2750, error: { routing } });
+
+  endpoint("near").behavior = "refusing";
+  const restarted = await startReplica("second");
+  await clock.advance(2000);
+  const { error } = await restarted.send(KEY);
+  expect(error).toMatchObject({ code: "Unavailable", routing });
+  expect(error?.message).toMatch(/cannot connect to near; the idempotency key may hold a server in cluster "near"/);
+
+  endpoint("near").behavior = "empty";
+  expect(await send(KEY)).toMatchObject({ outcome: "ResourceExhausted", error: { routing } });
+  endpoint("near").behavior = "working";
+  expect(await send(KEY)).toMatchObject({ outcome: "near" });
+  expect(endpoint("far").calls).toEqual([]);
 });
 
 test("a key whose request found no server is not pinned to a cluster", async () => {
-  const { send } = await twoClusters();
-  expect(await send({ near: EMPTY, far: EMPTY })).toBe("empty");
-  expect(await send()).toBe("near");
+  const { client, endpoint, send } = await openFakeClusters(["near", "far"]);
+  endpoint("near").behavior = endpoint("far").behavior = "empty";
+  const { outcome, error } = await send(KEY);
+  expect([outcome, error?.routing]).toEqual(["ResourceExhausted", {}]);
+  expect((await client.list(ALLOCATIONKEYS)).items).toEqual([]);
+  endpoint("near").behavior = "working";
+  expect(await send(KEY)).toMatchObject({ outcome: "near" });
+});
+
+test("a repeat gets its server whatever its new latencies, and after the cluster's weight became 0", async () => {
+  const { world, client, endpoint, send } = await openFakeClusters(["eu", "us"]);
+  const inUs = { status: { source: "us", region: "us" } };
+  expect(await send({ ...KEY, ...latenciesOf({ eu: 90, us: 10 }) })).toMatchObject(inUs);
+  const repeats: Record<string, number>[] = [{ eu: 10, us: 90 }, { eu: 10 }, { eu: 500, us: 500 }, {}];
+  for (const times of repeats) expect(await send({ ...KEY, ...latenciesOf(times) })).toMatchObject(inUs);
+  await client.patch(GAMESERVERALLOCATIONPOLICIES, "default", "us", { type: "merge", patch: { spec: { weight: 0 } } });
+  await world.settle();
+  expect(await send(KEY)).toMatchObject(inUs);
+  expect(endpoint("eu").calls).toEqual([]);
+  expect(endpoint("us").calls.map(({ request }) => request.multiClusterSetting)).toEqual(Array(6).fill(undefined));
+});
+
+test("a pin that was written after its caller left is removed", async () => {
+  const caller = new AbortController();
+  const { world, client, endpoint, send } = await openFakeClusters(["near"], (real) =>
+    withFaults(real, ({ resource, verb }) => {
+      if (resource === "allocationkeys" && verb === "create") caller.abort();
+      return undefined;
+    }),
+  );
+  await send(KEY, { signal: caller.signal });
+  await world.clock.advance(100);
+  expect([endpoint("near").calls, (await client.list(ALLOCATIONKEYS)).items]).toEqual([[], []]);
 });

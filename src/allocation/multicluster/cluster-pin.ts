@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
-import type { ConnectionInfo } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { isRejected } from "#api/meta/status.ts";
 import { type KeyContext, KeyRecord, StaleRecord } from "../engine/key-record.ts";
 
 const RETRY_MS = 10_000;
@@ -18,37 +18,70 @@ export class ClusterPin {
   readonly #context: KeyContext;
   readonly #record: KeyRecord;
   readonly #sender = randomUUID();
+  /** A write of this request may have been applied although it failed. */
+  #inDoubt = false;
 
   constructor(context: KeyContext, { metadata, spec = {} }: GameServerAllocation) {
     this.#context = context;
     this.#record = new KeyRecord(context, "cluster", metadata.namespace ?? "", spec);
   }
 
-  /** The candidate that the key is pinned to, or else the first. Undefined if the key is pinned to a cluster that is not a candidate. */
-  acquire(candidates: readonly ConnectionInfo[], signal: AbortSignal): Promise<ConnectionInfo | undefined> {
-    const { clock } = this.#context;
-    const started = clock.monotonic();
-    return this.#retrying(signal, async () => {
-      const { cluster = candidates[0]?.clusterName ?? "", senders = [] } = this.#record.state ?? {};
-      const target = candidates.find(({ clusterName = "" }) => clusterName === cluster);
-      if (!target && clock.monotonic() < started + RELEASE_WAIT_MS)
-        throw new StaleRecord("the key is pinned to another cluster");
-      if (target && !senders.includes(PERMANENT))
-        await this.#record.write({
-          cluster,
-          senders: [...senders, senders.length < MAX_SENDERS ? this.#sender : PERMANENT],
-        });
-      return target;
-    });
+  /** The cluster that the key was pinned to when its record was last read or written. */
+  get cluster(): string | undefined {
+    return this.#record.state?.cluster;
   }
 
-  release(): Promise<void> {
-    return this.#retrying(undefined, async () => {
+  /**
+   * Registers for the cluster that the key is pinned to, or else for `preferred`, and returns its name. Undefined if there is
+   * neither, or if the key stays pinned to a cluster that is not allowed. It leaves no registration behind if it rejects.
+   */
+  async acquire(
+    preferred: string | undefined,
+    isAllowed: (cluster: string) => boolean,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const { clock } = this.#context;
+    const started = clock.monotonic();
+    try {
+      const acquired = await this.#retrying(signal, async () => {
+        if (preferred === undefined) await this.#record.read();
+        const { cluster = preferred, senders = [] } = this.#record.state ?? {};
+        if (cluster === undefined) return undefined;
+        if (isAllowed(cluster)) return this.#register(cluster, senders);
+        if (clock.monotonic() < started + RELEASE_WAIT_MS)
+          throw new StaleRecord("the key is pinned to another cluster");
+        return undefined;
+      });
+      signal.throwIfAborted();
+      return acquired;
+    } catch (error) {
+      this.release().catch(() => {});
+      throw error;
+    }
+  }
+
+  async release(): Promise<void> {
+    if (!this.#inDoubt && !this.#record.state?.senders?.includes(this.#sender)) return;
+    await this.#retrying(undefined, async () => {
+      if (this.#inDoubt) await this.#record.read();
+      this.#inDoubt = false;
       const { cluster, senders = [] } = this.#record.state ?? {};
       if (!senders.includes(this.#sender)) return;
       const others = senders.filter((sender) => sender !== this.#sender);
       await (others.length > 0 ? this.#record.write({ cluster, senders: others }) : this.#record.delete());
     });
+  }
+
+  async #register(cluster: string, senders: readonly string[]): Promise<string> {
+    if (!senders.includes(PERMANENT) && !senders.includes(this.#sender)) {
+      const sender = senders.length < MAX_SENDERS ? this.#sender : PERMANENT;
+      await this.#record.write({ cluster, senders: [...senders, sender] }).catch((error: unknown) => {
+        this.#inDoubt ||= error instanceof StaleRecord && !isRejected(error.cause);
+        throw error;
+      });
+    }
+    this.#inDoubt = false;
+    return cluster;
   }
 
   #retrying<T>(signal: AbortSignal | undefined, step: () => Promise<T>): Promise<T> {

@@ -1,24 +1,129 @@
 /** The order in which a request tries clusters. */
-import type { ConnectionInfo, GameServerAllocationPolicy } from "#api/multicluster/gameserverallocationpolicy.ts";
+import type { ClusterExplanation, LatencySetting, PlayerLatency } from "#api/allocation/placement.ts";
+import {
+  clusterNameOf,
+  type GameServerAllocationPolicy as Policy,
+  REGION_LABEL,
+  regionOf,
+} from "#api/multicluster/gameserverallocationpolicy.ts";
+
+/** Regions this close to the best count as equal. */
+const BAND_MS = 20;
+
+export interface Choice {
+  readonly policy: Policy;
+  /** The result is NotTried, or the reason to leave the cluster out. */
+  readonly explanation: ClusterExplanation;
+}
+
+interface Region {
+  readonly name: string;
+  readonly worstPlayer: string;
+  readonly worstMs: number;
+  /** The number of players who did not measure it. */
+  readonly missing: number;
+}
+
+/** One choice for each cluster name: those to try in order of preference, and then those that are left out. */
+export function decideClusters(
+  policies: readonly Policy[],
+  { latencies, maxLatencyMs }: LatencySetting,
+  random: () => number,
+): Choice[] {
+  const regions = measuredRegions(latencies ?? []);
+  const isTooFar = ({ worstMs }: Region): boolean => worstMs > (maxLatencyMs || Number.POSITIVE_INFINITY);
+  const whyLeftOut = (policy: Policy): Pick<ClusterExplanation, "result" | "message"> | undefined => {
+    if (regions.size === 0) return undefined;
+    const region = regions.get(regionOf(policy));
+    if (!regionOf(policy)) return { result: "NotMeasured", message: `the policy has no label ${REGION_LABEL}` };
+    if (!region) return { result: "NotMeasured", message: "no player measured the region" };
+    if (!isTooFar(region)) return undefined;
+    return { result: "TooFar", message: `player ${region.worstPlayer} exceeds maxLatencyMs ${maxLatencyMs}` };
+  };
+
+  const chosen = new Map<string, Choice>();
+  const add = (policy: Policy, outcome: Pick<ClusterExplanation, "result" | "message">): void => {
+    const [cluster, region] = [clusterNameOf(policy), regionOf(policy)];
+    const latencyMs = regions.get(region)?.worstMs;
+    const place = { ...(region && { region }), ...(latencyMs !== undefined && { latencyMs }) };
+    if (!chosen.has(cluster)) chosen.set(cluster, { policy, explanation: { cluster, ...place, ...outcome } });
+  };
+  const eligible = policies.filter((policy) => !whyLeftOut(policy));
+  // A region that only has policies of weight 0 must not set the start of a band.
+  const offered = new Set(eligible.filter(({ spec }) => spec?.weight).map(regionOf));
+  const bands = bandsOf([...regions.values()].filter(({ name }) => offered.has(name)));
+  const groups =
+    regions.size === 0 ? [eligible] : bands.map((band) => eligible.filter((each) => band.has(regionOf(each))));
+  for (const policy of groups.flatMap((group) => byPriorityAndWeight(group, random))) {
+    const missing = regions.get(regionOf(policy))?.missing;
+    const message = missing ? `${missing} of the players did not measure the region` : undefined;
+    add(policy, { result: "NotTried", ...(message && { message }) });
+  }
+  for (const policy of policies) add(policy, whyLeftOut(policy) ?? { result: "ZeroWeight" });
+  return [...chosen.values()];
+}
+
+function measuredRegions(latencies: readonly PlayerLatency[]): Map<string, Region> {
+  const players = new Set(latencies.map(({ player }) => player)).size;
+  const regions = new Map<string, Region>();
+  for (const [name, measured] of Map.groupBy(latencies, ({ region = "" }) => region)) {
+    const { player = "", ms = 0 } = measured.reduce((worst, each) => ((each.ms ?? 0) > (worst.ms ?? 0) ? each : worst));
+    regions.set(name, { name, worstPlayer: player, worstMs: ms, missing: players - measured.length });
+  }
+  return regions;
+}
+
+/** Groups of regions that count as equal, the best first. A player may be unable to reach a region that they did not measure. */
+function bandsOf(regions: readonly Region[]): Set<string>[] {
+  const bands: { readonly best: Region; readonly names: Set<string> }[] = [];
+  for (const region of regions.toSorted((a, b) => a.missing - b.missing || a.worstMs - b.worstMs)) {
+    const band = bands.at(-1);
+    if (band?.best.missing === region.missing && region.worstMs <= band.best.worstMs + BAND_MS)
+      band.names.add(region.name);
+    else bands.push({ best: region, names: new Set([region.name]) });
+  }
+  return bands.map(({ names }) => names);
+}
 
 /**
  * Lowest priority number first, and by weighted draw within a priority. A cluster's weight is the integer average of its
- * policies at that priority. Each cluster name appears at most once, and never through a weight of 0.
+ * policies at that priority, and a weight of 0 is never drawn.
  */
-export function orderClusters(policies: readonly GameServerAllocationPolicy[], random: () => number): ConnectionInfo[] {
-  const specs = policies.flatMap(({ spec }) => spec ?? []).sort((a, b) => a.priority - b.priority);
-  const chosen = new Map<string, ConnectionInfo>();
-  for (const samePriority of Map.groupBy(specs, ({ priority }) => priority).values()) {
-    const draws = [...Map.groupBy(samePriority, ({ connectionInfo }) => connectionInfo?.clusterName ?? "")].flatMap(
-      ([name, group]) => {
-        const weight = group.reduce((sum, each) => sum + each.weight, 0n) / BigInt(group.length);
-        if (weight === 0n || chosen.has(name)) return [];
-        // Sorting by exponential variates is a weighted draw without replacement.
-        const rank = -Math.log(1 - random()) / Number(weight);
-        return [{ name, rank, cluster: group[0]?.connectionInfo ?? { namespace: "" } }];
-      },
-    );
-    for (const { name, cluster } of draws.sort((a, b) => a.rank - b.rank)) chosen.set(name, cluster);
-  }
-  return [...chosen.values()];
+function byPriorityAndWeight(policies: readonly Policy[], random: () => number): Policy[] {
+  const priorityOf = ({ spec }: Policy): number => spec?.priority ?? 0;
+  const sorted = policies.filter(({ spec }) => spec).sort((a, b) => priorityOf(a) - priorityOf(b));
+  return [...Map.groupBy(sorted, priorityOf).values()].flatMap((samePriority) => {
+    const draws = [...Map.groupBy(samePriority, clusterNameOf).values()].flatMap((group) => {
+      const weight = group.reduce((sum, { spec }) => sum + (spec?.weight ?? 0n), 0n) / BigInt(group.length);
+      // Sorting by exponential variates is a weighted draw without replacement.
+      return weight === 0n ? [] : [{ rank: -Math.log(1 - random()) / Number(weight), policy: group[0] as Policy }];
+    });
+    return draws.sort((a, b) => a.rank - b.rank).map(({ policy }) => policy);
+  });
+}
+
+/**
+ * Whether a cluster takes requests. `reserve` has passed a probe since its outage, but not for long enough to be preferred again.
+ */
+export type Standing = "available" | "reserve" | "down";
+
+export interface Progress {
+  /** Some cluster has responded that it has no server or is overloaded. */
+  readonly hasResponse: boolean;
+  /** The request still has time to wait for a server. */
+  readonly canWait: boolean;
+}
+
+/**
+ * The clusters that are still worth trying, in order. One that is down is worth it only as the last choice: when no other
+ * cluster has responded, or when it is the last of the request's clusters and the request cannot wait elsewhere.
+ */
+export function decideCandidates<T>(
+  untried: readonly T[],
+  standingOf: (cluster: T) => Standing,
+  last: T | undefined,
+  { hasResponse, canWait }: Progress,
+): T[] {
+  const { available = [], reserve = [], down = [] } = Object.groupBy(untried, standingOf);
+  return [...available, ...reserve, ...down.filter((each) => !hasResponse || (each === last && !canWait))];
 }

@@ -21,7 +21,7 @@ import {
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { overloadError } from "../allocation-error.ts";
 import type { Allocate, CallOptions } from "../allocator.ts";
-import type { RemoteTimeouts } from "./remote-clusters.ts";
+import type { RemoteTimeouts } from "./decide-time.ts";
 import { withPort } from "./remote-endpoint.ts";
 
 const authority = await createAuthority({ commonName: "clusters", clock: systemClock });
@@ -98,10 +98,12 @@ test("a request skips a cluster that is down and one that is slow, and allocates
   await aborted((await slow.call(0)).signal);
 });
 
-test("a cluster that is down is retried with backoff, but does not delay the next request", async () => {
+test("a cluster that is down is retried with backoff only if no other follows", async () => {
   const { allocate, pauses } = await openOrigin([at(await freePort()), LOCAL]);
   expect(await allocate({ idempotencyKey: "never-sent" })).toMatchObject({ gameServerName: "home", source: "local" });
   expect(await allocate()).toMatchObject({ state: "UnAllocated" });
+  expect(pauses).toEqual([]);
+  await expect(allocate(only(0))).rejects.toThrow("cannot connect");
   expect(pauses).toEqual([100, 200, 400, 800, 1600, 3200]);
 });
 

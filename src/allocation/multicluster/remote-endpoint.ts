@@ -1,71 +1,136 @@
-/** A reusable mTLS connection to the allocator service of another cluster. */
+/** The gRPC calls to one allocator of another cluster. */
 import { isIPv6 } from "node:net";
-import { createSecureContext, type SecureContext } from "node:tls";
-import { type Client, Code, ConnectError, createClient } from "@connectrpc/connect";
-import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-node";
-import type { Secret } from "#api/core/resources.ts";
-import { parseCertificates } from "#net/tls/pem.ts";
+import type { SecureContext } from "node:tls";
+import { Code, ConnectError, createClient } from "@connectrpc/connect";
 import {
   type AllocationRequest,
   type AllocationResponse,
   AllocationService,
 } from "#proto/gen/allocation/allocation_pb.ts";
+import { Health, HealthCheckResponse_ServingStatus as Serving } from "#proto/gen/grpc/health/v1/health_pb.ts";
+import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { aborted } from "#runtime/runnable.ts";
-import { AllocationError, isOverload, refusal } from "../allocation-error.ts";
+import { AllocationError, isOverload, refusal, SHUTTING_DOWN } from "../allocation-error.ts";
 import { CONTENTION, codeName, INVALID_REQUEST, NO_SERVER } from "../messages/failure.ts";
+import { NOT_SENT, RemoteConnection } from "./remote-connection.ts";
+import { TIMED_OUT, within } from "./time-limit.ts";
 
-/** Shorter than the idle timeouts of load balancers, and than the interval that Agones requires between pings. */
-const IDLE_MS = 50_000;
-const PING_INTERVAL_MS = 70_000;
-const CONNECT_TIMEOUT_MS = 10_000;
-const MAX_RESPONSE_BYTES = 4 * 1024 * 1024;
+const PROBE_TIMEOUT_MS = 1000;
+/** A new connection takes three round trips. */
+const PROBE_CONNECT_MS = 2000;
+/** A proxy or server sends these without running the method. */
+const NOT_HANDLED: readonly Code[] = [Code.Unimplemented, Code.Unauthenticated, Code.PermissionDenied];
 
-export class RemoteEndpoint {
+export interface Endpoint {
   /** `host:port`. */
   readonly address: string;
-  readonly #session: Http2SessionManager;
-  readonly #client: Client<typeof AllocationService>;
+  /** False if probes show that it is not Stadion, so that a repeat could take a second server. */
+  readonly honorsKeys: boolean;
+  /** Resolves with the round-trip time, and rejects if the allocator is not serving. */
+  probe(): Promise<number>;
+  /** Sends no request, so a failure proves that nothing was allocated. */
+  connect(timeoutMs: number, signal: AbortSignal): Promise<void>;
+  /**
+   * Tells the allocator that it has `timeoutMs`, but waits until `signal` aborts. Rejects with `AllocationError`, which has a
+   * `status` if the request itself is wrong.
+   */
+  allocate(request: AllocationRequest, timeoutMs: number, signal: AbortSignal): Promise<AllocationResponse>;
+  /** Running calls finish. Later ones use a new connection. */
+  disconnect(): void;
+}
 
-  constructor(endpoint: string, secureContext: SecureContext) {
+export class RemoteEndpoint implements Endpoint {
+  readonly address: string;
+  honorsKeys = true;
+  readonly #open: () => RemoteConnection;
+  readonly #clock: Clock;
+  #connection: RemoteConnection | undefined;
+  /** The connection on which the last probe passed. */
+  #proven: RemoteConnection | undefined;
+
+  constructor(endpoint: string, secureContext: SecureContext, clock: Clock) {
     this.address = withPort(endpoint);
-    const baseUrl = `https://${this.address}`;
-    if (!URL.canParse(baseUrl) || /[/@?#]/.test(endpoint))
+    const url = URL.parse(`https://${this.address}`);
+    if (!url || /[/@?#]/.test(endpoint))
       throw new AllocationError(
         "Unknown",
         `allocationEndpoints: ${JSON.stringify(endpoint)} must be a host or host:port`,
       );
-    this.#session = new Http2SessionManager(
-      baseUrl,
-      { idleConnectionTimeoutMs: IDLE_MS, pingIntervalMs: PING_INTERVAL_MS, connectTimeoutMs: CONNECT_TIMEOUT_MS },
-      { secureContext },
-    );
-    const transport = createGrpcTransport({ baseUrl, sessionManager: this.#session, readMaxBytes: MAX_RESPONSE_BYTES });
-    this.#client = createClient(AllocationService, transport);
+    this.#open = () => new RemoteConnection(url, secureContext, clock);
+    this.#clock = clock;
   }
 
-  /** Rejects with `AllocationError`, which has a `status` if the request itself is wrong. */
-  async allocate(request: AllocationRequest, timeoutMs: number, caller: AbortSignal): Promise<AllocationResponse> {
-    const signal = AbortSignal.any([caller, AbortSignal.timeout(timeoutMs)]);
-    // Connecting first separates "never sent" from "outcome unknown".
-    const state = await Promise.race([this.#session.connect(), aborted(signal)]);
-    if (state === undefined || state === "error") {
-      const reason = state ? ConnectError.from(this.#session.error()).rawMessage : "timed out";
+  async connect(timeoutMs: number, caller?: AbortSignal): Promise<void> {
+    try {
+      if (!this.#connection?.isUsable) this.#connection = this.#open();
+      const { ready } = this.#connection;
+      await within(this.#clock, timeoutMs, caller, (signal) => Promise.race([ready, aborted(signal)]));
+    } catch (error) {
+      const reason = error === TIMED_OUT ? "timed out" : reasonOf(error);
       throw new AllocationError("Unavailable", `cannot connect to ${this.address}: ${reason}`);
     }
-    const response = await this.#client.allocate(request, { signal, timeoutMs }).catch((error: unknown) => {
-      if (signal.aborted && !caller.aborted)
-        throw new AllocationError("DeadlineExceeded", "context deadline exceeded", { outcomeUnknown: true });
-      throw classify(ConnectError.from(error));
-    });
+  }
+
+  async probe(): Promise<number> {
+    await this.connect(PROBE_CONNECT_MS);
+    const connection = this.#connection as RemoteConnection;
+    try {
+      const roundTripMs = await within(this.#clock, PROBE_TIMEOUT_MS, undefined, (signal) =>
+        this.#check(connection, signal),
+      );
+      this.#proven = connection;
+      return roundTripMs;
+    } catch (error) {
+      connection.retire();
+      // A replica that shuts down says so first. A new connection reaches another.
+      if (error !== TIMED_OUT && connection === this.#proven) return this.probe();
+      const reason = error === TIMED_OUT ? `no response within ${PROBE_TIMEOUT_MS} ms` : reasonOf(error);
+      throw new Error(`the health check of ${this.address} failed: ${reason}`);
+    }
+  }
+
+  /** Stadion reports the allocation service's health, which includes its API server. Agones only knows the empty name. */
+  async #check(connection: RemoteConnection, signal: AbortSignal): Promise<number> {
+    const service = connection === this.#proven && !this.honorsKeys ? "" : AllocationService.typeName;
+    const started = this.#clock.monotonic();
+    const status = await createClient(Health, connection.transport)
+      .check({ service }, { signal })
+      .then(
+        ({ status }) => status,
+        (error: unknown) => ConnectError.from(error),
+      );
+    if (!(status instanceof ConnectError)) {
+      this.honorsKeys = service !== "";
+      if (status !== Serving.SERVING) throw new Error("it is shutting down, or cannot reach its API server");
+    } else if (status.code === Code.NotFound || NOT_HANDLED.includes(status.code)) this.honorsKeys = false;
+    else if (!isOverload({ code: codeName(status.code), message: status.rawMessage })) throw status;
+    return this.#clock.monotonic() - started;
+  }
+
+  async allocate(request: AllocationRequest, timeoutMs: number, signal: AbortSignal): Promise<AllocationResponse> {
+    if (!this.#connection || signal.aborted) throw new AllocationError("Unavailable", NOT_SENT);
+    const headers = { "grpc-timeout": `${Math.min(Math.ceil(timeoutMs), 99_999_999)}m` };
+    const response = await createClient(AllocationService, this.#connection.transport)
+      .allocate(request, { signal, headers })
+      .catch((error: unknown) => {
+        throw classify(ConnectError.from(error));
+      });
     // With --http-unallocated-status-code=200, "no server" is an empty response.
     if (!response.gameServerName) throw new AllocationError("ResourceExhausted", NO_SERVER);
     return { ...response, source: this.address };
   }
 
-  close(): void {
-    this.#session.abort();
+  disconnect(): void {
+    this.#connection?.retire();
   }
+}
+
+/** Without OpenSSL's error number and source file. A host with several addresses fails with an error that has only a code. */
+function reasonOf(error: unknown): string {
+  if (error instanceof ConnectError) return error.rawMessage;
+  const { reason, library, code } = error as Partial<Record<"reason" | "library" | "code", string>>;
+  return (library && reason) || messageOf(error) || String(code);
 }
 
 function classify({ code, rawMessage, metadata }: ConnectError): AllocationError {
@@ -75,32 +140,16 @@ function classify({ code, rawMessage, metadata }: ConnectError): AllocationError
     return refusal("Invalid", decodeURIComponent(metadata.get("grpc-message") ?? ""));
   if (code === Code.AlreadyExists) return refusal("Conflict", rawMessage);
   if (code === Code.InvalidArgument) return refusal("BadRequest", rawMessage);
-  const refused = rawMessage === CONTENTION || isOverload({ code: codeName(code), message: rawMessage });
-  return new AllocationError(codeName(code), rawMessage, { outcomeUnknown: !refused });
+  const isRefused =
+    [NOT_SENT, CONTENTION, SHUTTING_DOWN.message].includes(rawMessage) ||
+    isOverload({ code: codeName(code), message: rawMessage }) ||
+    // Connect also reports a malformed response as Unimplemented.
+    (NOT_HANDLED.includes(code) && (metadata.has("grpc-status") || /^HTTP 40[134]$/.test(rawMessage))) ||
+    (!metadata.has("grpc-status") && rawMessage.includes("REFUSED_STREAM"));
+  return new AllocationError(codeName(code), rawMessage, { outcomeUnknown: !isRefused });
 }
 
 export function withPort(endpoint: string): string {
   if (isIPv6(endpoint)) return `[${endpoint}]:443`;
   return endpoint.includes(":") && !endpoint.endsWith("]") ? endpoint : `${endpoint}:443`;
-}
-
-/** Trusts `serverCa` and the Secret's `ca.crt`, or the system's roots without either. Throws `AllocationError` with Agones' texts. */
-export function clientContext({ metadata: { name }, data = {} }: Secret, serverCa = ""): SecureContext {
-  const decode = (base64 = ""): string => Buffer.from(base64, "base64").toString();
-  const [cert, key] = [decode(data["tls.crt"]), decode(data["tls.key"])];
-  if (Object.keys(data).length === 0) throw new AllocationError("Unknown", `secret ${name} does not have data`);
-  if (!cert || !key) throw new AllocationError("Unknown", `missing client certificate key pair in secret ${name}`);
-  const fromPolicy = parseCertificates(decode(serverCa));
-  if (serverCa && fromPolicy.length === 0)
-    throw new AllocationError("Unknown", "only PEM format is accepted for server CA");
-  const ca = [...fromPolicy, ...parseCertificates(decode(data["ca.crt"]))].map(String);
-  try {
-    return createSecureContext({
-      cert,
-      key,
-      ...((serverCa || data["ca.crt"]) && { ca, allowPartialTrustChain: true }),
-    });
-  } catch (error) {
-    throw new AllocationError("Unknown", `invalid client certificate key pair in secret ${name}: ${messageOf(error)}`);
-  }
 }

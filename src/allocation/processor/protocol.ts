@@ -1,17 +1,15 @@
 /** What the processor and its clients share: limits, and the encoding of results. */
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { anyUnpack } from "@bufbuild/protobuf/wkt";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
-import { SelectorExplanationSchema } from "#proto/gen/allocation/allocation_pb.ts";
 import {
   type ProcessorMessageSchema,
   type ResponseWrapper,
   ResponseWrapperSchema,
 } from "#proto/gen/allocation/processor_pb.ts";
 import { AllocationError } from "../allocation-error.ts";
+import { fromDetails } from "../messages/details.ts";
 import { codeName, INVALID_REQUEST, statusOfError, statusOfState } from "../messages/failure.ts";
-import { withoutEmpty } from "../messages/fields.ts";
-import { fromExplanation, fromResponse, toResponse } from "../messages/response.ts";
+import { fromResponse, toResponse } from "../messages/response.ts";
 
 /** The gRPC health service name that is SERVING only on the leader. */
 export const HEALTH_SERVICE = "processor";
@@ -41,13 +39,16 @@ export function unwrap(request: GameServerAllocation, wrapper: ResponseWrapper):
   const { result, state, kubernetesStatus } = wrapper;
   if (result.case === "response") return fromResponse(request, result.value);
   if (result.case === undefined) throw new AllocationError("Internal", "empty response from processor");
-  const { code, message, details } = result.value;
+  const { code, message } = result.value;
+  const details = fromDetails(result.value.details);
   if (state !== "UnAllocated" && state !== "Contention") {
     const refused = kubernetesStatus ? { status: JSON.parse(kubernetesStatus) } : { outcomeUnknown: true };
-    throw new AllocationError(code === INVALID_REQUEST ? "Invalid" : codeName(code), message, refused);
+    throw new AllocationError(code === INVALID_REQUEST ? "Invalid" : codeName(code), message, {
+      ...refused,
+      routing: details,
+    });
   }
-  const explanation = details.flatMap((any) => anyUnpack(any, SelectorExplanationSchema) ?? []).map(fromExplanation);
-  return { ...request, status: { state, gameServerName: "", source: "", ...withoutEmpty({ explanation }) } };
+  return { ...request, status: { state, gameServerName: "", source: "", ...details } };
 }
 
 /** The outgoing half of a stream. */

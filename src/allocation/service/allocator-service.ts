@@ -32,6 +32,8 @@ export interface AllocatorServiceOptions extends AllocateCallOptions {
   readonly guard?: (request: HttpRequest) => StatusError | undefined;
   /** Once this aborts, gRPC health reports NOT_SERVING. Requests are still served. */
   readonly draining?: AbortSignal;
+  /** While this rejects, the health check of the allocation service reports NOT_SERVING. */
+  readonly checkApi?: () => Promise<unknown>;
   readonly metrics?: GrpcMetrics;
   /** Called for each request that is refused as overloaded before it reaches `allocate`. */
   readonly onOverload?: (() => void) | undefined;
@@ -53,7 +55,7 @@ export async function openAllocatorService(options: AllocatorServiceOptions): Pr
   const { httpPort, grpcPort, guard, draining, clock } = options;
   const closing = new AbortController();
   const call = allocateCall({ ...options, allocate: endWaitsOn(closing.signal, options.allocate) });
-  const health = new GrpcHealth(AllocationService.typeName);
+  const health = new GrpcHealth(AllocationService.typeName, options.checkApi);
   health.setServing(true);
   if (draining) void aborted(draining).then(() => health.setServing(false));
 

@@ -5,7 +5,6 @@ import {
   AllocationRequestSchema,
   AllocationResponseSchema,
   AllocationService,
-  SelectorExplanationSchema,
 } from "#proto/gen/allocation/allocation_pb.ts";
 import type { Status } from "#proto/gen/google/rpc/status_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -46,7 +45,7 @@ function toConnectError({ code, message, details }: Status): ConnectError {
   let bytes = 0;
   for (const { typeUrl, value } of details) {
     bytes += typeUrl.length + value.length;
-    if (bytes <= MAX_DETAIL_BYTES) error.details.push({ type: SelectorExplanationSchema.typeName, value });
+    if (bytes <= MAX_DETAIL_BYTES) error.details.push({ type: typeUrl.slice(typeUrl.lastIndexOf("/") + 1), value });
   }
   return error;
 }

@@ -1,6 +1,6 @@
 /** `POST /gameserverallocation`, with the JSON and status codes of grpc-gateway. */
 import type { IncomingMessage } from "node:http";
-import { createRegistry, type JsonObject, toJson } from "@bufbuild/protobuf";
+import { type JsonObject, toJson } from "@bufbuild/protobuf";
 import { MAX_REQUEST_BYTES } from "#api/allocation/limits.ts";
 import { StatusError } from "#api/meta/status.ts";
 import type { HttpHandler, HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
@@ -12,16 +12,14 @@ import {
   type AllocationRequest,
   AllocationRequestSchema,
   AllocationResponseSchema,
-  SelectorExplanationSchema,
 } from "#proto/gen/allocation/allocation_pb.ts";
 import { type Status, StatusSchema } from "#proto/gen/google/rpc/status_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { toAllocationError } from "../allocation-error.ts";
+import { DETAIL_TYPES } from "../messages/details.ts";
 import { codeName, statusOfError } from "../messages/failure.ts";
 import { withProtocolSpelling } from "../messages/manifest-spelling.ts";
 import type { AllocateCall } from "./allocate-call.ts";
-
-const DETAILS = createRegistry(SelectorExplanationSchema);
 
 export function restHandler(call: AllocateCall, clock: Clock): HttpHandler {
   const serve = async (request: HttpRequest, response: HttpResponse): Promise<void> => {
@@ -35,16 +33,26 @@ export function restHandler(call: AllocateCall, clock: Clock): HttpHandler {
     const cancelTimer =
       timeout === undefined ? undefined : clock.after(timeout, () => caller.abort(deadlineExceeded()));
     const options = { signal: caller.signal, timeoutMs: timeout };
-    const outcome = await call(message, request.headers["idempotency-key"]?.toString(), options);
+    const keyHeader = request.headers["idempotency-key"]?.toString();
+    const outcome = await call(message, keyHeader, options);
     cancelTimer?.();
     response.off("close", leave);
     if (outcome.error) return sendStatus(response, outcome.error);
     const json = toJson(AllocationResponseSchema, outcome.response, { alwaysEmitImplicit: true }) as JsonObject;
     // Strict decoders built from Agones' definitions refuse fields that they do not know.
     if (outcome.response.explanation.length === 0) delete json.explanation;
+    if (outcome.response.clusters.length === 0) delete json.clusters;
+    if (!keyHeader && !usesAdditions(message)) delete json.region;
     send(response, 200, json);
   };
   return (request, response) => void serve(request, response).catch((error: unknown) => sendError(response, error));
+}
+
+/** Whether the request has any field that Agones lacks. */
+function usesAdditions(request: AllocationRequest): boolean {
+  const { explain, idempotencyKey, waitSeconds, claimTimeoutSeconds, multiClusterSetting } = request;
+  const { latencies, maxLatencyMs } = multiClusterSetting ?? {};
+  return [explain, idempotencyKey, waitSeconds, claimTimeoutSeconds, latencies?.length, maxLatencyMs].some(Boolean);
 }
 
 async function readRequest(request: HttpRequest): Promise<AllocationRequest> {
@@ -63,7 +71,7 @@ export function sendError(response: HttpResponse, error: unknown): void {
 }
 
 function sendStatus(response: HttpResponse, status: Status, httpStatus = HTTP_STATUS[codeName(status.code)]): void {
-  send(response, httpStatus, toJson(StatusSchema, status, { alwaysEmitImplicit: true, registry: DETAILS }));
+  send(response, httpStatus, toJson(StatusSchema, status, { alwaysEmitImplicit: true, registry: DETAIL_TYPES }));
 }
 
 function send(response: HttpResponse, status: number, body: unknown): void {

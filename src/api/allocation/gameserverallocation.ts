@@ -14,6 +14,7 @@ import type { NodeAddress } from "../core/node.ts";
 import type { LabelSelector } from "../meta/label-selector.ts";
 import type { KubeObject } from "../meta/object.ts";
 import { MAX_CLAIM_TIMEOUT_SECONDS, MAX_KEY_LENGTH, MAX_WAIT_SECONDS } from "./limits.ts";
+import { LatencySetting, Routing } from "./placement.ts";
 
 export const GROUP = "allocation.agones.dev";
 export const VERSION = "v1";
@@ -123,6 +124,7 @@ export const GameServerAllocationSpec = Type.Object({
             },
           ),
         ),
+        ...LatencySetting.properties,
       },
       { description: "Allocation across clusters." },
     ),
@@ -224,6 +226,10 @@ export const GameServerAllocationStatus = Type.Object({
       description: "One entry for each selector, with spec.explain or in a dry run. Stadion only.",
     }),
   ),
+  region: Type.Optional(
+    Type.String({ description: "The region of the multi-cluster policy that allocated the server. Stadion only." }),
+  ),
+  ...Routing.properties,
 });
 export type GameServerAllocationStatus = Readonly<Static<typeof GameServerAllocationStatus>>;
 

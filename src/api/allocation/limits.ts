@@ -9,6 +9,10 @@ export const MAX_CLAUSES = 10_000;
 /** Tests of one server against one condition that an explanation may take. */
 export const MAX_EXPLAIN_TESTS = 1_000_000;
 export const MAX_KEY_LENGTH = 255;
+/** Entries in `multiClusterSetting.latencies`: enough for 100 players and 50 regions. */
+export const MAX_LATENCIES = 5000;
+export const MAX_LATENCY_MS = 60_000;
+export const MAX_PLAYER_BYTES = 255;
 /** Kubernetes ends a request after 60 seconds. The rest is left for the write. */
 export const MAX_WAIT_SECONDS = 50;
 /** How long a client waits for the response to an allocation. */

@@ -16,6 +16,7 @@ import {
 } from "../meta/field.ts";
 import type { CounterAction, GameServerAllocation, GameServerAllocationSpec } from "./gameserverallocation.ts";
 import { MAX_CLAIM_TIMEOUT_SECONDS, MAX_CLAUSES, MAX_KEY_LENGTH, MAX_SELECTORS, MAX_WAIT_SECONDS } from "./limits.ts";
+import { validateLatencies } from "./placement.ts";
 import { notNegative, validateSelector } from "./validate-selector.ts";
 
 /** A defaulted request, before its older selectors are converted. */
@@ -38,6 +39,7 @@ export function validateAllocation({ spec = {} }: GameServerAllocation, gates: F
       notNegative(capacity, child(key("spec.lists", name), "capacity")),
     ),
     ...validateMetadata(spec.metadata, "spec.metadata"),
+    ...validateLatencies(spec.multiClusterSetting),
     ...validateKey(spec.idempotencyKey),
     ...validateSeconds(spec.waitSeconds, MAX_WAIT_SECONDS, "spec.waitSeconds"),
     ...validateSeconds(spec.claimTimeoutSeconds, MAX_CLAIM_TIMEOUT_SECONDS, "spec.claimTimeoutSeconds"),

@@ -8,6 +8,7 @@ import { fleetAutoscalerDefinition } from "../autoscaling/crds.ts";
 import type { CustomResourceDefinition } from "../core/custom-resource-definition.ts";
 import { gameServerRecordDefinition } from "../endings/record.ts";
 import { gameServerAllocationPolicyDefinition } from "../multicluster/crds.ts";
+import { clusterHealthReportDefinition } from "../multicluster/health-report.ts";
 
 /** Install-time options for the CRDs. */
 export interface CrdOptions {
@@ -19,7 +20,7 @@ export interface CrdOptions {
   readonly podPreserveUnknownFields?: boolean;
 }
 
-/** The five kinds of Agones and the three of Stadion, with structural schemas. */
+/** The five kinds of Agones and the four of Stadion, with structural schemas. */
 export function buildCustomResourceDefinitions({
   gates = featureGates(),
   listsMaxItems = LIST_MAX_ITEMS,
@@ -31,5 +32,6 @@ export function buildCustomResourceDefinitions({
     gameServerAllocationPolicyDefinition(),
     ...coordinationDefinitions(),
     gameServerRecordDefinition(),
+    clusterHealthReportDefinition(),
   ];
 }

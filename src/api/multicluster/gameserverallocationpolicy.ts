@@ -7,6 +7,8 @@ import { ArrayOf, Int32, Int64 } from "../agones/schema/schema.ts";
 import type { KubeObject } from "../meta/object.ts";
 
 export const MULTICLUSTER_GROUP = "multicluster.agones.dev";
+/** On a policy: the region that players' latencies refer to. */
+export const REGION_LABEL = "topology.kubernetes.io/region";
 
 export const ConnectionInfo = Type.Object(
   {
@@ -48,6 +50,14 @@ export type GameServerAllocationPolicySpec = Readonly<Static<typeof GameServerAl
 export interface GameServerAllocationPolicy extends KubeObject {
   readonly spec?: GameServerAllocationPolicySpec;
 }
+
+export const regionOf = ({ metadata }: GameServerAllocationPolicy): string => metadata.labels?.[REGION_LABEL] ?? "";
+
+export const clusterNameOf = ({ spec }: GameServerAllocationPolicy): string => spec?.connectionInfo?.clusterName ?? "";
+
+/** Empty for the local cluster. */
+export const endpointsOf = ({ spec }: GameServerAllocationPolicy): readonly string[] =>
+  spec?.connectionInfo?.allocationEndpoints ?? [];
 
 export const GAMESERVERALLOCATIONPOLICIES = customResource<GameServerAllocationPolicy>(
   {

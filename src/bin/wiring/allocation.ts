@@ -2,7 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { createAllocationMetrics } from "#allocation/allocation-metrics.ts";
 import { validating } from "#allocation/allocator.ts";
-import { DEFAULT_REMOTE_TIMEOUTS } from "#allocation/multicluster/remote-clusters.ts";
+import { apiCheck } from "#allocation/multicluster/api-check.ts";
+import { DEFAULT_REMOTE_TIMEOUTS } from "#allocation/multicluster/decide-time.ts";
 import { resolveAll } from "#allocation/processor/find-leader.ts";
 import { ProcessorClient } from "#allocation/processor/processor-client.ts";
 import { limitRequests } from "#allocation/request-limits.ts";
@@ -49,6 +50,7 @@ export function inProcessAllocator(
     maxSeatedWaits: config.maxWaitingAllocations,
     maxListItems: config.maxListItems,
     reservedSecrets: config.reservedSecrets.split(",").map((name) => name.trim()),
+    replicaName: process.env.POD_NAME || undefined,
     remoteTimeouts: {
       callMs: config.remoteAllocationTimeout ?? DEFAULT_REMOTE_TIMEOUTS.callMs,
       totalMs: config.totalRemoteAllocationTimeout ?? DEFAULT_REMOTE_TIMEOUTS.totalMs,
@@ -70,7 +72,11 @@ export function configuredAllocator(config: EngineSettings & ProcessorSettings, 
     log,
   });
   const limits = { client: context.surface.client, maxSeatedWaits: config.maxWaitingAllocations, clock, log };
-  return { allocate: validating(limitRequests(processor.allocate, limits), gates), runnables: [processor] };
+  return {
+    allocate: validating(limitRequests(processor.allocate, limits), gates),
+    checkApi: apiCheck(limits.client, clock),
+    runnables: [processor],
+  };
 }
 
 export interface ServingLifecycle {

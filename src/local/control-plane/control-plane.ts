@@ -113,8 +113,9 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     clock,
     log,
   });
-  const { allocate, onOverload, runnables } = allocatorOver(engine, { client, gates, metrics, clock, log });
-  const endpoints = serviceListeners({ ...config, allocate, onOverload, gates, registry, clock });
+  const allocator = allocatorOver(engine, { client, gates, metrics, replicaName: "local", clock, log });
+  const { allocate, onOverload, checkApi, runnables } = allocator;
+  const endpoints = serviceListeners({ ...config, allocate, onOverload, checkApi, gates, registry, clock });
   const api: EmbeddedApi = await openEmbeddedApi({
     dataDir,
     store,

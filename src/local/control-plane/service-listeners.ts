@@ -50,6 +50,7 @@ export interface ServiceSettings {
 interface Options extends ServiceSettings {
   readonly allocate: Allocate;
   readonly onOverload?: (() => void) | undefined;
+  readonly checkApi?: () => Promise<unknown>;
   readonly gates: FeatureGates;
   readonly registry: Registry;
   readonly clock: Clock;

@@ -3,15 +3,18 @@ import { EventEmitter, once } from "node:events";
 import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { Health, HealthCheckResponse_ServingStatus as Status } from "#proto/gen/grpc/health/v1/health_pb.ts";
 
-/** One status, shared by the named services and the server as a whole. It starts as NOT_SERVING. */
+/** One status, shared by the named service and the server as a whole. It starts as NOT_SERVING. */
 export class GrpcHealth {
   readonly #services: readonly string[];
   readonly #changes = new EventEmitter().setMaxListeners(0);
+  readonly #checkDependencies: (() => Promise<unknown>) | undefined;
   #serving = false;
   #closed = false;
 
-  constructor(...services: readonly string[]) {
-    this.#services = ["", ...services];
+  /** While `checkDependencies` rejects, a Check of the named service reports NOT_SERVING. */
+  constructor(service = "", checkDependencies?: () => Promise<unknown>) {
+    this.#services = ["", service];
+    this.#checkDependencies = checkDependencies;
   }
 
   setServing(serving: boolean): void {
@@ -27,10 +30,15 @@ export class GrpcHealth {
 
   register(router: ConnectRouter): void {
     router.service(Health, {
-      check: ({ service }) => {
+      check: async ({ service }) => {
         const status = this.#status(service);
         if (status === Status.SERVICE_UNKNOWN) throw new ConnectError("unknown service", Code.NotFound);
-        return { status };
+        try {
+          if (service && status === Status.SERVING) await this.#checkDependencies?.();
+          return { status };
+        } catch {
+          return { status: Status.NOT_SERVING };
+        }
       },
       watch: ({ service }, { signal }) => this.#watch(service, signal),
     });

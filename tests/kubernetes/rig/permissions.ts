@@ -112,8 +112,13 @@ export function notPermitted(metrics: string, program: Program): readonly string
       const [resource, name, subresource] = rest
         .slice(api === "apis" ? 2 : 1)
         .filter((part, place, all) => part !== "namespaces" && all[place - 1] !== "namespaces");
-      // The metrics do not distinguish a list from a watch. Allocation keys, revisions and records are never watched.
-      const collection = ["allocationkeys", "controllerrevisions", "gameserverrecords"].includes(resource ?? "")
+      // The metrics do not distinguish a list from a watch. Allocation keys, health reports, revisions and records are never watched.
+      const collection = [
+        "allocationkeys",
+        "clusterhealthreports",
+        "controllerrevisions",
+        "gameserverrecords",
+      ].includes(resource ?? "")
         ? ["list"]
         : ["list", "watch"];
       const needs = VERBS[verb] ?? (name ? ["get"] : collection);

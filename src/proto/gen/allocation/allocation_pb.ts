@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file allocation/allocation.proto.
  */
 export const file_allocation_allocation: GenFile = /*@__PURE__*/
-  fileDesc("ChthbGxvY2F0aW9uL2FsbG9jYXRpb24ucHJvdG8SCmFsbG9jYXRpb24ikgcKEUFsbG9jYXRpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRI8ChNtdWx0aUNsdXN0ZXJTZXR0aW5nGAIgASgLMh8uYWxsb2NhdGlvbi5NdWx0aUNsdXN0ZXJTZXR0aW5nEkYKGnJlcXVpcmVkR2FtZVNlcnZlclNlbGVjdG9yGAMgASgLMh4uYWxsb2NhdGlvbi5HYW1lU2VydmVyU2VsZWN0b3JCAhgBEkgKHHByZWZlcnJlZEdhbWVTZXJ2ZXJTZWxlY3RvcnMYBCADKAsyHi5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3RvckICGAESRAoKc2NoZWR1bGluZxgFIAEoDjIwLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlcXVlc3QuU2NoZWR1bGluZ1N0cmF0ZWd5EigKCW1ldGFQYXRjaBgGIAEoCzIVLmFsbG9jYXRpb24uTWV0YVBhdGNoEicKCG1ldGFkYXRhGAcgASgLMhUuYWxsb2NhdGlvbi5NZXRhUGF0Y2gSOwoTZ2FtZVNlcnZlclNlbGVjdG9ycxgIIAMoCzIeLmFsbG9jYXRpb24uR2FtZVNlcnZlclNlbGVjdG9yEigKCnByaW9yaXRpZXMYCSADKAsyFC5hbGxvY2F0aW9uLlByaW9yaXR5Ej0KCGNvdW50ZXJzGAogAygLMisuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdC5Db3VudGVyc0VudHJ5EjcKBWxpc3RzGAsgAygLMiguYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdC5MaXN0c0VudHJ5EhAKB2V4cGxhaW4Y6QcgASgIEhcKDmlkZW1wb3RlbmN5S2V5GOoHIAEoCRIUCgt3YWl0U2Vjb25kcxjrByABKAUSHAoTY2xhaW1UaW1lb3V0U2Vjb25kcxjsByABKAUaSgoNQ291bnRlcnNFbnRyeRILCgNrZXkYASABKAkSKAoFdmFsdWUYAiABKAsyGS5hbGxvY2F0aW9uLkNvdW50ZXJBY3Rpb246AjgBGkQKCkxpc3RzRW50cnkSCwoDa2V5GAEgASgJEiUKBXZhbHVlGAIgASgLMhYuYWxsb2NhdGlvbi5MaXN0QWN0aW9uOgI4ASIxChJTY2hlZHVsaW5nU3RyYXRlZ3kSCgoGUGFja2VkEAASDwoLRGlzdHJpYnV0ZWQQASKcCgoSQWxsb2NhdGlvblJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAIgASgJEkIKBXBvcnRzGAMgAygLMjMuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuR2FtZVNlcnZlclN0YXR1c1BvcnQSDwoHYWRkcmVzcxgEIAEoCRJJCglhZGRyZXNzZXMYCCADKAsyNi5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5HYW1lU2VydmVyU3RhdHVzQWRkcmVzcxIQCghub2RlTmFtZRgFIAEoCRIOCgZzb3VyY2UYBiABKAkSSAoIbWV0YWRhdGEYByABKAsyMS5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5HYW1lU2VydmVyTWV0YWRhdGFIAIgBARI+Cghjb3VudGVycxgJIAMoCzIsLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlLkNvdW50ZXJzRW50cnkSOAoFbGlzdHMYCiADKAsyKS5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5MaXN0c0VudHJ5EjUKC2V4cGxhbmF0aW9uGOkHIAMoCzIfLmFsbG9jYXRpb24uU2VsZWN0b3JFeHBsYW5hdGlvbhIWCghyZXBsYXllZBjqByABKAhIAYgBARoyChRHYW1lU2VydmVyU3RhdHVzUG9ydBIMCgRuYW1lGAEgASgJEgwKBHBvcnQYAiABKAUaOAoXR2FtZVNlcnZlclN0YXR1c0FkZHJlc3MSDAoEdHlwZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJGp8CChJHYW1lU2VydmVyTWV0YWRhdGESTQoGbGFiZWxzGAEgAygLMj0uYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuR2FtZVNlcnZlck1ldGFkYXRhLkxhYmVsc0VudHJ5ElcKC2Fubm90YXRpb25zGAIgAygLMkIuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuR2FtZVNlcnZlck1ldGFkYXRhLkFubm90YXRpb25zRW50cnkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaagoNQ291bnRlclN0YXR1cxIqCgVjb3VudBgBIAEoCzIbLmdvb2dsZS5wcm90b2J1Zi5JbnQ2NFZhbHVlEi0KCGNhcGFjaXR5GAIgASgLMhsuZ29vZ2xlLnByb3RvYnVmLkludDY0VmFsdWUaSwoKTGlzdFN0YXR1cxIOCgZ2YWx1ZXMYASADKAkSLQoIY2FwYWNpdHkYAiABKAsyGy5nb29nbGUucHJvdG9idWYuSW50NjRWYWx1ZRpdCg1Db3VudGVyc0VudHJ5EgsKA2tleRgBIAEoCRI7CgV2YWx1ZRgCIAEoCzIsLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlLkNvdW50ZXJTdGF0dXM6AjgBGlcKCkxpc3RzRW50cnkSCwoDa2V5GAEgASgJEjgKBXZhbHVlGAIgASgLMikuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuTGlzdFN0YXR1czoCOAFCCwoJX21ldGFkYXRhQgsKCV9yZXBsYXllZCKeAQoTU2VsZWN0b3JFeHBsYW5hdGlvbhISCgpjYW5kaWRhdGVzGAEgASgFEjcKB2NsYXVzZXMYAiADKAsyJi5hbGxvY2F0aW9uLlNlbGVjdG9yRXhwbGFuYXRpb24uQ2xhdXNlEg8KB21hdGNoZWQYAyABKAUaKQoGQ2xhdXNlEg4KBmNsYXVzZRgBIAEoCRIPCgdyZW1vdmVkGAIgASgFIlkKE011bHRpQ2x1c3RlclNldHRpbmcSDwoHZW5hYmxlZBgBIAEoCBIxCg5wb2xpY3lTZWxlY3RvchgCIAEoCzIZLmFsbG9jYXRpb24uTGFiZWxTZWxlY3RvciLeAQoJTWV0YVBhdGNoEjEKBmxhYmVscxgBIAMoCzIhLmFsbG9jYXRpb24uTWV0YVBhdGNoLkxhYmVsc0VudHJ5EjsKC2Fubm90YXRpb25zGAIgAygLMiYuYWxsb2NhdGlvbi5NZXRhUGF0Y2guQW5ub3RhdGlvbnNFbnRyeRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLCAQoNTGFiZWxTZWxlY3RvchI/CgttYXRjaExhYmVscxgBIAMoCzIqLmFsbG9jYXRpb24uTGFiZWxTZWxlY3Rvci5NYXRjaExhYmVsc0VudHJ5EjwKEG1hdGNoRXhwcmVzc2lvbnMY6QcgAygLMiEuYWxsb2NhdGlvbi5MYWJlbE1hdGNoRXhwcmVzc2lvbnMaMgoQTWF0Y2hMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIq8BChVMYWJlbE1hdGNoRXhwcmVzc2lvbnMSCwoDa2V5GAEgASgJEjwKCG9wZXJhdG9yGAIgASgOMiouYWxsb2NhdGlvbi5MYWJlbE1hdGNoRXhwcmVzc2lvbnMuT3BlcmF0b3ISDgoGdmFsdWVzGAMgAygJIjsKCE9wZXJhdG9yEgYKAkluEAASCQoFTm90SW4QARIKCgZFeGlzdHMQAhIQCgxEb2VzTm90RXhpc3QQAyL+BAoSR2FtZVNlcnZlclNlbGVjdG9yEkQKC21hdGNoTGFiZWxzGAEgAygLMi8uYWxsb2NhdGlvbi5HYW1lU2VydmVyU2VsZWN0b3IuTWF0Y2hMYWJlbHNFbnRyeRJHCg9nYW1lU2VydmVyU3RhdGUYAiABKA4yLi5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3Rvci5HYW1lU2VydmVyU3RhdGUSKwoHcGxheWVycxgDIAEoCzIaLmFsbG9jYXRpb24uUGxheWVyU2VsZWN0b3ISPgoIY291bnRlcnMYBCADKAsyLC5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3Rvci5Db3VudGVyc0VudHJ5EjgKBWxpc3RzGAUgAygLMikuYWxsb2NhdGlvbi5HYW1lU2VydmVyU2VsZWN0b3IuTGlzdHNFbnRyeRI7ChBtYXRjaEV4cHJlc3Npb25zGAYgAygLMiEuYWxsb2NhdGlvbi5MYWJlbE1hdGNoRXhwcmVzc2lvbnMaMgoQTWF0Y2hMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGkwKDUNvdW50ZXJzRW50cnkSCwoDa2V5GAEgASgJEioKBXZhbHVlGAIgASgLMhsuYWxsb2NhdGlvbi5Db3VudGVyU2VsZWN0b3I6AjgBGkYKCkxpc3RzRW50cnkSCwoDa2V5GAEgASgJEicKBXZhbHVlGAIgASgLMhguYWxsb2NhdGlvbi5MaXN0U2VsZWN0b3I6AjgBIisKD0dhbWVTZXJ2ZXJTdGF0ZRIJCgVSRUFEWRAAEg0KCUFMTE9DQVRFRBABIjwKDlBsYXllclNlbGVjdG9yEhQKDG1pbkF2YWlsYWJsZRgBIAEoBBIUCgxtYXhBdmFpbGFibGUYAiABKAQiYQoPQ291bnRlclNlbGVjdG9yEhAKCG1pbkNvdW50GAEgASgDEhAKCG1heENvdW50GAIgASgDEhQKDG1pbkF2YWlsYWJsZRgDIAEoAxIUCgxtYXhBdmFpbGFibGUYBCABKAMiUQoMTGlzdFNlbGVjdG9yEhUKDWNvbnRhaW5zVmFsdWUYASABKAkSFAoMbWluQXZhaWxhYmxlGAIgASgDEhQKDG1heEF2YWlsYWJsZRgDIAEoAyKyAQoIUHJpb3JpdHkSJwoEdHlwZRgBIAEoDjIZLmFsbG9jYXRpb24uUHJpb3JpdHkuVHlwZRILCgNrZXkYAiABKAkSKQoFb3JkZXIYAyABKA4yGi5hbGxvY2F0aW9uLlByaW9yaXR5Lk9yZGVyIh0KBFR5cGUSCwoHQ291bnRlchAAEggKBExpc3QQASImCgVPcmRlchINCglBc2NlbmRpbmcQABIOCgpEZXNjZW5kaW5nEAEimQEKDUNvdW50ZXJBY3Rpb24SLAoGYWN0aW9uGAEgASgLMhwuZ29vZ2xlLnByb3RvYnVmLlN0cmluZ1ZhbHVlEisKBmFtb3VudBgCIAEoCzIbLmdvb2dsZS5wcm90b2J1Zi5JbnQ2NFZhbHVlEi0KCGNhcGFjaXR5GAMgASgLMhsuZ29vZ2xlLnByb3RvYnVmLkludDY0VmFsdWUiZAoKTGlzdEFjdGlvbhIRCglhZGRWYWx1ZXMYASADKAkSLQoIY2FwYWNpdHkYAiABKAsyGy5nb29nbGUucHJvdG9idWYuSW50NjRWYWx1ZRIUCgxkZWxldGVWYWx1ZXMYAyADKAkygAEKEUFsbG9jYXRpb25TZXJ2aWNlEmsKCEFsbG9jYXRlEh0uYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdBoeLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlIiCC0+STAho6ASoiFS9nYW1lc2VydmVyYWxsb2NhdGlvbkIOWgwuL2FsbG9jYXRpb25iBnByb3RvMw", [file_google_api_annotations, file_google_protobuf_wrappers]);
+  fileDesc("ChthbGxvY2F0aW9uL2FsbG9jYXRpb24ucHJvdG8SCmFsbG9jYXRpb24ikgcKEUFsbG9jYXRpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRI8ChNtdWx0aUNsdXN0ZXJTZXR0aW5nGAIgASgLMh8uYWxsb2NhdGlvbi5NdWx0aUNsdXN0ZXJTZXR0aW5nEkYKGnJlcXVpcmVkR2FtZVNlcnZlclNlbGVjdG9yGAMgASgLMh4uYWxsb2NhdGlvbi5HYW1lU2VydmVyU2VsZWN0b3JCAhgBEkgKHHByZWZlcnJlZEdhbWVTZXJ2ZXJTZWxlY3RvcnMYBCADKAsyHi5hbGxvY2F0aW9uLkdhbWVTZXJ2ZXJTZWxlY3RvckICGAESRAoKc2NoZWR1bGluZxgFIAEoDjIwLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlcXVlc3QuU2NoZWR1bGluZ1N0cmF0ZWd5EigKCW1ldGFQYXRjaBgGIAEoCzIVLmFsbG9jYXRpb24uTWV0YVBhdGNoEicKCG1ldGFkYXRhGAcgASgLMhUuYWxsb2NhdGlvbi5NZXRhUGF0Y2gSOwoTZ2FtZVNlcnZlclNlbGVjdG9ycxgIIAMoCzIeLmFsbG9jYXRpb24uR2FtZVNlcnZlclNlbGVjdG9yEigKCnByaW9yaXRpZXMYCSADKAsyFC5hbGxvY2F0aW9uLlByaW9yaXR5Ej0KCGNvdW50ZXJzGAogAygLMisuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdC5Db3VudGVyc0VudHJ5EjcKBWxpc3RzGAsgAygLMiguYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVxdWVzdC5MaXN0c0VudHJ5EhAKB2V4cGxhaW4Y6QcgASgIEhcKDmlkZW1wb3RlbmN5S2V5GOoHIAEoCRIUCgt3YWl0U2Vjb25kcxjrByABKAUSHAoTY2xhaW1UaW1lb3V0U2Vjb25kcxjsByABKAUaSgoNQ291bnRlcnNFbnRyeRILCgNrZXkYASABKAkSKAoFdmFsdWUYAiABKAsyGS5hbGxvY2F0aW9uLkNvdW50ZXJBY3Rpb246AjgBGkQKCkxpc3RzRW50cnkSCwoDa2V5GAEgASgJEiUKBXZhbHVlGAIgASgLMhYuYWxsb2NhdGlvbi5MaXN0QWN0aW9uOgI4ASIxChJTY2hlZHVsaW5nU3RyYXRlZ3kSCgoGUGFja2VkEAASDwoLRGlzdHJpYnV0ZWQQASLwCgoSQWxsb2NhdGlvblJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAIgASgJEkIKBXBvcnRzGAMgAygLMjMuYWxsb2NhdGlvbi5BbGxvY2F0aW9uUmVzcG9uc2UuR2FtZVNlcnZlclN0YXR1c1BvcnQSDwoHYWRkcmVzcxgEIAEoCRJJCglhZGRyZXNzZXMYCCADKAsyNi5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5HYW1lU2VydmVyU3RhdHVzQWRkcmVzcxIQCghub2RlTmFtZRgFIAEoCRIOCgZzb3VyY2UYBiABKAkSSAoIbWV0YWRhdGEYByABKAsyMS5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5HYW1lU2VydmVyTWV0YWRhdGFIAIgBARI+Cghjb3VudGVycxgJIAMoCzIsLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlLkNvdW50ZXJzRW50cnkSOAoFbGlzdHMYCiADKAsyKS5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5MaXN0c0VudHJ5EjUKC2V4cGxhbmF0aW9uGOkHIAMoCzIfLmFsbG9jYXRpb24uU2VsZWN0b3JFeHBsYW5hdGlvbhIWCghyZXBsYXllZBjqByABKAhIAYgBARIUCgZyZWdpb24Y6wcgASgJSAKIAQESMQoIY2x1c3RlcnMY7AcgAygLMh4uYWxsb2NhdGlvbi5DbHVzdGVyRXhwbGFuYXRpb24aMgoUR2FtZVNlcnZlclN0YXR1c1BvcnQSDAoEbmFtZRgBIAEoCRIMCgRwb3J0GAIgASgFGjgKF0dhbWVTZXJ2ZXJTdGF0dXNBZGRyZXNzEgwKBHR5cGUYASABKAkSDwoHYWRkcmVzcxgCIAEoCRqfAgoSR2FtZVNlcnZlck1ldGFkYXRhEk0KBmxhYmVscxgBIAMoCzI9LmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlLkdhbWVTZXJ2ZXJNZXRhZGF0YS5MYWJlbHNFbnRyeRJXCgthbm5vdGF0aW9ucxgCIAMoCzJCLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlLkdhbWVTZXJ2ZXJNZXRhZGF0YS5Bbm5vdGF0aW9uc0VudHJ5Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGmoKDUNvdW50ZXJTdGF0dXMSKgoFY291bnQYASABKAsyGy5nb29nbGUucHJvdG9idWYuSW50NjRWYWx1ZRItCghjYXBhY2l0eRgCIAEoCzIbLmdvb2dsZS5wcm90b2J1Zi5JbnQ2NFZhbHVlGksKCkxpc3RTdGF0dXMSDgoGdmFsdWVzGAEgAygJEi0KCGNhcGFjaXR5GAIgASgLMhsuZ29vZ2xlLnByb3RvYnVmLkludDY0VmFsdWUaXQoNQ291bnRlcnNFbnRyeRILCgNrZXkYASABKAkSOwoFdmFsdWUYAiABKAsyLC5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZS5Db3VudGVyU3RhdHVzOgI4ARpXCgpMaXN0c0VudHJ5EgsKA2tleRgBIAEoCRI4CgV2YWx1ZRgCIAEoCzIpLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlc3BvbnNlLkxpc3RTdGF0dXM6AjgBQgsKCV9tZXRhZGF0YUILCglfcmVwbGF5ZWRCCQoHX3JlZ2lvbiKdAQoSQ2x1c3RlckV4cGxhbmF0aW9uEg8KB2NsdXN0ZXIYASABKAkSEwoGcmVnaW9uGAIgASgJSACIAQESFgoJbGF0ZW5jeU1zGAMgASgFSAGIAQESDgoGcmVzdWx0GAQgASgJEhQKB21lc3NhZ2UYBSABKAlIAogBAUIJCgdfcmVnaW9uQgwKCl9sYXRlbmN5TXNCCgoIX21lc3NhZ2UingEKE1NlbGVjdG9yRXhwbGFuYXRpb24SEgoKY2FuZGlkYXRlcxgBIAEoBRI3CgdjbGF1c2VzGAIgAygLMiYuYWxsb2NhdGlvbi5TZWxlY3RvckV4cGxhbmF0aW9uLkNsYXVzZRIPCgdtYXRjaGVkGAMgASgFGikKBkNsYXVzZRIOCgZjbGF1c2UYASABKAkSDwoHcmVtb3ZlZBgCIAEoBSKfAQoTTXVsdGlDbHVzdGVyU2V0dGluZxIPCgdlbmFibGVkGAEgASgIEjEKDnBvbGljeVNlbGVjdG9yGAIgASgLMhkuYWxsb2NhdGlvbi5MYWJlbFNlbGVjdG9yEi0KCWxhdGVuY2llcxjpByADKAsyGS5hbGxvY2F0aW9uLlBsYXllckxhdGVuY3kSFQoMbWF4TGF0ZW5jeU1zGOoHIAEoBSJHCg1QbGF5ZXJMYXRlbmN5Eg4KBnBsYXllchgBIAEoCRIOCgZyZWdpb24YAiABKAkSDwoCbXMYAyABKAVIAIgBAUIFCgNfbXMi3gEKCU1ldGFQYXRjaBIxCgZsYWJlbHMYASADKAsyIS5hbGxvY2F0aW9uLk1ldGFQYXRjaC5MYWJlbHNFbnRyeRI7Cgthbm5vdGF0aW9ucxgCIAMoCzImLmFsbG9jYXRpb24uTWV0YVBhdGNoLkFubm90YXRpb25zRW50cnkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiwgEKDUxhYmVsU2VsZWN0b3ISPwoLbWF0Y2hMYWJlbHMYASADKAsyKi5hbGxvY2F0aW9uLkxhYmVsU2VsZWN0b3IuTWF0Y2hMYWJlbHNFbnRyeRI8ChBtYXRjaEV4cHJlc3Npb25zGOkHIAMoCzIhLmFsbG9jYXRpb24uTGFiZWxNYXRjaEV4cHJlc3Npb25zGjIKEE1hdGNoTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKvAQoVTGFiZWxNYXRjaEV4cHJlc3Npb25zEgsKA2tleRgBIAEoCRI8CghvcGVyYXRvchgCIAEoDjIqLmFsbG9jYXRpb24uTGFiZWxNYXRjaEV4cHJlc3Npb25zLk9wZXJhdG9yEg4KBnZhbHVlcxgDIAMoCSI7CghPcGVyYXRvchIGCgJJbhAAEgkKBU5vdEluEAESCgoGRXhpc3RzEAISEAoMRG9lc05vdEV4aXN0EAMi/gQKEkdhbWVTZXJ2ZXJTZWxlY3RvchJECgttYXRjaExhYmVscxgBIAMoCzIvLmFsbG9jYXRpb24uR2FtZVNlcnZlclNlbGVjdG9yLk1hdGNoTGFiZWxzRW50cnkSRwoPZ2FtZVNlcnZlclN0YXRlGAIgASgOMi4uYWxsb2NhdGlvbi5HYW1lU2VydmVyU2VsZWN0b3IuR2FtZVNlcnZlclN0YXRlEisKB3BsYXllcnMYAyABKAsyGi5hbGxvY2F0aW9uLlBsYXllclNlbGVjdG9yEj4KCGNvdW50ZXJzGAQgAygLMiwuYWxsb2NhdGlvbi5HYW1lU2VydmVyU2VsZWN0b3IuQ291bnRlcnNFbnRyeRI4CgVsaXN0cxgFIAMoCzIpLmFsbG9jYXRpb24uR2FtZVNlcnZlclNlbGVjdG9yLkxpc3RzRW50cnkSOwoQbWF0Y2hFeHByZXNzaW9ucxgGIAMoCzIhLmFsbG9jYXRpb24uTGFiZWxNYXRjaEV4cHJlc3Npb25zGjIKEE1hdGNoTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARpMCg1Db3VudGVyc0VudHJ5EgsKA2tleRgBIAEoCRIqCgV2YWx1ZRgCIAEoCzIbLmFsbG9jYXRpb24uQ291bnRlclNlbGVjdG9yOgI4ARpGCgpMaXN0c0VudHJ5EgsKA2tleRgBIAEoCRInCgV2YWx1ZRgCIAEoCzIYLmFsbG9jYXRpb24uTGlzdFNlbGVjdG9yOgI4ASIrCg9HYW1lU2VydmVyU3RhdGUSCQoFUkVBRFkQABINCglBTExPQ0FURUQQASI8Cg5QbGF5ZXJTZWxlY3RvchIUCgxtaW5BdmFpbGFibGUYASABKAQSFAoMbWF4QXZhaWxhYmxlGAIgASgEImEKD0NvdW50ZXJTZWxlY3RvchIQCghtaW5Db3VudBgBIAEoAxIQCghtYXhDb3VudBgCIAEoAxIUCgxtaW5BdmFpbGFibGUYAyABKAMSFAoMbWF4QXZhaWxhYmxlGAQgASgDIlEKDExpc3RTZWxlY3RvchIVCg1jb250YWluc1ZhbHVlGAEgASgJEhQKDG1pbkF2YWlsYWJsZRgCIAEoAxIUCgxtYXhBdmFpbGFibGUYAyABKAMisgEKCFByaW9yaXR5EicKBHR5cGUYASABKA4yGS5hbGxvY2F0aW9uLlByaW9yaXR5LlR5cGUSCwoDa2V5GAIgASgJEikKBW9yZGVyGAMgASgOMhouYWxsb2NhdGlvbi5Qcmlvcml0eS5PcmRlciIdCgRUeXBlEgsKB0NvdW50ZXIQABIICgRMaXN0EAEiJgoFT3JkZXISDQoJQXNjZW5kaW5nEAASDgoKRGVzY2VuZGluZxABIpkBCg1Db3VudGVyQWN0aW9uEiwKBmFjdGlvbhgBIAEoCzIcLmdvb2dsZS5wcm90b2J1Zi5TdHJpbmdWYWx1ZRIrCgZhbW91bnQYAiABKAsyGy5nb29nbGUucHJvdG9idWYuSW50NjRWYWx1ZRItCghjYXBhY2l0eRgDIAEoCzIbLmdvb2dsZS5wcm90b2J1Zi5JbnQ2NFZhbHVlImQKCkxpc3RBY3Rpb24SEQoJYWRkVmFsdWVzGAEgAygJEi0KCGNhcGFjaXR5GAIgASgLMhsuZ29vZ2xlLnByb3RvYnVmLkludDY0VmFsdWUSFAoMZGVsZXRlVmFsdWVzGAMgAygJMoABChFBbGxvY2F0aW9uU2VydmljZRJrCghBbGxvY2F0ZRIdLmFsbG9jYXRpb24uQWxsb2NhdGlvblJlcXVlc3QaHi5hbGxvY2F0aW9uLkFsbG9jYXRpb25SZXNwb25zZSIggtPkkwIaOgEqIhUvZ2FtZXNlcnZlcmFsbG9jYXRpb25CDloMLi9hbGxvY2F0aW9uYgZwcm90bzM", [file_google_api_annotations, file_google_protobuf_wrappers]);
 
 /**
  * @generated from message allocation.AllocationRequest
@@ -209,6 +209,20 @@ export type AllocationResponse = Message<"allocation.AllocationResponse"> & {
    * @generated from field: optional bool replayed = 1002;
    */
   replayed?: boolean | undefined;
+
+  /**
+   * The region of the multi-cluster policy that allocated the server.
+   *
+   * @generated from field: optional string region = 1003;
+   */
+  region?: string | undefined;
+
+  /**
+   * For a multi-cluster request with explain, each cluster in order of preference. Without a server, the entries are error details.
+   *
+   * @generated from field: repeated allocation.ClusterExplanation clusters = 1004;
+   */
+  clusters: ClusterExplanation[];
 };
 
 /**
@@ -329,6 +343,47 @@ export const AllocationResponse_ListStatusSchema: GenMessage<AllocationResponse_
   messageDesc(file_allocation_allocation, 1, 4);
 
 /**
+ * @generated from message allocation.ClusterExplanation
+ */
+export type ClusterExplanation = Message<"allocation.ClusterExplanation"> & {
+  /**
+   * @generated from field: string cluster = 1;
+   */
+  cluster: string;
+
+  /**
+   * @generated from field: optional string region = 2;
+   */
+  region?: string | undefined;
+
+  /**
+   * The highest latency that a player measured to the region.
+   *
+   * @generated from field: optional int32 latencyMs = 3;
+   */
+  latencyMs?: number | undefined;
+
+  /**
+   * Allocated, NoServer, Overloaded, Failed, Down, NotTried, TooFar, NotMeasured or ZeroWeight.
+   *
+   * @generated from field: string result = 4;
+   */
+  result: string;
+
+  /**
+   * @generated from field: optional string message = 5;
+   */
+  message?: string | undefined;
+};
+
+/**
+ * Describes the message allocation.ClusterExplanation.
+ * Use `create(ClusterExplanationSchema)` to create a new message.
+ */
+export const ClusterExplanationSchema: GenMessage<ClusterExplanation> = /*@__PURE__*/
+  messageDesc(file_allocation_allocation, 2);
+
+/**
  * @generated from message allocation.SelectorExplanation
  */
 export type SelectorExplanation = Message<"allocation.SelectorExplanation"> & {
@@ -353,7 +408,7 @@ export type SelectorExplanation = Message<"allocation.SelectorExplanation"> & {
  * Use `create(SelectorExplanationSchema)` to create a new message.
  */
 export const SelectorExplanationSchema: GenMessage<SelectorExplanation> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 2);
+  messageDesc(file_allocation_allocation, 3);
 
 /**
  * @generated from message allocation.SelectorExplanation.Clause
@@ -375,7 +430,7 @@ export type SelectorExplanation_Clause = Message<"allocation.SelectorExplanation
  * Use `create(SelectorExplanation_ClauseSchema)` to create a new message.
  */
 export const SelectorExplanation_ClauseSchema: GenMessage<SelectorExplanation_Clause> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 2, 0);
+  messageDesc(file_allocation_allocation, 3, 0);
 
 /**
  * @generated from message allocation.MultiClusterSetting
@@ -390,6 +445,20 @@ export type MultiClusterSetting = Message<"allocation.MultiClusterSetting"> & {
    * @generated from field: allocation.LabelSelector policySelector = 2;
    */
   policySelector?: LabelSelector | undefined;
+
+  /**
+   * The regions that are nearest to the farthest player are tried first.
+   *
+   * @generated from field: repeated allocation.PlayerLatency latencies = 1001;
+   */
+  latencies: PlayerLatency[];
+
+  /**
+   * Leaves out regions in which any player's latency is higher. 0 means no limit.
+   *
+   * @generated from field: int32 maxLatencyMs = 1002;
+   */
+  maxLatencyMs: number;
 };
 
 /**
@@ -397,7 +466,40 @@ export type MultiClusterSetting = Message<"allocation.MultiClusterSetting"> & {
  * Use `create(MultiClusterSettingSchema)` to create a new message.
  */
 export const MultiClusterSettingSchema: GenMessage<MultiClusterSetting> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 3);
+  messageDesc(file_allocation_allocation, 4);
+
+/**
+ * All fields are required.
+ *
+ * @generated from message allocation.PlayerLatency
+ */
+export type PlayerLatency = Message<"allocation.PlayerLatency"> & {
+  /**
+   * @generated from field: string player = 1;
+   */
+  player: string;
+
+  /**
+   * A value of the policies' label topology.kubernetes.io/region.
+   *
+   * @generated from field: string region = 2;
+   */
+  region: string;
+
+  /**
+   * The round-trip time in milliseconds.
+   *
+   * @generated from field: optional int32 ms = 3;
+   */
+  ms?: number | undefined;
+};
+
+/**
+ * Describes the message allocation.PlayerLatency.
+ * Use `create(PlayerLatencySchema)` to create a new message.
+ */
+export const PlayerLatencySchema: GenMessage<PlayerLatency> = /*@__PURE__*/
+  messageDesc(file_allocation_allocation, 5);
 
 /**
  * @generated from message allocation.MetaPatch
@@ -419,7 +521,7 @@ export type MetaPatch = Message<"allocation.MetaPatch"> & {
  * Use `create(MetaPatchSchema)` to create a new message.
  */
 export const MetaPatchSchema: GenMessage<MetaPatch> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 4);
+  messageDesc(file_allocation_allocation, 6);
 
 /**
  * @generated from message allocation.LabelSelector
@@ -441,7 +543,7 @@ export type LabelSelector = Message<"allocation.LabelSelector"> & {
  * Use `create(LabelSelectorSchema)` to create a new message.
  */
 export const LabelSelectorSchema: GenMessage<LabelSelector> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 5);
+  messageDesc(file_allocation_allocation, 7);
 
 /**
  * @generated from message allocation.LabelMatchExpressions
@@ -468,7 +570,7 @@ export type LabelMatchExpressions = Message<"allocation.LabelMatchExpressions"> 
  * Use `create(LabelMatchExpressionsSchema)` to create a new message.
  */
 export const LabelMatchExpressionsSchema: GenMessage<LabelMatchExpressions> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 6);
+  messageDesc(file_allocation_allocation, 8);
 
 /**
  * @generated from enum allocation.LabelMatchExpressions.Operator
@@ -504,7 +606,7 @@ export type LabelMatchExpressions_Operator = (typeof LabelMatchExpressions_Opera
  * Describes the enum allocation.LabelMatchExpressions.Operator.
  */
 export const LabelMatchExpressions_OperatorSchema: GenEnum<LabelMatchExpressions_Operator> = /*@__PURE__*/
-  enumDesc(file_allocation_allocation, 6, 0);
+  enumDesc(file_allocation_allocation, 8, 0);
 
 /**
  * @generated from message allocation.GameServerSelector
@@ -546,7 +648,7 @@ export type GameServerSelector = Message<"allocation.GameServerSelector"> & {
  * Use `create(GameServerSelectorSchema)` to create a new message.
  */
 export const GameServerSelectorSchema: GenMessage<GameServerSelector> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 7);
+  messageDesc(file_allocation_allocation, 9);
 
 /**
  * @generated from enum allocation.GameServerSelector.GameServerState
@@ -572,7 +674,7 @@ export type GameServerSelector_GameServerState = (typeof GameServerSelector_Game
  * Describes the enum allocation.GameServerSelector.GameServerState.
  */
 export const GameServerSelector_GameServerStateSchema: GenEnum<GameServerSelector_GameServerState> = /*@__PURE__*/
-  enumDesc(file_allocation_allocation, 7, 0);
+  enumDesc(file_allocation_allocation, 9, 0);
 
 /**
  * @generated from message allocation.PlayerSelector
@@ -594,7 +696,7 @@ export type PlayerSelector = Message<"allocation.PlayerSelector"> & {
  * Use `create(PlayerSelectorSchema)` to create a new message.
  */
 export const PlayerSelectorSchema: GenMessage<PlayerSelector> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 8);
+  messageDesc(file_allocation_allocation, 10);
 
 /**
  * A maximum of 0 means no limit, here and in ListSelector.
@@ -628,7 +730,7 @@ export type CounterSelector = Message<"allocation.CounterSelector"> & {
  * Use `create(CounterSelectorSchema)` to create a new message.
  */
 export const CounterSelectorSchema: GenMessage<CounterSelector> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 9);
+  messageDesc(file_allocation_allocation, 11);
 
 /**
  * @generated from message allocation.ListSelector
@@ -655,7 +757,7 @@ export type ListSelector = Message<"allocation.ListSelector"> & {
  * Use `create(ListSelectorSchema)` to create a new message.
  */
 export const ListSelectorSchema: GenMessage<ListSelector> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 10);
+  messageDesc(file_allocation_allocation, 12);
 
 /**
  * @generated from message allocation.Priority
@@ -682,7 +784,7 @@ export type Priority = Message<"allocation.Priority"> & {
  * Use `create(PrioritySchema)` to create a new message.
  */
 export const PrioritySchema: GenMessage<Priority> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 11);
+  messageDesc(file_allocation_allocation, 13);
 
 /**
  * @generated from enum allocation.Priority.Type
@@ -708,7 +810,7 @@ export type Priority_Type = (typeof Priority_Type)[keyof typeof Priority_Type] |
  * Describes the enum allocation.Priority.Type.
  */
 export const Priority_TypeSchema: GenEnum<Priority_Type> = /*@__PURE__*/
-  enumDesc(file_allocation_allocation, 11, 0);
+  enumDesc(file_allocation_allocation, 13, 0);
 
 /**
  * @generated from enum allocation.Priority.Order
@@ -734,7 +836,7 @@ export type Priority_Order = (typeof Priority_Order)[keyof typeof Priority_Order
  * Describes the enum allocation.Priority.Order.
  */
 export const Priority_OrderSchema: GenEnum<Priority_Order> = /*@__PURE__*/
-  enumDesc(file_allocation_allocation, 11, 1);
+  enumDesc(file_allocation_allocation, 13, 1);
 
 /**
  * @generated from message allocation.CounterAction
@@ -763,7 +865,7 @@ export type CounterAction = Message<"allocation.CounterAction"> & {
  * Use `create(CounterActionSchema)` to create a new message.
  */
 export const CounterActionSchema: GenMessage<CounterAction> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 12);
+  messageDesc(file_allocation_allocation, 14);
 
 /**
  * @generated from message allocation.ListAction
@@ -790,7 +892,7 @@ export type ListAction = Message<"allocation.ListAction"> & {
  * Use `create(ListActionSchema)` to create a new message.
  */
 export const ListActionSchema: GenMessage<ListAction> = /*@__PURE__*/
-  messageDesc(file_allocation_allocation, 13);
+  messageDesc(file_allocation_allocation, 15);
 
 /**
  * @generated from service allocation.AllocationService
@@ -798,6 +900,7 @@ export const ListActionSchema: GenMessage<ListAction> = /*@__PURE__*/
 export const AllocationService: GenService<{
   /**
    * Allocates one game server. Fails with RESOURCE_EXHAUSTED when none matches.
+   * An error with a google.rpc.ErrorInfo of reason OUTCOME_UNKNOWN means that the idempotency key may hold a server in the cluster it names.
    *
    * @generated from rpc allocation.AllocationService.Allocate
    */

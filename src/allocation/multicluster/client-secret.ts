@@ -1,0 +1,62 @@
+/** The Secret with which a policy connects to its cluster. Errors have Agones' texts where it has one. */
+import { createSecureContext, type SecureContext } from "node:tls";
+import { SECRETS, type Secret } from "#api/core/resources.ts";
+import { isForbidden } from "#api/meta/status.ts";
+import { timeText } from "#api/meta/time.ts";
+import type { Reader } from "#kube/client.ts";
+import { parseCertificates } from "#net/tls/pem.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
+import { AllocationError } from "../allocation-error.ts";
+import { cachedList } from "./cached-list.ts";
+
+const SECRET_ACCESS_HINT =
+  "; add the namespace to the Helm value gameservers.namespaces, or set stadion.allocator.clusterWideSecrets";
+
+/** Rejects with `AllocationError` if the policy is wrong, and with another error if the API server fails. */
+export type SecretReader = (namespace: string, name: string) => Promise<Secret>;
+
+/** `reserved` has the `namespace/name` of Secrets that policies may not use. */
+export function secretReader(client: Reader, clock: Clock, reserved: readonly string[] = []): SecretReader {
+  const list = cachedList(client, SECRETS, clock);
+  return async (namespace, name) => {
+    if (reserved.includes(`${namespace}/${name}`))
+      throw new AllocationError(
+        "Unknown",
+        `secret ${name} holds a key of this installation and cannot be used as a client certificate`,
+      );
+    const [secret] = await list(namespace, name).catch((error: unknown) => {
+      throw isForbidden(error) ? new AllocationError("Unknown", messageOf(error) + SECRET_ACCESS_HINT) : error;
+    });
+    if (!secret) throw new AllocationError("Unknown", `secret ${JSON.stringify(name)} not found`);
+    return secret;
+  };
+}
+
+const decode = (base64 = ""): string => Buffer.from(base64, "base64").toString();
+
+/** Trusts `serverCa` and the Secret's `ca.crt`, or the system's roots without either. Throws `AllocationError`. */
+export function clientContext({ metadata: { name }, data = {} }: Secret, serverCa = ""): SecureContext {
+  const [cert, key] = [decode(data["tls.crt"]), decode(data["tls.key"])];
+  if (Object.keys(data).length === 0) throw new AllocationError("Unknown", `secret ${name} does not have data`);
+  if (!cert || !key) throw new AllocationError("Unknown", `missing client certificate key pair in secret ${name}`);
+  const fromPolicy = parseCertificates(decode(serverCa));
+  if (serverCa && fromPolicy.length === 0)
+    throw new AllocationError("Unknown", "only PEM format is accepted for server CA");
+  const ca = [...fromPolicy, ...parseCertificates(decode(data["ca.crt"]))].map(String);
+  try {
+    return createSecureContext({
+      cert,
+      key,
+      ...((serverCa || data["ca.crt"]) && { ca, allowPartialTrustChain: true }),
+    });
+  } catch (error) {
+    throw new AllocationError("Unknown", `invalid client certificate key pair in secret ${name}: ${messageOf(error)}`);
+  }
+}
+
+/** Says so if the client certificate has expired. A server does not tell why it refuses one, and one without mTLS accepts it. */
+export function expiryOf({ metadata: { name }, data = {} }: Secret, now: number): string | undefined {
+  const validTo = parseCertificates(decode(data["tls.crt"]))[0]?.validToDate.getTime() ?? now;
+  return validTo < now ? `the client certificate in secret ${name} expired at ${timeText(validTo)}` : undefined;
+}

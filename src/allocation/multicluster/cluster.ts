@@ -1,0 +1,37 @@
+/** What requests and the monitor need of the cluster that a policy names. */
+import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
+import type { GameServerAllocationPolicy } from "#api/multicluster/gameserverallocationpolicy.ts";
+import type { CallOptions } from "../allocator.ts";
+import type { Standing } from "./decide-clusters.ts";
+import type { HealthStatus } from "./endpoint-health.ts";
+
+export interface Attempt extends CallOptions {
+  /** What is left of the caller's deadline. Infinite without one. */
+  readonly timeoutMs: number;
+  /**
+   * The request has somewhere else to go, so the cluster gets only a share of the time. A request with an idempotency key
+   * cannot leave once it was sent, and waits beyond the share for the outcome.
+   */
+  readonly hasFallback: boolean;
+  /** Makes retries safe for a request without an idempotency key. */
+  readonly fallbackKey: string;
+}
+
+/** Rejects with `AllocationError`. Another cluster reports that it has no server as an error. */
+export type Send = (allocation: GameServerAllocation, attempt: Attempt) => Promise<GameServerAllocation>;
+
+export interface Cluster {
+  readonly status: HealthStatus;
+  standing(): Standing;
+  /** Call it as soon as a request has chosen the cluster, so that a recovering one gets one request at a time. */
+  choose(): Send;
+  /** Starts a round of probes. */
+  probe(): void;
+  /** Running calls finish. */
+  close(): void;
+}
+
+export interface ProbedPolicy {
+  readonly policy: GameServerAllocationPolicy;
+  readonly status: HealthStatus;
+}

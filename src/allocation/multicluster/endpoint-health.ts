@@ -1,0 +1,190 @@
+/** A circuit breaker for one allocator. Probes and the outcomes of real calls both feed it. */
+import type { ClusterState } from "#api/multicluster/health-report.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
+import { isOverload, refusesKeys, toAllocationError } from "../allocation-error.ts";
+import type { Standing } from "./decide-clusters.ts";
+
+/** Failures that are further apart are unrelated. */
+const RELATED_MS = 10_000;
+/** Calls must fail for this long, without an allocation in between. */
+const FAILING_MS = 1000;
+/** A caller that leaves earlier says nothing about the endpoint. */
+const MIN_PATIENCE_MS = 400;
+/** The time without a failure that ends an outage. It doubles with each relapse. */
+const FIRST_HOLD_MS = 5000;
+const MAX_HOLD_MS = 30_000;
+/** An outage that begins this soon after the last is a relapse. Recovering also ends after this time. */
+const RELAPSE_MS = 30_000;
+const MAX_MESSAGE_LENGTH = 300;
+const NEVER = Number.NEGATIVE_INFINITY;
+
+export interface HealthStatus {
+  readonly state: ClusterState;
+  readonly roundTripMs?: number | undefined;
+  /** `at` is in milliseconds since the epoch. */
+  readonly lastError?: { readonly message: string; readonly at: number } | undefined;
+}
+
+export interface HealthOptions {
+  readonly clock: Clock;
+  /** A call is slow if it takes this much longer than its wait and the round trip. */
+  readonly slowMs: number;
+  readonly onDown?: () => void;
+}
+
+export class EndpointHealth {
+  readonly #options: HealthOptions;
+  #state: Exclude<ClusterState, "Misconfigured"> = "Unknown";
+  #roundTripMs = 0;
+  #lastError: HealthStatus["lastError"];
+  #isProbing = false;
+  #probeFails = false;
+  /** Probes passed while calls failed, so only a real call can show a recovery. */
+  #needsTrial = false;
+  #holdMs = FIRST_HOLD_MS;
+  /** The rest are monotonic times. */
+  #probeFailedAt = NEVER;
+  #callFailedAt = NEVER;
+  #failingSince: number | undefined;
+  #allocatedAt = NEVER;
+  #outageEndedAt = NEVER;
+  #trialEndsAt = NEVER;
+
+  constructor(options: HealthOptions) {
+    this.#options = options;
+  }
+
+  get status(): HealthStatus {
+    const hasRoundTrip = !this.#probeFails && this.#roundTripMs > 0;
+    return {
+      state: this.#advance(),
+      roundTripMs: hasRoundTrip ? this.#roundTripMs : undefined,
+      lastError: this.#lastError,
+    };
+  }
+
+  get standing(): Standing {
+    const state = this.#advance();
+    if (this.#probeFails) return "down";
+    if (state === "Down") return this.#needsTrial ? "down" : "reserve";
+    return state === "Recovering" && this.#now < this.#trialEndsAt ? "down" : "available";
+  }
+
+  /** A request has chosen the endpoint. While it is Recovering, others skip it until that request's call ends. */
+  choose(): void {
+    if (this.#advance() === "Recovering") this.#trialEndsAt = this.#now + 2 * this.#options.slowMs;
+  }
+
+  /** Runs `check`, which resolves with the round-trip time, unless the last one is still running. Never rejects. */
+  async probe(check: () => Promise<number>): Promise<void> {
+    if (this.#isProbing) return;
+    this.#isProbing = true;
+    try {
+      this.#roundTripMs = Math.max(await check(), Number.MIN_VALUE);
+      this.#probeFails = false;
+      if (this.#state === "Unknown") this.#state = "Healthy";
+    } catch (error) {
+      const isRepeated = this.#now - this.#probeFailedAt < RELATED_MS;
+      if (this.#advance() === "Recovering" || isRepeated) this.#goDown();
+      this.#note(messageOf(error));
+      this.#probeFails = true;
+      this.#probeFailedAt = this.#now;
+      this.#needsTrial = false;
+    } finally {
+      this.#isProbing = false;
+    }
+  }
+
+  /** Runs a call that may wait for a server for `waitMs`, and learns from its duration and outcome. */
+  async observe<T>(
+    { waitMs, signal }: { readonly waitMs: number; readonly signal: AbortSignal },
+    call: () => Promise<T>,
+    isNewAllocation: (result: T) => boolean,
+  ): Promise<T> {
+    const { clock, slowMs } = this.#options;
+    const started = this.#now;
+    const expectedMs = waitMs + this.#roundTripMs;
+    let isSlow = false;
+    // The second timer lets a single call show an outage.
+    const timers = [slowMs, 2 * slowMs].map((ms) =>
+      clock.after(expectedMs + ms, () => {
+        isSlow = true;
+        this.#callFailed(started, waitMs, `an allocation took more than ${ms} ms`);
+      }),
+    );
+    try {
+      const result = await call();
+      if (!isSlow && isNewAllocation(result)) this.#allocated();
+      return result;
+    } catch (cause) {
+      const error = toAllocationError(cause);
+      const isRefusal =
+        error.status ||
+        ["ResourceExhausted", "Aborted"].includes(error.code) ||
+        isOverload(error) ||
+        refusesKeys(error);
+      const isCutShort = signal.aborted || error.code === "DeadlineExceeded";
+      const isFault = isCutShort ? this.#now - started >= expectedMs + MIN_PATIENCE_MS : !isRefusal;
+      if (isFault && !isSlow)
+        this.#callFailed(started, isCutShort ? waitMs : 0, isCutShort ? "an allocation timed out" : error.message);
+      throw error;
+    } finally {
+      for (const cancel of timers) cancel();
+      if (started + 2 * slowMs >= this.#trialEndsAt) this.#trialEndsAt = NEVER;
+    }
+  }
+
+  /** A request could not connect. */
+  unreachable(message: string): void {
+    this.#callFailed(this.#now, 0, message);
+  }
+
+  #allocated(): void {
+    this.#allocatedAt = this.#now;
+    this.#failingSince = undefined;
+    if (this.#advance() !== "Down") this.#state = "Healthy";
+  }
+
+  #callFailed(started: number, waitMs: number, message: string): void {
+    // The probes have already reported this outage.
+    if (this.#probeFails || started <= this.#probeFailedAt) return;
+    const state = this.#advance();
+    const since = this.#now - this.#callFailedAt < RELATED_MS ? this.#failingSince : undefined;
+    this.#failingSince = since ?? Math.max(started + waitMs, this.#allocatedAt);
+    this.#callFailedAt = this.#now;
+    this.#note(message);
+    if (state === "Down" || state === "Recovering" || (since !== undefined && this.#now - since >= FAILING_MS)) {
+      this.#needsTrial = true;
+      this.#goDown();
+    }
+  }
+
+  #goDown(): void {
+    if (this.#state === "Down") return;
+    const isRelapse = this.#now - this.#outageEndedAt < RELAPSE_MS;
+    this.#holdMs = isRelapse ? Math.min(2 * this.#holdMs, MAX_HOLD_MS) : FIRST_HOLD_MS;
+    this.#state = "Down";
+    this.#options.onDown?.();
+  }
+
+  /** Makes the transitions that only take time, and returns the state. */
+  #advance(): ClusterState {
+    const holdEnds = Math.max(this.#probeFailedAt, this.#callFailedAt) + this.#holdMs;
+    if (this.#state === "Down" && !this.#probeFails && this.#now >= holdEnds) {
+      this.#state = this.#needsTrial ? "Recovering" : "Healthy";
+      this.#outageEndedAt = holdEnds;
+      this.#failingSince = undefined;
+    }
+    if (this.#state === "Recovering" && this.#now >= this.#outageEndedAt + RELAPSE_MS) this.#state = "Healthy";
+    return this.#state;
+  }
+
+  #note(message: string): void {
+    this.#lastError = { message: message.slice(0, MAX_MESSAGE_LENGTH), at: this.#options.clock.now() };
+  }
+
+  get #now(): number {
+    return this.#options.clock.monotonic();
+  }
+}

@@ -1,0 +1,144 @@
+/** An allocator whose other clusters are scripted, on a real API server and a fake clock. */
+import { create } from "@bufbuild/protobuf";
+import { Registry } from "prom-client";
+import { onTestFinished } from "vitest";
+import type { GameServerAllocationSpec, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
+import { SECRETS } from "#api/core/resources.ts";
+import {
+  GAMESERVERALLOCATIONPOLICIES,
+  type GameServerAllocationPolicy,
+  REGION_LABEL,
+} from "#api/multicluster/gameserverallocationpolicy.ts";
+import type { Client } from "#kube/client.ts";
+import { type AllocationRequest, AllocationResponseSchema } from "#proto/gen/allocation/allocation_pb.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { silentLogger as log } from "#runtime/logger.ts";
+import { openAllocationWorld, requestOf } from "#tests/controller-harness/allocation.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { AllocationError, overloadError } from "../../allocation-error.ts";
+import { type CallOptions, fromEngine } from "../../allocator.ts";
+import { NO_SERVER } from "../../messages/failure.ts";
+import { createClusterMetrics } from "../cluster-metrics.ts";
+import { multiCluster } from "../multi-cluster.ts";
+import type { Endpoint } from "../remote-endpoint.ts";
+
+/** `hanging` and `failing` pass their probes. `overloaded` refuses at two thirds of the time that it is told. */
+export type Behavior = "working" | "empty" | "overloaded" | "invalid" | "refusing" | "silent" | "hanging" | "failing";
+
+export class FakeEndpoint implements Endpoint {
+  readonly address: string;
+  honorsKeys = true;
+  behavior: Behavior = "working";
+  /** The time that a working call takes. */
+  delayMs = 0;
+  probes = 0;
+  readonly calls: { readonly request: AllocationRequest; readonly timeoutMs: number }[] = [];
+  readonly #clock: Clock;
+
+  constructor(address: string, clock: Clock) {
+    this.address = address;
+    this.#clock = clock;
+  }
+
+  async probe(): Promise<number> {
+    this.probes++;
+    await this.connect(1000);
+    return 20;
+  }
+
+  async connect(timeoutMs: number): Promise<void> {
+    if (this.behavior === "silent") await this.#clock.sleep(Math.min(timeoutMs, 5000));
+    else if (this.behavior !== "refusing") return;
+    throw new AllocationError("Unavailable", `cannot connect to ${this.address}`);
+  }
+
+  async allocate(request: AllocationRequest, timeoutMs: number, signal: AbortSignal) {
+    const { behavior } = this;
+    this.calls.push({ request, timeoutMs });
+    const waitMs = request.waitSeconds * 1000;
+    const times = { hanging: 1e9, overloaded: (timeoutMs * 2) / 3, empty: waitMs, working: this.delayMs };
+    const ms = times[behavior as keyof typeof times];
+    if (ms) await this.#clock.sleep(ms, signal);
+    if (behavior === "empty") throw new AllocationError("ResourceExhausted", NO_SERVER);
+    if (behavior === "overloaded") throw overloadError("requests");
+    if (behavior === "invalid") throw new AllocationError("Invalid", "invalid", { status: overloadError("").status });
+    if (behavior === "failing") throw new AllocationError("Internal", "write lost", { outcomeUnknown: true });
+    return create(AllocationResponseSchema, { gameServerName: "server", source: this.address });
+  }
+
+  disconnect(): void {}
+}
+
+/** The name is also the cluster's name, region and endpoint. `local` has no endpoint. */
+export function policyOf(name: string, priority: number, namespace = "default"): GameServerAllocationPolicy {
+  const remote = name !== "local" && { allocationEndpoints: [name], secretName: "client" };
+  return {
+    apiVersion: "multicluster.agones.dev/v1",
+    kind: "GameServerAllocationPolicy",
+    metadata: { name, namespace, labels: { [REGION_LABEL]: name } },
+    spec: { priority, weight: 1n, connectionInfo: { clusterName: name, namespace: "default", ...remote } },
+  };
+}
+
+export interface Result {
+  /** The source of the server, or else the state or the error's code. */
+  readonly outcome: string;
+  readonly ms: number;
+  readonly status?: GameServerAllocationStatus | undefined;
+  readonly error?: AllocationError;
+}
+
+/** Policies for these clusters, in order of priority, and one replica. */
+export async function openFakeClusters(names: readonly string[], wrap = (client: Client): Client => client) {
+  const world = await openAllocationWorld();
+  const { clock, random } = world;
+  const { client } = world.api;
+  const endpoints = new Map<string, FakeEndpoint>();
+  const endpoint = (name: string) => endpoints.getOrInsertComputed(name, () => new FakeEndpoint(name, clock));
+  await client.create(SECRETS, {
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { namespace: "default", name: "client" },
+  });
+  for (const [priority, name] of names.entries())
+    await client.create(GAMESERVERALLOCATIONPOLICIES, policyOf(name, priority));
+
+  const startReplica = async (replicaName: string) => {
+    const registry = new Registry();
+    const { allocate, monitor } = multiCluster(fromEngine(await world.engine(wrap), gates), {
+      client: wrap(client),
+      endpointsOf: ({ allocationEndpoints = [] }) => allocationEndpoints.map(endpoint),
+      metrics: { clusters: createClusterMetrics(registry) },
+      replicaName,
+      random,
+      clock,
+      log,
+    });
+    const stopping = new AbortController();
+    const running = monitor.run(stopping.signal);
+    onTestFinished(() => stopping.abort());
+    await clock.advance(1000);
+    /** Does not advance the clock. The deadline is three seconds by default. */
+    const start = async (spec: GameServerAllocationSpec = {}, call: Partial<CallOptions> = {}): Promise<Result> => {
+      const started = clock.monotonic();
+      const multiClusterSetting = { enabled: true, ...spec.multiClusterSetting };
+      const request = { ...requestOf({ ...spec, multiClusterSetting }), metadata: { namespace: "default" } };
+      const result = await allocate(request, { signal: new AbortController().signal, timeoutMs: 3000, ...call }).then(
+        ({ status }) => ({ outcome: status?.source || (status?.state ?? ""), status }),
+        (error: AllocationError) => ({ outcome: error.code, error }),
+      );
+      return { ...result, ms: clock.monotonic() - started };
+    };
+    const send = async (...request: Parameters<typeof start>): Promise<Result> => {
+      const result = start(...request);
+      await world.settle();
+      return world.until(result);
+    };
+    const stop = (): Promise<void> => {
+      stopping.abort();
+      return world.until(running);
+    };
+    return { start, send, registry, stop };
+  };
+  return { world, clock, client, endpoint, startReplica, ...(await startReplica("first")) };
+}
