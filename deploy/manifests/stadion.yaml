@@ -145,7 +145,8 @@ rules:
   - {apiGroups: [agones.dev], resources: [fleets/finalizers, gameserversets/finalizers, gameservers/finalizers], verbs: [update]}
   - {apiGroups: [autoscaling.agones.dev], resources: [fleetautoscalers], verbs: [list, watch]}
   - {apiGroups: [autoscaling.agones.dev], resources: [fleetautoscalers/status], verbs: [update]}
-  - {apiGroups: [multicluster.agones.dev], resources: [gameserverallocationpolicies], verbs: [list]}
+  - {apiGroups: [multicluster.agones.dev], resources: [gameserverallocationpolicies], verbs: [list, watch]}
+  - {apiGroups: [stadion.dev], resources: [clusterhealthreports], verbs: [create, delete, list, patch]}
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, list, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, list, patch, watch]}
   - {apiGroups: [stadion.dev], resources: [gameserverrecords], verbs: [create, delete, list]}
@@ -168,7 +169,8 @@ rules:
   - {apiGroups: [agones.dev], resources: [gameservers], verbs: [get, list, update, watch]}
   - {apiGroups: [agones.dev], resources: [gameserversets], verbs: [list, watch]}
   - {apiGroups: [autoscaling.agones.dev], resources: [fleetautoscalers], verbs: [list, watch]}
-  - {apiGroups: [multicluster.agones.dev], resources: [gameserverallocationpolicies], verbs: [list]}
+  - {apiGroups: [multicluster.agones.dev], resources: [gameserverallocationpolicies], verbs: [list, watch]}
+  - {apiGroups: [stadion.dev], resources: [clusterhealthreports], verbs: [create, delete, list, patch]}
   - {apiGroups: [stadion.dev], resources: [allocationkeys], verbs: [create, delete, get, update]}
   - {apiGroups: [stadion.dev], resources: [allocationdemands], verbs: [create, delete, patch]}
 ---
