@@ -54,5 +54,6 @@ export function templateOf(version: string): Fleet["spec"]["template"] {
   };
 }
 
-/** The version of a server's template, from its game's image. */
-export const versionOf = ({ spec }: GameServer): string => spec.template.spec.containers[0]?.image?.split(":")[1] ?? "";
+/** The version of a server or a template, from its game's image. */
+export const versionOf = ({ spec }: Pick<GameServer, "spec">): string =>
+  spec.template.spec.containers[0]?.image?.split(":")[1] ?? "";

@@ -1,153 +1,281 @@
-/** Random sequences of good and bad releases, requests, crashes and controller restarts, over a faulty API. */
+/**
+ * Plays random sequences of releases, requests, drains, crashes and leader changes, over a faulty API. `Witness` checks
+ * every write, and `PlayerOracle` what players get.
+ */
 import assert from "node:assert/strict";
-import fc from "fast-check";
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { type RolloutRequest, revisionsOf, revisionWith } from "#api/agones/fleet/rollout.ts";
-import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
-import { fleetOf, templateOf } from "./changes.ts";
+import { revisionWith } from "#api/agones/fleet/rollout.ts";
+import { FLEETS } from "#api/agones/resources.ts";
+import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
+import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import { NODES } from "#api/core/resources.ts";
+import { StadionError } from "#client/errors.ts";
+import { findRevision, listRevisions, undoRollout } from "#client/rollout.ts";
+import { changeObject, fleetOf, templateOf, versionOf } from "./changes.ts";
 import { Faults, MAX_DELAY_MS } from "./faults.ts";
 import { missingConvergence } from "./goal.ts";
+import { cordon, restore, SPOT_TAINT, taint } from "./node-changes.ts";
+import { PlayerOracle } from "./player-oracle.ts";
 import { seededRandom } from "./random.ts";
-import { FLEET, Traffic } from "./traffic.ts";
+import type { ReleaseScenario, Step } from "./release-steps.ts";
+import { canServe, FLEET, freeRooms, Traffic } from "./traffic.ts";
 import { Witness } from "./witness.ts";
 import { openWorld, type World } from "./world.ts";
 
-type Step =
-  | { readonly type: "release"; readonly version: string }
-  | { readonly type: "ask"; readonly request: RolloutRequest }
-  | { readonly type: "run" | "idle"; readonly seconds: number }
-  | { readonly type: "crash" | "kill"; readonly which: number }
-  | { readonly type: "restart" | "togglePause" };
+const ROOMS = 3;
 
-const versions = fc.constantFrom("good", "good2", "good3", "hangs", "exits", "dies", "flaky");
-const weighted = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, arbitrary });
-const step: fc.Arbitrary<Step> = fc.oneof(
-  weighted(5, fc.record({ type: fc.constant("release"), version: versions })),
-  weighted(3, fc.record({ type: fc.constant("ask"), request: fc.constantFrom("promote", "promote-full", "abort") })),
-  weighted(6, fc.record({ type: fc.constantFrom("run", "idle"), seconds: fc.integer({ min: 1, max: 12 }) })),
-  weighted(2, fc.record({ type: fc.constantFrom("crash", "kill"), which: fc.nat(8) })),
-  weighted(2, fc.record({ type: fc.constantFrom("restart", "togglePause") })),
-);
-
-export const releaseScenarios = (maxSteps: number) =>
-  fc.record({
-    seed: fc.nat(),
-    faultRate: fc.constantFrom(0, 0, 0.05, 0.2),
-    buffer: fc.integer({ min: 1, max: 6 }),
-    maxSurge: fc.constantFrom<string | number>("25%", 1, "99%"),
-    maxUnavailable: fc.constantFrom<string | number>("25%", 1, "99%"),
-    minReadySeconds: fc.constantFrom(0, 0, 5),
-    hasCanary: fc.boolean(),
-    steps: fc.array(step, { minLength: 2, maxLength: maxSteps, size: "max" }),
-  });
-type Scenario = ReturnType<typeof releaseScenarios> extends fc.Arbitrary<infer T> ? T : never;
-
-const CANARY = { steps: [{ weight: 30, minSeconds: 5 }, { weight: 60 }] };
-const canServe = (version: string): boolean => /^(good|flaky)/.test(version);
-
-/** Throws if an invariant is violated, or if the fleet does not settle on a working version once the faults stop. */
-export async function playReleases(scenario: Scenario): Promise<void> {
-  const { seed, faultRate, buffer, maxSurge, maxUnavailable, minReadySeconds, hasCanary, steps } = scenario;
-  const faults = new Faults(0, seededRandom(seed));
+/** Throws if an invariant or a property is violated, or if the fleet does not settle on a working version once the faults stop. */
+export async function playReleases(scenario: ReleaseScenario): Promise<void> {
+  const faults = new Faults(0, seededRandom(scenario.seed));
   let witness: Witness | undefined;
   const world = await openWorld({
-    seed,
+    seed: scenario.seed,
     wrapClient: (client, clock) => {
       witness ??= new Witness(world.api.objects, clock, 10 * MAX_DELAY_MS);
       return faults.client(witness.client(client), clock);
     },
   });
-  const traffic = new Traffic(world, { seed, everyMs: 2000, matchMs: 10_000, turnMs: 1000 });
-  const restart = async (): Promise<void> => {
-    await world.stopControllers();
-    world.startControllers();
-    await world.pass(100);
-  };
-  let version = "good";
-  let before: RolloutStatus = {};
-  const check = async (): Promise<void> => {
-    witness?.check();
-    assert.deepEqual(witness?.violations, []);
-    const { spec, status, metadata } = await traffic.fleet();
-    const rollout = status?.rollout ?? {};
-    assert.deepEqual(spec.template.spec.template, templateOf(version).spec.template, "the template was rewritten");
-    assert.ok((rollout.revision ?? 0) >= (before.revision ?? 0), "the revision went back");
-    const isPromoted = metadata.annotations?.["stadion.dev/rollout-request"]?.endsWith("/aborted");
-    if (before.abort && rollout.revision === before.revision && !isPromoted)
-      assert.deepEqual(rollout.abort, before.abort, "the abort was lost");
-    assert.ok(canServe(await versionIn(world, rollout.stableGameServerSet)), "no working version is kept");
-    before = rollout;
-  };
+  world.startControllers();
+  const run = new ReleaseRun(world, scenario, faults, witness as Witness);
   try {
-    world.startControllers();
-    await world.nodes.add("node-1");
-    const strategy = { rollingUpdate: { maxSurge, maxUnavailable }, ...(hasCanary && { canary: CANARY }) };
-    await traffic.open(fleetOf(FLEET, 0, version, { strategy, minReadySeconds }), buffer);
-    await traffic.idle((minReadySeconds + 1) * 1000);
-    faults.rate = faultRate;
-    for (const each of steps) {
-      if (each.type === "release") version = each.version;
-      if (each.type === "restart") await restart();
-      else if (each.type === "kill") faults.killAt = each.which;
-      else await take(world, traffic, each);
-      await world.pass(100);
-      if (faults.died) await restart();
-      await check();
-    }
+    await run.open();
+    faults.rate = scenario.faultRate;
+    for (const step of scenario.steps) await run.play(step);
     faults.rate = 0;
     faults.killAt = undefined;
-    await setPaused(world, () => false);
-    // Long enough for every match to end, and for a back-off of the working version to pass.
-    await traffic.idle(20_000, 2000);
-    await until(traffic, check, async () => {
-      const ready = (await traffic.ready()).filter(canServe).length;
-      return ready >= buffer ? undefined : `${ready} of ${buffer} working servers are Ready`;
-    });
-
-    version = "good-final";
-    await traffic.release(version);
-    await until(traffic, check, async () => {
-      await traffic.ask("promote-full");
-      return missingConvergence(world, FLEET);
-    });
-    await traffic.idle(2000);
-    const fleet = await traffic.fleet();
-    const revisions = revisionsOf(fleet, await world.all(CONTROLLER_REVISIONS));
-    assert.equal(fleet.status?.rollout?.phase, "Complete");
-    assert.equal(revisionWith(revisions, fleet.spec.template)?.number, fleet.status?.rollout?.revision);
-    assert.ok((await world.sets()).every(({ metadata }) => !metadata.labels?.[ALLOCATION_WEIGHT_LABEL]));
+    await run.finish();
   } finally {
     faults.rate = 0;
     witness?.stop();
     await world.close();
   }
+  assert.ok(run.players.violations.length === 0, run.players.violations.join("\n"));
 }
 
-async function take(world: World, traffic: Traffic, step: Step): Promise<unknown> {
-  if (step.type === "release") return traffic.release(step.version);
-  if (step.type === "ask") return traffic.ask(step.request);
-  if (step.type === "run" || step.type === "idle") return traffic[step.type](step.seconds * 1000);
-  if (step.type !== "crash") return setPaused(world, (paused) => !paused);
-  const servers = await world.servers();
-  const server = servers[step.which % Math.max(1, servers.length)];
-  return server && traffic.crash(server);
-}
+class ReleaseRun {
+  readonly players: PlayerOracle;
+  readonly #world: World;
+  readonly #scenario: ReleaseScenario;
+  readonly #faults: Faults;
+  readonly #witness: Witness;
+  readonly #traffic: Traffic;
+  readonly #isShared: boolean;
+  #version = "good";
+  #rollout: RolloutStatus = {};
+  #nodes = 0;
 
-const setPaused = (world: World, to: (paused: boolean | undefined) => boolean): Promise<void> =>
-  world.changeFleet(FLEET, (fleet) => ({ ...fleet, spec: { ...fleet.spec, paused: to(fleet.spec.paused) } }));
+  constructor(world: World, scenario: ReleaseScenario, faults: Faults, witness: Witness) {
+    const { seed, startMs, matchMs } = scenario;
+    this.#world = world;
+    this.#scenario = scenario;
+    this.#faults = faults;
+    this.#witness = witness;
+    this.#isShared = scenario.isShared || scenario.scaling === "Counter";
+    this.#traffic = new Traffic(world, { seed, startMs, matchMs, isShared: this.#isShared, turnMs: 1000 });
+    this.players = new PlayerOracle(world, this.#traffic, scenario);
+  }
 
-async function versionIn(world: World, name: string | undefined): Promise<string> {
-  const set = (await world.sets()).find(({ metadata }) => metadata.name === name);
-  return set?.spec.template.spec.template.spec.containers[0]?.image?.split(":")[1] ?? "";
-}
+  async open(): Promise<void> {
+    const { scaling, size, maxSurge, maxUnavailable, minReadySeconds, canary, lifetime, startMs } = this.#scenario;
+    await this.#addNode();
+    await this.#addNode();
+    const strategy = { rollingUpdate: { maxSurge, maxUnavailable }, ...(canary && { canary: { steps: [...canary] } }) };
+    const counters = this.#isShared ? { rooms: { count: 0n, capacity: BigInt(ROOMS) } } : undefined;
+    const template = { spec: { ...templateOf(this.#version).spec, lifetime, counters } };
+    const fleet = fleetOf(FLEET, scaling === "Fixed" ? 2 * size : 0, this.#version, {
+      strategy,
+      minReadySeconds,
+      template,
+    });
+    if (scaling === "Fixed") await this.#world.api.client.create(FLEETS, fleet);
+    else await this.#traffic.open(fleet, this.#policy(size));
+    await this.#traffic.idle(startMs + (minReadySeconds + 4) * 1000);
+    await this.players.observe();
+  }
 
-async function until(traffic: Traffic, check: () => Promise<void>, missing: () => Promise<string | undefined>) {
-  for (let seconds = 0; ; seconds += 2) {
-    await check();
-    const reason = await missing();
-    if (reason === undefined) return;
-    assert.ok(seconds < 180, `after ${seconds} s ${reason}: ${JSON.stringify(await traffic.rollout())}`);
-    await traffic.idle(2000, 2000);
+  async play(step: Step): Promise<void> {
+    await this.#take(step);
+    await this.#world.pass(100);
+    await this.#observe();
+    await this.#check();
+  }
+
+  /** Ends every disturbance, and then releases a good build. */
+  async finish(): Promise<void> {
+    const traffic = this.#traffic;
+    const { matchMs, scaling, lifetime } = this.#scenario;
+    traffic.hangsNext = false;
+    traffic.hung.clear();
+    await this.play({ type: "restore" });
+    if ((await traffic.fleet()).spec.paused) await this.play({ type: "togglePause" });
+    // Long enough for every match to end.
+    await this.play({ type: "idle", seconds: (1.5 * matchMs) / 1000 + 5 });
+    await this.#until(async () => {
+      const working = (await this.#world.servers()).filter((server) => canServe(versionOf(server)));
+      const ready = working.filter((server) => freeRooms(server) > 0).length;
+      const wanted = { Fixed: 2, Buffer: 1, Counter: 1 / ROOMS }[scaling] * this.players.buffer;
+      return ready >= wanted ? undefined : `${ready} of ${wanted} working servers are Ready`;
+    });
+
+    await this.play({ type: "release", version: "good-final" });
+    await this.#until(async () => {
+      await traffic.ask("promote-full");
+      if (!lifetime.maxReadySeconds) return missingConvergence(this.#world, FLEET);
+      // Such a fleet may always be replacing a server.
+      return (await this.#world.sets()).length === 1 ? undefined : "an old set remains";
+    });
+    await traffic.idle(2000);
+    const fleet = await traffic.fleet();
+    const revisions = await listRevisions(this.#world.api.client, fleet);
+    assert.equal(fleet.status?.rollout?.phase, "Complete");
+    assert.equal(revisionWith(revisions, fleet.spec.template)?.number, fleet.status?.rollout?.revision);
+    assert.ok((await this.#world.sets()).every(({ metadata }) => !metadata.labels?.[ALLOCATION_WEIGHT_LABEL]));
+  }
+
+  async #take(step: Step): Promise<unknown> {
+    const { players } = this;
+    const world = this.#world;
+    if (step.type === "run" || step.type === "idle") return this.#wait(step.seconds, step.type === "run");
+    if (step.type === "cordon" || step.type === "spot") return this.#drain(step.type, step.all);
+    if (step.type === "restore") return this.#restore();
+    if (step.type === "restart") return this.#restart();
+    players.onDisturbed();
+    switch (step.type) {
+      case "release":
+        this.#setVersion(step.version);
+        return this.#traffic.release(step.version);
+      case "undo":
+        return this.#undo();
+      case "ask":
+        if (step.request === "abort") players.versions.onReturn();
+        return this.#traffic.ask(step.request);
+      case "togglePause":
+        return world.changeFleet(FLEET, (fleet) => ({ ...fleet, spec: { ...fleet.spec, paused: !fleet.spec.paused } }));
+      case "resize":
+        players.buffer = step.size;
+        if (this.#scenario.scaling === "Fixed") return world.scale(FLEET, 2 * step.size);
+        return changeObject(world.api.client, FLEETAUTOSCALERS, FLEET, (autoscaler) => ({
+          ...autoscaler,
+          spec: { ...autoscaler.spec, policy: this.#policy(step.size) },
+        }));
+      case "hang":
+        this.#traffic.hangsNext = true;
+        return;
+      case "kill":
+        this.#faults.killAt = step.which;
+        return;
+      case "crash": {
+        players.versions.restartProbation();
+        const servers = await world.servers();
+        const server = servers[step.which % Math.max(1, servers.length)];
+        return server && this.#traffic.crash(server);
+      }
+    }
+  }
+
+  /** A request arrives every two seconds. Turns are longer while no server can start. */
+  async #wait(seconds: number, hasRequests: boolean): Promise<void> {
+    const turnMs = seconds >= 60 ? 5000 : 1000;
+    for (let turn = 0; turn * turnMs < seconds * 1000; turn++) {
+      if (hasRequests && turn % 2 === 0) await this.players.request();
+      await this.#traffic.idle(turnMs, turnMs);
+      await this.#observe();
+    }
+  }
+
+  async #observe(): Promise<void> {
+    if (this.#faults.died) await this.#restart();
+    await this.players.observe();
+  }
+
+  async #restart(): Promise<void> {
+    await this.#world.stopControllers();
+    this.#world.startControllers();
+    this.players.versions.restartProbation();
+    await this.#world.pass(100);
+  }
+
+  /** As `stadion rollout undo` does. It refuses a paused fleet, and one without an earlier revision. */
+  async #undo(): Promise<void> {
+    const { client } = this.#world.api;
+    const fleet = await this.#traffic.fleet();
+    const revisions = await listRevisions(client, fleet);
+    try {
+      const revision = findRevision(fleet, revisions, 0);
+      await undoRollout(client, fleet, revision);
+      const others = revisions.map(({ template }) => versionOf(template)).filter((each) => each !== this.#version);
+      this.players.onUndo(versionOf(revision.template), others);
+      this.#setVersion(versionOf(revision.template));
+    } catch (error) {
+      if (!(error instanceof StadionError)) throw error;
+    }
+  }
+
+  #setVersion(version: string): void {
+    if (version === this.players.versions.stable) this.players.versions.onReturn();
+    this.#version = version;
+  }
+
+  async #drain(how: "cordon" | "spot", all: boolean): Promise<void> {
+    const { client } = this.#world.api;
+    const ready = (await this.#world.servers()).filter(({ status }) => status?.state === "Ready");
+    const count = (node: string): number => ready.filter(({ status }) => status?.nodeName === node).length;
+    const names = (await this.#world.all(NODES)).map(({ metadata }) => metadata.name ?? "");
+    for (const name of names.toSorted((a, b) => count(b) - count(a)).slice(0, all ? undefined : 1))
+      await (how === "cordon" ? cordon(client, name) : taint(client, name, SPOT_TAINT));
+    if (how === "spot") this.players.onNodeLost();
+  }
+
+  async #restore(): Promise<void> {
+    for (const { metadata, spec } of await this.#world.all(NODES)) {
+      const { name = "" } = metadata;
+      if (!spec?.taints?.length) await restore(this.#world.api.client, name);
+      else {
+        await this.#world.nodes.remove(name);
+        await this.#addNode();
+        this.players.onNodeLost();
+      }
+    }
+  }
+
+  #addNode(): Promise<void> {
+    return this.#world.nodes.add(`node-${++this.#nodes}`);
+  }
+
+  #policy(bufferSize: number): FleetAutoscaler["spec"]["policy"] {
+    return this.#scenario.scaling === "Counter"
+      ? { type: "Counter", counter: { key: "rooms", bufferSize, maxCapacity: 120n } }
+      : { type: "Buffer", buffer: { bufferSize, maxReplicas: 40 } };
+  }
+
+  async #check(): Promise<void> {
+    this.#witness.check();
+    assert.deepEqual(this.#witness.violations, []);
+    const { spec, status, metadata } = await this.#traffic.fleet();
+    const before = this.#rollout;
+    const rollout = status?.rollout ?? {};
+    assert.deepEqual(
+      spec.template.spec.template,
+      templateOf(this.#version).spec.template,
+      "the template was rewritten",
+    );
+    assert.ok((rollout.revision ?? 0) >= (before.revision ?? 0), "the revision went back");
+    const isPromoted = metadata.annotations?.["stadion.dev/rollout-request"]?.endsWith("/aborted");
+    if (before.abort && rollout.revision === before.revision && !isPromoted)
+      assert.deepEqual(rollout.abort, before.abort, "the abort was lost");
+    const stable = (await this.#world.sets()).find((set) => set.metadata.name === rollout.stableGameServerSet);
+    assert.ok(stable && canServe(versionOf(stable.spec.template)), "no working version is kept");
+    this.#rollout = rollout;
+  }
+
+  async #until(missing: () => Promise<string | undefined>): Promise<void> {
+    for (let seconds = 0; ; seconds += 2) {
+      await this.#check();
+      const reason = await missing();
+      if (reason === undefined) return;
+      assert.ok(seconds < 180, `after ${seconds} s ${reason}: ${JSON.stringify(await this.#traffic.rollout())}`);
+      await this.#traffic.idle(2000, 2000);
+    }
   }
 }

@@ -1,14 +1,16 @@
 /** Players and game builds for release tests: requests arrive at a steady rate, and each build behaves by its version. */
+import type { AllocationResult } from "#allocation/engine/engine.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { type RolloutRequest, requestPatch } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { FLEETS } from "#api/agones/resources.ts";
+import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import { templateOf, versionOf } from "./changes.ts";
+import { tried } from "./nodes.ts";
 import { seededRandom } from "./random.ts";
 import type { World } from "./world.ts";
 
@@ -20,6 +22,23 @@ export const FLEET = "arena";
  */
 export type Build = "good" | "hangs" | "exits" | "dies" | "flaky";
 
+export const canServe = (version: string): boolean => /^(good|flaky)/.test(version);
+
+/** How many more matches a server can take. A template with the counter `rooms` hosts several. */
+export function freeRooms({ status }: GameServer): number {
+  const { capacity = 1n, count = status?.state === "Ready" ? 0n : 1n } = status?.counters?.rooms ?? {};
+  return status?.state === "Ready" || status?.state === "Allocated" ? Number(capacity - count) : 0;
+}
+
+const OF_FLEET = { matchLabels: { "agones.dev/fleet": FLEET } };
+const ROOM_REQUEST: Parameters<World["request"]>[1] = {
+  selectors: [
+    { ...OF_FLEET, gameServerState: "Allocated", counters: { rooms: { minAvailable: 1n } } },
+    { ...OF_FLEET, gameServerState: "Ready" },
+  ],
+  counters: { rooms: { action: "Increment", amount: 1n } },
+};
+
 export interface TrafficOptions {
   readonly seed?: number;
   /** Milliseconds between requests. */
@@ -30,6 +49,8 @@ export interface TrafficOptions {
   /** The share of matches that crash on any build. */
   readonly backgroundFailures?: number;
   readonly turnMs?: number;
+  /** Requests ask for a free room on an Allocated server first. The template needs the counter `rooms`. */
+  readonly isShared?: boolean;
 }
 
 export class Traffic {
@@ -37,18 +58,23 @@ export class Traffic {
   readonly served: (string | undefined)[] = [];
   /** The version of each match that crashed. */
   readonly crashed: string[] = [];
+  /** The next server to start never calls Ready, until `hung` is cleared. */
+  hangsNext = false;
+  /** UIDs. */
+  readonly hung = new Set<string | undefined>();
   readonly #world: World;
   readonly #options: Required<TrafficOptions>;
   readonly #random: () => number;
   /** By UID: when a server was first seen on a node, and Ready. */
   readonly #times = new Map<string | undefined, { readonly scheduled: number; ready?: number }>();
-  readonly #matches = new Map<string | undefined, { readonly endsAt: number; readonly crashes: boolean }>();
+  /** The running matches of each server, by UID. */
+  readonly #matches = new Map<string | undefined, Set<{ readonly endsAt: number; readonly crashes: boolean }>>();
   #dueMs = 0;
 
   constructor(world: World, options: TrafficOptions = {}) {
     const defaults = { seed: 1, everyMs: 1000, matchMs: 20_000, startMs: 1000, backgroundFailures: 0, turnMs: 500 };
     this.#world = world;
-    this.#options = { ...defaults, ...options };
+    this.#options = { ...defaults, isShared: false, ...options };
     this.#random = seededRandom(this.#options.seed);
     world.nodes.gamesBecomeReady = false;
   }
@@ -134,9 +160,11 @@ export class Traffic {
     }
   }
 
-  async request(): Promise<void> {
-    const result = await this.#world.allocate(FLEET).catch(() => undefined);
+  /** Resolves to undefined if the request fails. */
+  async request(): Promise<AllocationResult | undefined> {
+    const result = await this.#world.allocate(FLEET, this.#options.isShared ? ROOM_REQUEST : {}).catch(() => undefined);
     this.served.push(result?.state === "Allocated" ? versionOf(result.gameServer) : undefined);
+    return result;
   }
 
   async crash(server: GameServer): Promise<boolean> {
@@ -157,16 +185,25 @@ export class Traffic {
     const now = clock.now();
     const times = this.#times.getOrInsert(uid, { scheduled: now });
     if (state === "Scheduled") {
-      if (now - times.scheduled < startMs || is("hangs")) return;
+      if (this.hangsNext) this.hung.add(uid);
+      this.hangsNext = false;
+      if (now - times.scheduled < startMs || is("hangs") || this.hung.has(uid)) return;
       return is("exits") ? this.crash(server) : nodes.setState(server, "RequestReady");
     }
     times.ready ??= now;
     if (is("dies") && now - times.ready >= 3000) return this.crash(server);
     if (state === "Ready") return;
-    const match = this.#matches.getOrInsertComputed(uid, () => {
+    const rooms = server.status?.counters?.rooms;
+    const matches = this.#matches.getOrInsert(uid, new Set());
+    while (matches.size < (this.#options.isShared ? Number(rooms?.count) : 1)) {
       const crashes = this.#random() < (is("flaky") ? 0.5 : backgroundFailures);
-      return { crashes, endsAt: now + matchMs * (0.5 + this.#random()) * (crashes ? this.#random() : 1) };
-    });
-    if (now >= match.endsAt) return match.crashes ? this.crash(server) : nodes.setState(server, "Shutdown");
+      matches.add({ crashes, endsAt: now + matchMs * (0.5 + this.#random()) * (crashes ? this.#random() : 1) });
+    }
+    const ended = matches.values().find(({ endsAt }) => now >= endsAt);
+    if (!ended) return;
+    if (ended.crashes) return this.crash(server);
+    if (matches.size === 1) return nodes.setState(server, "Shutdown");
+    const status = { ...server.status, counters: { rooms: { ...rooms, count: BigInt(matches.size - 1) } } };
+    if (await tried(this.#world.api.client.update(GAMESERVERS, { ...server, status }))) matches.delete(ended);
   }
 }

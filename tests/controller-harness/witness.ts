@@ -1,5 +1,5 @@
 /** Observes every write in order, knows which ones the controllers made, and reports invariant violations. */
-import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import { FLEET_LABEL, GAMESERVERSET_LABEL, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeforeReady, isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
@@ -39,6 +39,10 @@ export class Witness {
   readonly #pods = new Map<string, Pod>();
   /** The last phase of each server's Pod, by server UID. It is kept after the Pod is deleted. */
   readonly #phases = new Map<string, string | undefined>();
+  /** The UIDs of the servers that have been marked for replacement. */
+  readonly #marked = new Set<string | undefined>();
+  /** When each server last became Allocated, by UID. */
+  readonly #matchStarts = new Map<string | undefined, number>();
   /** The requested replica counts of each set or fleet with their start times, by UID. */
   readonly #asked = new Map<string, { readonly replicas: number; readonly since: number }[]>();
 
@@ -123,10 +127,14 @@ export class Witness {
     const pod = this.#podOf(server);
     if (change.type === "DELETED" && pod) this.violations.push(`${key} is gone before its Pod`);
     keep(this.#servers, change, server);
+    if (server.metadata.annotations?.[REPLACE_ANNOTATION]) this.#marked.add(server.metadata.uid);
+    if (state === "Allocated" && was !== "Allocated") this.#matchStarts.set(server.metadata.uid, at);
     if (!ours || change.type === "DELETED") return;
+    const matchSeconds = (at - (this.#matchStarts.get(server.metadata.uid) ?? at)) / 1000;
+    const isOverLimit = matchSeconds >= (server.spec.lifetime?.maxAllocatedSeconds ?? Number.POSITIVE_INFINITY);
     const phase = this.#phases.get(server.metadata.uid ?? "");
     if (was === "Allocated" || was === "Reserved") {
-      if (state === "Shutdown" && phase !== "Succeeded" && !before?.metadata.deletionTimestamp)
+      if (state === "Shutdown" && phase !== "Succeeded" && !before?.metadata.deletionTimestamp && !isOverLimit)
         this.violations.push(`${key} was ${was} and is shut down`);
       if (state === "Unhealthy" && pod && phase !== "Failed")
         this.violations.push(`${key} was ${was} and is Unhealthy, with its Pod ${phase}`);
@@ -140,7 +148,9 @@ export class Witness {
       (each) => controllerOf(each)?.uid === owner && !isBeingDeleted(each) && !isTerminal(each),
     );
     const maxReplicas = this.#maxReplicas(owner, at);
-    if (living.length > maxReplicas)
+    // An idle server that is marked for replacement may run beside its successor.
+    const leaving = living.filter(({ metadata }) => this.#marked.has(metadata.uid)).length;
+    if (living.length - leaving > maxReplicas)
       this.violations.push(`set ${set} wants ${maxReplicas} servers and has ${living.length}`);
   }
 

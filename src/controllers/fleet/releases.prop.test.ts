@@ -1,15 +1,18 @@
-/**
- * A failure prints its seed. Try more scenarios with `RELEASE_RUNS=…`, and others with `STADION_SEED=…`.
- * @module-tag slow
- */
+/** A failure prints its seed and scenario. Try more scenarios with `RELEASE_RUNS=…`, and others with `STADION_SEED=…`. */
 import { env } from "node:process";
 import fc from "fast-check";
-import { test } from "vitest";
-import { playReleases, releaseScenarios } from "#tests/controller-harness/release-scenario.ts";
+import { describe, test } from "vitest";
+import { playReleases } from "#tests/controller-harness/release-scenario.ts";
+import { releaseScenarios } from "#tests/controller-harness/release-steps.ts";
 
-test("a fleet keeps a working version through any releases, failures and restarts, and a good build then completes", async () => {
-  await fc.assert(fc.asyncProperty(releaseScenarios(20), playReleases), {
-    numRuns: Number(env.RELEASE_RUNS ?? 8),
+const play = (maxEpisodes: number, numRuns: number): Promise<void> =>
+  fc.assert(fc.asyncProperty(releaseScenarios(maxEpisodes), playReleases), {
+    numRuns,
+    unbiased: true,
     endOnFailure: true,
   });
-}, 3_600_000);
+
+describe("through any releases, drains, limits and leader changes, players get working servers", () => {
+  test("in short runs", { timeout: 120_000 }, () => play(4, 2));
+  test("in long runs", { tags: "slow", timeout: 3_600_000 }, () => play(14, Number(env.RELEASE_RUNS ?? 12)));
+});

@@ -1,0 +1,97 @@
+/** What an operator who follows a fleet knows about its versions: which were rejected, and which have proved themselves. */
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { versionOf } from "./changes.ts";
+
+/** The documented probation of a template without health checks. */
+const PROBATION_MS = 10_000;
+
+interface Snapshot {
+  readonly fleet: Fleet;
+  readonly sets: readonly GameServerSet[];
+  readonly servers: readonly GameServer[];
+  readonly now: number;
+}
+
+export class VersionLedger {
+  readonly #lagMs: number;
+  /** The revision in which each version was last released. */
+  readonly #revisions = new Map<string | undefined, number>();
+  /** Aborted or undone, and not released or promoted since. */
+  readonly #rejected = new Set<string | undefined>();
+  readonly #wasStable = new Set<string | undefined>();
+  #last: { revision?: number; current?: string | undefined; stable?: string | undefined; isBlocked?: boolean } = {};
+  /** The newest version that has been stable or has proved itself. */
+  #proven: string | undefined;
+  /** When the current version's servers were first seen up, by UID. */
+  readonly #upSince = new Map<string | undefined, number>();
+  #hasSurvived = false;
+  #pastCanarySince = Number.POSITIVE_INFINITY;
+
+  constructor(lagMs: number) {
+    this.#lagMs = lagMs;
+  }
+
+  get stable(): string | undefined {
+    return this.#last.stable;
+  }
+
+  isRejected = (version: string): boolean => this.#rejected.has(version);
+  wasStable = (version: string): boolean => this.#wasStable.has(version) && !this.isRejected(version);
+
+  /** True for the stable version, and for a current one whose build works and that is not blocked. */
+  isTrusted(version: string): boolean {
+    const { current, stable, isBlocked } = this.#last;
+    return version === stable || (version === current && version.startsWith("good") && !isBlocked);
+  }
+
+  /** Call after a crash or a leader change, which may restart a probation that is not over. */
+  restartProbation(): void {
+    this.#upSince.clear();
+    if (this.#proven !== this.#last.current) this.#hasSurvived = false;
+  }
+
+  /** Call when the user asks for the stable version, by an abort or by its template. */
+  onReturn(): void {
+    this.#proven = this.#last.stable;
+    this.restartProbation();
+  }
+
+  /** Describes the fault if the fleet falls back on a version that is older than a proven one. */
+  observe({ fleet, sets, servers, now }: Snapshot): string | undefined {
+    const { revision = 0, gameServerSet, stableGameServerSet, abort, canary, phase } = fleet.status?.rollout ?? {};
+    const [current, stable] = [gameServerSet, stableGameServerSet].map((name) => {
+      const set = sets.find(({ metadata }) => metadata.name === name);
+      return set && versionOf(set.spec.template);
+    });
+    if (!current) return undefined;
+    const last = this.#last;
+    this.#last = { revision, current, stable, isBlocked: phase === "Blocked" };
+    if (revision !== last.revision) {
+      const isUndo = current === last.stable && current !== last.current && revision === (last.revision ?? 0) + 1;
+      if (isUndo) this.#rejected.add(last.current);
+      this.#revisions.set(current, revision);
+      this.#upSince.clear();
+      this.#hasSurvived = false;
+      this.#pastCanarySince = Number.POSITIVE_INFINITY;
+    }
+    if (abort) this.#rejected.add(current);
+    else this.#rejected.delete(current);
+    this.#wasStable.add(stable);
+
+    const isPastCanary = !abort && !fleet.spec.paused && (!canary || canary.promoted);
+    this.#pastCanarySince = isPastCanary ? Math.min(this.#pastCanarySince, now) : Number.POSITIVE_INFINITY;
+    for (const server of servers) {
+      const isUp = server.status?.state === "Ready" || server.status?.state === "Allocated";
+      if (!isUp || versionOf(server) !== current || !current.startsWith("good")) continue;
+      this.#hasSurvived ||= now - this.#upSince.getOrInsert(server.metadata.uid, now) > PROBATION_MS + this.#lagMs;
+    }
+    const isWanted = versionOf(fleet.spec.template) === current;
+    if (isWanted && this.#hasSurvived && now - this.#pastCanarySince > this.#lagMs) this.#proven = current;
+    const ageOf = (version: string | undefined): number => this.#revisions.get(version) ?? 0;
+    if (ageOf(stable) >= ageOf(this.#proven)) this.#proven = stable;
+    // Until the next release, the status may name the version that an abort would return to.
+    const isOlder = stable !== this.#proven && (current !== this.#proven || last.stable === this.#proven);
+    return isOlder ? `${current} falls back on ${stable}, although ${this.#proven} has proved itself` : undefined;
+  }
+}
