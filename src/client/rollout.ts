@@ -37,26 +37,37 @@ export function findRevision(fleet: Fleet, revisions: readonly Revision[], numbe
   const found = number === 0 ? previousRevision(fleet, revisions) : revisions.find((each) => each.number === number);
   if (found) return found;
   const kept = revisions.map((each) => each.number).join(", ") || "none";
-  throw refused(fleet, `has no ${number === 0 ? "earlier revision" : `revision ${number}`} (revisions kept: ${kept})`);
+  const wanted = number > 0 ? `revision ${number}` : `earlier revision${revisions.length > 1 ? " that worked" : ""}`;
+  throw refused(fleet, `has no ${wanted} (revisions kept: ${kept})`);
 }
 
 export interface RevisionRoles {
   /** It has the fleet's template. */
   readonly current: boolean;
-  /** It is the last one that worked. */
+  /** It is the one that the fleet falls back on. */
   readonly stable: boolean;
   readonly aborted: boolean;
 }
 
-export const rolesOf = ({ spec, status }: Fleet, { number, template }: Revision): RevisionRoles => ({
+export const rolesOf = ({ spec, status }: Fleet, { number, template, outcome }: Revision): RevisionRoles => ({
   current: semanticEqual(template, spec.template),
   stable: number === status?.rollout?.stableRevision,
-  aborted: number === status?.rollout?.revision && status.rollout.abort !== undefined,
+  aborted: outcome === "Aborted",
 });
 
-/** Only a return to the stable revision skips a fleet's canary. */
+/** Only a return to a stable revision skips a fleet's canary. */
 export const startsCanary = (fleet: Fleet, revision: Revision): boolean =>
-  !!fleet.spec.strategy?.canary && !rolesOf(fleet, revision).stable;
+  !!fleet.spec.strategy?.canary && revision.outcome !== "Stable" && !rolesOf(fleet, revision).stable;
+
+const RISKS = {
+  Blocked: "was blocked: its servers failed to start or to stay up",
+  Aborted: "was aborted",
+  Undone: "was undone",
+} as const;
+
+/** What to tell someone who returns to this revision; undefined if it is stable. */
+export const rollbackWarning = ({ number, outcome }: Revision): string | undefined =>
+  outcome === "Stable" ? undefined : `revision ${number} ${outcome ? RISKS[outcome] : "is not known to have worked"}`;
 
 /** Restores a revision's template. Returns `fleet` itself if it already has that template. */
 export async function undoRollout(client: Client, fleet: Fleet, revision: Revision): Promise<Fleet> {

@@ -216,7 +216,14 @@ describe("a set", () => {
     const servers = [{ ...gameServer, status: { state: "RequestReady" as const } }];
     const snapshot = { set: buildSet("set", 1), servers, rejection: undefined, backOff: undefined };
     const now = Date.parse("2031-01-01");
-    const conditions = decideConditions({ ...snapshot, why: () => "", obstacleOf: () => undefined, now });
+    const conditions = decideConditions({
+      ...snapshot,
+      replacementFailure: undefined,
+      scheduledAt: () => undefined,
+      why: () => "",
+      obstacleOf: () => undefined,
+      now,
+    });
     expect(conditionOf(conditions, "Available")?.reason).toBe("EnoughServers");
   });
 

@@ -90,7 +90,7 @@ export function trimPod(pod: Pod): Pod {
   const initContainers = initContainerStatuses.filter(
     ({ state }) => isBlocked(state) || (phase === "Failed" && state?.terminated?.exitCode),
   );
-  const kept = conditions?.filter(({ type, reason }) => reason === "Unschedulable" || type === "DisruptionTarget");
+  const kept = conditions?.filter(({ type }) => type === "PodScheduled" || type === "DisruptionTarget");
   return {
     apiVersion: pod.apiVersion,
     kind: pod.kind,

@@ -199,6 +199,9 @@ export interface RevisionRow {
   readonly current: boolean;
   readonly stable: boolean;
   readonly aborted: boolean;
+  readonly outcome?: "Stable" | "Blocked" | "Aborted" | "Undone";
+  /** Why a rollback to it is risky. */
+  readonly warning?: string;
   /** A rollback goes here by default. */
   readonly previous: boolean;
 }

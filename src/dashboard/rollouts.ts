@@ -8,7 +8,7 @@ import type { JsonObject } from "#api/meta/json.ts";
 import { badRequest, statusError } from "#api/meta/status.ts";
 import { whyNotRestorable } from "#client/builds.ts";
 import { loadImages } from "#client/images.ts";
-import { listRevisions, requestRollout, rolesOf, setPaused, undoRollout } from "#client/rollout.ts";
+import { listRevisions, requestRollout, rolesOf, rollbackWarning, setPaused, undoRollout } from "#client/rollout.ts";
 import type { Backend } from "./options.ts";
 import { MAX_DIFF_LINES, PAGE_SIZE, type RevisionRow, type RolloutSummary, type TemplateDiff } from "./protocol.ts";
 import { imageOf, shorten } from "./summaries.ts";
@@ -54,6 +54,8 @@ export function revisionRows(fleet: Fleet, revisions: readonly Revision[]): Revi
       changeCause: revision.changeCause && shorten(revision.changeCause),
       image: revision.template.spec?.template ? imageOf(revision.template.spec) : "",
       previous: revision === previous,
+      outcome: revision.outcome,
+      warning: rollbackWarning(revision),
       ...rolesOf(fleet, revision),
     }));
 }

@@ -113,6 +113,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     }),
     createFleetController({
       ...shared,
+      taints,
       recorder: fleetRecorder,
       isAutoscaled: (key) => hasAutoscaler(autoscalers, key),
     }),

@@ -41,6 +41,10 @@ export function setCondition(
   return unchanged && conditions ? conditions : all;
 }
 
+/** Returns the same array if it has no condition of this type. */
+export const removeCondition = (conditions: readonly Condition[], type: string): readonly Condition[] =>
+  conditionOf(conditions, type) ? conditions.filter((condition) => condition.type !== type) : conditions;
+
 const isSame = (a: Condition, b: Condition): boolean =>
   a.status === b.status &&
   a.reason === b.reason &&

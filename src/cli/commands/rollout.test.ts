@@ -115,6 +115,29 @@ describe("undo", () => {
     expect([spec.replicas, spec.template.spec.template.spec.containers[0].image]).toEqual([2, "game:1"]);
   });
 
+  test("skips a revision that failed, shows why, and warns if it is chosen", async () => {
+    const earlierRevisions = [
+      { revision: 1, outcome: "Stable" },
+      { revision: 2, outcome: "Aborted" },
+    ] as const;
+    const { run } = await setUp({ phase: "Complete", stableRevision: 3, earlierRevisions });
+    expect((await run("rollout history arena")).out).toMatch(/1 +stable .*\n2 +aborted .*\n3 +current,stable /);
+    expect(JSON.parse((await run("rollout history arena -o json")).out).items).toMatchObject([
+      { outcome: "Stable", current: false, stable: false, aborted: false },
+      { outcome: "Aborted", current: false, stable: false, aborted: true },
+      { outcome: "Stable", current: true, stable: true, aborted: false },
+    ]);
+    expect(await run("rollout undo arena")).toEqual({
+      code: 0,
+      out: "fleets/arena rolled back to revision 1",
+      err: "",
+    });
+    expect(await run("rollout undo arena --to-revision 2")).toMatchObject({
+      code: 0,
+      err: "Warning: revision 2 was aborted",
+    });
+  });
+
   test("returns to the stable revision when the rollout is Blocked, even if the fleet has no annotations", async () => {
     const { run, client } = await setUp({ phase: "Blocked", stableRevision: 1 });
     await client.patch(FLEETS, "default", "arena", { type: "merge", patch: { metadata: { annotations: null } } });

@@ -12,6 +12,7 @@ import {
   observedFleet,
   requestRollout,
   restartRollout,
+  rollbackWarning,
   setPaused,
   startsCanary,
   undoRollout,
@@ -90,7 +91,7 @@ export function addRollout(program: Command, session: Session): void {
   define<UndoOptions>("undo", "return to an earlier revision", (client, fleet, options) =>
     undo(session, client, fleet, options),
   )
-    .option("--to-revision <number>", "by default the last working revision, or else the previous one", wholeNumber)
+    .option("--to-revision <number>", "by default the newest stable revision", wholeNumber)
     .option("--force", "on the local cluster, proceed even if that revision's program has been overwritten");
   define("pause", "stop the rollout where it is, and hold back template changes", async (client, fleet) => {
     const changed = await setPaused(client, fleet, true);
@@ -133,13 +134,16 @@ async function undo(session: Session, client: Client, fleet: Fleet, options: Und
       `${problem}. Put that build back and try again, or add --force to restore only the template`,
     );
   const changed = await undoRollout(client, fleet, revision);
-  if (problem) session.terminal.err(`Warning: ${problem}`);
   const { number } = revision;
-  if (changed !== fleet && startsCanary(fleet, revision))
+  if (problem) session.terminal.err(`Warning: ${problem}`);
+  if (changed === fleet) return [fleet, `is already at revision ${number}`];
+  const risk = rollbackWarning(revision);
+  if (risk) session.terminal.err(`Warning: ${risk}`);
+  if (startsCanary(fleet, revision))
     session.terminal.err(
       `Revision ${number} goes through the canary steps. To skip them: stadion rollout promote ${fleet.metadata.name} --full`,
     );
-  return [changed, changed === fleet ? `is already at revision ${number}` : `rolled back to revision ${number}`];
+  return [changed, `rolled back to revision ${number}`];
 }
 
 /** Waits before the request so that it names the latest step, and after it to report the effect. */

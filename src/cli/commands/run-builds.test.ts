@@ -73,10 +73,13 @@ test("undo refuses a revision whose file was overwritten, unless the file is res
   expect(await run("rollout undo arena")).toMatchObject({ code: 1, err: expect.stringContaining(script) });
   expect(await image()).toBe(images[2]);
   build("build 2");
-  expect(await run("rollout undo arena")).toMatchObject({ code: 0, err: "" });
+  expect(await run("rollout undo arena")).toMatchObject({
+    code: 0,
+    err: "Warning: revision 2 is not known to have worked",
+  });
   expect(await run("rollout undo arena --to-revision 1 --force")).toMatchObject({
     code: 0,
-    err: expect.stringMatching(/^Warning: /),
+    err: expect.stringContaining(script),
   });
   expect(await image()).toBe(images[0]);
   await run("delete fleet arena");

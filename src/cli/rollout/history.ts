@@ -28,6 +28,7 @@ export async function printHistory(
     time: revision.time,
     changeCause: revision.changeCause ?? "",
     ...rolesOf(fleet, revision),
+    outcome: revision.outcome ?? "",
     images: imagesOf({ spec: revision }),
     overwritten: overwritten[position] ?? [],
     template: revision.template as unknown as JsonObject,
@@ -36,11 +37,10 @@ export async function printHistory(
   if (output !== "table") return void terminal.out(await formatted(wanted && first ? first : { items }, output));
   if (!first) return void terminal.err(`No revisions found for fleet ${fleet.metadata.name}.`);
 
-  const rows = items.map(({ revision, time, changeCause, images, overwritten, ...roles }) => {
-    const status = [
-      ...(["current", "stable", "aborted"] as const).filter((role) => roles[role]),
-      ...(overwritten.length > 0 ? ["overwritten"] : []),
-    ];
+  const rows = items.map(({ revision, time, changeCause, images, overwritten, current, outcome }) => {
+    const status = [current && "current", outcome.toLowerCase(), overwritten.length > 0 && "overwritten"].filter(
+      Boolean,
+    );
     return [String(revision), status.join(","), time, images.join(","), changeCause].map(
       (cell) => oneLine(cell) || "<none>",
     );

@@ -179,11 +179,9 @@ test("the old version's servers move while a rollout is blocked", async () => {
   const template = { spec: { ...spec, template: { spec: pod } } };
   await world.changeFleet("arena", (fleet) => ({ ...fleet, spec: { ...fleet.spec, template } }));
   await world.pass(5000, 500);
-  const ready = inState(await world.servers(), "Ready").length;
-  expect(ready).toBeGreaterThan(0);
+  expect(inState(await world.servers(), "Ready")).toHaveLength(2);
   await cordon(client, "node-1");
   await world.pass(10_000, 500);
-  expect((await placement(world)).filter((each) => each.startsWith("Ready"))).toEqual(
-    Array(ready).fill("Ready node-2"),
-  );
+  // During the drain, the old version makes no room for the new one.
+  expect((await placement(world)).filter((each) => each.startsWith("Ready"))).toEqual(Array(3).fill("Ready node-2"));
 });

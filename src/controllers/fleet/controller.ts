@@ -1,5 +1,6 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import type { NodeTaints } from "#api/agones/leaving-node.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
@@ -24,6 +25,7 @@ export interface FleetOptions extends SetRequestOptions {
   readonly log: Logger;
   readonly metrics?: WorkQueueMetrics;
   readonly workers: number;
+  readonly taints?: NodeTaints | undefined;
   /** Whether a FleetAutoscaler targets the fleet with this key. Such a fleet keeps its last working set at zero replicas. */
   readonly isAutoscaled?: (fleetKey: string) => boolean;
 }
@@ -33,7 +35,7 @@ export function createFleetController(options: FleetOptions): Controller {
   const { informers, clock, log, metrics, workers } = options;
   // The status update of a set normally causes a pass sooner.
   const totals = new AllocationTotals(informers, (key) => controller.enqueueAfter(key, LATE_MS));
-  const observer = new ReleaseObserver(informers, clock, (key, ms) => controller.enqueueAfter(key, ms));
+  const observer = new ReleaseObserver(options, (key, ms) => controller.enqueueAfter(key, ms));
   const fleets = new FleetReconciler(options, totals, observer);
   const controller = createController({
     name: "agones.dev.FleetController",
@@ -90,7 +92,7 @@ class FleetReconciler {
     let fleet = this.#own.get(key);
     if (!fleet || fleet.metadata.deletionTimestamp) return;
     const sets = await this.#sets.setsOf(fleet);
-    const revisions = decideRevision(fleet, sets, this.#observer.hasSurvived(key));
+    const revisions = decideRevision(fleet, sets, clock.now());
     const observation = this.#observer.observe(fleet, revisions);
     const release = decideRelease({
       fleet,
@@ -120,11 +122,12 @@ class FleetReconciler {
 
   /** Returns false if the fleet must be polled, because servers that never reach the cache produce no events. */
   async #carryOut(fleet: Fleet, release: Release, known: readonly GameServerSet[]): Promise<boolean> {
-    const { active, inactive, isDeferred, allocationWeight: weight } = release;
+    const { active, inactive, change, rejected, allocationWeight: weight } = release;
     const { rollout, remove } = decideSets(fleet, release, this.#options.gates.RollingUpdateFix);
-    for (const set of inactive) await this.#sets.scale(fleet, set, rollout.inactive.get(set) ?? set.spec.replicas);
+    for (const set of inactive)
+      await this.#sets.scale(fleet, set, rollout.inactive.get(set) ?? set.spec.replicas, rejected.includes(set));
     if (active) await this.#sets.follow(fleet, active, rollout.active, weight);
-    else if (!isDeferred) await this.#sets.create(fleet, known, rollout.active, weight);
+    else if (change !== "Held") await this.#sets.create(fleet, known, rollout.active, weight);
     let isRemoved = true;
     for (const set of remove) if (!(await this.#sets.remove(fleet, set))) isRemoved = false;
     return isRemoved;

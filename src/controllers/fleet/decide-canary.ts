@@ -18,8 +18,6 @@ export interface CanarySnapshot {
   readonly now: number;
 }
 
-export const isInCanary = ({ canary }: RolloutStatus): boolean => canary !== undefined && !canary.promoted;
-
 /** The current step; the last one if steps were removed meanwhile. */
 export const stepOf = (
   strategy: CanaryStrategy | null | undefined,

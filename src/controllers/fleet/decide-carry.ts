@@ -10,7 +10,7 @@ import { maxSurge, maxUnavailable, type ReplicaCounts, replicaCounts, sum } from
  * until the carrier has enough. The total never exceeds replicas plus surge.
  */
 export function decideCarry(fleet: Fleet, release: Release, carrier: GameServerSet): Rollout {
-  const { active, inactive, weight, trouble } = release;
+  const { active, inactive, weight, trouble, isDraining } = release;
   const current = replicaCounts(active);
   const sets = [...inactive, ...(active ? [active] : [])];
   if (sets.some(isBehind)) return { active: current.spec, inactive: new Map() };
@@ -24,10 +24,10 @@ export function decideCarry(fleet: Fleet, release: Release, carrier: GameServerS
   const needed = idle - covers - headroom(fleet, release, idle);
 
   // Under traffic some servers are always starting. They count when the others may be those of a rejected canary.
-  const trustsStarts = weight !== undefined && stable.ready > 0 && !troubleOf(carrier);
+  const trustsStarts = weight !== undefined && stable.ready > 0 && !troubleOf(carrier) && !isDraining;
   const supply = trustsStarts ? stable.replicas - stable.busy : stable.ready;
   // After an abort, idle servers make room for a carrier that has none.
-  const yielded = weight === 0 && shortageOf(carrier, true) ? maxUnavailable(fleet, idle) : 0;
+  const yielded = weight === 0 && shortageOf(carrier, true) && !isDraining ? maxUnavailable(fleet, idle) : 0;
   let lacking = Math.max(0, needed - supply - yielded);
   let kept = 0;
   const retire = ({ spec, ready, busy }: ReplicaCounts): number => {
@@ -97,9 +97,8 @@ function activeShare(
  * The idle servers that the carrier gives up because new servers do not fit beside them. It keeps its last one, unless
  * that is the whole fleet and holds a node's port or resources.
  */
-function headroom(fleet: Fleet, { active, available, weight }: Release, idle: number): number {
-  const shortage = shortageOf(active);
-  if (!shortage || weight === 0 || fleet.spec.paused) return 0;
+function headroom(fleet: Fleet, { shortage, isDraining, available, weight }: Release, idle: number): number {
+  if (!shortage || isDraining || weight === 0 || fleet.spec.paused) return 0;
   const isSingle = fleet.spec.replicas === 1 && shortage === "nodes";
   const spare = available > 0 || isSingle ? idle - available : idle - 1;
   return Math.max(0, Math.min(maxUnavailable(fleet, idle), spare));

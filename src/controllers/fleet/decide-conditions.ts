@@ -1,9 +1,10 @@
 import type { FLEET_CONDITIONS } from "#api/agones/fleet/condition-types.ts";
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { type Condition, setCondition } from "#api/meta/conditions.ts";
+import { type Condition, conditionOf } from "#api/meta/conditions.ts";
+import { type Verdict as AnyVerdict, withVerdicts } from "../condition-verdicts.ts";
 import type { Release } from "./decide-release.ts";
-import { troubleOf, waitingOf } from "./decide-set-health.ts";
+import { lacksNodes, troubleOf, waitingOf } from "./decide-set-health.ts";
 import { type ReplicaCounts, replicaCounts, sum } from "./decide-shrink.ts";
 
 export interface ConditionsSnapshot {
@@ -13,12 +14,7 @@ export interface ConditionsSnapshot {
   readonly now: number;
 }
 
-type Types = typeof FLEET_CONDITIONS;
-interface Verdict<T extends keyof Types> {
-  readonly status: "True" | "False";
-  readonly reason: Types[T][number];
-  readonly message: string;
-}
+type Verdict<T extends keyof typeof FLEET_CONDITIONS> = AnyVerdict<(typeof FLEET_CONDITIONS)[T][number]>;
 
 /** The inputs to the conditions. */
 interface View {
@@ -28,6 +24,8 @@ interface View {
   readonly rest: readonly ReplicaCounts[];
   /** Why up-to-date servers are failing to start, if they are. */
   readonly trouble: string | undefined;
+  /** Like `trouble`, but also reports a long wait for nodes, which does not block a rollout. */
+  readonly stall: string | undefined;
   /** Why the old set that carries the fleet cannot start servers, if it cannot. */
   readonly carrierTrouble: string | undefined;
   /** A start-up blocker that may clear soon, such as a node being added or an image becoming available. */
@@ -48,22 +46,28 @@ export function decideConditions(snapshot: ConditionsSnapshot): readonly Conditi
     rest,
     rollout,
     trouble,
+    stall: trouble ?? (lacksNodes(active) ? troubleOf(active) : undefined),
     carrierTrouble: troubleOf(carrier) ?? waitingOf(carrier),
     waiting: waitingOf(active),
     rolling: carrier !== undefined || rest.some(({ spec, replicas, busy }) => spec > busy || replicas > busy),
     busyInOld: sum(rest, ({ busy }) => busy),
   };
-  const { generation } = fleet.metadata;
-  const observed = generation === undefined ? {} : { observedGeneration: generation };
-  const verdicts = { Available: available(view), Progressing: progressing(view), RolloutBlocked: rolloutBlocked(view) };
-  return Object.entries(verdicts).reduce<readonly Condition[]>(
-    (conditions, [type, verdict]) => setCondition(conditions, { type, ...verdict, ...observed }, now),
-    fleet.status?.conditions ?? [],
-  );
+  const verdicts = {
+    Available: available(view),
+    Progressing: progressing(view),
+    RolloutBlocked: rolloutBlocked(view),
+    ReplacementBlocked: replacementBlocked([...(active ? [active] : []), ...inactive]),
+  };
+  return withVerdicts(fleet, verdicts, now);
+}
+
+function replacementBlocked(sets: readonly GameServerSet[]): Verdict<"ReplacementBlocked"> | undefined {
+  const [blocked] = sets.flatMap(({ status }) => conditionOf(status?.conditions, "ReplacementBlocked") ?? []);
+  return blocked && { status: "True", reason: "ReplacementNotReady", message: blocked.message };
 }
 
 function available(view: View): Verdict<"Available"> {
-  const { wanted, now, rest, trouble, carrierTrouble, waiting, busyInOld } = view;
+  const { wanted, now, rest, stall, carrierTrouble, waiting, busyInOld } = view;
   const ready = sum([...rest, now], (each) => each.ready);
   if (ready > 0)
     return {
@@ -73,12 +77,12 @@ function available(view: View): Verdict<"Available"> {
     };
   if (wanted === 0) return { status: "False", reason: "NoServersWanted", message: "" };
   const used = now.busy + busyInOld;
-  const why = carrierTrouble ?? trouble ?? waiting;
+  const why = carrierTrouble ?? stall ?? waiting;
   const message = `${why ? `${why}; ` : ""}${used} of ${wanted} servers are in use, none is Ready`;
   return { status: "False", reason: "NoServersReady", message };
 }
 
-function progressing({ rollout, wanted, now, trouble, waiting, rolling, busyInOld }: View): Verdict<"Progressing"> {
+function progressing({ rollout, wanted, now, stall, waiting, rolling, busyInOld }: View): Verdict<"Progressing"> {
   const { phase, reason, message: progress = "" } = rollout;
   if (phase === "Aborted" || phase === "Paused") return { status: "False", reason: phase, message: progress };
   const left = Math.max(0, wanted - busyInOld);
@@ -87,7 +91,7 @@ function progressing({ rollout, wanted, now, trouble, waiting, rolling, busyInOl
   const isRolling = rolling || onlyOutdated;
   const complete = now.spec === left && now.replicas === Math.max(left, now.busy) && up === now.replicas;
   if (complete && !isRolling && phase === "Complete") return { status: "False", reason: "UpToDate", message: "" };
-  if (trouble !== undefined) return { status: "False", reason: "Stalled", message: trouble };
+  if (stall !== undefined) return { status: "False", reason: "Stalled", message: stall };
   const counts = onlyOutdated
     ? "all servers are outdated and in use"
     : `${up} of ${left} up-to-date servers are Ready or in use`;

@@ -1,9 +1,13 @@
 /** Which revision a fleet rolls out, and which it can fall back on. By default v2 is being rolled out, and v1 is stable. */
 import { describe, expect, test } from "vitest";
+import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import { outcomeOf } from "#api/agones/fleet/rollout.ts";
 import { ABORTED, pass, type Situation, withSteps } from "./testing/pass-fixture.ts";
 
 const halfway = { v1: { ready: 10 }, v2: { ready: 10 } };
 const COMPLETE = { phase: "Complete", stableRevision: 2, stableGameServerSet: "v2", started: true } as const;
+
+const PASSED = { probationPassed: true } as const;
 
 function revisions(situation: Situation) {
   const { revision, stableRevision, stableGameServerSet } = pass(situation).status;
@@ -11,22 +15,23 @@ function revisions(situation: Situation) {
 }
 
 describe("a new template", () => {
-  const working: Situation = { sets: halfway, template: "v3", status: { started: true }, upSeconds: 30 };
+  const working: Situation = { sets: halfway, template: "v3", status: PASSED };
 
   test.each<[string, Partial<Situation>]>([
-    ["that is Complete", { sets: { v2: { ready: 20 } }, status: COMPLETE, upSeconds: 0 }],
+    ["that is Complete", { sets: { v2: { ready: 20 } }, status: COMPLETE }],
     ["that has passed its probation", {}],
     ["that has passed its probation, if the new one has an old set", { sets: { v3: {}, ...halfway } }],
-    ["whose canary was promoted", { status: { started: true, canary: { promoted: true } } }],
-    ["that serves, if the stable set is gone", { sets: { v2: { allocated: 1 } }, upSeconds: 0 }],
+    ["whose canary was promoted", { status: { ...PASSED, canary: { promoted: true } } }],
+    ["that has passed its probation, and is Blocked since", { status: { ...PASSED, phase: "Blocked" } }],
+    ["that serves, if the stable set is gone", { sets: { v2: { allocated: 1 } }, status: {} }],
   ])("falls back on a previous version %s", (_, more) => {
     expect(revisions({ ...working, ...more })).toEqual([3, 2, "v2"]);
   });
 
   test.each<[string, Partial<Situation>]>([
-    ["is on probation", { upSeconds: 29 }],
-    ["was aborted", { status: { started: true, ...ABORTED } }],
-    ["is in its canary", { status: { started: true, canary: { step: 0 } } }],
+    ["is on probation", { status: { started: true } }],
+    ["was aborted", { status: { ...PASSED, ...ABORTED } }],
+    ["is in its canary", { status: { ...PASSED, canary: { step: 0 } } }],
     ["has lost its set", { sets: { ...halfway, v2: { ready: 10, isDeleting: true } } }],
   ])("keeps the stable version if the previous one %s", (_, more) => {
     expect(revisions({ ...working, ...more })).toEqual([3, 1, "v1"]);
@@ -38,7 +43,7 @@ describe("a new template", () => {
 
   test("finds the previous set by its template if the status does not name it yet", () => {
     const sets = { v1: { ready: 10 }, v2: { ready: 10 }, v0: {} };
-    expect(revisions({ ...working, sets, status: { started: true, gameServerSet: undefined } })).toEqual([3, 2, "v2"]);
+    expect(revisions({ ...working, sets, status: { ...PASSED, gameServerSet: undefined } })).toEqual([3, 2, "v2"]);
   });
 
   test("starts its own canary, without the previous abort", () => {
@@ -55,6 +60,45 @@ describe("a new template", () => {
   test("with Recreate has nothing to fall back on", () => {
     const { sizes, status } = pass({ ...working, spec: { strategy: { type: "Recreate" } } });
     expect([sizes, status.stableRevision]).toEqual([{ v1: 0, v2: 0, v3: 20 }, undefined]);
+  });
+});
+
+describe("the revision that a new template replaces", () => {
+  const blocked = { phase: "Blocked" } as const;
+
+  test.each<[string, Partial<Situation>, string | undefined, string[]]>([
+    ["has passed its probation", { status: PASSED }, "Stable", []],
+    ["is on probation", {}, undefined, []],
+    ["is Blocked", { status: blocked }, "Blocked", ["v2"]],
+    ["is failing while paused", { sets: { ...halfway, v2: { starting: 1, problem: "crashing" } } }, "Blocked", ["v2"]],
+    ["was aborted", { status: { ...PASSED, ...ABORTED } }, "Aborted", ["v2"]],
+    ["is undone", { template: "v1", status: PASSED }, "Undone", ["v2"]],
+    ["is Blocked and undone", { template: "v1", status: blocked }, "Blocked", ["v2"]],
+    [
+      "is a canary",
+      { sets: { ...halfway, v2: { ready: 2, weight: 10 } }, status: { ...PASSED, canary: { step: 0 } } },
+      undefined,
+      ["v2"],
+    ],
+    [
+      "has only just been promoted",
+      { sets: { ...halfway, v2: { ready: 2, weight: 10 } }, status: PASSED },
+      "Stable",
+      [],
+    ],
+  ])("has its outcome and its set's weight decided if it %s", (_, more, outcome, rejectedSets) => {
+    const { status, rejected } = pass({ sets: halfway, template: "v3", ...more });
+    expect([outcomeOf(status, 2), rejected]).toEqual([outcome, rejectedSets]);
+  });
+
+  test("is one of at most ten that are recorded, which include the stable one", () => {
+    let status: RolloutStatus = {};
+    for (let version = 2; version <= 14; version++) {
+      const [current, template] = [`v${version}`, `v${version + 1}`];
+      const sets = { v1: { ready: 20 }, [current]: {}, [template]: {} };
+      status = pass({ sets, template, status: { ...status, ...blocked } }).status;
+    }
+    expect(status.earlierRevisions?.map(({ revision }) => revision)).toEqual([1, 6, 7, 8, 9, 10, 11, 12, 13, 14]);
   });
 });
 

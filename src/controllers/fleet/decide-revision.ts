@@ -1,40 +1,46 @@
 /** Decides which revision a fleet is rolling out, and which one it can fall back on. */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { templateHash } from "#api/agones/fleet/rollout.ts";
+import type { RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import { outcomeOf, templateHash } from "#api/agones/fleet/rollout.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
-import { isInCanary } from "./decide-canary.ts";
-import { isServing } from "./decide-set-health.ts";
+import { earlierRevisionWith, withOutcome } from "./decide-outcomes.ts";
+import { hasPassedProbation } from "./decide-probation.ts";
+import { failureOf, isServing } from "./decide-set-health.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
 /** Compares templates semantically: `1000m` equals `1`, and absent equals empty. */
 export const hasTemplateOf = (fleet: Fleet, set: GameServerSet): boolean =>
   semanticEqual(fleet.spec.template, set.spec.template);
 
+/** What the fleet's template means for its current revision. */
+export type Change =
+  | "None"
+  /** The template has changed, but the fleet is paused. */
+  | "Held"
+  /** A new revision begins. */
+  | "Release"
+  /** A new revision begins, with the template of a stable one. */
+  | "Undo";
+
 /** A fleet's sets by role. Sets that are being deleted have none. */
-export interface Roles {
+export interface Revisions {
+  readonly change: Change;
   /** The set of the current revision; undefined until it is created. */
   readonly active: GameServerSet | undefined;
   /** All other sets, oldest first. */
   readonly inactive: readonly GameServerSet[];
   /** The inactive set of the last working revision, until the current one has taken over. */
-  readonly fallback?: GameServerSet | undefined;
-}
-
-export interface Revisions extends Roles {
-  /** The fleet's stored rollout status, restarted if the template has changed. */
+  readonly fallback: GameServerSet | undefined;
+  /** The fleet's stored rollout status, after the change. */
   readonly rollout: RolloutStatus;
-  /** The fleet is paused, and its template is not the current revision's. */
-  readonly isDeferred: boolean;
 }
 
 /**
- * When several sets have the fleet's template, the oldest is active and the others are drained like old versions.
- *
- * @param hasSurvived a server of the revision in the stored status has passed its probation
+ * When several sets have the fleet's template, the oldest is active and the others are drained like old versions. `now`
+ * is in milliseconds since the epoch.
  */
-export function decideRevision(fleet: Fleet, sets: readonly GameServerSet[], hasSurvived: boolean): Revisions {
+export function decideRevision(fleet: Fleet, sets: readonly GameServerSet[], now: number): Revisions {
   const living = sets.filter(({ metadata }) => !metadata.deletionTimestamp).toSorted(anyOf(byAge, byName));
   const stored = fleet.status?.rollout ?? {};
   const matching = living.find((set) => hasTemplateOf(fleet, set));
@@ -44,46 +50,35 @@ export function decideRevision(fleet: Fleet, sets: readonly GameServerSet[], has
     : (matching ?? living.at(-1));
   const hash = templateHash(fleet.spec.template);
   const isSame = hash === stored.templateHash || (matching !== undefined && matching === previous);
-  const isDeferred = !!fleet.spec.paused && !isSame;
-  const active = isDeferred ? previous : matching;
+  const restored = isSame ? undefined : restoredRevision(fleet, stored, matching);
+  const change = isSame ? "None" : fleet.spec.paused ? "Held" : restored === undefined ? "Release" : "Undo";
+  const active = change === "Held" ? previous : matching;
   const inactive = living.filter((set) => set !== active);
 
-  // An undo rejects the previous revision, however well its servers have started.
-  const isUndo = matching !== undefined && matching.metadata.name === stored.stableGameServerSet;
-  let rollout = stored;
-  if (!stored.revision) rollout = adopted(active, inactive);
-  else if (!isSame && !isDeferred) rollout = superseded(stored, living, previous, hasSurvived && !isUndo);
-  const isNew = stored.revision ? rollout !== stored : !active;
-  const fallback = keepsFallback(fleet, rollout) ? named(inactive, rollout.stableGameServerSet) : undefined;
-  const isStable = active !== undefined && active.metadata.name === rollout.stableGameServerSet;
-  const { stableRevision, stableGameServerSet, abort, canary, ...rest } = rollout;
-  return {
-    active,
-    inactive,
-    fallback,
-    isDeferred,
-    rollout: {
-      ...rest,
-      ...(!isDeferred && { templateHash: hash }),
-      ...(isDeferred && !active && !stored.revision && { revision: 0 }),
-      gameServerSet: active?.metadata.name,
-      ...(isStable && { stableRevision: rollout.revision, stableGameServerSet, canary }),
-      // Without a version to return to, an abort or canary would leave the fleet empty.
-      ...(fallback && {
-        stableRevision,
-        stableGameServerSet,
-        abort,
-        canary: isNew && fleet.spec.strategy?.canary ? { step: 0 } : canary,
-      }),
-    },
-  };
+  let rollout: RolloutStatus = { ...stored, probationPassed: hasPassedProbation(fleet, previous, now) };
+  if (!stored.revision) rollout = change === "Held" && !active ? { revision: 0 } : adopted(active, inactive);
+  else if (change === "Release" || change === "Undo") rollout = superseded(fleet, rollout, living, previous, restored);
+  if (change === "Release" && fleet.spec.strategy?.canary) rollout = { ...rollout, canary: { step: 0 } };
+  if (change !== "Held") rollout = { ...rollout, templateHash: hash };
+
+  const keepsFallback = fleet.spec.strategy?.type !== "Recreate" || rollout.abort !== undefined;
+  const fallback = keepsFallback ? named(inactive, rollout.stableGameServerSet) : undefined;
+  return { change, active, inactive, fallback, rollout: withRoles(rollout, active, fallback) };
 }
 
 const named = (sets: readonly GameServerSet[], name: string | undefined): GameServerSet | undefined =>
   sets.find(({ metadata }) => metadata.name === name);
 
-const keepsFallback = ({ spec }: Fleet, { abort }: RolloutStatus): boolean =>
-  spec.strategy?.type !== "Recreate" || abort !== undefined;
+/** The stable revision that has the fleet's template, if any. `matching` is the set with that template. */
+function restoredRevision(
+  fleet: Fleet,
+  stored: RolloutStatus,
+  matching: GameServerSet | undefined,
+): number | undefined {
+  if (matching && matching.metadata.name === stored.stableGameServerSet) return stored.stableRevision;
+  const earlier = earlierRevisionWith(stored, fleet.spec.template);
+  return earlier?.outcome === "Stable" ? earlier.revision : undefined;
+}
 
 /**
  * The first status of a fleet, which may already have sets. An old set that only finishes its matches is not brought
@@ -97,18 +92,57 @@ function adopted(active: GameServerSet | undefined, inactive: readonly GameServe
   return stable ? { revision: 2, stableRevision: 1, stableGameServerSet: stable.metadata.name } : { revision: 1 };
 }
 
-/** The status after a template change. The previous revision becomes the stable one only if it has shown that it works. */
+/** The status with which the next revision begins. `restored` is set for an undo. */
 function superseded(
+  fleet: Fleet,
   stored: RolloutStatus,
   sets: readonly GameServerSet[],
   previous: GameServerSet | undefined,
-  hasSurvived: boolean,
+  restored: number | undefined,
 ): RolloutStatus {
-  const { revision = 0, stableRevision, stableGameServerSet, started, abort } = stored;
-  const works = named(sets, stableGameServerSet)
-    ? started && hasSurvived && !abort && !isInCanary(stored)
-    : isServing(previous);
-  return previous && works
-    ? { revision: revision + 1, stableRevision: revision, stableGameServerSet: previous.metadata.name }
-    : { revision: revision + 1, stableRevision, stableGameServerSet };
+  const { revision = 0, stableRevision, stableGameServerSet, earlierRevisions } = stored;
+  const outcome = finalOutcome(fleet, stored, previous, restored !== undefined);
+  const takesOver = named(sets, stableGameServerSet) ? outcome === "Stable" : isServing(previous);
+  let next: RolloutStatus = {
+    revision: revision + 1,
+    restoredRevision: restored,
+    earlierRevisions,
+    ...(previous && takesOver
+      ? { stableRevision: revision, stableGameServerSet: previous.metadata.name }
+      : { stableRevision, stableGameServerSet }),
+  };
+  next = withOutcome(next, revision, previous, outcome);
+  // A build that carries the next release cannot also be kept from players.
+  const stable = named(sets, next.stableGameServerSet);
+  const isCarrier = stable && restored === undefined && fleet.spec.strategy?.type !== "Recreate";
+  return isCarrier ? withOutcome(next, next.stableRevision ?? 0, stable, "Stable") : next;
+}
+
+function finalOutcome(
+  { spec }: Fleet,
+  stored: RolloutStatus,
+  set: GameServerSet | undefined,
+  isUndo: boolean,
+): RevisionOutcome | undefined {
+  const outcome = outcomeOf(stored, stored.revision);
+  if (outcome === "Aborted" || outcome === "Blocked") return outcome;
+  // Recreate has no probation, and a pause can hide the phase Blocked.
+  if (failureOf(set) && (outcome === undefined || spec.strategy?.type === "Recreate")) return "Blocked";
+  return isUndo ? "Undone" : outcome;
+}
+
+/** Names the sets in the status, and drops what cannot apply without a fallback. */
+function withRoles(
+  rollout: RolloutStatus,
+  active: GameServerSet | undefined,
+  fallback: GameServerSet | undefined,
+): RolloutStatus {
+  const gameServerSet = active?.metadata.name;
+  // Without a version to return to, an abort or canary would leave the fleet empty.
+  const { stableRevision = 0, stableGameServerSet, abort: _, canary, probationPassed: __, ...rest } = rollout;
+  // An adopted set, or one from before outcomes were stored, has none yet.
+  if (fallback)
+    return withOutcome({ ...rollout, gameServerSet }, stableRevision, fallback, outcomeOf(rollout, stableRevision));
+  const isStable = active !== undefined && gameServerSet === stableGameServerSet;
+  return { ...rest, gameServerSet, ...(isStable && { stableRevision: rollout.revision, stableGameServerSet, canary }) };
 }

@@ -28,14 +28,19 @@ export function waitingOf(set: GameServerSet | undefined): string | undefined {
   return waits ? message?.replace(/; [^;]*$/, "") : undefined;
 }
 
+/** True if some of a set's servers fit on no node. */
+export const lacksNodes = (set: GameServerSet | undefined): boolean =>
+  availability(set)?.reason === "ServersUnschedulable" || !!conditionOf(set?.status?.conditions, "Unschedulable");
+
+export type Shortage = "nodes" | "quota";
+
 /**
  * What a set's servers lack that deleting other servers may free. Stuck ones may fit on no node at all, so they count
- * only if the template is known to fit.
+ * only if the template `fits`.
  */
-export function shortageOf(set: GameServerSet | undefined, fits = isServing(set)): "nodes" | "quota" | undefined {
+export function shortageOf(set: GameServerSet | undefined, fits: boolean): Shortage | undefined {
   const { reason } = availability(set) ?? {};
-  if (reason === "ServersUnschedulable") return "nodes";
-  if (reason === "ServersStuck" && fits && conditionOf(set?.status?.conditions, "Unschedulable")) return "nodes";
+  if (lacksNodes(set) && (fits || reason !== "ServersStuck")) return "nodes";
   return reason === "CreationRefused" ? "quota" : undefined;
 }
 

@@ -20,20 +20,20 @@ describe("the sets of a fleet", () => {
   test("the set with the fleet's template is active, the others are not", () => {
     const fleet = buildFleet(1, { spec: { template: template("v2") } });
     const [old, current] = [made("a", "2030-01-01T00:00:00Z", "v1"), made("b", "2030-01-02T00:00:00Z", "v2")];
-    const { active, inactive } = decideRevision(fleet, [current, old], true);
+    const { active, inactive } = decideRevision(fleet, [current, old], 0);
     expect([active, inactive]).toEqual([current, [old]]);
   });
 
   test("a quantity written another way is the same template", () => {
     const fleet = buildFleet(1, { spec: { template: template("v1", "1000m") } });
     const set = buildSet("a", 1, {}, { spec: { template: template("v1", "1") } });
-    expect(decideRevision(fleet, [set], true).active).toBe(set);
+    expect(decideRevision(fleet, [set], 0).active).toBe(set);
   });
 
   test("of two sets with the fleet's template the older is active and the other is drained", () => {
     const fleet = buildFleet(1, { spec: { template: template("v1") } });
     const [older, younger] = [made("a", "2030-01-01T00:00:00Z", "v1"), made("b", "2030-01-02T00:00:00Z", "v1")];
-    const { active, inactive } = decideRevision(fleet, [younger, older], true);
+    const { active, inactive } = decideRevision(fleet, [younger, older], 0);
     expect([active, inactive]).toEqual([older, [younger]]);
   });
 
@@ -47,7 +47,7 @@ describe("the sets of a fleet", () => {
       buildSet("ending", 0, { replicas: 0, shutdownReplicas: 1 }),
       buildSet("unknown", 0),
     ];
-    const revisions = decideRevision(fleet, sets, true);
+    const revisions = decideRevision(fleet, sets, 0);
     const release = decideRelease({ fleet, revisions, observation: undefined, isAutoscaled: false, now: 0 });
     expect(decideSets(fleet, release, true).remove.map(({ metadata }) => metadata.name)).toEqual(["empty"]);
   });

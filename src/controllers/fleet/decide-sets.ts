@@ -12,6 +12,7 @@ export interface FleetDecision {
 /** How many servers each set of a fleet should have, and which sets are no longer needed. */
 export function decideSets(fleet: Fleet, release: Release, fix: boolean): FleetDecision {
   const { active, inactive, fallback, carrier, available } = release;
+  const isOnProbation = fallback !== undefined && !release.probationPassed;
   // To a rolling update, a server is still starting until it has been Ready for minReadySeconds.
   const young = (active?.status?.readyReplicas ?? 0) - available;
   const rollout =
@@ -22,8 +23,9 @@ export function decideSets(fleet: Fleet, release: Release, fix: boolean): FleetD
           active: active && withoutReady(active, young),
           inactive,
           fix,
-          isOnProbation: fallback !== undefined && !release.hasSurvived,
-          replacing: release.hasSurvived && !release.trouble ? release.replacing : 0,
+          isOnProbation,
+          isDraining: release.isDraining,
+          replacing: release.replacing,
         });
   const remove = inactive.filter(
     (set) =>

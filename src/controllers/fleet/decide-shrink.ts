@@ -34,6 +34,8 @@ export interface RolloutSnapshot {
   readonly isOnProbation?: boolean;
   /** Servers of a working active set that were allocated too recently for their replacements to be Ready. */
   readonly replacing?: number;
+  /** New servers may find no node, so none may be unavailable and the update uses only its surge. */
+  readonly isDraining?: boolean;
 }
 
 /** How many servers a rolling update may add above `spec.replicas`. */
@@ -89,17 +91,20 @@ export function decideShrink(snapshot: RolloutSnapshot): ReadonlyMap<GameServerS
   return targets;
 }
 
-function initialBudget({ fleet, active, inactive, fix, replacing = 0 }: RolloutSnapshot): Budget {
+function initialBudget({ fleet, active, inactive, fix, replacing = 0, isDraining }: RolloutSnapshot): Budget {
   const current = replicaCounts(active);
   const old = inactive.map(replicaCounts);
   const all = [...old, current];
   const desired = fleet.spec.replicas ?? 0;
-  const minServers = desired - maxUnavailable(fleet, desired);
+  const unavailable = isDraining ? 0 : maxUnavailable(fleet, desired);
+  const minServers = desired - unavailable;
   const starting = current.spec - current.ready - current.busy - current.shutdown;
   // Traffic keeps this many servers unavailable with or without a rollout, which may be more than maxUnavailable.
   const turnover = Math.min(replacing, Math.max(0, starting));
   const minReady =
-    Math.min(minServers, desired - turnover) - sum(all, ({ busy }) => busy) - deadlockAllowance(fleet, old);
+    Math.min(minServers, desired - turnover) -
+    sum(all, ({ busy }) => busy) -
+    deadlockAllowance(old, maxSurge(fleet) + unavailable);
   const readyFloor = fix ? Math.max(minReady, minReadyAfterStep(fleet)) : minReady;
   const spareReady = sum(all, readyAfter) - readyFloor;
   return {
@@ -133,14 +138,13 @@ function minReadyAfterStep(fleet: Fleet): number {
  * How far the Ready floor must drop for the update to continue; normally zero.
  *
  * An old set with both Ready and unready servers cannot shrink without risking the Ready ones. If such unready servers use up
- * `maxSurge + maxUnavailable` and never start, no set can grow or shrink. This happens when a partly broken version is replaced
+ * the `slack` of `maxSurge + maxUnavailable` and never start, no set can grow or shrink. This happens when a partly broken version is replaced
  * in the middle of its own rollout.
  */
-function deadlockAllowance(fleet: Fleet, old: readonly ReplicaCounts[]): number {
+function deadlockAllowance(old: readonly ReplicaCounts[], slack: number): number {
   const unready = sum(old, (counts) => {
     const ready = readyAfter(counts);
     return ready === 0 ? 0 : sizeAfter(counts) - counts.busy - ready;
   });
-  const slack = maxSurge(fleet) + maxUnavailable(fleet, fleet.spec.replicas ?? 0);
   return Math.max(0, unready - slack + 1);
 }

@@ -9,7 +9,12 @@ export interface FleetEvent {
 }
 
 /** Condition reasons that are also recorded as events. */
-const EVENT_REASONS: ReadonlySet<string> = new Set(["Stalled", "NewServersNotReady", "ServersInUse"]);
+const EVENT_REASONS: ReadonlySet<string> = new Set([
+  "Stalled",
+  "NewServersNotReady",
+  "ServersInUse",
+  "ReplacementNotReady",
+]);
 
 /** The events for a change of a fleet's status: one for a new problem, and one for each turn of a canary. */
 export function eventsFor(before: FleetStatus | undefined, after: FleetStatus): readonly FleetEvent[] {

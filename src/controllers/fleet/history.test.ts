@@ -30,7 +30,10 @@ test("records each template with its time and cause, and gives a reapplied templ
   await update(world, "1");
   await annotate(world, "undo");
   const after = await history(world);
-  expect(after).toMatchObject([second, { number: 3, name: first?.name, changeCause: "undo" }]);
+  expect(after).toMatchObject([
+    { ...second, outcome: "Undone" },
+    { number: 3, name: first?.name, changeCause: "undo" },
+  ]);
   expect(Date.parse(after[1]?.time ?? "")).toBeGreaterThan(Date.parse(first?.time ?? ""));
 });
 

@@ -2,6 +2,7 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import {
   CHANGE_CAUSE_ANNOTATION,
+  MAX_REVISIONS,
   RELEASED_AT_ANNOTATION,
   type Revision,
   revisionSelector,
@@ -19,7 +20,6 @@ import { type Controller, createController, type Outcome } from "#kube/runtime/c
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import type { FleetOptions } from "./controller.ts";
 
-const MAX_REVISIONS = 10;
 const FORBIDDEN_RETRY_MS = 600_000;
 
 type Template = Fleet["spec"]["template"];

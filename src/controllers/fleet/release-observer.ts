@@ -1,16 +1,20 @@
+import { REPLACES_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import { isInCanary } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { type NodeTaints, nodeAvailability } from "#api/agones/leaving-node.ts";
+import type { Node } from "#api/core/node.ts";
 import { isDisrupted, matchOutcome } from "#api/endings/classify.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { byAge } from "#api/meta/object-order.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { whyNotReady } from "../gameserverset/why-not-ready.ts";
-import { BY_OWNER, type ControllerInformers } from "../informers.ts";
-import { isInCanary } from "./decide-canary.ts";
+import { BY_OWNER, type ControllerInformers, serversOfFleet } from "../informers.ts";
+import type { Observation } from "./decide-health.ts";
 import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, probationMs } from "./decide-probation.ts";
-import type { Observation } from "./decide-release.ts";
 import type { Revisions } from "./decide-revision.ts";
+import { lacksNodes } from "./decide-set-health.ts";
 import { addCounts, type MatchCounts, NO_MATCHES, withExpectedFailures } from "./decide-verdict.ts";
 
 /** How long a failure waits to be judged, so that the stable version's failures in a shared outage are seen with it. */
@@ -24,8 +28,8 @@ interface Watch {
   stable: string | undefined;
   probationMs: number;
   healthCheckMs: number;
-  /** By UID, when each server of the active set was first seen Ready or in use. */
-  upSince: ReadonlyMap<string | undefined, number>;
+  /** By name, when each server of the active set, or the one that it replaced, was first seen Ready or in use. */
+  upSince: Map<string | undefined, number>;
   /** When a server was last seen to become Ready. */
   lastStart: number;
   /** How long that server took. */
@@ -38,10 +42,19 @@ interface Watch {
   /** A match was completed on a server that had outlived its health check. */
   hasOutlived: boolean;
   earlyFailure: string | undefined;
+  /** When the last drain, and the last drain or shortage of nodes, ended; infinite while one lasts. */
+  drainEnd: number;
+  shortageEnd: number;
   /** Matches that are not in the fleet's status yet. */
   ended: MatchCounts;
   /** Matches that have ended since the first failure that is still waiting. */
   period: { readonly endsAt: number; readonly counts: MatchCounts } | undefined;
+}
+
+interface ObserverOptions {
+  readonly informers: ControllerInformers;
+  readonly clock: Clock;
+  readonly taints?: NodeTaints | undefined;
 }
 
 /**
@@ -51,13 +64,15 @@ interface Watch {
 export class ReleaseObserver {
   readonly #informers: ControllerInformers;
   readonly #clock: Clock;
+  readonly #taints: NodeTaints | undefined;
   readonly #recheck: (fleetKey: string, afterMs: number) => void;
   readonly #byFleet = new Map<string, Watch>();
   readonly #bySet = new Map<string | undefined, Watch>();
 
-  constructor(informers: ControllerInformers, clock: Clock, recheck: (fleetKey: string, afterMs: number) => void) {
+  constructor({ informers, clock, taints }: ObserverOptions, recheck: (fleetKey: string, afterMs: number) => void) {
     this.#informers = informers;
     this.#clock = clock;
+    this.#taints = taints;
     this.#recheck = recheck;
     informers.gameServers.addHandler({ update: (server, old) => this.#changed(old, server) });
     informers.fleets.addHandler({ delete: (fleet) => this.#forget(objectKey(fleet)) });
@@ -80,13 +95,16 @@ export class ReleaseObserver {
     watch.stable = isInCanary(rollout) && !rollout.abort ? fallback?.metadata.uid : undefined;
     watch.probationMs = probationMs(fleet, active);
     watch.healthCheckMs = healthCheckMs(active);
-    const started = watch === known && servers.find(({ metadata }) => !watch.upSince.has(metadata.uid));
+    const started = watch === known && servers.find(({ metadata }) => !watch.upSince.has(metadata.name));
     if (started) {
       watch.lastStart = now;
       watch.startMs = this.#clock.now() - Date.parse(started.metadata.creationTimestamp ?? "");
     }
     watch.allocatedAt = watch.allocatedAt.filter((time) => now - time < watch.startMs);
-    watch.upSince = new Map(servers.map(({ metadata: { uid } }) => [uid, watch.upSince.get(uid) ?? now]));
+    watch.upSince = new Map(servers.map(({ metadata: { name } }) => [name, watch.upSince.get(name) ?? now]));
+    const isDraining = this.#isDraining(fleet, active);
+    watch.drainEnd = isDraining ? Infinity : Math.min(watch.drainEnd, now);
+    watch.shortageEnd = isDraining || lacksNodes(fallback) ? Infinity : Math.min(watch.shortageEnd, now);
     this.#byFleet.set(key, watch);
     for (const uid of [watch.active, watch.stable]) if (uid) this.#bySet.set(uid, watch);
 
@@ -100,30 +118,22 @@ export class ReleaseObserver {
     const upFor = (isReady: boolean): number[] =>
       servers
         .filter(({ status }) => (status?.state === "Ready") === isReady)
-        .map(({ metadata }) => now - (watch.upSince.get(metadata.uid) ?? now));
+        .map(({ metadata }) => now - (watch.upSince.get(metadata.name) ?? now));
     const { completed, earlyFailure, ended, period } = watch;
     return {
       readyFor: upFor(true),
       busyFor: upFor(false),
       completed,
-      hasSurvived: this.hasSurvived(key),
+      hasSurvived: hasSurvived(watch, now),
       replacing: watch.allocatedAt.length,
       sinceLastStart: now - watch.lastStart,
+      sinceDrain: Math.max(0, now - watch.drainEnd),
+      sinceShortage: Math.max(0, now - watch.shortageEnd),
       earlyFailure,
       ended,
       running: allocatedIn(active) + (period?.counts.matches ?? 0),
       hasRecentFailures: !!period?.counts.failures,
     };
-  }
-
-  /** Whether the revision that is being watched has passed its probation. */
-  hasSurvived(fleetKey: string): boolean {
-    const watch = this.#byFleet.get(fleetKey);
-    if (!watch) return false;
-    const before = this.#clock.monotonic() - watch.probationMs;
-    // If matches are short, no server may live that long.
-    const hasServed = watch.servingSince <= before && watch.earlyFailure === undefined;
-    return watch.hasOutlived || hasServed || watch.upSince.values().some((since) => since <= before);
   }
 
   /** Reports that the fleet's status now includes these matches. */
@@ -140,11 +150,30 @@ export class ReleaseObserver {
     this.#bySet.delete(watch?.stable);
   }
 
+  /** True if a node with idle servers of the fleet is out of service, or if new servers wait because every node is. */
+  #isDraining(fleet: Fleet, active: GameServerSet | undefined): boolean {
+    const { nodes } = this.#informers;
+    const isOut = (node: Node | undefined): boolean => !!node && nodeAvailability(node, this.#taints) !== "Available";
+    const idle = serversOfFleet(this.#informers, fleet).filter(
+      (server) => isDeletable(server) && !isBeingDeleted(server),
+    );
+    const names = new Set(idle.map(({ status }) => status?.nodeName ?? ""));
+    return (
+      names.values().some((name) => isOut(nodes.lister.get(name))) ||
+      (lacksNodes(active) && nodes.lister.list().every(isOut))
+    );
+  }
+
   #changed(before: GameServer, after: GameServer): void {
-    if (this.#bySet.size === 0 || before.status?.state === after.status?.state || !isActive(before)) return;
+    if (this.#bySet.size === 0 || before.status?.state === after.status?.state) return;
     const set = controllerOf(after)?.uid;
     const watch = this.#bySet.get(set);
     if (!watch) return;
+    const { name, annotations } = after.metadata;
+    // Otherwise no server would grow older than `lifetime.maxReadySeconds`.
+    const inherited = isActive(after) ? watch.upSince.get(annotations?.[REPLACES_ANNOTATION]) : undefined;
+    if (inherited !== undefined) watch.upSince.getOrInsert(name, inherited);
+    if (!isActive(before)) return;
     const { pods, nodes } = this.#informers;
     const surroundings = {
       pod: pods.lister.get(objectKey(after)),
@@ -156,7 +185,7 @@ export class ReleaseObserver {
     if (set !== watch.active) return;
 
     const now = this.#clock.monotonic();
-    const upMs = now - (watch.upSince.get(after.metadata.uid) ?? now);
+    const upMs = now - (watch.upSince.get(name) ?? now);
     if (before.status?.state === "Ready" && after.status?.state === "Allocated") watch.allocatedAt.push(now);
     if (outcome === "Completed") {
       if (upMs >= MIN_PROBATION_MS) watch.completed++;
@@ -176,6 +205,13 @@ export class ReleaseObserver {
   }
 }
 
+function hasSurvived({ probationMs, servingSince, earlyFailure, hasOutlived, upSince }: Watch, now: number): boolean {
+  const before = now - probationMs;
+  // If matches are short, no server may live that long.
+  const hasServed = servingSince <= before && earlyFailure === undefined;
+  return hasOutlived || hasServed || upSince.values().some((since) => since <= before);
+}
+
 const allocatedIn = (set: GameServerSet | undefined): number => set?.status?.allocatedReplicas ?? 0;
 
 /** As many of the oldest servers as the stored status counts as available remain so. */
@@ -188,7 +224,7 @@ function newWatch(fleet: Fleet, { active, rollout }: Revisions, servers: readonl
     stable: undefined,
     probationMs: 0,
     healthCheckMs: 0,
-    upSince: new Map(available.map(({ metadata }) => [metadata.uid, since])),
+    upSince: new Map(available.map(({ metadata }) => [metadata.name, since])),
     lastStart: -Infinity,
     startMs: 0,
     allocatedAt: [],
@@ -196,6 +232,8 @@ function newWatch(fleet: Fleet, { active, rollout }: Revisions, servers: readonl
     servingSince: Infinity,
     hasOutlived: false,
     earlyFailure: undefined,
+    drainEnd: -Infinity,
+    shortageEnd: -Infinity,
     ended: NO_MATCHES,
     period: undefined,
   };

@@ -99,9 +99,10 @@ export class SetRequests {
     return this.#write(fleet, set, weighted({ ...set, spec }, weight), "active");
   }
 
-  /** Scales an inactive set, and removes its weight. */
-  scale(fleet: Fleet, set: GameServerSet, replicas: number): Promise<void> {
-    return this.#write(fleet, set, weighted({ ...set, spec: { ...set.spec, replicas } }, undefined), "inactive");
+  /** Scales an inactive set. It has a weight, 0, only if its build is rejected. */
+  scale(fleet: Fleet, set: GameServerSet, replicas: number, isRejected: boolean): Promise<void> {
+    const wanted = weighted({ ...set, spec: { ...set.spec, replicas } }, isRejected ? 0 : undefined);
+    return this.#write(fleet, set, wanted, "inactive");
   }
 
   /**

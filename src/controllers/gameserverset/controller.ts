@@ -1,5 +1,5 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
-import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isStarting } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -18,7 +18,7 @@ import type { Logger } from "#runtime/logger.ts";
 import type { CreationMetrics, WorkQueueMetrics } from "#runtime/metrics.ts";
 import { withoutPause } from "../decide-pause.ts";
 import { forEachConcurrently } from "../for-each-concurrently.ts";
-import { BY_OWNER, type ControllerInformers } from "../informers.ts";
+import { BY_NODE, BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";
 import { type BackOff, type ConditionsSnapshot, decideConditions, stuckAfter } from "./decide-conditions.ts";
@@ -29,7 +29,7 @@ import { decideStatus } from "./decide-status.ts";
 import { PassPacer } from "./pass-pacer.ts";
 import { ServerRequests } from "./server-requests.ts";
 import { StartFailures } from "./start-failures.ts";
-import { endedWithNode, heldUpBy, obstacleOf, whyNotReady } from "./why-not-ready.ts";
+import { endedWithNode, heldUpBy, obstacleOf, scheduledAt, whyNotReady } from "./why-not-ready.ts";
 
 export interface GameServerSetLimits {
   /** The maximum creations and deletions per pass. */
@@ -69,7 +69,7 @@ export interface GameServerSetOptions {
   readonly random?: () => number;
 }
 
-type Why = Pick<ConditionsSnapshot, "why" | "obstacleOf">;
+type Why = Pick<ConditionsSnapshot, "why" | "obstacleOf" | "scheduledAt">;
 
 /** Per-set state kept between passes. Safe to lose on restart. */
 interface Memory {
@@ -80,6 +80,8 @@ interface Memory {
   readonly pacer: PassPacer;
   /** The most recent start failure. */
   failure?: Omit<BackOff, "pauseMs">;
+  /** Why the latest replacement failed. */
+  replacementFailure?: string;
 }
 
 /** Condition reasons that are also recorded as events. */
@@ -144,6 +146,9 @@ export function createGameServerSetController(options: GameServerSetOptions): Co
     if (server) enqueueOwner(server);
   };
   informers.pods.addHandler({ add: (pod) => seePod(pod), update: seePod });
+  options.nodeCounts.subscribeToAvailability((node) => {
+    for (const server of informers.gameServers.lister.byIndex(BY_NODE, node)) enqueueOwner(server);
+  });
   return controller;
 }
 
@@ -197,10 +202,12 @@ class SetReconciler {
     const why: Why = {
       why: (server) => whyNotReady(server, podOf(server), portSetting),
       obstacleOf: (server) => obstacleOf(server, podOf(server), portSetting),
+      scheduledAt: (server) => scheduledAt(podOf(server)),
     };
     const isExempt = (server: GameServer): boolean => endedWithNode(server, podOf(server));
     const [regular, replacements] = [servers.filter(isRegular), servers.filter(isReplacement)];
-    replacementFailures.observe(replacements, now, isExempt);
+    const failedReplacement = replacementFailures.observe(replacements, now, isExempt);
+    if (failedReplacement) memory.replacementFailure = why.why(failedReplacement.server);
     const failure = failures.observe(regular, now, isExempt);
     if (failure) {
       const { server, calledReady } = failure;
@@ -210,6 +217,7 @@ class SetReconciler {
         podRefused: server.status?.state === "Error",
       };
     }
+    const fleet = this.#fleetOf(set);
     const decision = decideScale({
       set,
       servers,
@@ -217,7 +225,10 @@ class SetReconciler {
       limits,
       now,
       creationBudget: failures.budget(now),
-      surge: this.#surgeOf(set),
+      surge: replacementSurge(set, fleet, informers.gameServerSets.lister.byIndex(BY_OWNER, fleet?.metadata.uid ?? "")),
+      availabilityOf: (node) => nodeCounts.availabilityOf(node),
+      needsRoom: (server) =>
+        fleet?.spec.strategy?.type === "Recreate" && why.obstacleOf(server)?.reason === "ServersUnschedulable",
       replacementBudget: replacementFailures.budget(now),
     });
 
@@ -248,7 +259,7 @@ class SetReconciler {
       failures.recheckAfter(regular, now),
       replacementFailures.delay(now) || undefined,
       replacementFailures.recheckAfter(replacements, now),
-      stuckAfter(servers, now),
+      stuckAfter(servers, { ...why, now }),
       this.#servers.recheckAfter(set, clock.monotonic()),
     ];
     const known = waits.filter((ms) => ms !== undefined);
@@ -282,11 +293,9 @@ class SetReconciler {
     failed.push(...errors);
   }
 
-  #surgeOf(set: GameServerSet): number {
-    const { fleets, gameServerSets } = this.#options.informers;
+  #fleetOf(set: GameServerSet): Fleet | undefined {
     const owner = controllerOf(set);
-    const fleet = owner && fleets.lister.get(`${set.metadata.namespace}/${owner.name}`);
-    return replacementSurge(set, fleet, gameServerSets.lister.byIndex(BY_OWNER, owner?.uid ?? ""));
+    return owner && this.#options.informers.fleets.lister.get(`${set.metadata.namespace}/${owner.name}`);
   }
 
   #failuresOf(server: GameServer): StartFailures | undefined {
@@ -311,16 +320,26 @@ class SetReconciler {
   }
 
   /** Also records one event for each condition that starts reporting a problem. */
-  async #writeStatus(
-    set: GameServerSet,
-    servers: readonly GameServer[],
-    { failures, failure = { cause: "see the GameServer events for the cause", afterReady: false } }: Memory,
-    why: Why,
-  ): Promise<void> {
+  async #writeStatus(set: GameServerSet, servers: readonly GameServer[], memory: Memory, why: Why): Promise<void> {
     const { gates, clock, client, recorder } = this.#options;
+    const {
+      failures,
+      replacementFailures,
+      failure = { cause: "see the GameServer events for the cause", afterReady: false },
+    } = memory;
     const { pauseMs, rejection } = failures;
     const backOff = pauseMs === undefined ? undefined : { pauseMs, ...failure };
-    const conditions = decideConditions({ set, servers, rejection, backOff, ...why, now: clock.now() });
+    const replacementFailure =
+      replacementFailures.rejection ?? (replacementFailures.pauseMs ? memory.replacementFailure : undefined);
+    const conditions = decideConditions({
+      set,
+      servers,
+      rejection,
+      backOff,
+      replacementFailure,
+      ...why,
+      now: clock.now(),
+    });
     const status = { ...decideStatus(set, withoutSurge(servers), gates), conditions };
     if (set.status && deepEqual(set.status, status)) return;
     this.#own.wrote(await client.updateStatus(GAMESERVERSETS, { ...set, status }));

@@ -21,6 +21,8 @@ const conditions = (snapshot: Partial<ConditionsSnapshot>) =>
     servers: [],
     rejection: undefined,
     backOff: undefined,
+    replacementFailure: undefined,
+    scheduledAt: () => undefined,
     why: () => "",
     obstacleOf: () => undefined,
     now: NOW,
@@ -35,6 +37,11 @@ test.each<[string, Partial<ConditionsSnapshot>, ...string[]]>([
   ["a server that has shut down", { servers: [ready, aged("Shutdown", 900)] }, "ServersMissing"],
   ["a server that is starting", { servers: [ready, aged("Scheduled", 119)] }, "ServersStarting"],
   ["a server that has taken two minutes", { servers: [aged("Scheduled", 1), aged("Scheduled", 120)] }, "ServersStuck"],
+  [
+    "a server that has just got the node that it waited for",
+    { servers: [ready, aged("Scheduled", 900)], scheduledAt: () => NOW - 119_000 },
+    "ServersStarting",
+  ],
   ["a server whose first Ready is late", { servers: [ready, aged("RequestReady", 120)] }, "ServersStuck"],
   [
     "an old server that returns from a match",
@@ -91,6 +98,7 @@ test("Unschedulable is removed once the servers fit, and the others name the set
 
 test("a set is checked again when its next starting server would be stuck", () => {
   const others = [aged("Ready", 110), aged("Scheduled", 120)];
-  expect(stuckAfter([...others, aged("Scheduled", 20), aged("Starting", 100)], NOW)).toBe(20_000);
-  expect(stuckAfter(others, NOW)).toBeUndefined();
+  const timing = { now: NOW, scheduledAt: () => undefined };
+  expect(stuckAfter([...others, aged("Scheduled", 20), aged("Starting", 100)], timing)).toBe(20_000);
+  expect(stuckAfter(others, timing)).toBeUndefined();
 });

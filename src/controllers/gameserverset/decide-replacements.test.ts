@@ -16,6 +16,8 @@ function decide(replicas: number, servers: readonly GameServer[], creationBudget
     set: buildSet("set", replicas),
     servers,
     nodes: new Map(),
+    availabilityOf: () => "Available",
+    needsRoom: () => false,
     limits: { maxCreations: 64, maxDeletions: 64, maxPending: 5000 },
     now: 0,
     creationBudget,

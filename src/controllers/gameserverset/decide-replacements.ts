@@ -1,8 +1,10 @@
 /** Decides how a set replaces the idle servers that carry the replace annotation, without reducing its Ready servers. */
 import { REPLACE_ANNOTATION, REPLACES_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import { eligibilityOf } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isActive, isBeingDeleted, isDeletable, isTerminal } from "#api/agones/gameserver/predicates.ts";
+import { isActive, isBeingDeleted, isDeletable, isStarting, isTerminal } from "#api/agones/gameserver/predicates.ts";
+import type { NodeAvailability } from "#api/agones/leaving-node.ts";
 import { maxSurge } from "../fleet/decide-shrink.ts";
 
 /** A marked server, and the server that was created to replace it. Together they count as one replica. */
@@ -49,6 +51,28 @@ export function decideReplacements(servers: readonly GameServer[]): Replacements
   // In a full cluster, a replacement can only take the room of another server of the set. The marked server is then still needed.
   const started = pairs.filter(({ replacement }) => isActive(replacement)).slice(unschedulable);
   return { pairs, waiting: [...waiting.values()], replaced: started.map(({ marked }) => marked) };
+}
+
+export interface Surroundings {
+  readonly availabilityOf: (node: string) => NodeAvailability;
+  /** True if the replacement fits on no node, and the fleet's strategy is Recreate. */
+  readonly needsRoom: (replacement: GameServer) => boolean;
+}
+
+/** The marked servers that do not wait for a replacement. The set removes them, and then fills the gap like any other. */
+export function removedFirst(
+  servers: readonly GameServer[],
+  { availabilityOf, needsRoom }: Surroundings,
+): ReadonlySet<GameServer> {
+  const marked = servers.filter(isMarkedIdle);
+  if (marked.length === 0) return new Set();
+  const nodeOf = ({ status }: GameServer): NodeAvailability => availabilityOf(status?.nodeName ?? "");
+  const unusable = marked.filter((server) => eligibilityOf(server, nodeOf(server), undefined).rank === "Never");
+  // Such a server may hold the port or the resources that its replacement needs. On a leaving node it frees nothing.
+  const { pairs } = decideReplacements(servers);
+  const inTheWay = pairs.filter(({ marked, replacement }) => nodeOf(marked) === "Available" && needsRoom(replacement));
+  const isFillingGap = servers.filter(isStarting).length > pairs.length;
+  return new Set([...unusable, ...(isFillingGap ? [] : inTheWay.map(({ marked }) => marked))]);
 }
 
 /** True if the server was started as a replacement, whether or not its marked server still exists. */

@@ -13,6 +13,8 @@ const decide = (replicas: number, servers: ScaleSnapshot["servers"], more: Parti
     set: buildSet("set", replicas),
     servers,
     nodes: new Map(),
+    availabilityOf: () => "Available",
+    needsRoom: () => false,
     limits: unlimited,
     now: NOW,
     creationBudget: Number.POSITIVE_INFINITY,

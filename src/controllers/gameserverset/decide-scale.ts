@@ -1,10 +1,9 @@
 import { ERRORED_AT_ANNOTATION } from "#api/agones/constants.ts";
 import { deletionOrder, type NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { isRetired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { decideReplacements, type Replacements } from "./decide-replacements.ts";
+import { decideReplacements, type Replacements, removedFirst, type Surroundings } from "./decide-replacements.ts";
 
 /** How much one pass may do, so that a large set neither floods the API nor starves others. */
 export interface ScaleLimits {
@@ -14,7 +13,7 @@ export interface ScaleLimits {
   readonly maxPending: number;
 }
 
-export interface ScaleSnapshot {
+export interface ScaleSnapshot extends Surroundings {
   readonly set: GameServerSet;
   /** The set's servers, including the controller's own writes. */
   readonly servers: readonly GameServer[];
@@ -67,7 +66,7 @@ const isPending = (server: GameServer): boolean => {
 
 /**
  * Decides which servers to create and delete. Allocated and Reserved servers count and are never deleted. Terminating
- * servers do not count. Unhealthy servers, those in Error past their hold, and idle retired ones are deleted.
+ * servers do not count. Unhealthy servers, those in Error past their hold, and those of `removedFirst` are deleted.
  */
 export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   const { set, servers, limits, now, creationBudget, surge, replacementBudget } = snapshot;
@@ -77,13 +76,12 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   let pending = 0;
   let recheckAfterMs: number | undefined;
 
-  for (const server of servers) {
-    if (isBeingDeleted(server)) continue;
+  const living = servers.filter((server) => !isBeingDeleted(server));
+  const first = removedFirst(living, snapshot);
+  for (const server of living) {
     const state = server.status?.state;
     const hold = state === "Error" ? errorHoldLeft(server, now) : 0;
-    if (state === "Unhealthy" || (state === "Error" && hold === 0)) unusable.push(server);
-    // Waiting for a replacement would count it as Ready, and in a full cluster would never end.
-    else if (isRetired(server) && isDeletable(server)) unusable.push(server);
+    if (state === "Unhealthy" || (state === "Error" && hold === 0) || first.has(server)) unusable.push(server);
     else {
       if (hold > 0) recheckAfterMs = Math.min(recheckAfterMs ?? hold, hold);
       if (isPending(server)) pending++;

@@ -19,6 +19,12 @@ export function obstacleOf(server: GameServer, pod: Pod | undefined, portSetting
 export const endedWithNode = (server: GameServer, pod: Pod | undefined): boolean =>
   pod?.status?.reason === "Terminated" || storedEndReason(server) === "NodeLost";
 
+/** When the Pod was bound to its node, in milliseconds since the epoch by the API server's clock. */
+export function scheduledAt(pod: Pod | undefined): number | undefined {
+  const bound = pod?.status?.conditions?.find(({ type, status }) => type === "PodScheduled" && status === "True");
+  return Date.parse(bound?.lastTransitionTime ?? "") || undefined;
+}
+
 /** The kubelet's waiting reasons that need user action. */
 const CANNOT_BE_MADE: ReadonlySet<string> = new Set([
   "ErrImagePull",

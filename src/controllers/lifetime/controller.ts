@@ -1,6 +1,7 @@
 import { drainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isMarkedForAge } from "#api/agones/gameserver/lifetime.ts";
+import { isInSet } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { objectKey } from "#api/meta/object.ts";
@@ -12,6 +13,7 @@ import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
+import { scheduledAt } from "../gameserverset/why-not-ready.ts";
 import { SdkCheck } from "../sdk-check.ts";
 import { decideLifetime, type Period, periodOf } from "./decide-lifetime.ts";
 
@@ -55,12 +57,14 @@ export function createLifetimeController(options: LifetimeControllerOptions): Co
     const period = server && periodOf(server);
     const entry = tracked.get(key);
     if (!server || !period || !entry) return;
-    const elapsedMs = clock.monotonic() - entry.startedBy;
+    const pod = pods.lister.get(key);
+    const chargedMs = period.kind === "starting" && isInSet(server) ? timeOnNode(pod, clock) : Infinity;
+    const elapsedMs = Math.min(clock.monotonic() - entry.startedBy, chargedMs);
     const decision = decideLifetime({ server, period, elapsedMs, isOutdated: entry.isOutdated, now: clock.now() });
     if (!decision) return;
     if ("waitMs" in decision) return { requeueAfterMs: Math.min(Math.ceil(decision.waitMs), MAX_WAIT_MS) };
     // A server that has no node has no game to make a call.
-    if (decision.isAtLimit && (server.status?.nodeName || pods.lister.get(key)?.spec.nodeName)) {
+    if (decision.isAtLimit && (server.status?.nodeName || pod?.spec.nodeName)) {
       const result = await entry.check.poll(server, (asking) => client.update(GAMESERVERS, asking));
       if (typeof result === "object") return result;
     }
@@ -96,6 +100,11 @@ export function createLifetimeController(options: LifetimeControllerOptions): Co
   };
   gameServers.addHandler({ add: observe, update: observe, delete: (server) => tracked.delete(objectKey(server)) });
   return controller;
+}
+
+/** A set would take an expired wait for a node as a failed start, and its next server would only wait again. */
+function timeOnNode(pod: Pod | undefined, clock: Clock): number {
+  return pod && !pod.spec.nodeName ? 0 : clock.now() - (scheduledAt(pod) ?? -Infinity);
 }
 
 /** For a period that began before this process was watching. */

@@ -98,7 +98,7 @@ export class ModelFleet {
     };
     const fleet = this.#fleet;
     // The model has no clock: without an observation, servers have no probation.
-    const revisions = decideRevision(fleet, this.#sets, true);
+    const revisions = decideRevision(fleet, this.#sets, 0);
     const release = decideRelease({ fleet, revisions, observation: undefined, isAutoscaled: false, now: 0 });
     const { active, inactive } = release;
     const { rollout, remove } = decideSets(fleet, release, this.#fix);
@@ -120,7 +120,9 @@ export class ModelFleet {
         this.#sets = [...this.#sets, set];
       });
     else if (active.spec.replicas !== rollout.active) write(() => this.#scale(active, rollout.active));
-    const status = { ...decideFleetStatus(this.#fleet, this.#sets, gates), rollout: release.rollout };
+    // A revision that has had no server has not proved itself.
+    const stored = { ...release.rollout, probationPassed: release.rollout.started };
+    const status = { ...decideFleetStatus(this.#fleet, this.#sets, gates), rollout: stored };
     if (JSON.stringify(status) !== JSON.stringify(this.#fleet.status))
       write(() => {
         this.#fleet = { ...this.#fleet, status };
@@ -256,6 +258,8 @@ export class ModelFleet {
       ["node-1", { ready: 1, allocated: 0 }],
     ]);
     const { create, remove } = decideScale({
+      availabilityOf: () => "Available",
+      needsRoom: () => false,
       set,
       servers,
       nodes,

@@ -4601,6 +4601,14 @@ spec:
                     started:
                       type: boolean
                       description: A server of that revision has been available.
+                    probationPassed:
+                      type: boolean
+                      description: That revision has passed its probation. Absent while there is no other to fall back on.
+                    restoredRevision:
+                      type: integer
+                      format: int32
+                      minimum: 0
+                      description: The stable revision whose template was restored, if this rollout is an undo.
                     stableRevision:
                       type: integer
                       format: int32
@@ -4694,6 +4702,33 @@ spec:
                           minimum: 0
                           description: How many of the new version's matches would have failed at the stable version's rate at the time.
                       description: The progress of the current revision's canary. Absent if it was released without one.
+                    earlierRevisions:
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - revision
+                        properties:
+                          revision:
+                            type: integer
+                            format: int32
+                            minimum: 0
+                            description: Its number.
+                          outcome:
+                            type: string
+                            enum:
+                              - Stable
+                              - Blocked
+                              - Aborted
+                              - Undone
+                            description: How its rollout ended. Absent if it was replaced before it had worked or failed.
+                          gameServerSet:
+                            type: string
+                            description: Its GameServerSet, which may have been deleted.
+                          templateDigest:
+                            type: string
+                            description: Identifies its template, whatever the order of its fields.
+                      description: The outcomes of up to ten earlier revisions, oldest first.
                   description: The state of the latest rollout. A Stadion extension.
               description: The observed state.
       subresources:

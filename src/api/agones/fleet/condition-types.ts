@@ -9,6 +9,8 @@ export const FLEET_CONDITIONS = {
   Progressing: ["RollingOut", "Scaling", "UpToDate", "Stalled", "Paused", "Aborted"],
   /** A rolling update is waiting for something outside Stadion's control. */
   RolloutBlocked: ["NewServersNotReady", "ServersInUse", "Aborted", "NotBlocked"],
+  /** Present only while one of the fleet's sets has this condition. */
+  ReplacementBlocked: ["ReplacementNotReady"],
 } as const satisfies ConditionReasons;
 
 export const GAMESERVERSET_CONDITIONS = {
@@ -27,6 +29,8 @@ export const GAMESERVERSET_CONDITIONS = {
   BackingOff: ["StartsFail", "FailsAfterReady", "StartsSucceed"],
   /** Present only while `Available` reports stuck servers and some Pod fits on no node. */
   Unschedulable: ["NoNodeFits"],
+  /** Present only while an idle server stays because its replacement cannot start. */
+  ReplacementBlocked: ["ReplacementNotReady"],
 } as const satisfies ConditionReasons;
 
 /** Reasons by condition type. */

@@ -68,6 +68,19 @@ const CanaryStatus = Type.Object(
 );
 export type CanaryStatus = Readonly<Static<typeof CanaryStatus>>;
 
+const EarlierRevision = Type.Object({
+  revision: Int32({ minimum: 0, description: "Its number." }),
+  outcome: Type.Optional(
+    OneOf(["Stable", "Blocked", "Aborted", "Undone"], {
+      description: "How its rollout ended. Absent if it was replaced before it had worked or failed.",
+    }),
+  ),
+  gameServerSet: text("Its GameServerSet, which may have been deleted."),
+  templateDigest: text("Identifies its template, whatever the order of its fields."),
+});
+export type EarlierRevision = Readonly<Static<typeof EarlierRevision>>;
+export type RevisionOutcome = NonNullable<EarlierRevision["outcome"]>;
+
 export const RolloutStatus = Type.Object(
   {
     observedGeneration: Type.Optional(
@@ -82,6 +95,8 @@ export const RolloutStatus = Type.Object(
     templateHash: text("Identifies that revision's template."),
     gameServerSet: text("The GameServerSet of that revision."),
     started: flag("A server of that revision has been available."),
+    probationPassed: flag("That revision has passed its probation. Absent while there is no other to fall back on."),
+    restoredRevision: count("The stable revision whose template was restored, if this rollout is an undo."),
     stableRevision: count("The number of the last working revision. Equals revision once that has taken over."),
     stableGameServerSet: text("The GameServerSet of the last working revision."),
     updatedReplicas: count("The number of servers of the current revision."),
@@ -98,6 +113,9 @@ export const RolloutStatus = Type.Object(
       ),
     ),
     canary: Type.Optional(CanaryStatus),
+    earlierRevisions: Type.Optional(
+      ArrayOf(EarlierRevision, { description: "The outcomes of up to ten earlier revisions, oldest first." }),
+    ),
   },
   { description: "The state of the latest rollout. A Stadion extension." },
 );

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { ControllerRevision } from "../../core/resources.ts";
 import { controllerReference } from "../../meta/object.ts";
 import type { Fleet } from "./fleet.ts";
-import type { RolloutStatus } from "./fleet-rollout.ts";
+import type { RevisionOutcome, RolloutStatus } from "./fleet-rollout.ts";
 import {
   pendingRequest,
   previousRevision,
@@ -25,6 +25,7 @@ const fleetWith = (rollout: RolloutStatus, metadata = {}): Fleet => ({
   status: { rollout },
 });
 const canary: RolloutStatus = { observedGeneration: 4, revision: 3, stableRevision: 1, canary: { step: 0 } };
+const complete: RolloutStatus = { revision: 3, stableRevision: 3 };
 const abort = { reason: "MatchesFailed", message: "" } as const;
 
 describe("history", () => {
@@ -45,9 +46,19 @@ describe("history", () => {
     expect(revisionWith(revisions, template("b"))?.number).toBe(2);
   });
 
-  test("previousRevision is the stable revision during a canary, and the preceding revision otherwise", () => {
-    expect(previousRevision(fleetWith(canary), revisions)?.name).toBe("a");
-    expect(previousRevision(fleetWith({ revision: 3, stableRevision: 3 }), revisions)?.name).toBe("b");
+  test.each<[string, RolloutStatus, (RevisionOutcome | undefined)[], string | undefined]>([
+    ["the stable revision during a canary", canary, [], "a"],
+    ["the newest stable revision", complete, ["Stable", "Stable"], "b"],
+    ["a stable revision before a blocked one", complete, ["Stable", "Blocked"], "a"],
+    ["a stable revision before one without an outcome", complete, ["Stable", undefined], "a"],
+    ["the preceding revision if no outcome is stored", complete, [], "b"],
+    ["a revision without an outcome before an undone one", complete, [undefined, "Undone"], "a"],
+    ["an undone revision if no other has worked", complete, ["Undone", "Aborted"], "a"],
+    ["never a blocked or aborted revision", complete, ["Blocked", "Aborted"], undefined],
+  ])("previousRevision is %s", (_, rollout, outcomes, name) => {
+    const earlierRevisions = outcomes.map((outcome, index) => ({ revision: index + 1, outcome }));
+    const fleet = fleetWith({ ...rollout, earlierRevisions });
+    expect(previousRevision(fleet, revisionsOf(fleet, objects))?.name).toBe(name);
   });
 });
 

@@ -8,7 +8,7 @@ import { isControlledBy } from "../../meta/object.ts";
 import { timeText } from "../../meta/time.ts";
 import { FLEET_LABEL } from "../constants.ts";
 import type { Fleet, FleetSpec } from "./fleet.ts";
-import type { RolloutStatus } from "./fleet-rollout.ts";
+import type { RevisionOutcome, RolloutStatus } from "./fleet-rollout.ts";
 
 /** On a Fleet, and copied to its current revision: why the template changed. */
 export const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
@@ -18,6 +18,9 @@ export const RELEASED_AT_ANNOTATION = "stadion.dev/released-at";
 const REQUEST_ANNOTATION = "stadion.dev/rollout-request";
 /** On a Fleet's template, as `kubectl rollout restart` sets it on a Deployment's. */
 const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
+
+/** How many revisions a fleet's history keeps. */
+export const MAX_REVISIONS = 10;
 
 /** One template in a fleet's history. */
 export interface Revision {
@@ -29,6 +32,22 @@ export interface Revision {
   readonly time: string;
   readonly changeCause: string | undefined;
   readonly template: FleetSpec["template"];
+  readonly outcome: RevisionOutcome | undefined;
+}
+
+export const isInCanary = ({ canary }: RolloutStatus): boolean => canary !== undefined && !canary.promoted;
+
+/** How a revision's rollout ended, or for the current one how it stands. Undefined if it has neither worked nor failed. */
+export function outcomeOf(rollout: RolloutStatus, number: number | undefined): RevisionOutcome | undefined {
+  const { revision, stableRevision, earlierRevisions, abort, probationPassed, phase, restoredRevision } = rollout;
+  const earlier = earlierRevisions?.find((each) => each.revision === number);
+  if (earlier) return earlier.outcome;
+  if (number === stableRevision) return "Stable";
+  if (number !== revision) return undefined;
+  if (abort) return "Aborted";
+  if (probationPassed && !isInCanary(rollout)) return "Stable";
+  if (phase === "Blocked") return "Blocked";
+  return restoredRevision === undefined ? undefined : "Stable";
 }
 
 /** The label selector that lists a fleet's ControllerRevisions in its namespace. */
@@ -48,6 +67,7 @@ export function revisionsOf(fleet: Fleet, objects: readonly ControllerRevision[]
           time: metadata.annotations?.[RELEASED_AT_ANNOTATION] ?? metadata.creationTimestamp ?? "",
           changeCause: metadata.annotations?.[CHANGE_CAUSE_ANNOTATION],
           template: template as unknown as FleetSpec["template"],
+          outcome: outcomeOf(fleet.status?.rollout ?? {}, revision),
         },
       ];
     })
@@ -59,12 +79,13 @@ export const revisionWith = (revisions: readonly Revision[], template: FleetSpec
   revisions.findLast((revision) => semanticEqual(revision.template, template));
 
 /**
- * Where an undo goes by default: to the last working revision while a rollout is unfinished, and otherwise to the
- * newest one with another template.
+ * Where an undo goes by default: to the newest stable revision with another template. If there is none, it goes to one
+ * without an outcome, and then to one that was undone. It never goes to one that was blocked or aborted.
  */
 export function previousRevision(fleet: Fleet, revisions: readonly Revision[]): Revision | undefined {
   const others = revisions.filter(({ template }) => !semanticEqual(template, fleet.spec.template));
-  return others.find(({ number }) => number === fleet.status?.rollout?.stableRevision) ?? others.at(-1);
+  const newest = (wanted?: RevisionOutcome) => others.findLast(({ outcome }) => outcome === wanted);
+  return newest("Stable") ?? newest(undefined) ?? newest("Undone");
 }
 
 /** A merge patch that replaces every server by starting a rollout. `now` is in milliseconds since the epoch. */
@@ -77,8 +98,8 @@ export type RolloutRequest = "promote" | "promote-full" | "abort";
 
 /** Why the request would have no effect now; undefined if it would have one. */
 export function whyNotApplicable({ status }: Fleet, request: RolloutRequest): string | undefined {
-  const { revision, stableRevision, abort, canary } = status?.rollout ?? {};
-  if (request !== "abort") return abort || (canary && !canary.promoted) ? undefined : "no canary is in progress";
+  const { revision, stableRevision, abort } = status?.rollout ?? {};
+  if (request !== "abort") return abort || isInCanary(status?.rollout ?? {}) ? undefined : "no canary is in progress";
   if (abort) return "the rollout is already aborted";
   if (stableRevision === undefined) return "there is no working revision to return to";
   return stableRevision === revision ? "no rollout is in progress" : undefined;

@@ -1,11 +1,13 @@
 /** One pass of the fleet controller's decisions, from a short description of a fleet to what a user would see. */
+import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { CanaryStep, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { type RolloutRequest, requestPatch, templateHash } from "#api/agones/fleet/rollout.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { buildFleet, buildSet } from "../../testing/fixtures.ts";
 import { decideConditions } from "../decide-conditions.ts";
-import { decideRelease, type Observation, withRejection } from "../decide-release.ts";
+import type { Observation } from "../decide-health.ts";
+import { decideRelease, withRejection } from "../decide-release.ts";
 import { decideRevision } from "../decide-revision.ts";
 import { decideSets } from "../decide-sets.ts";
 import { NO_MATCHES } from "../decide-verdict.ts";
@@ -44,6 +46,7 @@ export interface SetState {
   readonly wants?: number;
   readonly problem?: keyof typeof PROBLEMS;
   readonly isDeleting?: boolean;
+  readonly weight?: number;
 }
 
 export interface Situation {
@@ -76,12 +79,17 @@ const templateOf = (version: string): Fleet["spec"]["template"] => ({
 });
 
 function setOf([name, state]: [string, SetState], age: number): GameServerSet {
-  const { ready = 0, allocated = 0, starting = 0, problem = "none", isDeleting } = state;
+  const { ready = 0, allocated = 0, starting = 0, problem = "none", isDeleting, weight } = state;
   const replicas = ready + allocated + starting;
   const status = { replicas, readyReplicas: ready, allocatedReplicas: allocated, conditions: PROBLEMS[problem] };
   const creationTimestamp = new Date(Date.UTC(2030, 0, 1, age)).toISOString();
   return buildSet(name, state.wants ?? replicas, status, {
-    metadata: { generation: 2, creationTimestamp, ...(isDeleting && { deletionTimestamp: creationTimestamp }) },
+    metadata: {
+      generation: 2,
+      creationTimestamp,
+      ...(weight !== undefined && { labels: { [ALLOCATION_WEIGHT_LABEL]: `${weight}` } }),
+      ...(isDeleting && { deletionTimestamp: creationTimestamp }),
+    },
     spec: { template: templateOf(name) },
   });
 }
@@ -94,6 +102,7 @@ function fleetOf({ sets, replicas = 20, spec, template, status, request }: Situa
     templateHash: templateHash(templateOf(current)),
     stableRevision: 1,
     stableGameServerSet: "v1",
+    probationPassed: false,
     ...status,
   };
   const readyReplicas = Object.values(sets).reduce((sum, { ready = 0 }) => sum + ready, 0);
@@ -114,6 +123,8 @@ function observationOf({ ready = 0, allocated = 0 }: SetState = {}, { upSeconds 
     completed: 0,
     replacing: 0,
     sinceLastStart: Number.POSITIVE_INFINITY,
+    sinceDrain: Number.POSITIVE_INFINITY,
+    sinceShortage: Number.POSITIVE_INFINITY,
     earlyFailure: undefined,
     ended: NO_MATCHES,
     running: allocated,
@@ -128,6 +139,8 @@ export interface Pass {
   readonly deleted: readonly (string | undefined)[];
   /** The current version's percentage of allocations, if it is limited. */
   readonly weight: number | undefined;
+  /** The old sets that get the weight 0. */
+  readonly rejected: readonly (string | undefined)[];
   readonly status: RolloutStatus;
   /** The reason of each condition. */
   readonly conditions: Readonly<Record<string, string>>;
@@ -139,7 +152,7 @@ export function pass(situation: Situation): Pass {
   const fleet = fleetOf(situation);
   const sets = Object.entries(situation.sets).map(setOf);
   const stored = status?.gameServerSet ?? "v2";
-  const revisions = decideRevision(fleet, sets, observationOf(situation.sets[stored], situation).hasSurvived);
+  const revisions = decideRevision(fleet, sets, NOW);
   const current = revisions.active?.metadata.name ?? situation.template ?? stored;
   const isOver = !revisions.fallback && revisions.rollout.phase === "Complete";
   const observation = isOver ? undefined : observationOf(situation.sets[current], situation);
@@ -151,10 +164,11 @@ export function pass(situation: Situation): Pass {
   return {
     sizes: {
       ...Object.fromEntries(old),
-      ...((release.active || !release.isDeferred) && { [current]: rollout.active }),
+      ...((release.active || release.change !== "Held") && { [current]: rollout.active }),
     },
     deleted: remove.map(({ metadata }) => metadata.name),
     weight: release.allocationWeight,
+    rejected: release.rejected.map(({ metadata }) => metadata.name),
     status: release.rollout,
     conditions: Object.fromEntries(conditions.map(({ type, reason }) => [type, reason])),
     recheckSeconds: release.recheckAfterMs && release.recheckAfterMs / 1000,

@@ -22,8 +22,7 @@ export function Revisions({ view, readOnly }: { view: FleetView; readOnly: boole
                 <strong>Revision {revision.number}</strong>
                 <Image image={revision.image} />
                 {revision.current && <span class="badge info">Current</span>}
-                {revision.stable && <Badge tone="success">Stable</Badge>}
-                {revision.aborted && <Badge tone="error">Aborted</Badge>}
+                <Outcome revision={revision} />
                 {revision.time && (
                   <span class="muted">
                     <Age time={revision.time} /> ago
@@ -48,6 +47,11 @@ export function Revisions({ view, readOnly }: { view: FleetView; readOnly: boole
     </Card>
   );
 }
+
+const OUTCOME_TONES = { Stable: "success", Blocked: "error", Aborted: "error", Undone: "warning" } as const;
+
+export const Outcome = ({ revision }: { revision: RevisionRow | undefined }): VNode | null =>
+  revision?.outcome ? <Badge tone={OUTCOME_TONES[revision.outcome]}>{revision.outcome}</Badge> : null;
 
 function Changes({ fleet, from, to }: { fleet: Ref; from: RevisionRow; to: RevisionRow }): VNode {
   const [open, setOpen] = useState(false);
@@ -79,9 +83,14 @@ export function RollBack({ fleet, revision, paused, label, small }: RollBackProp
       onOpen={() => setTo(revision)}
       run={(form) => post("roll-back", { ...fleet, to: to.name, force: form.has("force") })}
     >
+      {to.warning && (
+        <Notice tone="warning">
+          <p class="sentence">{to.warning}.</p>
+        </Notice>
+      )}
       <p>
         This changes the fleet's template as shown. Idle servers are replaced, and running matches finish. If the fleet
-        has a canary, any revision but the stable one goes through its steps.
+        has a canary, a revision that is not stable goes through its steps.
       </p>
       <Diff fleet={fleet} to={to} />
       {paused && <Notice tone="warning">The fleet is paused. Resume it first.</Notice>}

@@ -7,7 +7,7 @@ import { formatDuration, formatNumber, plural } from "../format.ts";
 import { href } from "../route.ts";
 import { Action } from "./actions.tsx";
 import { Age, Badge, Card, Notice, Table } from "./basics.tsx";
-import { RollBack } from "./revisions.tsx";
+import { Outcome, RollBack } from "./revisions.tsx";
 import { CountsBar, describeCounts, Image, Meter } from "./status.tsx";
 
 export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean }): VNode {
@@ -18,6 +18,10 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
   const previous = revisions.items.find((revision) => revision.previous);
   const isStopped = rollout && ["Paused", "Blocked", "Aborted"].includes(rollout.phase);
   const note = rollout?.phase === "Progressing" || isStopped ? rollout.message : rolloutNote;
+  const rowOf = (number: number | undefined) => revisions.items.find((revision) => revision.number === number);
+  const isRejected =
+    rollout?.stableRevision !== undefined && ["Blocked", "Aborted"].includes(rowOf(rollout.revision)?.outcome ?? "");
+  const isAborted = rollout?.phase === "Aborted";
   const target = { namespace: fleet.namespace, name: fleet.name, uid: fleet.uid };
   return (
     <Card title="Rollout" aside={strategy}>
@@ -26,6 +30,7 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
           <Notice tone={rollout.phase === "Paused" ? "info" : "error"}>
             <strong>{rollout.phase}</strong>
             <p class="sentence">{note}</p>
+            {isRejected && <p>New matches go to revision {rollout.stableRevision}.</p>}
           </Notice>
         )}
         {rollout?.paused && !isStopped && <Notice tone="info">Paused. Template changes wait until you resume.</Notice>}
@@ -41,7 +46,11 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
           <div key={name} class="measure">
             <div class="row spread">
               {revision === undefined ? <Image image={image} /> : <strong>Revision {revision}</strong>}
-              <span class={current ? "badge info" : "badge Stopping"}>{current ? "Current" : "Previous"}</span>
+              <div class="row">
+                {current && <span class="badge info">Current</span>}
+                {!current && !rowOf(revision)?.outcome && <span class="badge Stopping">Previous</span>}
+                <Outcome revision={rowOf(revision)} />
+              </div>
             </div>
             {revision !== undefined && <Image image={image} />}
             <CountsBar counts={counts} scale={wanted} />
@@ -54,10 +63,11 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
         {note && !isStopped && <p class="muted sentence">{note}</p>}
         {rollout && !readOnly && (
           <div class="row">
-            {rollout.canPromote && <Promote fleet={target} rollout={rollout} />}
+            {rollout.canPromote && !isAborted && <Promote fleet={target} rollout={rollout} />}
             <Pause fleet={target} rollout={rollout} />
             {rollout.canAbort && <Abort fleet={target} rollout={rollout} />}
             {previous && <RollBack fleet={target} revision={previous} paused={rollout.paused} label="Roll back" />}
+            {isAborted && <Promote fleet={target} rollout={rollout} />}
           </div>
         )}
       </div>
@@ -93,6 +103,7 @@ function Promote({ fleet, rollout }: Steering): VNode {
   const next = canary?.steps[(canary.step ?? 0) + 1];
   return (
     <Action
+      danger={rollout.phase === "Aborted"}
       label="Promote"
       title={`Promote revision ${revision}?`}
       confirm="Promote revision"

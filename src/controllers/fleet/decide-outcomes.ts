@@ -1,0 +1,58 @@
+/** Keeps the outcomes of a fleet's earlier revisions, and decides which old sets are kept from new players. */
+import { createHash } from "node:crypto";
+import type { FleetSpec, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { EarlierRevision, RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import { MAX_REVISIONS } from "#api/agones/fleet/rollout.ts";
+import { allocationWeight } from "#api/agones/gameserver/eligibility.ts";
+import { isJsonObject, stringifyJson } from "#api/meta/json.ts";
+
+function withSortedKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withSortedKeys);
+  if (!isJsonObject(value)) return value;
+  const keys = Object.keys(value).toSorted();
+  return Object.fromEntries(keys.map((key) => [key, withSortedKeys(value[key])]));
+}
+
+/** Unlike `templateHash`, it is the same for a template that another tool has written. */
+const digestOf = (template: FleetSpec["template"]): string =>
+  createHash("sha256")
+    .update(stringifyJson(withSortedKeys(template)))
+    .digest("hex")
+    .slice(0, 10);
+
+export function earlierRevisionWith(
+  { earlierRevisions }: RolloutStatus,
+  template: FleetSpec["template"],
+): EarlierRevision | undefined {
+  const digest = digestOf(template);
+  return earlierRevisions?.find(({ templateDigest }) => templateDigest === digest);
+}
+
+/** Records an earlier revision. Like the history, the list has each template once and always keeps the stable one. */
+export function withOutcome(
+  rollout: RolloutStatus,
+  revision: number,
+  set: GameServerSet | undefined,
+  outcome: RevisionOutcome | undefined,
+): RolloutStatus {
+  const { earlierRevisions = [], stableRevision } = rollout;
+  if (earlierRevisions.some((each) => each.revision === revision && each.outcome === outcome)) return rollout;
+  const templateDigest = set && digestOf(set.spec.template);
+  const others = earlierRevisions.filter(
+    (each) => each.revision !== revision && (!set || each.templateDigest !== templateDigest),
+  );
+  const all = [...others, { revision, outcome, gameServerSet: set?.metadata.name, templateDigest }].toSorted(
+    (a, b) => a.revision - b.revision,
+  );
+  const dropped = all.length > MAX_REVISIONS && all.find((each) => each.revision !== stableRevision);
+  return { ...rollout, earlierRevisions: all.filter((each) => each !== dropped) };
+}
+
+/**
+ * True if an inactive set's build was blocked, aborted or undone. Without an outcome, a set that has a weight stays limited:
+ * it is a canary that was never promoted, or it has outlived the record of its revision.
+ */
+export function isRejected({ earlierRevisions }: RolloutStatus, set: GameServerSet): boolean {
+  const outcome = earlierRevisions?.findLast(({ gameServerSet }) => gameServerSet === set.metadata.name)?.outcome;
+  return outcome ? outcome !== "Stable" : allocationWeight(set) !== undefined;
+}

@@ -1,0 +1,101 @@
+/** The stages of a rollout. `docs/adr/0011-releases-keep-their-state-in-the-fleet.md` has their diagram. */
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import { isInCanary, type RolloutState } from "#api/agones/fleet/rollout.ts";
+import { isManual, stepOf } from "./decide-canary.ts";
+import type { Health } from "./decide-health.ts";
+import { probationMs } from "./decide-probation.ts";
+import type { Revisions } from "./decide-revision.ts";
+import { lacksNodes } from "./decide-set-health.ts";
+import { replicaCounts } from "./decide-shrink.ts";
+
+/** `isCarried`: an old set keeps the fleet at its size. `isRejected`: the current revision is a last resort for new players. */
+export const STAGES = {
+  /** No new server is available yet. */
+  Starting: { isCarried: true, isRejected: false },
+  Canary: { isCarried: true, isRejected: false },
+  /** The rolling update. */
+  Replacing: { isCarried: false, isRejected: false },
+  /** New servers lack a node or a quota. A rolling update would wait for them without end. */
+  WaitingForRoom: { isCarried: true, isRejected: false },
+  Paused: { isCarried: true, isRejected: false },
+  /** Only the probation remains. */
+  Verifying: { isCarried: false, isRejected: false },
+  /** Nothing is left to replace, but the revision has no server with which to prove itself. */
+  Untried: { isCarried: false, isRejected: false },
+  Complete: { isCarried: false, isRejected: false },
+  /** Servers fail during the probation. */
+  Failing: { isCarried: true, isRejected: true },
+  /** Servers fail after the probation, or there is nothing to fall back on. */
+  Stalled: { isCarried: true, isRejected: false },
+  Aborted: { isCarried: true, isRejected: true },
+} as const;
+
+export type Stage = keyof typeof STAGES;
+
+export interface StageSnapshot extends Revisions {
+  readonly fleet: Fleet;
+  readonly health: Health;
+  /** The servers that the current revision needs, and how many of them have been available. */
+  readonly needed: number;
+  readonly up: number;
+}
+
+/** The first rule that applies decides. */
+export function decideStage({ fleet, active, inactive, fallback, rollout, health, needed, up }: StageSnapshot): Stage {
+  const { trouble, shortage, probationPassed } = health;
+  const old = inactive.map(replicaCounts);
+  const wantsServers = (fleet.spec.replicas ?? 0) > 0;
+  const wantsOldServers = old.some(({ spec }) => spec > 0);
+  if (rollout.abort) return "Aborted";
+  if (fallback && trouble) return probationPassed ? "Stalled" : "Failing";
+  if (isInCanary(rollout)) return "Canary";
+  if (fleet.spec.paused && (wantsOldServers || !active)) return trouble ? "Stalled" : "Paused";
+  if (fallback && !rollout.started && wantsServers) return "Starting";
+  if (fallback && shortage && wantsOldServers) return "WaitingForRoom";
+
+  const hasOldIdle = old.some(({ spec, replicas, busy }) => spec > busy || replicas > busy);
+  // Once a revision has served, scaling does not reopen its rollout.
+  const wasComplete = rollout.phase === "Complete" && rollout.stableRevision !== undefined;
+  if (!active || hasOldIdle || (up < needed && !wasComplete)) return trouble ? "Stalled" : "Replacing";
+  if (fallback ? probationPassed : up > 0) return "Complete";
+  return fallback && wantsServers ? "Verifying" : "Untried";
+}
+
+export const blocked = (message: string): RolloutState => ({ phase: "Blocked", reason: "NewServersNotReady", message });
+const progressing = (reason: string, message: string): RolloutState => ({ phase: "Progressing", reason, message });
+const PAUSED: RolloutState = { phase: "Paused", reason: "Paused", message: "the rollout is paused" };
+
+/** The phase, reason and message that the Fleet's status shows for a stage. */
+export function describeStage(stage: Stage, snapshot: StageSnapshot): RolloutState {
+  const { fleet, change, active, rollout, health, needed, up } = snapshot;
+  const { revision, abort } = rollout;
+  if (abort) return { phase: "Aborted", reason: abort.reason, message: abort.message };
+  if (change === "Held") return PAUSED;
+  if (stage === "Complete" || stage === "Untried")
+    return { phase: "Complete", reason: "Complete", message: `revision ${revision} is rolled out` };
+  if (health.trouble) return blocked(health.trouble);
+  if (fleet.spec.paused) return PAUSED;
+  if (stage === "Canary") return describeCanary(fleet, rollout);
+  if (stage === "Verifying") {
+    const seconds = probationMs(fleet, active) / 1000;
+    return progressing("Verifying", `waiting for a server of revision ${revision} to stay up for ${seconds} s`);
+  }
+  const counts = `${Math.min(up, needed)} of ${needed} servers of revision ${revision} are available`;
+  return progressing("RollingOut", lacksNodes(active) ? `${counts}; waiting for room on a node` : counts);
+}
+
+function describeCanary({ spec }: Fleet, rollout: RolloutStatus): RolloutState {
+  const { canary, started } = rollout;
+  const steps = spec.strategy?.canary?.steps ?? [];
+  const step = stepOf(spec.strategy?.canary, rollout) ?? { weight: 0 };
+  const at = `canary step ${steps.indexOf(step) + 1} of ${steps.length}, at ${step.weight}% of allocations`;
+  if (!started) return progressing("Canary", `${at}: waiting for an available server`);
+  if (isManual(step)) return { phase: "Paused", reason: "AwaitingPromotion", message: `${at}: waiting to be promoted` };
+  const needs = [
+    step.minMatches && `${canary?.stepMatches} of ${step.minMatches} matches ended`,
+    step.minSeconds && `lasts at least ${step.minSeconds} s`,
+    canary?.failures && `${canary.failures} of ${canary.matches} matches failed so far`,
+  ];
+  return progressing("Canary", `${at}: ${needs.filter(Boolean).join(", ")}`);
+}
