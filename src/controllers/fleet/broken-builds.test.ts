@@ -1,5 +1,6 @@
 /** The last working version keeps serving during broken releases, with the real controllers. */
 import { describe, expect, test } from "vitest";
+import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -137,10 +138,16 @@ describe("minReadySeconds", () => {
   });
 
   test("does not block a rollout whose new servers are all allocated before it elapses", { tags: "slow" }, async () => {
-    const { traffic } = await autoscaled(4, { spec: { minReadySeconds: 60 }, everyMs: 2000, turnMs: 1000 });
+    const { world, traffic } = await autoscaled(4, { spec: { minReadySeconds: 60 }, turnMs: 1000 });
     await traffic.release("good2");
-    await traffic.runUntil(({ stableRevision }) => stableRevision === 2, 55_000);
-    expect(traffic.refused).toBe(0);
+    await traffic.idle(1000);
+    const preferred = { [GAMESERVERSET_LABEL]: (await traffic.rollout()).gameServerSet ?? "" };
+    const selectors = [{ matchLabels: preferred }, { matchLabels: { [FLEET_LABEL]: "arena" } }];
+    for (let seconds = 0; (await traffic.rollout()).stableRevision !== 2; seconds += 2) {
+      expect(seconds).toBeLessThan(55);
+      expect((await world.allocate("arena", { selectors })).state).toBe("Allocated");
+      await traffic.idle(2000);
+    }
   });
 });
 
