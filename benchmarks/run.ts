@@ -15,12 +15,19 @@ const files = new Map(
 const known = [...files.keys()].sort();
 const { values, positionals: wanted } = parseArgs({
   allowPositionals: true,
-  options: { servers: { type: "string" }, baseline: { type: "string" }, phases: { type: "string" } },
+  options: {
+    servers: { type: "string" },
+    baseline: { type: "string" },
+    phases: { type: "string" },
+    profile: { type: "string" },
+  },
 });
+const folder = (path: string | undefined): string | undefined => path && resolve(process.env.INIT_CWD ?? "", path);
 const options: BenchmarkOptions = {
   servers: values.servers?.split(",").map(Number),
-  baseline: values.baseline && resolve(process.env.INIT_CWD ?? "", values.baseline),
+  baseline: folder(values.baseline),
   phases: values.phases?.split(","),
+  profile: folder(values.profile),
 };
 if (options.servers?.some((count) => !Number.isInteger(count) || count < 1)) {
   console.error(`--servers must be positive integers separated by commas, not "${values.servers}"`);

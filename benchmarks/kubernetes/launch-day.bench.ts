@@ -16,12 +16,14 @@
  * Memory is the peak resident size of any replica. With `--baseline`, that checkout runs too. Its figures have the prefix `baseline-`, and
  * are the baseline of the figures that have no other.
  */
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { msPerOperation } from "../allocation/allocator-load.ts";
 import { inFolder, ROOT } from "../cluster.ts";
 import { type Benchmark, type Figure, median, selectPhases, withBaseline } from "../figure.ts";
+import { profileApiServer } from "./api-server-profile.ts";
 import { atRate, Callers } from "./callers.ts";
 import { type Component, Installation, type Replica } from "./installation.ts";
 import { FLEET_NAME, GAME, readyServer } from "./objects.ts";
@@ -36,16 +38,24 @@ const BURST = 40;
 const CALLERS = 32;
 const LEASE_MS = 15_000;
 
-type Report = (progress: string) => void;
+interface Run {
+  readonly size: number;
+  readonly profile: string | undefined;
+  readonly report: (progress: string) => void;
+}
 
 export const benchmark: Benchmark = async (report, options) => {
   const phases = selectPhases(PHASES, options);
   const sizes = options.servers ?? [1000, 10_000];
   const figures: Figure[] = [];
   for (const size of sizes) {
-    const run = (checkout: string, prefix: string) =>
-      measure(checkout, size, phases, (progress) => report(`${prefix}${size} servers: ${progress}`));
-    const own = await run(ROOT, "");
+    const run = (checkout: string, prefix: string, profile?: string) =>
+      measure(checkout, phases, {
+        size,
+        profile,
+        report: (progress) => report(`${prefix}${size} servers: ${progress}`),
+      });
+    const own = await run(ROOT, "", options.profile);
     figures.push(...withBaseline(own, options.baseline ? await run(options.baseline, "baseline, ") : []));
   }
   const cpuAt = (size: number) => figures.find(({ name }) => name === `scale-up-cpu-per-server-at-${size}`)?.value ?? 0;
@@ -53,17 +63,17 @@ export const benchmark: Benchmark = async (report, options) => {
   return sizes.length > 1 ? [...figures, { name: "cpu-growth", value, unit: "ms", against, target: 1.3 }] : figures;
 };
 
-const measure = (checkout: string, size: number, phases: readonly (typeof PHASES)[number][], report: Report) =>
+const measure = (checkout: string, phases: readonly (typeof PHASES)[number][], run: Run) =>
   inFolder(async (folder) => {
     await using installation = await Installation.open(checkout, folder);
-    await using nodes = await SimulatedNodes.start(installation.client, size);
-    const launch = new Launch(installation, nodes, size, report);
+    await using nodes = await SimulatedNodes.start(installation.client, run.size);
+    const launch = new Launch(installation, nodes, run);
     try {
       await launch.start(phases.includes("failover") ? 2 : 1);
       await launch.scaleUp();
       for (const phase of phases) await launch[phase === "scale-down" ? "scaleDown" : phase]();
     } catch (error) {
-      report(installation.describeReplicas());
+      run.report(installation.describeReplicas());
       throw error;
     }
     return launch.figures();
@@ -73,7 +83,8 @@ class Launch {
   readonly #installation: Installation;
   readonly #nodes: SimulatedNodes;
   readonly #size: number;
-  readonly #report: Report;
+  readonly #report: Run["report"];
+  readonly #profile: string | undefined;
   readonly #figures: Figure[] = [];
   readonly #peaks = new Map<Component, number>();
   /** Servers outside the fleet, one for each caller, that the baseline PUTs write to. */
@@ -81,11 +92,12 @@ class Launch {
   #killed: Replica | undefined;
   #allocators: readonly Replica[] | undefined;
 
-  constructor(installation: Installation, nodes: SimulatedNodes, size: number, report: Report) {
+  constructor(installation: Installation, nodes: SimulatedNodes, { size, report, profile }: Run) {
     this.#installation = installation;
     this.#nodes = nodes;
     this.#size = size;
     this.#report = report;
+    this.#profile = profile;
   }
 
   async start(controllers: number): Promise<void> {
@@ -211,8 +223,10 @@ class Launch {
   async #phase(name: string, count: number, work: () => Promise<unknown>) {
     const before = await readUsage(this.#installation);
     const started = performance.now();
-    await work();
-    const ms = performance.now() - started;
+    const working = work().then(() => performance.now() - started);
+    const prefix = this.#profile && join(this.#profile, `${name.replaceAll(" ", "-")}-at-${this.#size}`);
+    if (prefix) await profileApiServer(this.#installation.controlPlane.kubeconfig, prefix, working);
+    const ms = await working;
     const usage = usageSince(before, await settledUsage(this.#installation));
     for (const { component, process } of this.#installation.replicas.filter((each) => each !== this.#killed)) {
       // Its counts are lost with it. A controller exits if a starved machine makes it miss its lease renewals.

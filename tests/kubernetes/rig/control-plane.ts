@@ -155,7 +155,6 @@ export function apiServerFlags(folder: string, host: string, port: number): read
     `--proxy-client-key-file=${pki("front-proxy.key")}`,
     // As on OpenShift, blockOwnerDeletion needs a permission.
     "--enable-admission-plugins=OwnerReferencesPermissionEnforcement",
-    "--profiling=false",
   ];
 }
 
