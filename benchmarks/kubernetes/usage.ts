@@ -11,7 +11,7 @@ export interface Usage {
   readonly requests: Counts;
   /** Responses with status 409, by component. */
   readonly conflicts: Counts;
-  /** By component, including `kube-apiserver`. */
+  /** By component, including `kube-apiserver`, `etcd` and the `benchmark` itself. */
   readonly cpuMs: Counts;
 }
 
@@ -28,6 +28,8 @@ export async function readUsage({ replicas, controlPlane }: Installation): Promi
   const add = (counts: Map<string, number>, key: string, count: number) =>
     counts.set(key, (counts.get(key) ?? 0) + count);
   add(cpuMs, "kube-apiserver", processorMs(controlPlane.apiServer.pid));
+  add(cpuMs, "etcd", processorMs(controlPlane.etcd.pid));
+  add(cpuMs, "benchmark", processorMs(process.pid));
   for (const { component, process, port } of replicas.filter(({ process }) => !process.hasEnded)) {
     add(cpuMs, component, processorMs(process.pid));
     const metricsPort = port(component === "allocator" ? "healthPort" : "httpPort");

@@ -1244,6 +1244,10 @@ webhooks:
         namespace: agones-system
         path: /mutate
     failurePolicy: Fail
+    matchConditions:
+    - expression: request.userInfo.username != "system:serviceaccount:agones-system:agones-controller"
+        || !has(object.status) || !has(object.status.eviction)
+      name: needs-defaults
     name: mutations.agones.dev
     rules:
     - apiGroups:

@@ -10,6 +10,7 @@ const MAY_BE_ABSENT = [
   "releaseNamespaceSecrets",
   "minAvailable",
   "recordOutput",
+  "clearManagedFields",
 ];
 /** The same for whole sections, of which `--set` adds single keys. */
 const MAY_BE_PARTIAL = ["stadion.flowControl"];

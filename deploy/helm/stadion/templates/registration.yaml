@@ -49,6 +49,12 @@ spec:
 {{- if $agones.registerWebhooks }}
 {{- range .Files.Get "webhooks.generated.json" | fromJsonArray }}
 {{- $own := get $options (trimSuffix "Configuration" .kind | untitle) }}
+{{- if eq .metadata.name "agones-mutation-webhook" }}
+  {{- /* A server that the controller has defaulted has status.eviction. Controllers of earlier releases and of Agones send none. */}}
+  {{- $controller := printf "system:serviceaccount:%s:%s" $.Release.Namespace $agones.serviceaccount.controller.name }}
+  {{- $expression := printf "request.userInfo.username != %q || !has(object.status) || !has(object.status.eviction)" $controller }}
+  {{- $_ := set (first .webhooks) "matchConditions" (list (dict "name" "needs-defaults" "expression" $expression)) }}
+{{- end }}
 {{- range .webhooks }}
   {{- $_ := set .clientConfig.service "namespace" $.Release.Namespace }}
   {{- if $own.caBundle }}{{ $_ := set .clientConfig "caBundle" $own.caBundle }}{{ end }}
