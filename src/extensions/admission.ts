@@ -37,6 +37,16 @@ export function agonesAdmission(options: AgonesAdmissionOptions): AdmissionPlugi
   };
 }
 
+/** Ends the field tracking of a new Pod, which makes the kubelet's status updates cheaper. The chart selects the Pods. */
+export const clearManagedFields: AdmissionPlugin = {
+  name: "managed-fields",
+  mutate: {
+    rules: [{ group: "", resource: "pods", operations: ["CREATE"] }],
+    // Unlike `remove`, this cannot fail. A patch that fails would refuse the Pod, whatever the webhook's failure policy.
+    admit: () => ({ allowed: true, patch: [{ op: "add", path: "/metadata/managedFields", value: [] }] }),
+  },
+};
+
 /** Applies defaults and canonicalizes quantities. Undecodable objects pass unchanged: schema validation gives better errors. */
 function mutate(request: AdmissionRequest, kind: KindAdmission | undefined): AdmissionResponse {
   const { object, operation } = request;

@@ -9,6 +9,7 @@ import { decodeJson, decodeYaml, JSON_TYPE, mediaTypeOf, YAML_TYPE } from "#net/
 import { pageNotFound } from "#net/http/respond.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { Logger } from "#runtime/logger.ts";
+import { clearManagedFields } from "./admission.ts";
 import { handleReview } from "./admission-review.ts";
 import { negotiated } from "./negotiation.ts";
 
@@ -21,14 +22,19 @@ export interface ExtensionsOptions {
 /** A review holds the new object, the old one and a few fields of its own. */
 const MAX_REVIEW_VALUES = 2 * MAX_OBJECT_VALUES + 10_000;
 
-const reviews: Readonly<Record<string, "mutate" | "validate">> = { "/mutate": "mutate", "/validate": "validate" };
+type Review = (body: JsonValue | undefined) => Promise<JsonObject>;
 
 /** Every error is returned as a Status. Unexpected errors are logged and returned as 500. */
 export function createExtensionsHandler({ admission, groups, log }: ExtensionsOptions): ApiHandler {
+  const reviews = new Map<string, Review>([
+    ["/mutate", (body) => handleReview(admission, "mutate", body)],
+    ["/validate", (body) => handleReview(admission, "validate", body)],
+    ["/clear-managed-fields", (body) => handleReview([clearManagedFields], "mutate", body)],
+  ]);
   return async (request) => {
     try {
-      const review = reviews[request.path];
-      if (review) return await serveReview(admission, review, request);
+      const review = reviews.get(request.path);
+      if (review) return await serveReview(review, request);
       return negotiated(await serveGroup(groups, request), request.headers.accept);
     } catch (error) {
       if (error instanceof StatusError) return negotiated(statusResponse(error.status), request.headers.accept);
@@ -38,11 +44,7 @@ export function createExtensionsHandler({ admission, groups, log }: ExtensionsOp
   };
 }
 
-async function serveReview(
-  plugins: readonly AdmissionPlugin[],
-  step: "mutate" | "validate",
-  request: ApiRequest,
-): Promise<ApiResponse> {
+async function serveReview(review: Review, request: ApiRequest): Promise<ApiResponse> {
   if (request.method !== "POST") throw statusError("MethodNotAllowed", "Method not supported");
   let body: JsonValue | undefined;
   try {
@@ -51,7 +53,7 @@ async function serveReview(
     // As in Agones, every invalid review body gets the same status code.
     throw statusError("InternalError", messageOf(error));
   }
-  return json(await handleReview(plugins, step, body));
+  return json(await review(body));
 }
 
 async function serveGroup(groups: readonly ApiGroup[], request: ApiRequest): Promise<ApiResponse> {

@@ -191,16 +191,16 @@ export async function ensureClientCertificates(
 }
 
 async function setWebhookCaBundles(client: Client, caBundle: string): Promise<void> {
-  for (const [kind, name] of [
-    ["ValidatingWebhookConfiguration", "agones-validation-webhook"],
-    ["MutatingWebhookConfiguration", "agones-mutation-webhook"],
-    ["MutatingWebhookConfiguration", "zzz-agones-mutation-webhook"],
-  ] as const) {
-    await client.patch(clusterResource("admissionregistration.k8s.io", kind), "", name, {
+  const set = (kind: string, name: string): Promise<KubeObject> =>
+    client.patch(clusterResource("admissionregistration.k8s.io", `${kind}WebhookConfiguration`), "", name, {
       type: "json",
       operations: [{ op: "add", path: "/webhooks/0/clientConfig/caBundle", value: caBundle }],
     });
-  }
+  await set("Validating", "agones-validation-webhook");
+  await set("Mutating", "agones-mutation-webhook");
+  await set("Mutating", "zzz-agones-mutation-webhook");
+  // The chart can leave this one out.
+  await unlessNotFound(set("Mutating", "agones-managed-fields-webhook"));
 }
 
 async function setApiServiceCaBundle(client: Client, caBundle: string): Promise<void> {

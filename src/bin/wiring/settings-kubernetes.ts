@@ -81,7 +81,7 @@ export const CONTROLLER = {
       min: 1,
       help: "maximum starting (not yet Ready) GameServers per GameServerSet",
     }),
-    "clear-managed-fields": boolean({ default: true, help: "clear the managedFields of the objects of fleets" }),
+    "clear-managed-fields": boolean({ default: true, help: "clear the managedFields of fleets' servers and sets" }),
     ...consolidationSettings,
     ...gamePodSettings,
     "leader-election": boolean({

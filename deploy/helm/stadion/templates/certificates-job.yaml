@@ -49,7 +49,7 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations, mutatingwebhookconfigurations]
     verbs: [patch]
-    resourceNames: [agones-validation-webhook, agones-mutation-webhook, zzz-agones-mutation-webhook]
+    resourceNames: [agones-validation-webhook, agones-mutation-webhook, zzz-agones-mutation-webhook, agones-managed-fields-webhook]
   - {apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: [patch], resourceNames: [v1.allocation.agones.dev]}
 {{- include "stadion.binding" (dict "root" . "name" $name "clusterScoped" true "clusterRole" $name "account" $name) }}
 {{- end }}

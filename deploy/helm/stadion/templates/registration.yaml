@@ -46,12 +46,36 @@ spec:
   {{- end }}
 {{- end }}
 
+{{- /* Clears the managedFields of new game Pods, which the controller never updates. A Pod is created without it if the call fails. */}}
+{{- define "stadion.managedFieldsWebhook" }}
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata: {name: agones-managed-fields-webhook}
+webhooks:
+  - name: managed-fields.stadion.dev
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    failurePolicy: Ignore
+    timeoutSeconds: 1
+    rules: [{apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE]}]
+    objectSelector: {matchLabels: {agones.dev/role: gameserver}}
+    # Managed clouds warn about webhooks that could apply to these namespaces.
+    namespaceSelector:
+      matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, kube-node-lease]}]
+    matchConditions: [{name: own-pods, expression: {{ printf "request.userInfo.username == %q" . | quote }}}]
+    clientConfig: {service: {name: agones-controller-service, path: /clear-managed-fields}}
+{{- end }}
+
 {{- if $agones.registerWebhooks }}
-{{- range .Files.Get "webhooks.generated.json" | fromJsonArray }}
+{{- $controller := printf "system:serviceaccount:%s:%s" .Release.Namespace $agones.serviceaccount.controller.name }}
+{{- $configurations := .Files.Get "webhooks.generated.json" | fromJsonArray }}
+{{- if ne (toString .Values.stadion.clearManagedFields) "false" }}
+  {{- $configurations = append $configurations (include "stadion.managedFieldsWebhook" $controller | fromYaml) }}
+{{- end }}
+{{- range $configurations }}
 {{- $own := get $options (trimSuffix "Configuration" .kind | untitle) }}
 {{- if eq .metadata.name "agones-mutation-webhook" }}
   {{- /* A server that the controller has defaulted has status.eviction. Controllers of earlier releases and of Agones send none. */}}
-  {{- $controller := printf "system:serviceaccount:%s:%s" $.Release.Namespace $agones.serviceaccount.controller.name }}
   {{- $expression := printf "request.userInfo.username != %q || !has(object.status) || !has(object.status.eviction)" $controller }}
   {{- $_ := set (first .webhooks) "matchConditions" (list (dict "name" "needs-defaults" "expression" $expression)) }}
 {{- end }}
