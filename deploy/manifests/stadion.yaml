@@ -120,7 +120,7 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations, mutatingwebhookconfigurations]
     verbs: [patch]
-    resourceNames: [agones-validation-webhook, agones-mutation-webhook, zzz-agones-mutation-webhook]
+    resourceNames: [agones-validation-webhook, agones-mutation-webhook, zzz-agones-mutation-webhook, agones-managed-fields-webhook]
   - {apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: [patch], resourceNames: [v1.allocation.agones.dev]}
 ---
 # Source: stadion/templates/rbac.yaml
@@ -1316,6 +1316,52 @@ webhooks:
       - pods
       scope: '*'
     sideEffects: None
+---
+# Source: stadion/templates/registration.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata:
+  name: "agones-managed-fields-webhook"
+  labels:
+    app: agones
+    chart: stadion-0.2.0
+    heritage: Helm
+    release: agones-manual
+webhooks:
+  - admissionReviewVersions:
+    - v1
+    clientConfig:
+      service:
+        name: agones-controller-service
+        namespace: agones-system
+        path: /clear-managed-fields
+    failurePolicy: Ignore
+    matchConditions:
+    - expression: request.userInfo.username == "system:serviceaccount:agones-system:agones-controller"
+      name: own-pods
+    name: managed-fields.stadion.dev
+    namespaceSelector:
+      matchExpressions:
+      - key: kubernetes.io/metadata.name
+        operator: NotIn
+        values:
+        - kube-system
+        - kube-node-lease
+    objectSelector:
+      matchLabels:
+        agones.dev/role: gameserver
+    rules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      resources:
+      - pods
+      scope: '*'
+    sideEffects: None
+    timeoutSeconds: 1
 ---
 # Source: stadion/templates/registration.yaml
 apiVersion: admissionregistration.k8s.io/v1

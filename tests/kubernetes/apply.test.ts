@@ -47,6 +47,19 @@ agree("field ownership after patches and subresource writes", async (api) => {
   await apply(api, "status", { ...fleet({ replicas: 9 }), status: { replicas: 1 } }, `${FLEET}/status`);
 });
 
+agree("an update clears the field ownership with [{}], but not with [] or through a subresource", async (api) => {
+  const clear = async (path: string, managedFields: readonly JsonObject[]): Promise<void> => {
+    const { body } = await api.patch(path, "merge", { metadata: { managedFields } });
+    api.note("managers", managedFieldsOf(body as JsonObject).length);
+  };
+  await apply(api, "one", fleet({ replicas: 2 }));
+  await clear(FLEET, []);
+  await clear(`${FLEET}/status`, [{}]);
+  await clear(FLEET, [{}]);
+  await api.patch(FLEET, "apply", fleet({ replicas: 2 }, { labels: { a: "1" } }), "?fieldManager=two");
+  await api.patch(FLEET, "apply", fleet({ replicas: 2 }), "?fieldManager=two");
+});
+
 agree("apply merges built-in kinds", async (api) => {
   const path = "/api/v1/namespaces/NS/serviceaccounts/a";
   const account = (...names: string[]) => ({

@@ -115,7 +115,7 @@ export function createGameServerSetController(options: GameServerSetOptions): Co
   const enqueuePaced = (set: GameServerSet | undefined, minDelayMs: number = 0): void => {
     if (!set) return;
     const key = objectKey(set);
-    const delayMs = Math.max(minDelayMs, sets.delayMs(key));
+    const delayMs = sets.changed(key, minDelayMs);
     if (delayMs > 0) controller.enqueueAfter(key, delayMs);
     else controller.enqueue(key);
   };
@@ -174,8 +174,9 @@ class SetReconciler {
     this.#options.ports.cancelAll(objectKey(set));
   }
 
-  delayMs(key: string): number {
-    return this.#memory.get(key)?.pacer.delayMs() ?? 0;
+  /** Returns how long the pass for a change should wait. */
+  changed(key: string, minDelayMs: number): number {
+    return this.#memory.get(key)?.pacer.changed(minDelayMs) ?? minDelayMs;
   }
 
   serverChanged(server: GameServer): void {

@@ -1,6 +1,6 @@
 import type { Clock } from "#runtime/clock.ts";
 
-/** How many passes may follow each other without delay, so that a quiet set shows every change at once. */
+/** How many changes are handled without delay, so that a quiet set shows every change at once. */
 const BURST = 10;
 const MIN_INTERVAL_MS = 500;
 /** A pass visits every server. With this interval, passes take the same small share of CPU time at any size. */
@@ -15,6 +15,8 @@ export class PassPacer {
   /** When the whole burst is available again. */
   #restedAt = Number.NEGATIVE_INFINITY;
   #intervalMs = MIN_INTERVAL_MS;
+  /** Since the last pass. */
+  #changes = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -24,11 +26,15 @@ export class PassPacer {
   passed(servers: number): void {
     const now = this.#clock.monotonic();
     this.#intervalMs = Math.max(MIN_INTERVAL_MS, servers * INTERVAL_MS_PER_SERVER);
-    this.#restedAt = Math.min(Math.max(this.#restedAt, now) + this.#intervalMs, now + BURST * this.#intervalMs);
+    // Each change counts, so that a burst of allocations does not compete with ten pairs of status writes.
+    const costMs = Math.max(1, this.#changes) * this.#intervalMs;
+    this.#restedAt = Math.min(Math.max(this.#restedAt, now) + costMs, now + BURST * this.#intervalMs);
+    this.#changes = 0;
   }
 
-  /** How long the next pass should wait. */
-  delayMs(): number {
-    return Math.max(0, this.#restedAt - (BURST - 1) * this.#intervalMs - this.#clock.monotonic());
+  /** Records a change, and returns how long its pass should wait. A change that waits `minDelayMs` anyway is not counted. */
+  changed(minDelayMs: number): number {
+    if (minDelayMs === 0) this.#changes++;
+    return Math.max(minDelayMs, this.#restedAt - (BURST - 1) * this.#intervalMs - this.#clock.monotonic());
   }
 }

@@ -111,9 +111,9 @@ test.each(INVALID)("checkChartValues also refuses %s", (setting) => {
 });
 
 test("renders without the values that the first chart lacked, as `helm upgrade --reuse-values` does", async () => {
-  expect(await render(["stadion.recordOutput=null", "stadion.nodes=null"])).toHaveProperty([
-    "Deployment/agones-controller",
-  ]);
+  expect(
+    await render(["stadion.recordOutput=null", "stadion.clearManagedFields=null", "stadion.nodes=null"]),
+  ).toHaveProperty(["Deployment/agones-controller"]);
 });
 
 test("the chart and checkChartValues refuse an affinity together with dedicated nodes", async () => {

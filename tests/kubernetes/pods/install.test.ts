@@ -27,6 +27,12 @@ test("a server allocated with kubectl replies over UDP", async () => {
   expect(await send(status, "hello")).toBe("ACK: hello");
 });
 
+test("the fleet's servers and Pods have no field tracking", async () => {
+  const listed = await cluster.kubectl("get", "gameservers,pods", "--show-managed-fields", "--output=json");
+  const items: { metadata: { managedFields?: unknown } }[] = JSON.parse(listed).items;
+  expect(items.map(({ metadata }) => metadata.managedFields)).toEqual(Array(4).fill(undefined));
+});
+
 test("the allocator requires the generated client certificate", async () => {
   const anonymous = await mtlsAllocator(cluster, { cert: undefined, key: undefined });
   await expect(anonymous(FLEET)).rejects.toThrow(/certificate required|socket hang up|ECONNRESET/);
