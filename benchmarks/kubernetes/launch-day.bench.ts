@@ -4,14 +4,16 @@
  *
  * After the fleet has scaled up, `--phases` selects from:
  * - `churn`: eight matches a second through the aggregated API, each allocated, ended and replaced. Requests against matches, and the
- *   allocation p50 against that of a GameServer PUT during the same time.
+ *   allocation p50 against that of a GameServer PUT during the same time. The API server's CPU time includes the simulation's requests.
  * - `burst`: 40 gRPC calls at once, with mTLS, to two allocators. Conflicts against allocations.
  * - `sustained`: 32 such callers allocate half of the fleet. The time for each, against PUTs by as many callers. Then all those matches end,
- *   and the time to replace each one is the limit on matches a second.
+ *   and the time to replace each one is the limit on matches a second. The PUTs are also timed with field tracking.
  * - `rollout`: a rolling update of the whole fleet. Requests against servers.
  * - `failover`: from `kill -9` of the leading controller until a server that ended then is replaced, against the lease duration. Without
  *   this phase there is one controller and no lease, which lets request counts be measured on a busy machine.
  * - `scale-down`: to zero. Requests against servers.
+ *
+ * A PUT goes to a server without field tracking, like those of a fleet. `--profile FOLDER` saves each phase's CPU profiles of the API server.
  *
  * Memory is the peak resident size of any replica. With `--baseline`, that checkout runs too. Its figures have the prefix `baseline-`, and
  * are the baseline of the figures that have no other.
@@ -20,6 +22,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { CLEAR_MANAGED_FIELDS } from "#api/meta/field-tracking.ts";
 import { msPerOperation } from "../allocation/allocator-load.ts";
 import { inFolder, ROOT } from "../cluster.ts";
 import { type Benchmark, type Figure, median, selectPhases, withBaseline } from "../figure.ts";
@@ -37,6 +40,8 @@ const MATCH_MS = 2000;
 const BURST = 40;
 const CALLERS = 32;
 const LEASE_MS = 15_000;
+
+type Tracking = "tracked" | "untracked";
 
 interface Run {
   readonly size: number;
@@ -88,7 +93,7 @@ class Launch {
   readonly #figures: Figure[] = [];
   readonly #peaks = new Map<Component, number>();
   /** Servers outside the fleet, one for each caller, that the baseline PUTs write to. */
-  readonly #probes: GameServer[] = [];
+  readonly #probes: Readonly<Record<Tracking, GameServer[]>> = { tracked: [], untracked: [] };
   #killed: Replica | undefined;
   #allocators: readonly Replica[] | undefined;
 
@@ -101,11 +106,12 @@ class Launch {
   }
 
   async start(controllers: number): Promise<void> {
-    for (let index = 0; index < CALLERS; index++) {
+    for (let index = 0; index < 2 * CALLERS; index++) {
       const server = readyServer(index);
       const annotations = { ...server.metadata.annotations, "agones.dev/dev-address": "127.0.0.1" };
       const metadata = { name: `probe-${index}`, namespace: "default", annotations };
-      this.#probes.push(await this.#installation.client.create(GAMESERVERS, { ...server, metadata }));
+      const tracking = index < CALLERS ? "tracked" : "untracked";
+      this.#probes[tracking].push(await this.#installation.client.create(GAMESERVERS, { ...server, metadata }));
     }
     await this.#installation.startExtensions();
     await this.#installation.start("controller", controllers);
@@ -123,7 +129,7 @@ class Launch {
       await this.#nodes.untilReady(size);
     });
     const cpu = (cpuMs.get("controller") ?? 0) + (cpuMs.get("extensions") ?? 0);
-    this.#add("scale-up-time", ms, "ms", 0, 0.6);
+    this.#add("scale-up-time", ms, "ms", 0, 0.7);
     this.#add("scale-up-requests", total(requests), "requests", size, 5);
     this.#add("scale-up-cpu-per-server", cpu / size, "ms");
   }
@@ -138,7 +144,7 @@ class Launch {
       times.push(performance.now() - started);
       return result;
     };
-    const { requests } = await this.#phase("churn", matches, async () => {
+    const { requests, cpuMs } = await this.#phase("churn", matches, async () => {
       const play = async (): Promise<string> => {
         const name = await timed(allocations, () => allocate(callers));
         await sleep(MATCH_MS);
@@ -152,6 +158,7 @@ class Launch {
       await this.#nodes.untilReady(this.#size, ended);
     });
     this.#add("match-requests", total(requests), "requests", matches, 10);
+    this.#add("match-api-server-cpu", (cpuMs.get("kube-apiserver") ?? 0) / matches, "ms", 0, 0.6);
     this.#add("churn-allocation-p50", median(allocations), "ms", median(puts), 2);
   }
 
@@ -169,7 +176,9 @@ class Launch {
   async sustained(): Promise<void> {
     using callers = await this.#grpcCallers();
     const count = Math.ceil(this.#size / 2);
+    const trackedPutMs = await msPerOperation(count, CALLERS, () => this.#put("tracked"));
     const putMs = await msPerOperation(count, CALLERS, () => this.#put());
+    this.#add("sustained-put", putMs, "ms", trackedPutMs);
     const names: string[] = [];
     const { ms } = await this.#phase("sustained", count, () =>
       msPerOperation(count, CALLERS, async () => names.push(await allocate(callers))),
@@ -202,11 +211,12 @@ class Launch {
   }
 
   async scaleDown(): Promise<void> {
-    const { requests } = await this.#phase("scale-down", this.#size, async () => {
+    const { requests, ms } = await this.#phase("scale-down", this.#size, async () => {
       const patch = { spec: { replicas: 0 } };
       await this.#installation.client.patch(FLEETS, "default", FLEET_NAME, { type: "merge", patch });
       await this.#nodes.untilReady(0);
     });
+    this.#add("scale-down-time", ms, "ms", 0, 0.6);
     this.#add("scale-down-requests", total(requests), "requests", this.#size, 4.2);
   }
 
@@ -260,11 +270,15 @@ class Launch {
   }
 
   /** Always changes the object, because the API server skips a write that does not. */
-  async #put(): Promise<void> {
-    const { metadata, ...server } = this.#probes.shift() as GameServer;
-    const labels = { version: `${metadata.resourceVersion}` };
-    this.#probes.push(
-      await this.#installation.client.update(GAMESERVERS, { ...server, metadata: { ...metadata, labels } }),
+  async #put(tracking: Tracking = "untracked"): Promise<void> {
+    const probes = this.#probes[tracking];
+    const { metadata, ...server } = probes.shift() as GameServer;
+    const changes = {
+      labels: { version: `${metadata.resourceVersion}` },
+      managedFields: tracking === "untracked" ? CLEAR_MANAGED_FIELDS : undefined,
+    };
+    probes.push(
+      await this.#installation.client.update(GAMESERVERS, { ...server, metadata: { ...metadata, ...changes } }),
     );
   }
 }

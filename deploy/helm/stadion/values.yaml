@@ -42,7 +42,7 @@ stadion:
     tolerations: [{operator: Exists}]
   # Keep a failed game's last output in its Pod's status and its GameServerRecord. See docs/guides/ended-servers.md.
   recordOutput: true
-  # Clear the managedFields of the objects that the controller creates, which makes their updates cheaper. See docs/differences.md.
+  # Clear the managedFields of the objects that the controller creates, which makes their updates cheaper. See docs/reference/helm-values.md.
   clearManagedFields: true
   # See docs/guides/nodes.md.
   nodes:

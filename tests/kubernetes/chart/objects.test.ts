@@ -149,7 +149,7 @@ test("with cert-manager, Certificates replace the Secrets and the CA is injected
   });
   const registrations = Object.values(objects).filter(({ kind }) => /APIService|Webhook/.test(String(kind)));
   expect(registrations).toMatchObject(
-    Array(4).fill({ metadata: { annotations: { "cert-manager.io/inject-ca-from": "system/games-agones-cert" } } }),
+    Array(5).fill({ metadata: { annotations: { "cert-manager.io/inject-ca-from": "system/games-agones-cert" } } }),
   );
   expect(JSON.stringify(registrations)).not.toContain("caBundle");
 });
