@@ -1,4 +1,4 @@
-/** The part of `pod-burst.bench.ts` that runs in the cluster's network. Prints its two medians as JSON. */
+/** The part of `pod-burst.bench.ts` that runs in the cluster's network. Prints its figures as JSON. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -44,5 +44,19 @@ for (let round = 0; round <= ROUNDS; round++) {
   await sleep(SETTLE_MS);
   for (const match of matches) await send(match, "READY");
 }
-console.log(JSON.stringify({ allocationMs: median(allocations.slice(1)), putMs: median(puts.slice(1)) }));
+
+async function apiServerCpuMs(): Promise<number> {
+  const metrics = await cluster.kubectl("get", "--raw=/metrics");
+  return 1000 * Number(/^process_cpu_seconds_total (.+)$/m.exec(metrics)?.[1]);
+}
+
+await untilReady(cluster, "arena", BURST);
+const before = await apiServerCpuMs();
+const matches = await Promise.all(Array.from({ length: BURST }, () => allocate("arena")));
+for (const match of matches) await send(match, "EXIT");
+const ended = matches.map(({ gameServerName }) => `gameserver/${gameServerName}`);
+await cluster.kubectl("wait", "--for=delete", "--timeout=300s", ...ended);
+await cluster.kubectl("wait", `--for=jsonpath={.status.readyReplicas}=${BURST}`, "--timeout=300s", "fleet/arena");
+const matchCpuMs = ((await apiServerCpuMs()) - before) / BURST;
+console.log(JSON.stringify({ allocationMs: median(allocations.slice(1)), putMs: median(puts.slice(1)), matchCpuMs }));
 process.exit(0);
