@@ -75,9 +75,10 @@ export class RemoteEndpoint implements Endpoint {
   async probe(): Promise<number> {
     await this.connect(PROBE_CONNECT_MS);
     const connection = this.#connection as RemoteConnection;
+    const service = connection === this.#proven && !this.honorsKeys ? "" : AllocationService.typeName;
     try {
       const roundTripMs = await within(this.#clock, PROBE_TIMEOUT_MS, undefined, (signal) =>
-        this.#check(connection, signal),
+        this.#check(connection, service, signal),
       );
       this.#proven = connection;
       return roundTripMs;
@@ -91,8 +92,7 @@ export class RemoteEndpoint implements Endpoint {
   }
 
   /** Stadion reports the allocation service's health, which includes its API server. Agones only knows the empty name. */
-  async #check(connection: RemoteConnection, signal: AbortSignal): Promise<number> {
-    const service = connection === this.#proven && !this.honorsKeys ? "" : AllocationService.typeName;
+  async #check(connection: RemoteConnection, service: string, signal: AbortSignal): Promise<number> {
     const started = this.#clock.monotonic();
     const status = await createClient(Health, connection.transport)
       .check({ service }, { signal })
@@ -103,7 +103,8 @@ export class RemoteEndpoint implements Endpoint {
     if (!(status instanceof ConnectError)) {
       this.honorsKeys = service !== "";
       if (status !== Serving.SERVING) throw new Error("it is shutting down, or cannot reach its API server");
-    } else if (status.code === Code.NotFound || NOT_HANDLED.includes(status.code)) this.honorsKeys = false;
+    } else if (status.code === Code.NotFound && service) return this.#check(connection, "", signal);
+    else if (status.code === Code.NotFound || NOT_HANDLED.includes(status.code)) this.honorsKeys = false;
     else if (!isOverload({ code: codeName(status.code), message: status.rawMessage })) throw status;
     return this.#clock.monotonic() - started;
   }
