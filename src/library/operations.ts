@@ -4,9 +4,11 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { explanationLines } from "#api/allocation/explain.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
+import { type ClusterExplanation, describeCluster } from "#api/allocation/placement.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { ApplyBatch } from "#client/apply-batch.ts";
+import { clusterLinesOf, isEmptyElsewhere } from "#client/clusters.ts";
 import { StadionError } from "#client/errors.ts";
 import { waitForFleet as waitForServers } from "#client/fleet-progress.ts";
 import { checkManifests, parseManifests } from "#client/manifests.ts";
@@ -14,7 +16,7 @@ import { pathOf } from "#kube/resource.ts";
 import type { Connection } from "#local/connection.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { readFleetTarget } from "./fleet-target.ts";
-import { BOOLEAN, check, checkOptions, MILLISECONDS, NAME, OBJECT, SECONDS } from "./parameters.ts";
+import { ARRAY, BOOLEAN, COUNT, check, checkOptions, MILLISECONDS, NAME, OBJECT, SECONDS } from "./parameters.ts";
 import type { HostRequest } from "./protocol.ts";
 import type { AllocateOptions, WaitForFleetOptions } from "./types.ts";
 
@@ -74,10 +76,30 @@ export async function allocate(
     idempotencyKey: NAME,
     waitSeconds: SECONDS,
     claimTimeoutSeconds: SECONDS,
+    latencies: ARRAY,
+    maxLatencyMs: COUNT,
   };
-  const { fleet, namespace = "default", spec: base, ...fields } = checkOptions<AllocateOptions>(options, rules);
-  const spec: JsonObject = { ...base, ...fields };
-  const response = await transport.exchange({
+  const {
+    fleet,
+    namespace = "default",
+    spec: base,
+    latencies,
+    maxLatencyMs,
+    ...fields
+  } = checkOptions<AllocateOptions>(options, rules);
+  const spec: Record<string, JsonValue | undefined> = { ...base, ...fields };
+  if (latencies || maxLatencyMs !== undefined)
+    spec.multiClusterSetting = {
+      ...(spec.multiClusterSetting as JsonObject | undefined),
+      ...(latencies && { enabled: true, latencies: latencies as unknown as JsonValue }),
+      ...(maxLatencyMs !== undefined && { maxLatencyMs }),
+    };
+  const notAllocated = (state: JsonValue | undefined, lines: readonly string[]): StadionError => {
+    const servers = fleet === undefined ? "no server" : `no server of fleet ${fleet}`;
+    const message = `${state}: ${servers} could be allocated in namespace ${namespace}`;
+    return new StadionError("NotAllocated", [message, ...lines].join("\n"));
+  };
+  const sending = transport.exchange({
     method: "POST",
     path: pathOf(GAMESERVERALLOCATIONS, namespace),
     // A misspelled selector would otherwise match any server.
@@ -91,12 +113,15 @@ export async function allocate(
       spec: fleet === undefined ? spec : restrictToFleet(spec, fleet),
     },
   });
+  const response = await sending.catch((error: unknown) => {
+    throw isEmptyElsewhere(error) ? notAllocated("UnAllocated", clusterLinesOf(error)) : error;
+  });
   const { status } = response as { readonly status: JsonObject };
   if (status.state === "Allocated") return { ports: [], ...status };
-  const servers = fleet === undefined ? "no server" : `no server of fleet ${fleet}`;
-  const message = `${status.state}: ${servers} could be allocated in namespace ${namespace}`;
-  const explanation = explanationLines((status.explanation ?? []) as readonly SelectorExplanation[]);
-  throw new StadionError("NotAllocated", [message, ...explanation].join("\n"));
+  throw notAllocated(status.state, [
+    ...((status.clusters ?? []) as readonly ClusterExplanation[]).map(describeCluster),
+    ...explanationLines((status.explanation ?? []) as readonly SelectorExplanation[]),
+  ]);
 }
 
 /** Malformed selectors are left unchanged, for the API to reject. */

@@ -11,6 +11,7 @@ interface Rule {
 export const TEXT: Rule = { expected: "a string", accepts: (value) => typeof value === "string" };
 export const NAME: Rule = { expected: "a non-empty string", accepts: (value) => TEXT.accepts(value) && value !== "" };
 export const OBJECT: Rule = { expected: "an object", accepts: isJsonObject };
+export const ARRAY: Rule = { expected: "an array", accepts: Array.isArray };
 export const MILLISECONDS: Rule = {
   expected: "a finite number of 0 or more",
   accepts: (value) => typeof value === "number" && value >= 0,

@@ -34,6 +34,10 @@ export interface AllocateOptions {
   readonly waitSeconds?: number;
   /** Shuts the server down unless the match is confirmed within this time. */
   readonly claimTimeoutSeconds?: number;
+  /** Allocates across the clusters that the namespace's policies name, in the region that is nearest to the farthest player. */
+  readonly latencies?: readonly { readonly player: string; readonly region: string; readonly ms: number }[];
+  /** Leaves out regions in which any of the `latencies` is higher. */
+  readonly maxLatencyMs?: number;
 }
 
 /** The status of a successful GameServerAllocation. An integer is a `bigint` only if a `number` cannot hold it exactly. */
@@ -45,6 +49,8 @@ export interface Allocation {
   readonly addresses?: readonly { readonly type: string; readonly address: string }[];
   readonly nodeName: string;
   readonly source: string;
+  /** The region of the multi-cluster policy that allocated the server. */
+  readonly region?: string;
   /** True if an earlier request with the same idempotency key made the allocation. */
   readonly replayed?: boolean;
   readonly metadata?: {

@@ -6,7 +6,10 @@ import { EXTENSIONS, kubernetesSettings } from "./settings-kubernetes.ts";
 const { "http-port": healthPort, ...withoutHttpPort } = kubernetesSettings;
 
 const shared = {
-  "remote-allocation-timeout": duration({ default: 10_000, help: "timeout of one call to another cluster" }),
+  "remote-allocation-timeout": duration({
+    default: 10_000,
+    help: "timeout of one call to another cluster; a call that takes a tenth of it, and at least 1s, counts as slow",
+  }),
   "total-remote-allocation-timeout": duration({
     default: 30_000,
     help: "timeout of all calls to one other cluster, with retries",

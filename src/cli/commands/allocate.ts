@@ -2,22 +2,25 @@ import { type Command, InvalidArgumentError } from "commander";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { GameServerAllocation, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import { MAX_CLAIM_TIMEOUT_SECONDS, MAX_WAIT_SECONDS, RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
+import { describeCluster } from "#api/allocation/placement.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { isNotFound } from "#api/meta/status.ts";
 import { autoscalersOf } from "#client/autoscalers.ts";
+import { clusterLinesOf, isEmptyElsewhere } from "#client/clusters.ts";
 import { StadionError } from "#client/errors.ts";
 import { namespaceFlag } from "#client/hints.ts";
 import { readManifests } from "#client/manifests.ts";
 import type { Client } from "#kube/client.ts";
 import { pathOf } from "#kube/resource.ts";
 import { addLabel, addRequirements, checkLabelsAreNew, type Requirements, selectorOf } from "../allocation-labels.ts";
-import { durationMs, FLEET_KINDS, withoutKind } from "../arguments.ts";
+import { addLatencies, type ClusterFlags, withClusterFlags } from "../allocation-latencies.ts";
+import { durationMs, FLEET_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat, type Terminal, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 
-interface AllocateOptions {
+interface AllocateOptions extends ClusterFlags {
   readonly namespace: string;
   readonly filename?: string;
   readonly output: OutputFormat;
@@ -55,7 +58,14 @@ export function addAllocate(program: Command, session: Session): void {
       "shut the server down unless the match is confirmed in this time",
       seconds(MAX_CLAIM_TIMEOUT_SECONDS),
     )
-    .option("--explain", "show how many servers each selector condition removed")
+    .option("--multi-cluster", "allocate in the clusters that the namespace's policies name")
+    .option(
+      "--latency <player:region=ms>",
+      "choose the region by the players' latencies, separated by commas; can be repeated; implies --multi-cluster",
+      addLatencies,
+    )
+    .option("--max-latency <ms>", "leave out regions in which any player's latency is higher", wholeNumber)
+    .option("--explain", "show how many servers each selector condition removed, and why a cluster was chosen")
     .option("--dry-run", "select and explain without allocating")
     .addOption(session.namespaceOption())
     .addOption(session.outputOption(["table", "json", "yaml", "name"]))
@@ -67,6 +77,7 @@ Exit code 4 means that no server was available. Examples:
   npx stadion allocate arena -o json
   npx stadion allocate --selector mode=duel --label match=17
   npx stadion allocate arena --key match-17 --wait 20s --claim-timeout 60s
+  npx stadion allocate arena --latency ana:eu=18,ana:us=110 --max-latency 120
   npx stadion allocate -f allocation.yaml`,
     )
     .action((fleet: string | undefined, options: AllocateOptions) =>
@@ -99,10 +110,18 @@ const seconds =
 /** Flags override the fields of a manifest. */
 function withFlags(
   request: GameServerAllocation,
-  { key, wait, claimTimeout, explain, label }: AllocateOptions,
+  { key, wait, claimTimeout, explain, label, ...options }: AllocateOptions,
 ): GameServerAllocation {
   const metadata = label && { ...request.spec?.metadata, labels: { ...request.spec?.metadata?.labels, ...label } };
-  const flags = { idempotencyKey: key, waitSeconds: wait, claimTimeoutSeconds: claimTimeout, explain, metadata };
+  const multiClusterSetting = withClusterFlags(request.spec?.multiClusterSetting, options);
+  const flags = {
+    idempotencyKey: key,
+    waitSeconds: wait,
+    claimTimeoutSeconds: claimTimeout,
+    explain,
+    metadata,
+    multiClusterSetting,
+  };
   const given = Object.entries(flags).filter(([, value]) => value !== undefined);
   // A malformed spec is left for the API to reject.
   if (given.length === 0 || !isJsonObject(request.spec ?? {})) return request;
@@ -119,21 +138,30 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
   const namespace = request.metadata.namespace ?? options.namespace;
   if (label && filename === undefined)
     await checkLabelsAreNew(connection.client, { namespace, fleet, selector }, label);
-  const sent = await connection.transport.exchange({
+  const flagged = withFlags(request, options);
+  const sending = connection.transport.exchange({
     method: "POST",
     path: pathOf(GAMESERVERALLOCATIONS, namespace),
     // A misspelt selector would take a server of any fleet.
     query: { fieldValidation: "Strict", dryRun: options.dryRun ? "All" : undefined },
     timeoutMs: RESPONSE_TIMEOUT_MS,
     signal: session.interrupted,
-    body: { ...withFlags(request, options), metadata: { ...request.metadata, namespace } } as unknown as JsonObject,
+    body: { ...flagged, metadata: { ...request.metadata, namespace } } as unknown as JsonObject,
   });
-  const state = await printAllocation(session.terminal, sent as JsonObject, options.output);
+  const state = await sending.then(
+    (sent) => printAllocation(session.terminal, sent as JsonObject, options.output),
+    (error: unknown) => {
+      for (const line of clusterLinesOf(error)) session.terminal.err(line);
+      if (isEmptyElsewhere(error)) return "UnAllocated";
+      throw error;
+    },
+  );
   if (options.dryRun) session.terminal.err("Dry run: nothing was allocated.");
   if (state === "Allocated") return;
   const servers = fleet === undefined ? "no server" : `no server of fleet ${fleet}`;
   const failure = notAllocated(state, selector ? `${servers} that matches the selector` : servers, namespace);
-  if (fleet === undefined) throw failure;
+  // The advice is about this cluster's fleet.
+  if (fleet === undefined || flagged.spec?.multiClusterSetting?.enabled) throw failure;
   const advice = await adviceFor(session, connection.client, { namespace, name: fleet }, options).catch(
     (error: unknown) => {
       if (isNotFound(error))
@@ -148,19 +176,24 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
 /** Prints the result of an allocation and returns its state. */
 export async function printAllocation(terminal: Terminal, sent: JsonObject, output: OutputFormat): Promise<string> {
   const response = GAMESERVERALLOCATIONS.decode(sent);
-  const { state = "", gameServerName = "", address = "", ports = [], nodeName = "" } = response.status ?? {};
+  const { state = "", gameServerName = "", address = "", ports = [], nodeName = "", region } = response.status ?? {};
   if (output === "json" || output === "yaml") terminal.out(await formatted(response as unknown as JsonValue, output));
   else if (state === "Allocated") {
     const shownPorts = ports.map(({ name, port }) => (name ? `${name}:${port}` : String(port))).join(",");
     terminal.out(
       output === "name"
         ? `gameservers/${gameServerName}`
-        : textTable(["NAME", "ADDRESS", "PORTS", "NODE"], [[gameServerName, address, shownPorts, nodeName]]),
+        : textTable(
+            ["NAME", "ADDRESS", "PORTS", "NODE", ...(region ? ["REGION"] : [])],
+            [[gameServerName, address, shownPorts, nodeName, ...(region ? [region] : [])]],
+          ),
     );
     if (response.status?.replayed) terminal.err("This key was used before: showing the server that it allocated then.");
   }
-  const explanation = response.status?.explanation;
-  if (explanation && output !== "json" && output !== "yaml") terminal.err(explanationTable(explanation));
+  if (output === "json" || output === "yaml") return state;
+  const { explanation, clusters = [] } = response.status ?? {};
+  for (const cluster of clusters) terminal.err(describeCluster(cluster));
+  if (explanation) terminal.err(explanationTable(explanation));
   return state;
 }
 

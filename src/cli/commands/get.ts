@@ -10,13 +10,17 @@ import { isTable, type Output, TABLE } from "../output.ts";
 import { hasOwnColumns } from "../own-columns.ts";
 import { addShowOptions, printerFor, type ShowOptions } from "../printers.ts";
 import type { Session } from "../session.ts";
+import { getClusters } from "./get-clusters.ts";
 
 /** `get`: prints objects of any kind as a server-side table, JSON, YAML or a JSONPath template. */
 export function addGet(program: Command, session: Session): void {
   const command = program
     .command("get")
     .description("list or show objects")
-    .argument("<kind>", "resource types, such as gs or fleets,pods; or KIND/NAME")
+    .argument(
+      "<kind>",
+      "resource types, such as gs or fleets,pods; KIND/NAME; or clusters, for the health of multi-cluster policies",
+    )
     .argument("[name...]", "object names; all objects by default");
   addShowOptions(command, session)
     .addHelpText(
@@ -28,7 +32,8 @@ Examples:
   npx stadion get gs -l agones.dev/fleet=arena -o wide
   npx stadion get fleet arena -o yaml
   npx stadion get gs -o 'jsonpath={.items[*].status.address}'
-  npx stadion get events`,
+  npx stadion get events
+  npx stadion get clusters`,
     )
     .action((kind: string, names: readonly string[], options: ShowOptions) => get(session, [kind, ...names], options));
 }
@@ -44,6 +49,13 @@ interface Target {
 async function get(session: Session, words: readonly string[], options: ShowOptions): Promise<void> {
   const named = references(words);
   if (named.length > 0) checkNameOptions(options);
+  const kinds = named.length > 0 ? named.map(({ kind }) => kind) : words;
+  if (kinds.every((kind) => /^clusters?$/.test(kind)))
+    return getClusters(
+      session,
+      named.map(({ name }) => name),
+      options,
+    );
   await using connection = session.connect();
   const { transport } = connection;
   const resources = new Resources(transport);

@@ -43,6 +43,21 @@ test("an idempotency key returns the same server through the library, gRPC and R
   expect((await postAllocation(port, { namespace: "default" }, { headers })).status).toBe(409);
 });
 
+test("the library passes latencies, and gets the region", async () => {
+  await cluster.apply({
+    apiVersion: "multicluster.agones.dev/v1",
+    kind: "GameServerAllocationPolicy",
+    metadata: { name: "home", labels: { "topology.kubernetes.io/region": "eu" } },
+    spec: { priority: 1, weight: 1, connectionInfo: { clusterName: "home", namespace: "default" } },
+  });
+  const request = { fleet: "duel", waitSeconds: 30, latencies: [{ player: "a", region: "eu", ms: 40 }] };
+  await expect(cluster.allocate({ ...request, maxLatencyMs: 30, spec: { explain: true } })).rejects.toMatchObject({
+    code: "NotAllocated",
+    message: expect.stringContaining("cluster home (eu, 40 ms): TooFar"),
+  });
+  expect(await cluster.allocate(request)).toMatchObject({ source: "local", region: "eu" });
+});
+
 test.each(["", "absent", "Not/Valid"])("a keyed request in namespace %j matches no server", async (namespace) => {
   const response = await postAllocation(Number(new URL(cluster.allocatorUrl).port), { namespace, idempotencyKey: "k" });
   expect(response).toMatchObject({ status: 429, body: { code: 8 } });

@@ -76,6 +76,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: More than 1% of allocations take over a second.
+      - alert: StadionClusterDown
+        expr: min by (namespace, policy) (stadion_cluster_healthy) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Allocations avoid the cluster of the policy {{ $labels.namespace }}/{{ $labels.policy }}, because it is failing.
       - alert: StadionApiRequestsFailing
         expr: >-
           sum by (instance) (rate(agones_k8s_client_http_request_total{status_code=~"401|403|429|5..|<error>"}[5m]))
