@@ -77,7 +77,7 @@ const State = ({ server }: { server: ServerRow }): VNode => (
   <div class="row tight" title={server.drain?.reason ?? server.restriction?.reason}>
     <StateBadge server={server} />
     {server.drain && <Badge tone="warning">{server.drain.kind}</Badge>}
-    {server.restriction && <RestrictionBadge restriction={server.restriction} />}
+    {!server.drain && server.restriction && <RestrictionBadge restriction={server.restriction} />}
   </div>
 );
 
