@@ -2,13 +2,14 @@
 ARG NODE_IMAGE=docker.io/library/node:26.15.1-slim
 
 # The bundles are plain JavaScript, so one build serves every architecture and needs no emulation.
+# The sidecar uses its code cache only on the architecture of this stage.
 FROM --platform=$BUILDPLATFORM ${NODE_IMAGE} AS build
 WORKDIR /src
 COPY package.json package-lock.json ./
 COPY tools/node/package.json tools/node/
 RUN npm ci --ignore-scripts
 COPY . .
-RUN node tools/build.ts && node -p "tls.rootCertificates.join('\n')" > ca-certificates.crt
+RUN node tools/build.ts && node tools/build-code-cache.ts && node -p "tls.rootCertificates.join('\n')" > ca-certificates.crt
 
 FROM ${NODE_IMAGE} AS base
 COPY --from=build /src/ca-certificates.crt /etc/ssl/certs/
@@ -39,8 +40,8 @@ FROM base AS hooks
 ENTRYPOINT ["node", "/app/hooks.mjs"]
 
 FROM base AS sdk
-ENV MALLOC_ARENA_MAX=1
-ENTRYPOINT ["node", "--max-semi-space-size=1", "--max-old-space-size=48", "--single-threaded", "--jitless", "--optimize-for-size", "/app/sdk-server.mjs"]
+ENV MALLOC_ARENA_MAX=1 SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt
+ENTRYPOINT ["node", "--max-semi-space-size=1", "--max-old-space-size=48", "--single-threaded-gc", "--v8-pool-size=1", "--use-openssl-ca", "/app/sdk-sidecar.cjs"]
 
 FROM base AS simple-game-server
 ENV LISTEN_ADDRESS=0.0.0.0

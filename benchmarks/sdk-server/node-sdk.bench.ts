@@ -15,7 +15,7 @@ import { withTemporaryCluster } from "#tests/kubernetes/pod-cluster/temporary.ts
 import { type Benchmark, BenchmarkSkipped } from "../figure.ts";
 
 const PODS = Number(process.env.STADION_PODS ?? 60);
-const PROGRAMS = { node: "/app/node-sdk-server.mjs", sidecar: "/app/sdk-server.mjs" } as const;
+const PROGRAMS = { node: "/app/node-sdk-server.mjs", sidecar: "/app/sdk-sidecar.cjs" } as const;
 
 export const benchmark: Benchmark = async (report) => {
   const missing = missingRequirements();

@@ -1,198 +1,206 @@
 /**
- * The cost of the SDK sidecar: `dist/sdk-server.mjs` with its documented flags, serving a GameServer from the embedded
- * API server over HTTPS.
+ * The cost of the SDK sidecar: the entry point of its image as a plain process, with a gRPC game and the embedded API server over HTTPS.
+ * Memory is anonymous memory, and CPU time is user plus system time. Each figure is the median of interleaved runs.
  *
- * - `sidecar-start`: from process start until the first response.
- * - `sidecar-idle`: private dirty memory two seconds later.
- * - `sidecar-loaded`: the same two seconds after 5,000 calls of GetGameServer, 8 at a time.
+ * - `sidecar-ready-cpu`: from process start until the GameServer is Ready.
+ * - `sidecar-cpu`, `sidecar-memory`: 15 s later. The game pings every 2 s, and each ping is followed by a probe.
+ * - `sidecar-settled-cpu`, `sidecar-settled-memory`: 45 s after Ready, when V8 has shrunk the idle heap.
+ * - `sidecar-match-memory`: the mean during 3,000 more pings and probes without a pause, as many as in a match of two hours.
+ * - `sidecar-call`, `sidecar-call-cpu`: the median time and the mean CPU time of 2,000 calls of GetGameServer, one at a time.
+ * - `sidecar-burst-memory`: the peak during 5,000 such calls, 8 at a time.
  *
- * Baseline: `bare-grpc-server.ts`, grpc-js with one method that returns as many bytes, with the same bundling and
- * flags. Medians of interleaved runs. `sidecar-idle-node` compares the idle memory with that of an empty Node process.
+ * Baseline: an idle Node.js process, or with `--baseline FOLDER` the image of that checkout. Figures that start with `node-` are those of
+ * the idle process, and `minimal-` those of `minimal-server.ts`. Both use the image's Node.js and flags.
  */
 import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { readFileSync } from "node:fs";
-import { connect as connectHttp2 } from "node:http2";
-import { type AddressInfo, connect, createServer } from "node:net";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client, credentials } from "@grpc/grpc-js";
 import { build } from "esbuild";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { createClient } from "#kube/api-client.ts";
+import type { Client } from "#kube/client.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { startEmbedded } from "#tests/kubernetes/rig/embedded.ts";
-import { MEMORY_ENVIRONMENT, MEMORY_FLAGS } from "#tests/process-harness/memory-flags.ts";
-import { bundling } from "../../tools/build/bundle.ts";
-import { inFolder, ROOT } from "../cluster.ts";
-import { type Benchmark, median } from "../figure.ts";
+import { FREE_PORTS, type Game, portsOf, startGame } from "../../tools/build/sidecar/game.ts";
+import { inFolder, ROOT, until } from "../cluster.ts";
+import { type Benchmark, type Figure, median } from "../figure.ts";
+import { anonymousMb, cpuMs } from "./process-usage.ts";
+import { type Command, unpackSdkImage } from "./sdk-image.ts";
 
-const ROUNDS = 3;
-const CALLS = 5_000;
-const CONCURRENCY = 8;
-const SETTLE_MS = 2000;
-const TARGETS = { start: 1.5, idle: 1.5, loaded: 2 } as const;
-const METHOD = "/agones.dev.sdk.SDK/GetGameServer";
+const ROUNDS = 7;
+/** Only this many of the processes go on to the calls, which take seconds of CPU time. */
+const LOADED_ROUNDS = 3;
+const PING_MS = 2000;
+/** Against another checkout. */
+const TARGETS: Readonly<Record<string, number>> = { cpu: 0.4, memory: 0.75 };
 
-type Measured = Readonly<Record<keyof typeof TARGETS, number>>;
+type Subject = "sidecar" | "baseline" | "minimal" | "node";
+type Sample = Record<string, number>;
 
-export const benchmark: Benchmark = (report) =>
+export const benchmark: Benchmark = (report, { baseline }) =>
   inFolder(async (folder) => {
-    const bare = join(folder, "bare.mjs");
-    await build({ ...bundling(), entryPoints: [join(import.meta.dirname, "bare-grpc-server.ts")], outfile: bare });
-    const api = await startEmbedded(folder, "0.0.0");
-    try {
-      await createGameServer(api.kubeconfig);
-      const rounds: { readonly ours: Measured; readonly bare: Measured }[] = [];
-      for (let round = 1; round <= ROUNDS; round++) {
-        rounds.push({ bare: await measure(bareArguments(bare)), ours: await measure(ourArguments(api.kubeconfig)) });
-        report(`round ${round} of ${ROUNDS}`);
+    report("building images");
+    const commands = await commandsOf(folder, baseline);
+    await using stack = new AsyncDisposableStack();
+    const { kubeconfig } = stack.adopt(await startEmbedded(folder, "0.0.0"), (api) => api.stop());
+    const transport = httpsTransport(await kubeconfigAccess(kubeconfig, { clock }));
+    const client = createClient(stack.adopt(transport, () => transport.close()));
+
+    report("starting sidecars");
+    const runs: Run[] = [];
+    const idling: Promise<void>[] = [];
+    for (let round = 0; round < ROUNDS; round++)
+      for (const [subject, command] of commands) {
+        const run = stack.use(new Run(subject, command, `${subject}-${round}`, folder, kubeconfig));
+        await run.start(client);
+        runs.push(run);
+        idling.push(run.idle());
       }
-      const middle = (of: "ours" | "bare", what: keyof Measured): number =>
-        median(rounds.map((each) => each[of][what]));
-      const figures = (["start", "idle", "loaded"] as const).map((what) => ({
-        name: `sidecar-${what}`,
-        value: middle("ours", what),
-        unit: what === "start" ? ("ms" as const) : ("MB" as const),
-        against: middle("bare", what),
-        target: TARGETS[what],
-      }));
-      return [
-        ...figures,
-        {
-          name: "sidecar-idle-node",
-          value: middle("ours", "idle"),
-          unit: "MB",
-          against: await idleNodeMb(),
-          target: 2,
-        },
-      ];
-    } finally {
-      await api.stop();
-    }
+    await Promise.all(idling);
+    report("making calls");
+    for (const run of runs.slice(0, LOADED_ROUNDS * commands.size)) if (run.isSidecar) await run.load();
+    return figuresOf(runs, baseline ? "baseline" : "node");
   });
 
-type Arguments = (port: number) => readonly string[];
-
-const bareArguments =
-  (file: string): Arguments =>
-  (port) => [file, String(port)];
-
-const ourArguments =
-  (kubeconfig: string): Arguments =>
-  (port) => [
-    join(ROOT, "dist", "sdk-server.mjs"),
-    "--gameserver-name=measured",
-    "--pod-namespace=default",
-    `--kubeconfig=${kubeconfig}`,
-    "--address=127.0.0.1",
-    `--grpc-port=${port}`,
-    "--http-port=0",
-    "--health-port=0",
-  ];
-
-async function createGameServer(kubeconfig: string): Promise<void> {
-  const transport = httpsTransport(await kubeconfigAccess(kubeconfig, { clock }));
-  await createClient(transport).create(GAMESERVERS, {
-    apiVersion: "agones.dev/v1",
-    kind: "GameServer",
-    metadata: { name: "measured", namespace: "default" },
-    spec: { template: { spec: { containers: [{ name: "game", image: "game:1" }] } } },
-  });
-  await transport.close();
+async function commandsOf(folder: string, baseline: string | undefined): Promise<ReadonlyMap<Subject, Command>> {
+  const own = await unpackSdkImage(ROOT, join(folder, "own"));
+  const running = (file: string): Command => ({ ...own, args: [...own.args.slice(0, -1), join(folder, file)] });
+  const entryPoints = [join(import.meta.dirname, "minimal-server.ts")];
+  await build({ entryPoints, bundle: true, platform: "node", outfile: join(folder, "minimal.cjs") });
+  writeFileSync(
+    join(folder, "idle.cjs"),
+    'console.log(\'{"message":"SDK server is listening"}\'); setInterval(() => {}, 1e6);',
+  );
+  const commands = new Map<Subject, Command>([
+    ["sidecar", own],
+    ["minimal", running("minimal.cjs")],
+    ["node", running("idle.cjs")],
+  ]);
+  return baseline ? commands.set("baseline", await unpackSdkImage(baseline, join(folder, "baseline"))) : commands;
 }
 
-async function measure(argumentsOf: Arguments): Promise<Measured> {
-  const port = await freePort();
-  const env = { ...process.env, ...MEMORY_ENVIRONMENT };
-  const started = performance.now();
-  const child = spawn(process.execPath, [...MEMORY_FLAGS, ...argumentsOf(port)], { env, stdio: "ignore" });
-  const ended = once(child, "exit");
-  try {
-    await opened(port, () => child.exitCode !== null);
-    await waitForResponse(port);
-    const start = performance.now() - started;
-    await sleep(SETTLE_MS);
-    const idle = privateDirtyMb(child.pid ?? 0);
-    await call(port);
-    await sleep(SETTLE_MS);
-    return { start, idle, loaded: privateDirtyMb(child.pid ?? 0) };
-  } finally {
-    child.kill("SIGKILL");
-    await ended;
-  }
-}
-
-async function idleNodeMb(): Promise<number> {
-  const env = { ...process.env, ...MEMORY_ENVIRONMENT };
-  const child = spawn(process.execPath, [...MEMORY_FLAGS, "-e", "setInterval(() => {}, 1000)"], {
-    env,
-    stdio: "ignore",
-  });
-  try {
-    await sleep(SETTLE_MS);
-    return privateDirtyMb(child.pid ?? 0);
-  } finally {
-    child.kill("SIGKILL");
-  }
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, "close");
-  return port;
-}
-
-/** Resolves once the port accepts connections. */
-async function opened(port: number, hasEnded: () => boolean): Promise<void> {
-  for (;;) {
-    const socket = connect(port, "127.0.0.1");
-    const isOpen = await new Promise<boolean>((resolve) => {
-      socket.once("connect", () => resolve(true)).once("error", () => resolve(false));
-    });
-    socket.destroy();
-    if (isOpen) return;
-    if (hasEnded()) throw new Error("the server ended before it served");
-    await sleep(2);
-  }
-}
-
-/** One call on a new connection, without waits or retries. */
-async function waitForResponse(port: number): Promise<void> {
-  const session = connectHttp2(`http://127.0.0.1:${port}`);
-  const stream = session.request({
-    ":method": "POST",
-    ":path": METHOD,
-    "content-type": "application/grpc",
-    te: "trailers",
-  });
-  stream.end(Buffer.alloc(5));
-  const [trailers] = await once(stream.resume(), "trailers");
-  if (trailers["grpc-status"] !== "0") throw new Error(`the first call failed: ${trailers["grpc-message"]}`);
-  session.close();
-  await once(session, "close");
-}
-
-async function call(port: number): Promise<void> {
-  const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
-  const bytes = (value: Buffer): Buffer => value;
-  const one = (): Promise<void> =>
-    new Promise((resolve, reject) => {
-      client.makeUnaryRequest(METHOD, bytes, bytes, Buffer.alloc(0), (error) => (error ? reject(error) : resolve()));
-    });
-  const worker = async (): Promise<void> => {
-    for (let count = 0; count < CALLS / CONCURRENCY; count++) await one();
+function figuresOf(runs: readonly Run[], reference: Subject): readonly Figure[] {
+  const middle = (subject: Subject, what: string): number => {
+    const values = runs.filter((run) => run.subject === subject).flatMap(({ sample }) => sample[what] ?? []);
+    return values.length > 0 ? median(values) : 0;
   };
-  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
-  client.close();
+  return (["sidecar", "minimal", "node"] as const).flatMap((subject) =>
+    Object.keys(runs.find((run) => run.subject === subject)?.sample ?? {}).map((what) => ({
+      name: `${subject}-${what}`,
+      value: middle(subject, what),
+      unit: what.endsWith("memory") ? ("MB" as const) : ("ms" as const),
+      against: middle(reference, what),
+      target: subject === "sidecar" && reference === "baseline" ? (TARGETS[what] ?? null) : null,
+    })),
+  );
 }
 
-function privateDirtyMb(pid: number): number {
-  const [, kilobytes] = /^Private_Dirty:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8")) ?? [];
-  return Number(kilobytes) / 1024;
+/** One process with its GameServer and game. */
+class Run implements Disposable {
+  readonly subject: Subject;
+  readonly sample: Sample = {};
+  readonly #name: string;
+  readonly #command: Command;
+  readonly #resources = new DisposableStack();
+  #pid = 0;
+  #game: Game | undefined;
+
+  constructor(subject: Subject, command: Command, name: string, folder: string, kubeconfig: string) {
+    this.subject = subject;
+    this.#name = name;
+    const pod = { GAMESERVER_NAME: name, POD_NAMESPACE: "default", STATE_FILE: join(folder, `${name}.json`) };
+    this.#command = { ...command, env: { ...command.env, ...pod, KUBECONFIG: kubeconfig } };
+  }
+
+  get isSidecar(): boolean {
+    return this.subject === "sidecar" || this.subject === "baseline";
+  }
+
+  /** Plays the controller's part until the GameServer is Ready. */
+  async start(client: Client): Promise<void> {
+    const name = this.#name;
+    const setState = (state: string) =>
+      client.patch(GAMESERVERS, "default", name, { type: "merge", patch: { status: { state } } });
+    await client.create(GAMESERVERS, {
+      apiVersion: "agones.dev/v1",
+      kind: "GameServer",
+      metadata: { name, namespace: "default" },
+      spec: {
+        health: { periodSeconds: 600 },
+        template: { spec: { containers: [{ name: "game", image: "game:1" }] } },
+      },
+    });
+    await setState("Scheduled");
+    const { file, args, env } = this.#command;
+    const child = spawn(file, [...args, ...FREE_PORTS], { env, stdio: ["ignore", "pipe", "inherit"] });
+    this.#resources.defer(() => void child.kill("SIGKILL"));
+    this.#pid = child.pid ?? 0;
+    const ports = await portsOf(child.stdout);
+    if (this.subject !== "node") this.#game = this.#resources.use(await startGame(ports, "grpc"));
+    if (this.isSidecar)
+      await until(
+        async () => (await client.get(GAMESERVERS, "default", name)).status?.state === "RequestReady",
+        30_000,
+      );
+    await setState("Ready");
+    await sleep(200);
+    this.sample["ready-cpu"] = this.#cpu();
+  }
+
+  async idle(): Promise<void> {
+    await this.#pingFor(15_000);
+    Object.assign(this.sample, { cpu: this.#cpu(), memory: this.#memory() });
+    await this.#pingFor(30_000);
+    Object.assign(this.sample, { "settled-cpu": this.#cpu(), "settled-memory": this.#memory() });
+  }
+
+  async load(): Promise<void> {
+    const match = await repeat(3000, () => this.#ping().then(() => this.#memory()));
+    this.sample["match-memory"] = match.reduce((sum, each) => sum + each) / match.length;
+    const timed = async (): Promise<number> => {
+      const started = performance.now();
+      await this.#game?.getGameServer();
+      return performance.now() - started;
+    };
+    const before = this.#cpu();
+    this.sample.call = median(await repeat(2000, timed));
+    this.sample["call-cpu"] = (this.#cpu() - before) / 2000;
+    const caller = () => repeat(5000 / 8, () => timed().then(() => this.#memory()));
+    this.sample["burst-memory"] = Math.max(...(await Promise.all(Array.from({ length: 8 }, caller))).flat());
+  }
+
+  [Symbol.dispose](): void {
+    this.#resources.dispose();
+  }
+
+  async #pingFor(ms: number): Promise<void> {
+    for (let left = ms; left > 0; left -= PING_MS) await Promise.all([this.#ping(), sleep(Math.min(left, PING_MS))]);
+  }
+
+  async #ping(): Promise<void> {
+    await this.#game?.ping();
+    await this.#game?.probe();
+  }
+
+  #cpu(): number {
+    const tasks = `/proc/${this.#pid}/task`;
+    return cpuMs(
+      readdirSync(tasks)
+        .map((task) => readFileSync(`${tasks}/${task}/schedstat`, "utf8"))
+        .join(""),
+    );
+  }
+
+  #memory(): number {
+    return anonymousMb(readFileSync(`/proc/${this.#pid}/status`, "utf8"));
+  }
+}
+
+async function repeat(times: number, step: () => Promise<number>): Promise<number[]> {
+  const results: number[] = [];
+  while (results.length < times) results.push(await step());
+  return results;
 }

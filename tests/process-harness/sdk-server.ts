@@ -1,9 +1,9 @@
-/** The SDK server as a separate process, and the published client for it. */
+/** The SDK server as a separate process, started as in its image, and the published client for it. */
 import { join } from "node:path";
 import AgonesSDKModule from "@google-cloud/agones-sdk";
 import { vi } from "vitest";
+import { SIDECAR_ENVIRONMENT, SIDECAR_FILES, SIDECAR_FLAGS } from "../../tools/build/sidecar/command.ts";
 import { eventually, type WaitOptions } from "./eventually.ts";
-import { MEMORY_ENVIRONMENT, MEMORY_FLAGS } from "./memory-flags.ts";
 import { Program } from "./program.ts";
 
 // The types that the package publishes do not fit what it exports.
@@ -23,8 +23,8 @@ export class SdkServerProgram extends Program {
 
   constructor(flags: readonly string[], env: Readonly<Record<string, string>> = {}) {
     // A test runner sets TEST for itself.
-    const given = { TEST: "", ...MEMORY_ENVIRONMENT, ...env };
-    super(process.execPath, [...MEMORY_FLAGS, join(ROOT, "dist", "sdk-server.mjs"), ...flags], { env: given });
+    const given = { TEST: "", ...SIDECAR_ENVIRONMENT, ...env };
+    super(process.execPath, [...SIDECAR_FLAGS, join(ROOT, "dist", SIDECAR_FILES.loader), ...flags], { env: given });
   }
 
   /** Resolves with its ports once it has logged them. */

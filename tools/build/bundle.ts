@@ -3,7 +3,7 @@ import { globSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeF
 import { basename, dirname, join, relative } from "node:path";
 import { type BuildOptions, build, type Plugin, stop } from "esbuild";
 import { LICENSES_FILE, thirdPartyLicenses } from "./licenses.ts";
-import { SDK_SERVER_BUILD } from "./sdk-server.ts";
+import { sdkServerBuilds } from "./sdk-server.ts";
 
 /** The entry file of each bundle, by name. */
 export function programs(root: string): Record<string, string> {
@@ -82,7 +82,7 @@ export async function bundle(root: string, folder: string): Promise<ReadonlyMap<
   // Without `stop`, esbuild's process would live as long as the cluster that `npm start` runs next.
   const results = await Promise.all([
     build({ ...common, entryPoints: others }),
-    build({ ...common, ...SDK_SERVER_BUILD, entryPoints: [sdkServer] }),
+    ...sdkServerBuilds(sdkServer).map((options) => build({ ...common, ...options, metafile: true, write: false })),
     // The library runs on the caller's Node.js.
     build({ ...common, entryPoints: ["src/index.ts"], target: "node20", banner: {}, plugins: [] }),
     build({ ...common, ...DASHBOARD_BUILD }),

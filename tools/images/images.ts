@@ -4,9 +4,10 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { findPinnedNode, PINNED } from "#runtime/pinned-node.mjs";
-import { MEMORY_ENVIRONMENT, MEMORY_FLAGS } from "#tests/process-harness/memory-flags.ts";
 import packageJson from "../../package.json" with { type: "json" };
 import { bundle } from "../build/bundle.ts";
+import { writeCodeCache } from "../build/sidecar/code-cache.ts";
+import { SIDECAR_ENVIRONMENT, SIDECAR_FILES, SIDECAR_FLAGS } from "../build/sidecar/command.ts";
 import { createLayer, type Files, type Image } from "./archive.ts";
 import { debianLicenses, isSharedLibrary } from "./debian.ts";
 
@@ -32,8 +33,8 @@ export const IMAGES: Readonly<Record<string, Pick<Image, "entrypoint" | "env">>>
   ping: { entrypoint: ["node", "/app/ping.mjs"] },
   hooks: { entrypoint: ["node", "/app/hooks.mjs"] },
   sdk: {
-    entrypoint: ["node", ...MEMORY_FLAGS, "/app/sdk-server.mjs"],
-    env: Object.entries(MEMORY_ENVIRONMENT).map((entry) => entry.join("=")),
+    entrypoint: ["node", ...SIDECAR_FLAGS, `/app/${SIDECAR_FILES.loader}`],
+    env: Object.entries(SIDECAR_ENVIRONMENT).map((entry) => entry.join("=")),
   },
   "simple-game-server": { entrypoint: ["node", "/app/simple-game-server.mjs"], env: ["LISTEN_ADDRESS=0.0.0.0"] },
 };
@@ -108,6 +109,7 @@ async function programFiles(): Promise<Files> {
   const folder = mkdtempSync(join(tmpdir(), "stadion-images-"));
   try {
     await bundle(ROOT, folder);
+    await writeCodeCache(folder, imageNode().file);
     const paths = readdirSync(folder, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile() && entry.name !== "sources.json")
       .map((entry) => join(entry.parentPath, entry.name));

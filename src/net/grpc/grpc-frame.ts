@@ -1,5 +1,5 @@
 /** gRPC message framing (grpc.io, "gRPC over HTTP2"): a compression flag byte, a four-byte length, then the payload. */
-import { gunzipSync, inflateSync } from "node:zlib";
+import type { gunzipSync } from "node:zlib";
 import { type MessageMemory, PartialMessage } from "./partial-message.ts";
 import { RpcError } from "./rpc-error.ts";
 
@@ -13,8 +13,8 @@ export const ENCODINGS = "identity,deflate,gzip";
 
 /** Loaded on demand: few games use compression, and zlib is slow to load. */
 const UNPACK: ReadonlyMap<string, () => typeof gunzipSync> = new Map([
-  ["deflate", () => inflateSync],
-  ["gzip", () => gunzipSync],
+  ["deflate", () => process.getBuiltinModule("node:zlib").inflateSync],
+  ["gzip", () => process.getBuiltinModule("node:zlib").gunzipSync],
 ]);
 
 /** Frames an outgoing message, without compression. */

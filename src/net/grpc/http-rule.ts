@@ -47,14 +47,17 @@ class PathTemplate {
 }
 
 export class Router {
-  readonly #routes: readonly Route[];
+  readonly #services: readonly DescService[];
+  /** Read at the first request, which a game that uses gRPC never sends. */
+  #routes: readonly Route[] | undefined;
 
   constructor(services: readonly DescService[]) {
-    this.#routes = services.flatMap(({ methods }) => methods.flatMap(routesOf));
+    this.#services = services;
   }
 
   /** `path` must be percent-decoded. Distinguishes an unsupported verb from an unknown path. */
   match(verb: string, path: string): Match {
+    this.#routes ??= this.#services.flatMap(({ methods }) => methods.flatMap(routesOf));
     const fitting: Route[] = [];
     for (const route of this.#routes) {
       const variables = route.template.match(path);

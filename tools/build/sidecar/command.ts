@@ -1,0 +1,26 @@
+/** How the SDK image starts the sidecar; see docs/adr/0014-the-sidecar-starts-from-a-code-cache.md. */
+
+/** The files of the sidecar, which lie beside the other bundles. */
+export const SIDECAR_FILES = {
+  loader: "sdk-sidecar.cjs",
+  script: "sdk-sidecar-script.cjs",
+  cache: "sdk-sidecar.cache",
+} as const;
+
+/**
+ * None of these changes `v8.cachedDataVersionTag()`. A flag that does, such as `--jitless`, makes Node.js discard the bytecode of its
+ * built-in modules and compile them again.
+ */
+export const SIDECAR_FLAGS: readonly string[] = [
+  "--max-semi-space-size=1",
+  "--max-old-space-size=48",
+  "--single-threaded-gc",
+  "--v8-pool-size=1",
+  // Reads the root certificates only for a connection that has no CA of its own. Node.js parses its bundled ones at every start.
+  "--use-openssl-ca",
+];
+
+export const SIDECAR_ENVIRONMENT: Readonly<Record<string, string>> = {
+  MALLOC_ARENA_MAX: "1",
+  SSL_CERT_FILE: "/etc/ssl/certs/ca-certificates.crt",
+};

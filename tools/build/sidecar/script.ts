@@ -1,0 +1,60 @@
+/** Runs the sidecar's script, from its V8 code cache if that fits. */
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { setFlagsFromString } from "node:v8";
+import { Script } from "node:vm";
+import { SIDECAR_FILES } from "./command.ts";
+
+/** Every sidecar uses these. They are loaded before the flags change, while their own bytecode is still valid. */
+const BUILT_INS = ["cluster", "dns", "http", "http2", "https", "timers/promises"];
+
+/** V8 reads these flags whenever it compiles or collects, so they can change after start-up. */
+const V8_FLAGS = [
+  // Machine code would cost memory, and at start-up more time than it saves.
+  "--no-turbofan",
+  "--no-maglev",
+  "--no-sparkplug",
+  "--regexp-interpret-all",
+  "--no-regexp-tier-up",
+  // Optimizing the IPv6 pattern of Node.js takes over 10 ms.
+  "--no-regexp-optimization",
+  "--no-regexp-peephole-optimization",
+  // Keep the heap small, and keep little of the functions that run only at start-up.
+  "--optimize-for-size",
+  "--invocation-count-for-feedback-allocation=100",
+  "--bytecode-old-age=2",
+];
+
+const DIGEST_BYTES = 32;
+
+/** V8 checks its version and flags, but not the source text or the integrity of the cache. */
+const digestOf = (source: Buffer, bytecode: Buffer): Buffer =>
+  createHash("sha256").update(process.arch).update(source).update(bytecode).digest();
+
+/** `require` resolves the script's imports. */
+export function runScript(folder: string, require: (id: string) => unknown): Script {
+  for (const name of BUILT_INS) process.getBuiltinModule(name);
+  setFlagsFromString(V8_FLAGS.join(" "));
+  const filename = join(folder, SIDECAR_FILES.script);
+  const source = readFileSync(filename);
+  const script = new Script(source.toString(), { filename, cachedData: readCache(folder, source) });
+  script.runInThisContext()(require);
+  return script;
+}
+
+function readCache(folder: string, source: Buffer): Buffer | undefined {
+  try {
+    const file = readFileSync(join(folder, SIDECAR_FILES.cache));
+    const bytecode = file.subarray(DIGEST_BYTES);
+    return digestOf(source, bytecode).equals(file.subarray(0, DIGEST_BYTES)) ? bytecode : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The content of a cache file with every function of `script` that has run so far. */
+export function cacheOf(folder: string, script: Script): Buffer {
+  const bytecode = script.createCachedData();
+  return Buffer.concat([digestOf(readFileSync(join(folder, SIDECAR_FILES.script)), bytecode), bytecode]);
+}
