@@ -121,6 +121,8 @@ function fleetFinding(cache: ClusterCache, fleet: Fleet): Finding | undefined {
   }
   const blocked = conditionWith(fleet, "NewServersNotReady");
   if (blocked) return warning("Rollout is blocked", blocked.message);
+  const kept = conditionWith(fleet, "ReplacementNotReady");
+  if (kept) return warning("Idle servers cannot be replaced", kept.message);
   const { Ready, Allocated, Reserved, Starting } = countPhases(cache.servers.lister.byIndex("fleet", key));
   if (Ready > 0 || !fleet.spec.replicas) return undefined;
   return warning(

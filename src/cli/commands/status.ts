@@ -139,7 +139,9 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
       desired: spec.replicas ?? 0,
       ready: status?.readyReplicas ?? 0,
       allocated: status?.allocatedReplicas ?? 0,
-      progress: conditionOf(status?.conditions, "Progressing")?.message ?? "",
+      progress:
+        conditionOf(status?.conditions, "Progressing")?.message ||
+        (conditionOf(status?.conditions, "ReplacementBlocked")?.message ?? ""),
     })),
     gameServers: countByState(servers),
     ...(leaving.length > 0 && { leavingNodes: leaving }),

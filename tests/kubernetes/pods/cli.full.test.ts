@@ -56,7 +56,7 @@ test("the CLI undoes a broken build, and pauses, aborts and promotes a canary", 
   const broken = JSON.stringify(spec).replace('"image":', '"args":["--no-such-flag"],"image":');
   await cluster.apply({ ...rest, spec: JSON.parse(broken) });
   await reaches("revision 2: Blocked");
-  await retry(async () => expect(await rollout("history")).toMatch(/^1 +stable .*\n2 +current /m));
+  await retry(async () => expect(await rollout("history")).toMatch(/^1 +stable .*\n2 +current,blocked /m));
   expect(await rollout("undo")).toContain("rolled back to revision 1");
   await rollout("status --revision 3 --timeout 1m");
 

@@ -1,6 +1,6 @@
 /** One autoscaled fleet goes through bad releases, with the chart's permissions. The tests build on each other. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import { ALLOCATION_WEIGHT_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import { previousRevision, revisionSelector, revisionsOf } from "#api/agones/fleet/rollout.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
@@ -23,6 +23,12 @@ const add = (path: string, value: JsonValue) =>
   client.patch(FLEETS, "default", FLEET, { type: "json", operations: [{ op: "add", path, value }] });
 const untilRollout = (expected: object) =>
   retry(async () => expect((await stored()).status?.rollout).toMatchObject(expected));
+async function history() {
+  const current = await stored();
+  const options = { namespace: "default", labelSelector: revisionSelector(current) };
+  return revisionsOf(current, (await client.list(CONTROLLER_REVISIONS, options)).items);
+}
+const outcomes = async () => (await history()).map(({ number, outcome }) => `${number} ${outcome}`);
 const setOf = async ({ gameServerName }: Match) =>
   (await client.get(GAMESERVERS, "default", gameServerName)).metadata.labels?.[GAMESERVERSET_LABEL];
 
@@ -94,20 +100,42 @@ test("a canary whose matches crash is aborted", async () => {
 
 test("undo returns to the first version without replacing its servers", async () => {
   const ready = await untilReady(cluster, FLEET, BUFFER);
-  const history = async () => {
-    const current = await stored();
-    const options = { namespace: "default", labelSelector: revisionSelector(current) };
-    return revisionsOf(current, (await client.list(CONTROLLER_REVISIONS, options)).items);
-  };
   const previous = previousRevision(await stored(), await history());
   expect(previous?.number).toBe(1);
   await add("/spec/template", previous?.template as unknown as JsonValue);
   await untilRollout({ phase: "Complete", revision: 4, stableRevision: 4, gameServerSet: stableSet });
   await retry(async () => {
-    expect((await history()).map(({ number }) => number)).toEqual([2, 3, 4]);
+    expect(await outcomes()).toEqual(["2 Blocked", "3 Aborted", "4 Stable"]);
     expect((await client.list(GAMESERVERSETS)).items).toHaveLength(1);
   });
   expect(await untilReady(cluster, FLEET, BUFFER)).toEqual(ready);
   await assertPlaying(cluster, match);
   expect(await cluster.logsOf("controller")).not.toContain('"severity":"error"');
 });
+
+test("after a good, a broken and a fixed release, undo returns to the good one and rejects the fixed one", async () => {
+  await add("/spec/strategy/canary", null);
+  await add(`${GAME}/command`, ["node", "--eval", "process.exit(4)"]);
+  await untilRollout({ phase: "Blocked", revision: 5 });
+  await client.patch(FLEETS, "default", FLEET, {
+    type: "json",
+    operations: [
+      { op: "remove", path: `${GAME}/command` },
+      { op: "add", path: `${GAME}/env`, value: [{ name: "BUILD", value: "fixed" }] },
+    ],
+  });
+  await untilRollout({ phase: "Complete", stableRevision: 6 });
+  const onFixed = await allocate();
+  const fixedSet = (await setOf(onFixed)) ?? "";
+  expect(fixedSet).not.toBe(stableSet);
+
+  const previous = previousRevision(await stored(), await history());
+  expect(previous?.number).toBe(4);
+  await add("/spec/template", previous?.template as unknown as JsonValue);
+  await untilRollout({ phase: "Complete", stableRevision: 7, restoredRevision: 4, gameServerSet: stableSet });
+  expect((await outcomes()).slice(-3)).toEqual(["5 Blocked", "6 Undone", "7 Stable"]);
+  const { metadata } = await client.get(GAMESERVERSETS, "default", fixedSet);
+  expect(metadata.labels?.[ALLOCATION_WEIGHT_LABEL]).toBe("0");
+  expect(await setOf(await allocate())).toBe(stableSet);
+  for (const running of [match, onFixed]) await assertPlaying(cluster, running);
+}, 400_000);
