@@ -4,9 +4,10 @@ import { MOVE_IDLE_SERVERS_ANNOTATION } from "#api/agones/fleet/moving-servers.t
 import { drainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS } from "#api/agones/resources.ts";
+import type { Client } from "#kube/client.ts";
 import { inState, versionOf } from "#tests/controller-harness/arena.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
-import { cordon, setReady, taint } from "#tests/controller-harness/node-changes.ts";
+import { cordon, SPOT_TAINT, setReady, taint } from "#tests/controller-harness/node-changes.ts";
 import { autoscaled } from "#tests/controller-harness/release-fleets.ts";
 import type { Traffic } from "#tests/controller-harness/traffic.ts";
 import type { World } from "#tests/controller-harness/world.ts";
@@ -69,15 +70,18 @@ test("a fleet keeps its buffer beside a NotReady node, and shrinks when the node
   expect(await sizes(traffic, 5)).toEqual([3]);
 });
 
+const spotNotice = (client: Client, node: string) => taint(client, node, SPOT_TAINT);
+
 test.each([
-  ["does not grow for idle servers that move", false, 3],
-  ["grows once for idle servers that may not move", true, 6],
-])("on a cordon, a fleet %s", async (_, stays, size) => {
+  ["does not grow for idle servers that move off a cordoned node", cordon, false, 3],
+  ["grows once for idle servers that stay on a cordoned node", cordon, true, 6],
+  ["grows once for idle servers that stay on a terminating node", spotNotice, true, 6],
+])("a fleet %s", async (_, drain, stays, size) => {
   const { world, traffic } = await autoscaled(3, QUIET);
   if (stays) await optOut(world);
   await world.nodes.add("node-2");
-  await cordon(world.api.client, "node-1");
-  expect(await sizes(traffic, 15)).toEqual([size]);
+  await drain(world.api.client, "node-1");
+  expect(await sizes(traffic, 10)).toEqual([size]);
   expect(await readyOn(world, "node-2")).toBe(3);
 });
 
@@ -90,17 +94,20 @@ test("a server under a lifetime warning gets no match, and its free rooms are re
   expect((await takeRoom(world)).metadata.name).not.toBe(first.metadata.name);
 });
 
-test("a shared server of an aborted build gets no match, and its free rooms are replaced", async () => {
-  const { world, traffic } = await withRooms({}, { strategy: canary(100) });
-  await traffic.idle(35_000, 5000);
-  await traffic.release("v2");
-  await traffic.idle(5000);
-  expect(versionOf(await takeRoom(world))).toBe("v2");
-  await traffic.ask("abort");
-  await traffic.idle(8000);
-  expect(await traffic.ready()).toEqual(["good", "good"]);
-  for (let match = 0; match < 3; match++) expect(versionOf(await takeRoom(world))).toBe("good");
-});
+test.each(["abort", "undo"])(
+  "after an %s, the rejected build's shared server gets no match, and its rooms are replaced",
+  async (how) => {
+    const { world, traffic } = await withRooms({}, { strategy: canary(100) });
+    await traffic.idle(35_000, 5000);
+    await traffic.release("v2");
+    await traffic.idle(5000);
+    expect(versionOf(await takeRoom(world))).toBe("v2");
+    await (how === "abort" ? traffic.ask("abort") : traffic.release("good"));
+    await traffic.idle(8000);
+    expect(await traffic.ready()).toEqual(["good", "good"]);
+    for (let match = 0; match < 3; match++) expect(versionOf(await takeRoom(world))).toBe("good");
+  },
+);
 
 test("a 10% canary gets 10% of the matches while the stable servers are on a cordoned node", {
   tags: ["slow"],

@@ -41,7 +41,8 @@ export function strandedServers(view: FleetView): readonly GameServer[] {
   return avoidedServers(view).filter((server) => {
     if (server.status?.state !== "Ready" || server.metadata.annotations?.[REPLACE_ANNOTATION]) return false;
     const eligibility = eligibilityOf?.(server);
-    return eligibility === ELIGIBILITY.nodeNotReady || (eligibility === ELIGIBILITY.nodeLeaving && !allowsMoves(fleet));
+    const wouldMove = eligibility === ELIGIBILITY.nodeLeaving || eligibility === ELIGIBILITY.nodeUnavailable;
+    return wouldMove ? !allowsMoves(fleet) : eligibility === ELIGIBILITY.nodeNotReady;
   });
 }
 
