@@ -6,9 +6,9 @@ import { type BufferUnit, buffersOf, describeUnit, simplePolicies, unitsOf } fro
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { ChainEntry } from "#api/autoscaling/policy.ts";
 import { AdaptiveBuffer, slackOf } from "#controllers/fleetautoscaler/adaptive-buffer.ts";
+import { type Fill, fillOf } from "#controllers/fleetautoscaler/decide-avoided.ts";
 import { boundsOf, decideBehavior, type Recommendation } from "#controllers/fleetautoscaler/decide-behavior.ts";
 import { decidePolicy, linksOf } from "#controllers/fleetautoscaler/decide-policy.ts";
-import { type Fill, fillOf } from "#controllers/fleetautoscaler/fleet-view.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { type MissesAtLimit, SimulationError } from "./model.ts";
 import type { VirtualFleet } from "./virtual-fleet.ts";

@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import { deletionOrder } from "#api/agones/fleet/deletion-order.ts";
 import { isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
+import type { CapacityKind } from "./decide-avoided.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import { PolicyError, type Size } from "./decide-size.ts";
-import type { CapacityKind } from "./fleet-view.ts";
 import { type Filled, viewOf } from "./testing/fleet-view-fixture.ts";
 
 interface World {

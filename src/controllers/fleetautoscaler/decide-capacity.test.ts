@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
+import type { CapacityKind } from "./decide-avoided.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import { PolicyError } from "./decide-size.ts";
-import type { CapacityKind } from "./fleet-view.ts";
 import { type Filled, viewOf } from "./testing/fleet-view-fixture.ts";
 
 interface Row {

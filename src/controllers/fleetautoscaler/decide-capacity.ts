@@ -8,7 +8,6 @@ import { controllerOf } from "#api/meta/object.ts";
 import { hasTemplateOf } from "../fleet/decide-revision.ts";
 import { replicaCounts } from "../fleet/decide-shrink.ts";
 import { isMarked } from "../gameserverset/decide-overflow.ts";
-import { type BufferBounds, bufferOf, ceilDiv, PolicyError, replicasOf, type Size, withBuffer } from "./decide-size.ts";
 import {
   avoidedServers,
   type CapacityKind,
@@ -17,7 +16,8 @@ import {
   type FleetView,
   fillOf,
   strandedServers,
-} from "./fleet-view.ts";
+} from "./decide-avoided.ts";
+import { type BufferBounds, bufferOf, ceilDiv, PolicyError, replicasOf, type Size, withBuffer } from "./decide-size.ts";
 
 /** The inputs for scaling up and down. */
 interface Situation {

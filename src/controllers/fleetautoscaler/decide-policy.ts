@@ -8,9 +8,9 @@ import type {
   WasmPolicy,
 } from "#api/autoscaling/policy.ts";
 import { isActive } from "#api/autoscaling/schedule.ts";
+import { type CapacityKind, type FleetView, strandedServers } from "./decide-avoided.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import { type BufferBounds, decideBuffer, PolicyError, type Size } from "./decide-size.ts";
-import { type CapacityKind, type FleetView, strandedServers } from "./fleet-view.ts";
 
 /** Any policy except a chain. It can appear in a chain, in a schedule or on its own. */
 export type LinkPolicy = SimplePolicy | Omit<ChainEntry, "id">;

@@ -2,10 +2,10 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { ChainEntry, FleetAutoscalerPolicy } from "#api/autoscaling/policy.ts";
 import { type FleetAutoscaleResponse, type FleetAutoscaleReview, reviewOf } from "#api/autoscaling/review.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import { withoutAvoidedSlots } from "./decide-avoided.ts";
 import { decidePolicy, type LinkPolicy, linksOf, type PolicyContext, type PolicyDecision } from "./decide-policy.ts";
 import type { Size } from "./decide-size.ts";
 import type { Evaluation } from "./decide-status.ts";
-import { withoutAvoidedSlots } from "./fleet-view.ts";
 
 /** The webhook and Wasm clients of a policy, one per chain entry. */
 export interface Reviewers {

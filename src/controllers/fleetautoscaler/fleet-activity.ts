@@ -9,8 +9,8 @@ import { objectKey } from "#api/meta/object.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_FLEET, type ControllerInformers, fleetKeyOf } from "../informers.ts";
 import { AdaptiveBuffer, type AdaptiveDecision, type Supply, slackOf } from "./adaptive-buffer.ts";
+import { entryOf, fillOf } from "./decide-avoided.ts";
 import { amountOf, type FleetDemand } from "./decide-demand.ts";
-import { entryOf, fillOf } from "./fleet-view.ts";
 
 export interface FleetActivityOptions {
   readonly informers: Pick<ControllerInformers, "fleets" | "gameServers">;

@@ -2,7 +2,7 @@
 import { addAggregates } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { buildFleet, buildGameServer } from "../../testing/fixtures.ts";
-import type { CapacityKind, FleetView } from "../fleet-view.ts";
+import type { CapacityKind, FleetView } from "../decide-avoided.ts";
 
 /** A server's count and capacity under the key `key`, or "none" if it lacks the key. */
 export type Filled = readonly [count: number, capacity: number, state?: GameServerState] | "none";
