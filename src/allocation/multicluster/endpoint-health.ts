@@ -2,8 +2,9 @@
 import type { ClusterState } from "#api/multicluster/health-report.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { isOverload, refusesKeys, toAllocationError } from "../allocation-error.ts";
+import { type AllocationError, isOverload, refusesKeys, toAllocationError } from "../allocation-error.ts";
 import type { Standing } from "./decide-clusters.ts";
+import { TIMED_OUT, within } from "./time-limit.ts";
 
 /** Failures that are further apart are unrelated. */
 const RELATED_MS = 10_000;
@@ -16,6 +17,8 @@ const FIRST_HOLD_MS = 5000;
 const MAX_HOLD_MS = 30_000;
 /** An outage that begins this soon after the last is a relapse. Recovering also ends after this time. */
 const RELAPSE_MS = 30_000;
+/** A request gets its trial after this time even if tests fail, because a proxy may refuse only those. */
+const MAX_TESTING_MS = 300_000;
 const MAX_MESSAGE_LENGTH = 300;
 const NEVER = Number.NEGATIVE_INFINITY;
 
@@ -31,6 +34,8 @@ export interface HealthOptions {
   /** A call is slow if it takes this much longer than its wait and the round trip. */
   readonly slowMs: number;
   readonly onDown?: () => void;
+  /** Sends an allocation that cannot succeed. While it fails like the calls did, no request is risked on a trial. */
+  readonly test?: (timeoutMs: number, signal: AbortSignal) => Promise<unknown>;
 }
 
 export class EndpointHealth {
@@ -39,6 +44,7 @@ export class EndpointHealth {
   #roundTripMs = 0;
   #lastError: HealthStatus["lastError"];
   #isProbing = false;
+  #isTesting = false;
   #probeFails = false;
   /** Probes passed while calls failed, so only a real call can show a recovery. */
   #needsTrial = false;
@@ -46,6 +52,7 @@ export class EndpointHealth {
   /** The rest are monotonic times. */
   #probeFailedAt = NEVER;
   #callFailedAt = NEVER;
+  #testFailedAt = NEVER;
   #failingSince: number | undefined;
   #allocatedAt = NEVER;
   #outageEndedAt = NEVER;
@@ -84,13 +91,15 @@ export class EndpointHealth {
       this.#roundTripMs = Math.max(await check(), Number.MIN_VALUE);
       this.#probeFails = false;
       if (this.#state === "Unknown") this.#state = "Healthy";
+      if (this.#advance() === "Down" && this.#needsTrial) await this.#test();
     } catch (error) {
       const isRepeated = this.#now - this.#probeFailedAt < RELATED_MS;
       if (this.#advance() === "Recovering" || isRepeated) this.#goDown();
       this.#note(messageOf(error));
       this.#probeFails = true;
       this.#probeFailedAt = this.#now;
-      this.#needsTrial = false;
+      // The probe explains the failed calls, unless tests have failed while probes passed.
+      this.#needsTrial &&= this.#now - this.#testFailedAt < RELATED_MS;
     } finally {
       this.#isProbing = false;
     }
@@ -119,13 +128,8 @@ export class EndpointHealth {
       return result;
     } catch (cause) {
       const error = toAllocationError(cause);
-      const isRefusal =
-        error.status ||
-        ["ResourceExhausted", "Aborted"].includes(error.code) ||
-        isOverload(error) ||
-        refusesKeys(error);
       const isCutShort = signal.aborted || error.code === "DeadlineExceeded";
-      const isFault = isCutShort ? this.#now - started >= expectedMs + MIN_PATIENCE_MS : !isRefusal;
+      const isFault = isCutShort ? this.#now - started >= expectedMs + MIN_PATIENCE_MS : !isRefusal(error);
       if (isFault && !isSlow)
         this.#callFailed(started, isCutShort ? waitMs : 0, isCutShort ? "an allocation timed out" : error.message);
       throw error;
@@ -138,6 +142,21 @@ export class EndpointHealth {
   /** A request could not connect. */
   unreachable(message: string): void {
     this.#callFailed(this.#now, 0, message);
+  }
+
+  /** Never rejects. */
+  async #test(): Promise<void> {
+    const { test, clock, slowMs } = this.#options;
+    if (!test || this.#now - this.#callFailedAt > MAX_TESTING_MS) return;
+    const timeoutMs = slowMs + this.#roundTripMs;
+    this.#isTesting = true;
+    await within(clock, timeoutMs, undefined, (signal) => test(timeoutMs, signal)).catch((cause: unknown) => {
+      const error = toAllocationError(cause);
+      if (isRefusal(error)) return;
+      this.#testFailedAt = this.#now;
+      this.#note(error === TIMED_OUT ? `a test allocation took more than ${slowMs} ms` : error.message);
+    });
+    this.#isTesting = false;
   }
 
   #allocated(): void {
@@ -170,8 +189,8 @@ export class EndpointHealth {
 
   /** Makes the transitions that only take time, and returns the state. */
   #advance(): ClusterState {
-    const holdEnds = Math.max(this.#probeFailedAt, this.#callFailedAt) + this.#holdMs;
-    if (this.#state === "Down" && !this.#probeFails && this.#now >= holdEnds) {
+    const holdEnds = Math.max(this.#probeFailedAt, this.#callFailedAt, this.#testFailedAt) + this.#holdMs;
+    if (this.#state === "Down" && !this.#probeFails && !this.#isTesting && this.#now >= holdEnds) {
       this.#state = this.#needsTrial ? "Recovering" : "Healthy";
       this.#outageEndedAt = holdEnds;
       this.#failingSince = undefined;
@@ -188,3 +207,10 @@ export class EndpointHealth {
     return this.#options.clock.monotonic();
   }
 }
+
+/** The allocator works, but has no server, no time or no use for the request. */
+const isRefusal = (error: AllocationError): boolean =>
+  error.status !== undefined ||
+  ["ResourceExhausted", "Aborted"].includes(error.code) ||
+  isOverload(error) ||
+  refusesKeys(error);

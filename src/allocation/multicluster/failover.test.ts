@@ -23,7 +23,7 @@ async function steadily({ world, clock, start }: Clusters, seconds: number, inte
 const runsOf = (results: readonly Result[]): string[] =>
   results.map(({ outcome }) => outcome).filter((each, at, all) => each !== all[at - 1]);
 
-test.each<Behavior>(["refusing", "silent", "hanging", "failing"])(
+test.each<Behavior>(["refusing", "silent", "hanging", "failing", "unwritable"])(
   "a %s cluster is skipped within three seconds, and taken back once",
   async (behavior) => {
     const clusters = await openFakeClusters(["near", "far"]);
@@ -38,9 +38,20 @@ test.each<Behavior>(["refusing", "silent", "hanging", "failing"])(
   },
 );
 
-test("a cluster that passes probes but fails calls gets single trials, at growing intervals", async () => {
+test.each<Behavior>(["hanging", "failing"])(
+  "a cluster that keeps %s costs no request for five minutes",
+  async (behavior) => {
+    const clusters = await openFakeClusters(["near", "far"]);
+    clusters.endpoint("near").behavior = behavior;
+    await steadily(clusters, 3);
+    expect(runsOf(await steadily(clusters, 295, 5000))).toEqual(["far"]);
+    expect(runsOf(await steadily(clusters, 20, 1000))).toEqual(["far", "DeadlineExceeded", "far"]);
+  },
+);
+
+test("a cluster that only fails its writes gets single trials, at growing intervals", async () => {
   const clusters = await openFakeClusters(["near", "far"]);
-  clusters.endpoint("near").behavior = "hanging";
+  clusters.endpoint("near").behavior = "unwritable";
   await steadily(clusters, 3);
   const results = await steadily(clusters, 60, 500);
   const trials = results.flatMap(({ outcome }, at) => (outcome === "far" ? [] : at / 2));

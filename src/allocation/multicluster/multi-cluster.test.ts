@@ -12,6 +12,7 @@ import { ClientTrust } from "#net/tls/trust-anchors.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
 import {
   allocatedAs,
   HeldAllocator,
@@ -21,8 +22,10 @@ import {
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { overloadError } from "../allocation-error.ts";
 import type { Allocate, CallOptions } from "../allocator.ts";
+import { fromRequest } from "../messages/request.ts";
 import type { RemoteTimeouts } from "./decide-time.ts";
 import { withPort } from "./remote-endpoint.ts";
+import { testAllocation } from "./test-allocation.ts";
 
 const authority = await createAuthority({ commonName: "clusters", clock: systemClock });
 const identity = await authority.issue({ commonName: "cluster", addresses: ["127.0.0.1"] });
@@ -226,6 +229,14 @@ test("an overloaded cluster is called once with the caller's deadline, and a key
   expect(await allocate({ idempotencyKey: "key" }, { timeoutMs: 9000 })).toMatchObject({ gameServerName: "home" });
   expect(timeouts).toHaveLength(1);
   expect(timeouts[0]).toBeLessThanOrEqual(9000);
+});
+
+test("a test allocation takes no server and causes no write, but needs the API server", async () => {
+  const { client } = await openTestCluster([serverOf("a")]);
+  const verbs = new Set<string>();
+  const far = await openTestCluster([], { client: withFaults(client, ({ verb }) => void verbs.add(verb)) });
+  const { status } = await far.allocate(fromRequest(testAllocation(), gates), { signal: new AbortController().signal });
+  expect([status?.state, [...verbs].sort()]).toEqual(["UnAllocated", ["get", "list", "watch"]]);
 });
 
 test("a total timeout of 0 makes no call", async () => {

@@ -13,6 +13,7 @@ import { type RemoteTimeouts, slowMsOf } from "./decide-time.ts";
 import { EndpointHealth, type HealthStatus } from "./endpoint-health.ts";
 import { RemoteCall, type Route } from "./remote-call.ts";
 import type { Endpoint } from "./remote-endpoint.ts";
+import { testAllocation } from "./test-allocation.ts";
 import { within } from "./time-limit.ts";
 
 /** How old the Secret may be when a request uses it, while the cluster is failing, and otherwise. */
@@ -142,7 +143,8 @@ export class RemoteCluster implements Cluster {
     const routes = endpointsOf(this.#connection, secret).map((endpoint) => {
       // A load balancer may lead a new connection to a replica that works.
       const onDown = (): void => endpoint.disconnect();
-      return { endpoint, health: new EndpointHealth({ clock, slowMs: slowMsOf(timeouts), onDown }) };
+      const test = (timeoutMs: number, signal: AbortSignal) => endpoint.allocate(testAllocation(), timeoutMs, signal);
+      return { endpoint, health: new EndpointHealth({ clock, slowMs: slowMsOf(timeouts), onDown, test }) };
     });
     this.#disconnect();
     this.#routes = routes;

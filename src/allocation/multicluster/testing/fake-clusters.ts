@@ -21,9 +21,22 @@ import { NO_SERVER } from "../../messages/failure.ts";
 import { createClusterMetrics } from "../cluster-metrics.ts";
 import { multiCluster } from "../multi-cluster.ts";
 import type { Endpoint } from "../remote-endpoint.ts";
+import { TEST_NAMESPACE } from "../test-allocation.ts";
 
-/** `hanging` and `failing` pass their probes. `overloaded` refuses at two thirds of the time that it is told. */
-export type Behavior = "working" | "empty" | "overloaded" | "invalid" | "refusing" | "silent" | "hanging" | "failing";
+/**
+ * `hanging` and `failing` pass their probes, and `unwritable` hangs only when a server matches.
+ * `overloaded` refuses at two thirds of the time that it is told.
+ */
+export type Behavior =
+  | "working"
+  | "empty"
+  | "overloaded"
+  | "invalid"
+  | "refusing"
+  | "silent"
+  | "hanging"
+  | "failing"
+  | "unwritable";
 
 export class FakeEndpoint implements Endpoint {
   readonly address: string;
@@ -53,8 +66,10 @@ export class FakeEndpoint implements Endpoint {
   }
 
   async allocate(request: AllocationRequest, timeoutMs: number, signal: AbortSignal) {
-    const { behavior } = this;
-    this.calls.push({ request, timeoutMs });
+    const isTest = request.namespace === TEST_NAMESPACE;
+    const unmatched = this.behavior === "working" || this.behavior === "unwritable";
+    const behavior = isTest && unmatched ? "empty" : this.behavior === "unwritable" ? "hanging" : this.behavior;
+    if (!isTest) this.calls.push({ request, timeoutMs });
     const waitMs = request.waitSeconds * 1000;
     const times = { hanging: 1e9, overloaded: (timeoutMs * 2) / 3, empty: waitMs, working: this.delayMs };
     const ms = times[behavior as keyof typeof times];
