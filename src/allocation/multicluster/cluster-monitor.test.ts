@@ -4,8 +4,8 @@ import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserveralloca
 import { CLUSTERHEALTHREPORTS } from "#api/multicluster/health-report.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { openFakeClusters, policyOf } from "#tests/controller-harness/fake-clusters.ts";
 import { decideProbed, MAX_PROBED_ENDPOINTS } from "./decide-probed.ts";
-import { openFakeClusters, policyOf } from "./testing/fake-clusters.ts";
 
 async function reportsOf(client: Client): Promise<Record<string, unknown>> {
   const { items } = await client.list(CLUSTERHEALTHREPORTS);

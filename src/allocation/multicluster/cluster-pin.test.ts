@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
-import { openFakeClusters } from "./testing/fake-clusters.ts";
+import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 
 const KEY = { idempotencyKey: "k" };
 const latenciesOf = (times: Record<string, number>) => ({

@@ -3,7 +3,7 @@ import { statusError } from "#api/meta/status.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import { names, serverOf } from "#tests/controller-harness/allocation.ts";
-import { type Behavior, openFakeClusters, type Result } from "./testing/fake-clusters.ts";
+import { type Behavior, openFakeClusters, type Result } from "#tests/controller-harness/fake-clusters.ts";
 
 type Clusters = Awaited<ReturnType<typeof openFakeClusters>>;
 
@@ -40,6 +40,7 @@ test.each<Behavior>(["refusing", "silent", "hanging", "failing", "unwritable"])(
 
 test.each<Behavior>(["hanging", "failing"])(
   "a cluster that keeps %s costs no request for five minutes",
+  { tags: "slow" },
   async (behavior) => {
     const clusters = await openFakeClusters(["near", "far"]);
     clusters.endpoint("near").behavior = behavior;
@@ -49,7 +50,7 @@ test.each<Behavior>(["hanging", "failing"])(
   },
 );
 
-test("a cluster that only fails its writes gets single trials, at growing intervals", async () => {
+test("a cluster that only fails its writes gets single trials, at growing intervals", { tags: "slow" }, async () => {
   const clusters = await openFakeClusters(["near", "far"]);
   clusters.endpoint("near").behavior = "unwritable";
   await steadily(clusters, 3);

@@ -9,13 +9,13 @@ import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
 import { ErrorInfoSchema } from "#proto/gen/google/rpc/error_details_pb.ts";
 import { StatusSchema } from "#proto/gen/google/rpc/status_pb.ts";
 import { gates, openTestApi } from "#tests/controller-harness/embedded-api.ts";
+import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
 import { type AllocationError, toAllocationError } from "../allocation-error.ts";
 import { type Allocate, validating } from "../allocator.ts";
 import { fromRequest, toRequest } from "../messages/request.ts";
 import { unwrap, wrapError, wrapResult } from "../processor/protocol.ts";
-import { openFakeClusters } from "./testing/fake-clusters.ts";
 
 const PATH = "/apis/allocation.agones.dev/v1/namespaces/default/gameserverallocations";
 const latencies = [

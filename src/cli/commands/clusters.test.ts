@@ -2,7 +2,6 @@ import { expect, test } from "vitest";
 import { AllocationError } from "#allocation/allocation-error.ts";
 import type { Allocate } from "#allocation/allocator.ts";
 import { NO_SERVER } from "#allocation/messages/failure.ts";
-import { policyOf } from "#allocation/multicluster/testing/fake-clusters.ts";
 import { expiryLabels } from "#api/allocation/coordination.ts";
 import { timeText } from "#api/meta/time.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
@@ -10,6 +9,7 @@ import { CLUSTERHEALTHREPORTS, type ClusterHealth } from "#api/multicluster/heal
 import { allocationGroup } from "#extensions/allocation-group.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { policyOf } from "#tests/controller-harness/fake-clusters.ts";
 
 const cells = (text: string) => text.split("\n").map((line) => line.split(/ {2,}/));
 const open = (allocate: Allocate) =>

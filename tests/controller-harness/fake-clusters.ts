@@ -2,6 +2,13 @@
 import { create } from "@bufbuild/protobuf";
 import { Registry } from "prom-client";
 import { onTestFinished } from "vitest";
+import { AllocationError, overloadError } from "#allocation/allocation-error.ts";
+import { type CallOptions, fromEngine } from "#allocation/allocator.ts";
+import { NO_SERVER } from "#allocation/messages/failure.ts";
+import { createClusterMetrics } from "#allocation/multicluster/cluster-metrics.ts";
+import { multiCluster } from "#allocation/multicluster/multi-cluster.ts";
+import type { Endpoint } from "#allocation/multicluster/remote-endpoint.ts";
+import { TEST_NAMESPACE } from "#allocation/multicluster/test-allocation.ts";
 import type { GameServerAllocationSpec, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import {
@@ -13,15 +20,8 @@ import type { Client } from "#kube/client.ts";
 import { type AllocationRequest, AllocationResponseSchema } from "#proto/gen/allocation/allocation_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
-import { openAllocationWorld, requestOf } from "#tests/controller-harness/allocation.ts";
-import { gates } from "#tests/controller-harness/embedded-api.ts";
-import { AllocationError, overloadError } from "../../allocation-error.ts";
-import { type CallOptions, fromEngine } from "../../allocator.ts";
-import { NO_SERVER } from "../../messages/failure.ts";
-import { createClusterMetrics } from "../cluster-metrics.ts";
-import { multiCluster } from "../multi-cluster.ts";
-import type { Endpoint } from "../remote-endpoint.ts";
-import { TEST_NAMESPACE } from "../test-allocation.ts";
+import { openAllocationWorld, requestOf } from "./allocation.ts";
+import { gates } from "./embedded-api.ts";
 
 /**
  * `hanging` and `failing` pass their probes, and `unwritable` hangs only when a server matches.
