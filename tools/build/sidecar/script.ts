@@ -17,7 +17,7 @@ const V8_FLAGS = [
   "--no-sparkplug",
   "--regexp-interpret-all",
   "--no-regexp-tier-up",
-  // Optimizing the IPv6 pattern of Node.js takes over 10 ms.
+  // Optimizing the IPv6 pattern of Node.js takes several milliseconds.
   "--no-regexp-optimization",
   "--no-regexp-peephole-optimization",
   // Keep the heap small, and keep little of the functions that run only at start-up.
