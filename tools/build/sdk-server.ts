@@ -45,6 +45,5 @@ export const sdkServerBuilds = (entry: string): readonly BuildOptions[] => [
       [nameOf(SIDECAR_FILES.loader)]: "tools/build/sidecar/loader.ts",
       ...Object.fromEntries(ON_DEMAND.map((name) => [`sdk-sidecar-${name}`, name])),
     },
-    external: ["./sdk-server.mjs"],
   },
 ];
