@@ -15,12 +15,10 @@ export type Step =
 
 const weighted = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, arbitrary });
 const size = fc.integer({ min: 1, max: 8 });
-const version = fc.oneof(
-  fc.constantFrom("good", "good2", "good3", "good4"),
-  fc.constantFrom("hangs", "exits", "dies", "flaky"),
-);
+const good = fc.constantFrom("good", "good2", "good3", "good4");
+const version = fc.oneof(good, fc.constantFrom("hangs", "exits", "dies", "flaky"));
 const release = fc.record({ type: fc.constant("release"), version });
-const restart = fc.constant<Step>({ type: "restart" });
+const drain = fc.record({ type: fc.constantFrom("cordon", "spot"), all: fc.boolean() });
 const wait = (min: number, max: number): fc.Arbitrary<Step> =>
   fc.record({ type: fc.constantFrom("run", "idle"), seconds: fc.integer({ min, max }) });
 
@@ -28,52 +26,33 @@ const action: fc.Arbitrary<Step> = fc.oneof(
   weighted(8, release),
   weighted(5, fc.record({ type: fc.constant("ask"), request: fc.constantFrom("promote", "promote-full", "abort") })),
   weighted(3, fc.record({ type: fc.constant("undo") })),
-  weighted(4, fc.record({ type: fc.constantFrom("cordon", "spot"), all: fc.boolean() })),
+  weighted(4, drain),
   weighted(3, fc.record({ type: fc.constant("restore") })),
   weighted(2, fc.record({ type: fc.constantFrom("crash", "kill"), which: fc.nat(8) })),
   weighted(3, fc.record({ type: fc.constantFrom("restart", "hang", "togglePause") })),
   weighted(1, fc.record({ type: fc.constant("resize"), size })),
 );
 
+const oneOf = (...steps: Step[]): fc.Arbitrary<Step> => fc.constantFrom(...steps);
+const goodRelease = fc.record({ type: fc.constant("release"), version: good });
+const promotion = oneOf({ type: "ask", request: "promote-full" });
+const rejection = oneOf({ type: "undo" }, { type: "ask", request: "abort" });
+const recovery = [oneOf({ type: "restore" }), oneOf({ type: "idle", seconds: 35 })];
+const minutes = fc.record({ type: fc.constant("idle"), seconds: fc.integer({ min: 60, max: 300 }) });
+
 /** Independent steps would rarely form the longer sequences. */
 const episode: fc.Arbitrary<readonly Step[]> = fc.oneof(
-  weighted(3, fc.tuple(action)),
-  weighted(12, fc.tuple(action, wait(1, 35))),
+  weighted(4, fc.tuple(action)),
+  weighted(20, fc.tuple(action, wait(1, 35))),
   // A release is rejected while players keep arriving.
-  weighted(
-    2,
-    fc.tuple(
-      release,
-      wait(8, 25),
-      fc.constantFrom<Step>({ type: "undo" }, { type: "ask", request: "abort" }),
-      fc.constant<Step>({ type: "run", seconds: 12 }),
-    ),
-  ),
-  // One sync upgrades the controller and the fleet, soon after a promotion.
-  weighted(
-    2,
-    fc.tuple(
-      release,
-      wait(10, 20),
-      fc.constant<Step>({ type: "ask", request: "promote-full" }),
-      wait(5, 15),
-      restart,
-      release,
-    ),
-  ),
+  weighted(3, fc.tuple(release, wait(8, 25), rejection, oneOf({ type: "run", seconds: 12 }))),
+  // The next release follows a leader change, or a rollout in which a server hangs.
+  weighted(2, fc.tuple(goodRelease, wait(10, 20), promotion, wait(3, 10), oneOf({ type: "restart" }), release)),
+  weighted(2, fc.tuple(goodRelease, wait(6, 12), oneOf({ type: "hang" }), promotion, wait(10, 20), release)),
+  // Nodes leave during a release.
+  weighted(3, fc.tuple(release, wait(10, 20), drain, wait(10, 35), oneOf({ type: "restore" }))),
   // No node has room for minutes.
-  weighted(
-    1,
-    fc
-      .integer({ min: 60, max: 300 })
-      .map((seconds): Step[] => [
-        { type: "cordon", all: true },
-        { type: "run", seconds: 10 },
-        { type: "idle", seconds },
-        { type: "restore" },
-        { type: "idle", seconds: 35 },
-      ]),
-  ),
+  weighted(2, fc.tuple(oneOf({ type: "cordon", all: true }), oneOf({ type: "run", seconds: 10 }), minutes, ...recovery)),
 );
 
 const limit = (seconds: number) => fc.constantFrom(undefined, seconds);
