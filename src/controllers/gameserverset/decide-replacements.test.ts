@@ -83,6 +83,14 @@ describe("servers marked with stadion.dev/replace", () => {
     },
   );
 
+  test.each([
+    ["with", [replacing("b", "Starting")], ["new-b", "b"]],
+    ["without", [], ["b"]],
+  ])("are kept in a scale-down that can remove a starting marked server %s a replacement", (_, more, remove) => {
+    const servers = [marked("a"), replacing("a", "Starting"), marked("c"), marked("b", "Scheduled"), ...more];
+    expect(decide(2, servers)).toEqual({ ...nothing, remove });
+  });
+
   test("lose the starting replacements that exceed the surge, but not the Ready ones", () => {
     const states = { a: "Scheduled", b: "Scheduled", c: "Scheduled", d: "Ready" } as const;
     const servers = Object.entries(states).flatMap(([name, state]) => [marked(name), replacing(name, state)]);

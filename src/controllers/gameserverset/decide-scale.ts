@@ -133,10 +133,11 @@ function surplusServers(
   const involved = new Set([...waiting, ...pairs.flatMap(({ marked, replacement }) => [marked, replacement])]);
   const others = up.filter((server) => isDeletable(server) && !involved.has(server));
   const goesFirst = (server: GameServer): boolean => involved.size > 0 && !isActive(server);
+  const moving = [...inOrder(waiting), ...idlePairs.map(({ marked, replacement }) => [replacement, marked])];
   const replicas = [
     ...inOrder(others.filter(goesFirst)),
-    ...inOrder(waiting),
-    ...idlePairs.map(({ marked, replacement }) => [replacement, marked]),
+    ...moving.filter((replica) => !replica.some(isActive)),
+    ...moving.filter((replica) => replica.some(isActive)),
     ...inOrder(others.filter((server) => !goesFirst(server))),
   ];
   const superseded = pairs.filter(({ replacement }) => !isDeletable(replacement)).map(({ marked }) => marked);
