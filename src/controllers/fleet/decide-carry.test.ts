@@ -154,6 +154,12 @@ describe("a canary", () => {
       ],
       ["tolerates a spare server in each set", { v1: { ready: 19 }, v2: { ready: 3 } }, { v1: 19, v2: 3 }],
       [
+        "that is failing keeps no spare server, which would leave the stable version short",
+        { v1: { ready: 19 }, v2: { wants: 6, problem: "crashing" } },
+        { v1: 19, v2: 5 },
+        at(50),
+      ],
+      [
         "in a large fleet tolerates a third of the surge, and aims at the middle of that",
         { v1: { ready: 100 }, v2: { ready: 18 } },
         { v1: 94, v2: 18 },

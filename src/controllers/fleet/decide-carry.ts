@@ -39,8 +39,9 @@ export function decideCarry(fleet: Fleet, release: Release, carrier: GameServerS
   const targets = new Map<GameServerSet, number>();
   for (const set of inactive.toReversed()) if (set !== carrier) targets.set(set, retire(replicaCounts(set)));
 
-  // Without a tolerance for spare servers, a canary would resize both sets for every match.
-  const tolerance = weight ? Math.floor(Math.min(maxSurge(fleet) / 3, Math.max(2, idle / 10))) : 0;
+  // Without a tolerance for spare servers, a canary would resize both sets for every match. A failing one gets none,
+  // because its spare servers would use up the room that the carrier needs.
+  const tolerance = weight && !trouble ? Math.floor(Math.min(maxSurge(fleet) / 3, Math.max(2, idle / 10))) : 0;
   const steady = (spec: number, target: number): number =>
     spec >= target && spec <= target + tolerance ? spec : target + Math.floor(tolerance / 2);
   const activeTarget = weight === 0 ? retire(current) : steady(current.spec, wanted);
