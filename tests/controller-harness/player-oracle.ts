@@ -51,6 +51,8 @@ export class PlayerOracle {
   #stage = "";
   /** The Ready servers that a drain must leave. */
   #floor = 0;
+  /** Some of them are on a cordoned node. */
+  #isDraining = false;
 
   constructor(world: World, traffic: Traffic, scenario: ReleaseScenario) {
     this.#world = world;
@@ -144,9 +146,13 @@ export class PlayerOracle {
     this.#stage = stage;
     const ready = usable.filter(isReady).length;
     const floor = Math.min(this.#floor, wanted);
-    if (ready < floor && !nodes.every(isOpen) && now - this.#disturbedAt > this.#lagMs + 2000)
+    if (ready < floor && this.#isDraining && now - this.#disturbedAt > this.#lagMs + 2000)
       this.#violated("drain", `${floor} Ready servers became ${ready}`);
-    this.#floor = Math.min(ready, wanted);
+    // A server whose replacement is up is about to go, and adds nothing.
+    const replaced = usable.filter((server) => isReady(server) && usable.some((other) => hasReplaced(other, server)));
+    this.#floor = Math.min(ready - replaced.length, wanted);
+    const closed = nodes.filter((node) => !isOpen(node)).map(({ metadata }) => metadata.name);
+    this.#isDraining = usable.some((server) => isReady(server) && closed.includes(server.status?.nodeName));
   }
 
   /** Call when a node is tainted or removed, which takes its servers from the players at once. */
@@ -177,6 +183,9 @@ export class PlayerOracle {
 }
 
 const isReady = (server: GameServer | undefined): boolean => server?.status?.state === "Ready";
+const hasReplaced = ({ metadata, status }: GameServer, old: GameServer): boolean =>
+  metadata.annotations?.["stadion.dev/replaces"] === old.metadata.name &&
+  (status?.state === "Ready" || status?.state === "Allocated");
 const isOpen = ({ spec }: Node): boolean => !spec?.unschedulable && !spec?.taints?.length;
 const isRolling = ({ status }: Fleet): boolean => status?.rollout?.reason === "RollingOut";
 const describe = ({ server, standing }: Seen): string =>

@@ -52,7 +52,10 @@ const episode: fc.Arbitrary<readonly Step[]> = fc.oneof(
   // Nodes leave during a release.
   weighted(3, fc.tuple(release, wait(10, 20), drain, wait(10, 35), oneOf({ type: "restore" }))),
   // No node has room for minutes.
-  weighted(2, fc.tuple(oneOf({ type: "cordon", all: true }), oneOf({ type: "run", seconds: 10 }), minutes, ...recovery)),
+  weighted(
+    2,
+    fc.tuple(oneOf({ type: "cordon", all: true }), oneOf({ type: "run", seconds: 10 }), minutes, ...recovery),
+  ),
 );
 
 const limit = (seconds: number) => fc.constantFrom(undefined, seconds);

@@ -19,8 +19,9 @@ export class VersionLedger {
   readonly #revisions = new Map<string | undefined, number>();
   /** Aborted or undone, and not released or promoted since. */
   readonly #rejected = new Set<string | undefined>();
+  /** Stable at some time, and not rejected since. */
   readonly #wasStable = new Set<string | undefined>();
-  #last: { revision?: number; current?: string | undefined; stable?: string | undefined; isBlocked?: boolean } = {};
+  #last: { revision?: number; current?: string | undefined; stable?: string | undefined; isFailing?: boolean } = {};
   /** The newest version that has been stable or has proved itself. */
   #proven: string | undefined;
   /** When the current version's servers were first seen up, by UID. */
@@ -36,13 +37,19 @@ export class VersionLedger {
     return this.#last.stable;
   }
 
-  isRejected = (version: string): boolean => this.#rejected.has(version);
-  wasStable = (version: string): boolean => this.#wasStable.has(version) && !this.isRejected(version);
+  /** If an undo fails, the version that it was to replace has to serve. */
+  isRejected(version: string): boolean {
+    return this.#rejected.has(version) && !(version === this.#last.stable && this.#last.isFailing);
+  }
+
+  wasStable(version: string): boolean {
+    return this.#wasStable.has(version);
+  }
 
   /** True for the stable version, and for a current one whose build works and that is not blocked. */
   isTrusted(version: string): boolean {
-    const { current, stable, isBlocked } = this.#last;
-    return version === stable || (version === current && version.startsWith("good") && !isBlocked);
+    const { current, stable, isFailing } = this.#last;
+    return version === stable || (version === current && version.startsWith("good") && !isFailing);
   }
 
   /** Call after a crash or a leader change, which may restart a probation that is not over. */
@@ -66,9 +73,12 @@ export class VersionLedger {
     });
     if (!current) return undefined;
     const last = this.#last;
-    this.#last = { revision, current, stable, isBlocked: phase === "Blocked" };
+    this.#last = { revision, current, stable, isFailing: phase === "Blocked" || phase === "Aborted" };
     if (revision !== last.revision) {
-      const isUndo = current === last.stable && current !== last.current && revision === (last.revision ?? 0) + 1;
+      const isUndo =
+        (current === last.stable || this.wasStable(current)) &&
+        current !== last.current &&
+        revision === (last.revision ?? 0) + 1;
       if (isUndo) this.#rejected.add(last.current);
       this.#revisions.set(current, revision);
       this.#upSince.clear();
@@ -78,6 +88,7 @@ export class VersionLedger {
     if (abort) this.#rejected.add(current);
     else this.#rejected.delete(current);
     this.#wasStable.add(stable);
+    for (const version of this.#rejected) this.#wasStable.delete(version);
 
     const isPastCanary = !abort && !fleet.spec.paused && (!canary || canary.promoted);
     this.#pastCanarySince = isPastCanary ? Math.min(this.#pastCanarySince, now) : Number.POSITIVE_INFINITY;
