@@ -1,6 +1,7 @@
 /** Matchmakers: they send requests to the allocator replicas, leave, repeat keys, and check each response. */
 import { AllocationError, overloadError } from "#allocation/allocation-error.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import type { LatencySetting } from "#api/allocation/placement.ts";
 import type { Allocator } from "./programs.ts";
 import type { RequestRecord } from "./records.ts";
 import { fleetOf } from "./server-oracle.ts";
@@ -10,6 +11,8 @@ export interface RequestOptions {
   /** A fleet whose name starts with `lobby` is shared: each request takes one room. */
   readonly fleet: string;
   readonly keyed?: boolean;
+  readonly multiCluster?: boolean;
+  readonly explain?: boolean;
   readonly waitSeconds?: number;
   readonly claimTimeoutSeconds?: number;
 }
@@ -25,6 +28,10 @@ export interface CallOptions {
   readonly aggregated?: boolean;
   /** By default, any replica that is ready. */
   readonly allocator?: Allocator;
+  /** For a multi-cluster request. It may differ between the calls of one key. */
+  readonly multiClusterSetting?: LatencySetting;
+  /** Called if the allocator responds while the caller is there. */
+  readonly onResponse?: (response: GameServerAllocation | AllocationError) => void;
 }
 
 /** `Overloaded` is a retryable refusal, `Failed` any other error, and `Disconnected` a killed replica or a lost response. */
@@ -54,6 +61,7 @@ export class Callers {
       id,
       fleet: options.fleet,
       keyed: options.keyed ?? false,
+      multiCluster: options.multiCluster ?? false,
       claimTimeoutMs: (options.claimTimeoutSeconds ?? 0) * 1000,
       firstSentAt: timeline.now,
       allocations: [],
@@ -70,7 +78,8 @@ export class Callers {
     return {
       record,
       send: async (call = {}) => {
-        const outcome = await this.#send(record, allocation, call);
+        const routing = record.multiCluster && { multiClusterSetting: { enabled: true, ...call.multiClusterSetting } };
+        const outcome = await this.#send(record, { ...allocation, spec: { ...allocation.spec, ...routing } }, call);
         records.count(`outcome ${outcome}`);
         return outcome;
       },
@@ -79,7 +88,7 @@ export class Callers {
 
   #send(request: RequestRecord, allocation: GameServerAllocation, options: CallOptions): Promise<Outcome> {
     const { timeline, allocators } = this.#simulation;
-    const { patienceMs, announcesDeadline, losesResponse, aggregated } = options;
+    const { patienceMs, announcesDeadline, losesResponse, aggregated, onResponse } = options;
     const allocator = options.allocator ?? timeline.pick(allocators.filter(({ ready }) => ready));
     if (!allocator) return Promise.resolve("Disconnected");
     const { promise, resolve } = Promise.withResolvers<Outcome>();
@@ -104,12 +113,17 @@ export class Callers {
           if (!response || left.signal.aborted) return "Disconnected";
           const outcome = this.#checkResponse(request, response, call);
           const server = response.status?.gameServerName;
+          onResponse?.(response);
           if (server) request.sent.add(server);
           if (losesResponse) return "Disconnected";
           if (server) request.received.add(server);
           return outcome;
         },
-        (error: unknown) => (left.signal.aborted ? "Left" : this.#checkError(request, error)),
+        (error: unknown) => {
+          if (left.signal.aborted) return "Left";
+          if (error instanceof AllocationError) onResponse?.(error);
+          return this.#checkError(request, error, call.sentAt);
+        },
       )
       .then((outcome) => {
         stay?.();
@@ -141,14 +155,17 @@ export class Callers {
     const state = status?.state as Outcome;
     const detail = `${call.allocator.process.name} responded ${state} to ${request.id} after ${Math.round(timeline.now - call.sentAt)} ms`;
     if (state === "Allocated") {
-      const server = records.server(status?.gameServerName ?? "");
-      const allocation = request.allocations.findLast((each) => each.server === server);
+      const name = status?.gameServerName ?? "";
+      const allocation = request.allocations.findLast((each) => each.server.name === name);
+      const server = allocation?.server ?? records.server(name);
       if (status?.replayed) records.count("replays");
       if (!allocation) records.violation("a response names the server that was allocated", detail, server);
       else if ((allocation.reclaimedAt ?? Number.POSITIVE_INFINITY) < call.sentAt)
         records.violation("a key repeated after its claim timed out gets a new server", detail, server);
       return state;
     }
+    this.#checkRefusal(request, call.sentAt, detail);
+    if (request.multiCluster) return state;
     const available = [...records.servers.values()].filter(
       ({ stored, availableSince }) => availableSince !== undefined && fleetOf(stored) === request.fleet,
     );
@@ -158,29 +175,41 @@ export class Callers {
     const lastTaken = serverOracle.lastTaken.get(request.fleet) ?? 0;
     if (state === "Contention" && available.length === 0 && lastTaken <= call.allocator.link.deliveredRevision)
       records.violation("Contention is reported only while a matching server exists", detail);
-    const taken = request.allocations.find(
-      ({ ended, committedAt }) => !ended && (!request.keyed || committedAt < call.sentAt),
-    );
-    if (taken) records.violation("a refused request has taken no server", detail, taken.server);
     return state;
   }
 
-  #checkError(request: RequestRecord, error: unknown): Outcome {
+  #checkRefusal(request: RequestRecord, sentAt: number, detail: string): void {
+    const taken = request.allocations.find(
+      ({ ended, committedAt }) => !ended && (!request.keyed || committedAt < sentAt),
+    );
+    if (taken && !mayLeak(request))
+      this.#simulation.records.violation("a refused request has taken no server", detail, taken.server);
+  }
+
+  #checkError(request: RequestRecord, error: unknown, sentAt: number): Outcome {
     const { records } = this.#simulation;
     const detail = `${request.id}: ${(error as Error).stack}`;
     if (!(error instanceof AllocationError) || error.cause instanceof TypeError) {
       records.violation("a caller sees only AllocationError, and no internal error", detail);
       return "Failed";
     }
+    // This is how another cluster says that it has no server.
+    if (error.code === "ResourceExhausted") {
+      this.#checkRefusal(request, sentAt, detail);
+      return "UnAllocated";
+    }
     const taken = request.allocations.find(({ ended }) => !ended);
-    if (taken && !request.keyed && !error.outcomeUnknown)
+    if (taken && !request.keyed && !mayLeak(request) && !error.outcomeUnknown)
       records.violation("a refused request has taken no server", detail, taken.server);
     request.retryAfterMs = 1000 * (error.status?.details?.retryAfterSeconds ?? 1);
     return error.status?.code === 429 ? "Overloaded" : "Failed";
   }
 }
 
-function specOf(id: string, { fleet, keyed, ...options }: RequestOptions): GameServerAllocationSpec {
+/** Without a key, a request moves on from a cluster in which its outcome is unknown. */
+const mayLeak = ({ multiCluster, keyed }: RequestRecord): boolean => multiCluster && !keyed;
+
+function specOf(id: string, { fleet, keyed, multiCluster: _, ...options }: RequestOptions): GameServerAllocationSpec {
   const matchLabels = { pool: fleet };
   const common = { ...options, ...(keyed && { idempotencyKey: id }) };
   if (!fleet.startsWith("lobby"))

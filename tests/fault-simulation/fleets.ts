@@ -61,12 +61,12 @@ export async function patchFleet({ client }: Simulation, name: string, spec: Jso
 
 /**
  * Creates many Ready servers cheaply: one starts normally, and it and its Pod are copied in the store. The copies have no game
- * until a scenario starts one.
+ * until a scenario starts one. Their names start with `prefix`.
  */
-export async function createPool(simulation: Simulation, pool: string, size: number): Promise<void> {
+export async function createPool(simulation: Simulation, pool: string, size: number, prefix = pool): Promise<void> {
   const { client, api, timeline } = simulation;
   const { metadata, spec } = template(pool);
-  const name = `${pool}-original`;
+  const name = `${prefix}-original`;
   await client.create(GAMESERVERS, {
     apiVersion: "agones.dev/v1",
     kind: "GameServer",
@@ -77,8 +77,8 @@ export async function createPool(simulation: Simulation, pool: string, size: num
   for (const collection of ["/pods", "agones.dev/gameservers"]) {
     const text = stringifyJson(api.objects.get(collection, `default/${name}`)?.object ?? {});
     for (let index = 1; index < size; index++) {
-      const copy = text.replaceAll(name, `${pool}-${index}`).replaceAll(/"uid":"([^"]+)"/g, `"uid":"$1-${index}"`);
-      await api.objects.write(collection, `default/${pool}-${index}`, () => parseJson(copy) as JsonObject);
+      const copy = text.replaceAll(name, `${prefix}-${index}`).replaceAll(/"uid":"([^"]+)"/g, `"uid":"$1-${index}"`);
+      await api.objects.write(collection, `default/${prefix}-${index}`, () => parseJson(copy) as JsonObject);
     }
   }
   // A controller that sees a server before its Pod asks the API about it.

@@ -1,6 +1,6 @@
 /** Stadion's programs, wired as in `src/bin/`, without their listeners. */
-import type { Allocate } from "#allocation/allocator.ts";
-import { wireAllocator } from "#allocation/wire-allocator.ts";
+import { RemoteEndpoint } from "#allocation/multicluster/remote-endpoint.ts";
+import { type WiredAllocator, wireAllocator } from "#allocation/wire-allocator.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { portRanges } from "#controllers/ports/port-range.ts";
 import { createClient } from "#kube/api-client.ts";
@@ -21,6 +21,7 @@ import { detectStalledWatch } from "#sdkserver/stalled-watch.ts";
 import { restoredState, storedAsJson } from "#sdkserver/writes/stored-changes.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { Link, type Network } from "./network.ts";
+import type { Peer } from "./peers.ts";
 import type { Process } from "./timeline.ts";
 
 /** The chart's `numWorkers`. */
@@ -45,16 +46,30 @@ function limited(network: Network, process: Process, link: Link, rate: RequestRa
   );
 }
 
-export interface Allocator extends Program {
-  readonly allocate: Allocate;
+export interface Allocator extends Program, Pick<WiredAllocator, "allocate" | "checkApi"> {
   /** True once it would pass its readiness check. */
   ready: boolean;
 }
 
-export function startAllocator(network: Network, process: Process, rate: RequestRate): Allocator {
+/** `peers` has the cluster behind each endpoint that a policy may name. */
+export function startAllocator(
+  network: Network,
+  process: Process,
+  rate: RequestRate,
+  peers: ReadonlyMap<string, Peer>,
+): Allocator {
   const link = new Link(network, process, WORKERS);
   const client = createClient(limited(network, process, link, rate));
-  const { allocate, runnables } = wireAllocator({ client, gates, clock: process, log });
+  const { allocate, checkApi, runnables } = wireAllocator({
+    client,
+    gates,
+    endpointsOf: ({ allocationEndpoints = [] }) =>
+      allocationEndpoints.map(
+        (name) => new RemoteEndpoint(name, () => (peers.get(name) as Peer).connect(process), process),
+      ),
+    clock: process,
+    log,
+  });
   const serving: Runnable = {
     name: "readiness",
     run: (signal) => {
@@ -63,7 +78,7 @@ export function startAllocator(network: Network, process: Process, rate: Request
     },
   };
   const exited = runGroups([runnables, [serving]], new AbortController().signal, log);
-  const allocator: Allocator = { process, link, exited, allocate, ready: false };
+  const allocator: Allocator = { process, link, exited, allocate, checkApi, ready: false };
   return allocator;
 }
 

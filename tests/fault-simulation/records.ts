@@ -11,6 +11,7 @@ export interface RequestRecord {
   readonly id: string;
   readonly fleet: string;
   readonly keyed: boolean;
+  readonly multiCluster: boolean;
   readonly claimTimeoutMs: number;
   readonly firstSentAt: number;
   /** The delay that its last refusal asked for. */
@@ -81,16 +82,20 @@ export class ServerRecord {
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)} s`;
 
 export class Records {
-  readonly requests = new Map<string, RequestRecord>();
+  readonly requests: Map<string, RequestRecord>;
   readonly servers = new Map<string, ServerRecord>();
   /** How often each kind of event occurred, so that a test can check that a run exercised what it should. */
-  readonly totals: Record<string, number> = {};
+  readonly totals: Record<string, number>;
   /** The first violation of each rule, and the number of violations. */
-  readonly violations = new Map<string, { readonly first: string; count: number }>();
+  readonly violations: Map<string, { readonly first: string; count: number }>;
   readonly #timeline: Timeline;
 
-  constructor(timeline: Timeline) {
+  /** The records of one run's clusters share everything but their servers. */
+  constructor(timeline: Timeline, shared?: Records) {
     this.#timeline = timeline;
+    this.requests = shared?.requests ?? new Map();
+    this.totals = shared?.totals ?? {};
+    this.violations = shared?.violations ?? new Map();
   }
 
   server(name: string): ServerRecord {

@@ -3,15 +3,29 @@ import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { shortage, slowFleet } from "./isolation-scenarios.ts";
 import { chaos, failover, steady } from "./mixed-scenarios.ts";
 import { burst, overload } from "./overload-scenarios.ts";
+import { brokenRegion, darkRegion, regionStorm } from "./region-scenario.ts";
 import { type Settings, Simulation } from "./simulation.ts";
 import { Process, Timeline } from "./timeline.ts";
 
 export interface Scenario {
+  /** The endpoints of further clusters. */
+  readonly peers?: readonly string[];
   settings(timeline: Timeline): Settings;
   run(simulation: Simulation): Promise<void>;
 }
 
-export const SCENARIOS = { steady, chaos, failover, burst, overload, shortage, "slow-fleet": slowFleet };
+export const SCENARIOS = {
+  steady,
+  chaos,
+  failover,
+  burst,
+  overload,
+  shortage,
+  "slow-fleet": slowFleet,
+  "dark-region": darkRegion,
+  "broken-region": brokenRegion,
+  "region-storm": regionStorm,
+};
 export type ScenarioName = keyof typeof SCENARIOS;
 
 export interface Result {
@@ -34,8 +48,10 @@ export async function simulate(name: ScenarioName, seed: number): Promise<Result
   const { random } = Math;
   Math.random = timeline.random;
   try {
-    const api = await openTestApi({ clock, random: timeline.random });
+    const openApi = () => openTestApi({ clock, random: timeline.random });
+    const api = await openApi();
     const simulation = new Simulation(timeline, clock, api, settings);
+    for (const endpoint of scenario.peers ?? []) simulation.addPeer(endpoint, await openApi());
     const { records, network, digest } = simulation;
     await timeline
       .run(simulation.start().then(() => scenario.run(simulation)))
@@ -49,6 +65,7 @@ export async function simulate(name: ScenarioName, seed: number): Promise<Result
       ...violations,
     ];
     await api.close();
+    for (const { cluster } of simulation.peers.values()) await cluster.api.close();
     return {
       failure: violations.length > 0 ? report.join("\n") : undefined,
       totals: { ...records.totals, "API requests": network.totals.requests, "API failures": network.totals.failures },

@@ -106,7 +106,9 @@ export class ServerOracle {
         continue;
       }
       // A request may take a second server if the first timed out, or if its game ended the match before a caller learned of it.
-      const earlier = request.allocations.find(
+      // Without a key, it may take one in each cluster.
+      const rivals = request.allocations.filter(({ server }) => request.keyed || records.servers.has(server.name));
+      const earlier = rivals.find(
         ({ ended, reclaimedAt, server }) => !ended || (reclaimedAt === undefined && request.received.has(server.name)),
       );
       if (earlier) records.violation("a request takes at most one server", id, earlier.server, record);

@@ -15,6 +15,7 @@ import { ClusterOracle } from "./cluster-oracle.ts";
 import type { Game } from "./game.ts";
 import { startKubernetes } from "./kubernetes.ts";
 import { type Conditions, Link, Network } from "./network.ts";
+import { Peer } from "./peers.ts";
 import { type Allocator, type Controller, startAllocator, startController } from "./programs.ts";
 import { Records } from "./records.ts";
 import { ServerOracle } from "./server-oracle.ts";
@@ -41,6 +42,8 @@ export class Simulation {
   readonly callers = new Callers(this);
   readonly allocators: Allocator[] = [];
   readonly controllers: Controller[] = [];
+  /** The other clusters, by the endpoint that a policy names. */
+  readonly peers = new Map<string, Peer>();
   readonly games = new Map<string, Game>();
   /** Covers every change that the oracles saw, with its time and author. */
   readonly digest = createHash("sha256");
@@ -50,16 +53,18 @@ export class Simulation {
   gamesInterfere = false;
   matchesEnd = true;
   readonly #clusterOracle: ClusterOracle;
-  readonly #spawned: Partial<Record<Role, number>> = {};
+  readonly #spawned: Partial<Record<Role, number>>;
 
-  constructor(timeline: Timeline, clock: Process, api: EmbeddedTestApi, settings: Settings) {
+  /** `home` is the cluster that forwards requests to this one. */
+  constructor(timeline: Timeline, clock: Process, api: EmbeddedTestApi, settings: Settings, home?: Simulation) {
+    this.#spawned = home ? home.#spawned : {};
     this.timeline = timeline;
     this.settings = settings;
     this.api = api;
     this.clock = clock;
     this.network = new Network(timeline, api.handler, { ...settings, failureRates: {} });
     this.client = createClient(new Link(this.network, clock, 1000).transport);
-    this.records = new Records(timeline);
+    this.records = new Records(timeline, home?.records);
     this.serverOracle = new ServerOracle(this.records, timeline, settings.skewMs);
     this.#clusterOracle = new ClusterOracle(this.records, timeline);
     this.#connectOracles();
@@ -70,7 +75,14 @@ export class Simulation {
     });
   }
 
+  /** Adds another cluster with the same settings, before `start`. */
+  addPeer(endpoint: string, api: EmbeddedTestApi): void {
+    const cluster = new Simulation(this.timeline, this.clock, api, this.settings, this);
+    this.peers.set(endpoint, new Peer(cluster, this.timeline.between(10, 80)));
+  }
+
   async start(): Promise<void> {
+    for (const { cluster } of this.peers.values()) await cluster.start();
     await startKubernetes(this);
     for (let index = 0; index < this.settings.allocators; index++) this.#startAllocator(index);
     for (const index of [0, 1]) this.#startController(index);
@@ -103,7 +115,7 @@ export class Simulation {
   }
 
   #startAllocator(index: number): void {
-    const allocator = startAllocator(this.network, this.spawn("allocator"), this.settings.allocatorRate);
+    const allocator = startAllocator(this.network, this.spawn("allocator"), this.settings.allocatorRate, this.peers);
     this.allocators[index] = allocator;
     this.supervise(allocator.process.name, allocator.exited);
     this.#restartAfterExit(allocator.process, () => this.#startAllocator(index));

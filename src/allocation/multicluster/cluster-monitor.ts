@@ -24,6 +24,7 @@ import { DEFAULT_REMOTE_TIMEOUTS, type RemoteTimeouts, slowMsOf } from "./decide
 import { HealthReporter } from "./health-reporter.ts";
 import { LocalCluster, type LocalClusterOptions } from "./local-cluster.ts";
 import { RemoteCluster, type RemoteClusterOptions } from "./remote-cluster.ts";
+import { RemoteConnection } from "./remote-connection.ts";
 import { type Endpoint, RemoteEndpoint } from "./remote-endpoint.ts";
 
 const PROBE_INTERVAL_MS = 1000;
@@ -62,7 +63,8 @@ export class ClusterMonitor implements Runnable {
     const { client, clock, log, random, remoteTimeouts: timeouts = DEFAULT_REMOTE_TIMEOUTS } = options;
     const overNetwork = ({ allocationEndpoints = [], serverCa }: ConnectionInfo, secret: Secret): Endpoint[] => {
       const context = clientContext(secret, serverCa);
-      return allocationEndpoints.map((address) => new RemoteEndpoint(address, context, clock));
+      const open = (url: URL): RemoteConnection => new RemoteConnection(url, context, clock);
+      return allocationEndpoints.map((address) => new RemoteEndpoint(address, open, clock));
     };
     this.#options = options;
     this.#clusterOptions = {

@@ -12,6 +12,8 @@ const MAX_RESPONSE_BYTES = 4 * 1024 * 1024;
 
 export const NOT_SENT = "the connection closed before the request was sent";
 
+export type Connection = Pick<RemoteConnection, "transport" | "ready" | "isUsable" | "retire">;
+
 /**
  * One HTTP/2 connection. Connect's session manager would hide whether a request was sent: it reconnects within a call, and
  * sends before the server has accepted the client's certificate.

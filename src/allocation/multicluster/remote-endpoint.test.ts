@@ -21,6 +21,7 @@ import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { apiCheck } from "./api-check.ts";
 import { clientContext, expiryOf } from "./client-secret.ts";
+import { RemoteConnection } from "./remote-connection.ts";
 import { RemoteEndpoint } from "./remote-endpoint.ts";
 
 async function identityAt(clock: Clock) {
@@ -45,7 +46,8 @@ const secretOf = ({ certificate, key }: typeof valid) => ({
 
 /** Its timeouts pass only when `clock` is advanced. */
 function endpointAt(port: number, { identity = valid, clock = new FakeClock() } = {}): RemoteEndpoint {
-  const endpoint = new RemoteEndpoint(`127.0.0.1:${port}`, clientContext(secretOf(identity)), clock);
+  const context = clientContext(secretOf(identity));
+  const endpoint = new RemoteEndpoint(`127.0.0.1:${port}`, (url) => new RemoteConnection(url, context, clock), clock);
   onTestFinished(() => endpoint.disconnect());
   return endpoint;
 }

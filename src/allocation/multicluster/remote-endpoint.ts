@@ -1,6 +1,5 @@
 /** The gRPC calls to one allocator of another cluster. */
 import { isIPv6 } from "node:net";
-import type { SecureContext } from "node:tls";
 import { Code, ConnectError, createClient } from "@connectrpc/connect";
 import {
   type AllocationRequest,
@@ -13,7 +12,7 @@ import { messageOf } from "#runtime/describe-error.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { AllocationError, isOverload, refusal, SHUTTING_DOWN } from "../allocation-error.ts";
 import { CONTENTION, codeName, INVALID_REQUEST, NO_SERVER } from "../messages/failure.ts";
-import { NOT_SENT, RemoteConnection } from "./remote-connection.ts";
+import { type Connection, NOT_SENT } from "./remote-connection.ts";
 import { TIMED_OUT, within } from "./time-limit.ts";
 
 const PROBE_TIMEOUT_MS = 1000;
@@ -43,13 +42,13 @@ export interface Endpoint {
 export class RemoteEndpoint implements Endpoint {
   readonly address: string;
   honorsKeys = true;
-  readonly #open: () => RemoteConnection;
+  readonly #open: () => Connection;
   readonly #clock: Clock;
-  #connection: RemoteConnection | undefined;
+  #connection: Connection | undefined;
   /** The connection on which the last probe passed. */
-  #proven: RemoteConnection | undefined;
+  #proven: Connection | undefined;
 
-  constructor(endpoint: string, secureContext: SecureContext, clock: Clock) {
+  constructor(endpoint: string, open: (url: URL) => Connection, clock: Clock) {
     this.address = withPort(endpoint);
     const url = URL.parse(`https://${this.address}`);
     if (!url || /[/@?#]/.test(endpoint))
@@ -57,7 +56,7 @@ export class RemoteEndpoint implements Endpoint {
         "Unknown",
         `allocationEndpoints: ${JSON.stringify(endpoint)} must be a host or host:port`,
       );
-    this.#open = () => new RemoteConnection(url, secureContext, clock);
+    this.#open = () => open(url);
     this.#clock = clock;
   }
 
@@ -74,7 +73,7 @@ export class RemoteEndpoint implements Endpoint {
 
   async probe(): Promise<number> {
     await this.connect(PROBE_CONNECT_MS);
-    const connection = this.#connection as RemoteConnection;
+    const connection = this.#connection as Connection;
     const service = connection === this.#proven && !this.honorsKeys ? "" : AllocationService.typeName;
     try {
       const roundTripMs = await within(this.#clock, PROBE_TIMEOUT_MS, undefined, (signal) =>
@@ -92,7 +91,7 @@ export class RemoteEndpoint implements Endpoint {
   }
 
   /** Stadion reports the allocation service's health, which includes its API server. Agones only knows the empty name. */
-  async #check(connection: RemoteConnection, service: string, signal: AbortSignal): Promise<number> {
+  async #check(connection: Connection, service: string, signal: AbortSignal): Promise<number> {
     const started = this.#clock.monotonic();
     const status = await createClient(Health, connection.transport)
       .check({ service }, { signal })

@@ -1,0 +1,171 @@
+/** The gRPC connections from one cluster's allocators to those of another, and what can go wrong with them. */
+import { Code, ConnectError, type Transport } from "@connectrpc/connect";
+import { type Connection, NOT_SENT } from "#allocation/multicluster/remote-connection.ts";
+import { allocateCall } from "#allocation/service/allocate-call.ts";
+import { timeoutMs as parseTimeout } from "#net/grpc/grpc-timeout.ts";
+import { type AllocationRequest, AllocationService } from "#proto/gen/allocation/allocation_pb.ts";
+import { HealthCheckResponse_ServingStatus as Serving } from "#proto/gen/grpc/health/v1/health_pb.ts";
+import { silentLogger as log } from "#runtime/logger.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
+import type { Allocator } from "./programs.ts";
+import type { Simulation } from "./simulation.ts";
+import type { Process } from "./timeline.ts";
+
+/** As in `RemoteConnection`. */
+const CONNECT_TIMEOUT_MS = 5000;
+/** TCP, TLS and the HTTP/2 settings. */
+const HANDSHAKE_ROUND_TRIPS = 3;
+
+/** A scenario may change these at any time. */
+export interface PeerFaults {
+  /** New connections fail at once, as with a closed port or an expired certificate. */
+  refuses?: boolean;
+  /** Whatever is sent in that direction is held until this time. */
+  requestsHeldUntil?: number;
+  responsesHeldUntil?: number;
+  responseDelayMs?: number;
+  /** The fraction of calls whose connection breaks after the allocator has run them. */
+  responseLoss?: number;
+  /** A proxy answers every call with HTTP 503. */
+  proxyFails?: boolean;
+}
+
+/** Another cluster, as the network shows it. */
+export class Peer {
+  readonly cluster: Simulation;
+  readonly oneWayMs: number;
+  readonly connections = new Set<PeerConnection>();
+  faults: PeerFaults = {};
+
+  constructor(cluster: Simulation, oneWayMs: number) {
+    this.cluster = cluster;
+    this.oneWayMs = oneWayMs;
+  }
+
+  connect(client: Process): Connection {
+    return new PeerConnection(this, client);
+  }
+
+  resetConnections(): void {
+    for (const connection of this.connections) connection.reset();
+  }
+}
+
+/** It stands in for `RemoteConnection`, and for the listener at the other end. It stays on one replica. */
+class PeerConnection implements Connection {
+  readonly ready: Promise<void>;
+  readonly transport = { unary: this.#unary.bind(this) } as unknown as Transport;
+  isUsable = true;
+  readonly #peer: Peer;
+  readonly #client: Process;
+  readonly #broken = new AbortController();
+  #server: Allocator | undefined;
+  /** The arrival times of the last messages, since TCP keeps the order. */
+  readonly #due = { request: 0, response: 0 };
+
+  constructor(peer: Peer, client: Process) {
+    this.#peer = peer;
+    this.#client = client;
+    peer.connections.add(this);
+    client.killed.addEventListener("abort", () => this.#toServer(() => this.reset()), { signal: this.#broken.signal });
+    this.ready = client.sleep(1).then(() => this.#handshake());
+    this.ready.catch(() => this.reset());
+  }
+
+  retire(): void {
+    this.isUsable = false;
+  }
+
+  reset(): void {
+    this.retire();
+    this.#peer.connections.delete(this);
+    this.#broken.abort();
+  }
+
+  #handshake(): Promise<void> {
+    const { timeline, allocators } = this.#peer.cluster;
+    return new Promise((resolve, reject) => {
+      const exchange = (left: number): void =>
+        this.#toServer(() => {
+          this.#server ??= timeline.pick(allocators.filter(({ ready }) => ready));
+          if (this.#peer.faults.refuses || !this.#server?.ready || this.#broken.signal.aborted) {
+            this.#toClient(() => reject(new Error("connection refused")));
+            return;
+          }
+          const { signal } = this.#broken;
+          if (left === 1) this.#server.process.killed.addEventListener("abort", () => this.reset(), { signal });
+          this.#toClient(() => (left === 1 ? resolve() : exchange(left - 1)));
+        });
+      this.#client.after(CONNECT_TIMEOUT_MS, () => reject(new Error("timed out")));
+      exchange(HANDSHAKE_ROUND_TRIPS);
+    });
+  }
+
+  #unary(...[method, signal, , headers, input]: Parameters<Transport["unary"]>): Promise<{ message: unknown }> {
+    if (!this.isUsable) return Promise.reject(new ConnectError(NOT_SENT, Code.Unavailable));
+    const { timeline } = this.#peer.cluster;
+    const { promise, resolve, reject } = Promise.withResolvers<{ message: unknown }>();
+    const [left, settled] = [new AbortController(), new AbortController()];
+    const on = (event: AbortSignal | undefined, listener: () => void): void =>
+      event?.addEventListener("abort", listener, { signal: settled.signal });
+    on(signal, () => {
+      reject(new ConnectError("cancelled", Code.Canceled));
+      this.#toServer(() => left.abort());
+    });
+    on(this.#broken.signal, () => {
+      this.#client.after(0, () => reject(new ConnectError("connection reset", Code.Unavailable)));
+      left.abort();
+    });
+    const respond = (settle: () => void): void => {
+      if (timeline.chance(this.#peer.faults.responseLoss ?? 0)) this.reset();
+      else if (!this.#broken.signal.aborted) this.#toClient(settle);
+    };
+    const timeoutMs = parseTimeout(new Headers(headers).get("grpc-timeout") ?? undefined);
+    this.#toServer(() => {
+      if (this.#broken.signal.aborted) return;
+      const request = method.parent === AllocationService ? (input as AllocationRequest) : undefined;
+      this.#serve(request, left, timeoutMs).then(
+        (message) => respond(() => resolve({ message })),
+        (error: unknown) => respond(() => reject(error)),
+      );
+    });
+    return promise.finally(() => settled.abort());
+  }
+
+  /** Without a request, it is a health check. */
+  async #serve(request: AllocationRequest | undefined, left: AbortController, timeoutMs?: number): Promise<unknown> {
+    const { allocate, checkApi, process } = this.#server as Allocator;
+    if (this.#peer.faults.proxyFails) throw new ConnectError("HTTP 503", Code.Unavailable);
+    if (!request)
+      return checkApi().then(
+        () => ({ status: Serving.SERVING }),
+        () => ({ status: Serving.NOT_SERVING }),
+      );
+    const deadline = new ConnectError("the operation timed out", Code.DeadlineExceeded);
+    const cancel = timeoutMs === undefined ? undefined : process.after(timeoutMs, () => left.abort(deadline));
+    const call = allocateCall({ allocate, gates, log });
+    const { response, error } = await call(request, undefined, { signal: left.signal, timeoutMs });
+    cancel?.();
+    if (!error) return response;
+    const { code, message } = error;
+    throw left.signal.aborted ? deadline : new ConnectError(message, code, { "grpc-status": `${code}` });
+  }
+
+  #toServer(arrive: () => void): void {
+    const { cluster, oneWayMs, faults } = this.#peer;
+    cluster.timeline.after(this.#delay("request", oneWayMs, faults.requestsHeldUntil), arrive);
+  }
+
+  #toClient(arrive: () => void): void {
+    const { oneWayMs, faults } = this.#peer;
+    const delayMs = oneWayMs + (faults.responseDelayMs ?? 0);
+    this.#client.after(this.#delay("response", delayMs, faults.responsesHeldUntil), arrive);
+  }
+
+  #delay(direction: "request" | "response", delayMs: number, heldUntil = 0): number {
+    const { timeline } = this.#peer.cluster;
+    const due = Math.max(timeline.now, heldUntil) + delayMs + timeline.around(1);
+    this.#due[direction] = Math.max(due, this.#due[direction] + 0.001);
+    return this.#due[direction] - timeline.now;
+  }
+}
