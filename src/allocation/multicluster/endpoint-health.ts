@@ -51,6 +51,7 @@ export class EndpointHealth {
   #holdMs = FIRST_HOLD_MS;
   /** The rest are monotonic times. */
   #probeFailedAt = NEVER;
+  #probePassesSince = NEVER;
   #callFailedAt = NEVER;
   #testFailedAt = NEVER;
   #failingSince: number | undefined;
@@ -89,6 +90,7 @@ export class EndpointHealth {
     this.#isProbing = true;
     try {
       this.#roundTripMs = Math.max(await check(), Number.MIN_VALUE);
+      if (this.#probeFails) this.#probePassesSince = this.#now;
       this.#probeFails = false;
       if (this.#state === "Unknown") this.#state = "Healthy";
       if (this.#advance() === "Down" && this.#needsTrial) await this.#test();
@@ -189,7 +191,7 @@ export class EndpointHealth {
 
   /** Makes the transitions that only take time, and returns the state. */
   #advance(): ClusterState {
-    const holdEnds = Math.max(this.#probeFailedAt, this.#callFailedAt, this.#testFailedAt) + this.#holdMs;
+    const holdEnds = Math.max(this.#probePassesSince, this.#callFailedAt, this.#testFailedAt) + this.#holdMs;
     if (this.#state === "Down" && !this.#probeFails && !this.#isTesting && this.#now >= holdEnds) {
       this.#state = this.#needsTrial ? "Recovering" : "Healthy";
       this.#outageEndedAt = holdEnds;
