@@ -58,7 +58,8 @@ async function runPhase(phase: Phase, clusters: Clusters, report: Report): Promi
   using link = await FaultyLink.open(clusters.allocatorPort);
   await addPolicy(home, phase, 1, { secretName: preferred.name, port: link.port });
   using matchmaker = new Matchmaker(home.allocatorPort, phase);
-  const normalMs = median((await matchmaker.untilPreferred(0)).map(({ ms }) => ms));
+  await matchmaker.untilPreferred(0);
+  const normalMs = median((await matchmaker.untilPreferred(clock.monotonic())).map(({ ms }) => ms));
 
   const failedAt = clock.monotonic();
   FAILURES[phase](link, clusters);
