@@ -126,7 +126,8 @@ export class RegionOracle {
       const returnedAt = own.find((call) => choseFreely(call, region))?.endedAt ?? Number.POSITIVE_INFINITY;
       for (const call of own)
         if (call.sentAt > returnedAt && canAvoid(call, region) && bestRegion(call.setting) === region)
-          if (call.region !== region && call.clusters?.[0]?.result !== "Overloaded") this.#violation("a cluster that has been taken back stays in use", call, region);
+          if (call.region !== region && call.clusters?.[0]?.result !== "Overloaded")
+            this.#violation("a cluster that has been taken back stays in use", call, region);
     }
   }
 

@@ -223,7 +223,13 @@ class RegionRun {
     const fleet = timeline.chance(0.85) ? COMMON : timeline.pick([RARE.fleet, "absent"]);
     const keyed = timeline.chance(0.75);
     const waits = timeline.chance(fleet === "absent" ? 0.7 : 0.1);
-    const request = callers.request({ fleet, keyed, multiCluster: true, explain: true, ...(waits && { waitSeconds: 2 }) });
+    const request = callers.request({
+      fleet,
+      keyed,
+      multiCluster: true,
+      explain: true,
+      ...(waits && { waitSeconds: 2 }),
+    });
     let isFree = true;
     if (keyed) this.#keyed.push(request);
     if (keyed && this.#isStormy && timeline.chance(0.3)) {

@@ -53,3 +53,23 @@ test("callers that wait on the aggregated API leave seats for the controller and
 test("a slow fleet slows only itself", { tags: "slow" }, async () => {
   expect((await run("slow-fleet", 2))["healthy requests served"]).toBe(30);
 });
+
+test("requests avoid a dark region within three seconds, and return to it without flapping", {
+  tags: "slow",
+}, async () => {
+  const totals = await run("dark-region", 3);
+  expect(totals.failovers).toBeGreaterThan(30);
+  expect(totals["stuck keys"]).toBeGreaterThan(0);
+  expect(totals["waits served"]).toBe(4);
+});
+
+test("requests avoid a region that is slow, fails, or has lost its API server", { tags: "slow" }, async () => {
+  expect((await run("broken-region", 1)).failovers).toBeGreaterThan(30);
+});
+
+test("a key takes one server in an allowed region, whatever fails in three clusters", { tags: "slow" }, async () => {
+  const totals = await run("region-storm", 1);
+  expect(totals.replays).toBeGreaterThan(30);
+  expect(totals["allocator restarts"]).toBeGreaterThan(3);
+  expect(totals["servers collected late"]).toBeGreaterThan(0);
+});
