@@ -28,6 +28,8 @@ export interface PeerFaults {
   responseLoss?: number;
   /** A proxy answers every call with HTTP 503. */
   proxyFails?: boolean;
+  /** Health checks still pass. */
+  allocationsFail?: boolean;
 }
 
 /** Another cluster, as the network shows it. */
@@ -141,6 +143,8 @@ class PeerConnection implements Connection {
         () => ({ status: Serving.SERVING }),
         () => ({ status: Serving.NOT_SERVING }),
       );
+    if (this.#peer.faults.allocationsFail)
+      throw new ConnectError("internal error", Code.Internal, { "grpc-status": "13" });
     const deadline = new ConnectError("the operation timed out", Code.DeadlineExceeded);
     const cancel = timeoutMs === undefined ? undefined : process.after(timeoutMs, () => left.abort(deadline));
     const call = allocateCall({ allocate, gates, log });

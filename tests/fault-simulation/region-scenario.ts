@@ -16,7 +16,7 @@ const OUTAGE_MS = 10_000;
 const STORM_MS = 20_000;
 /** A replica avoids a cluster for up to 30 s after its outage, and then needs a request that prefers it. */
 const RETURN_MS = 60_000;
-const POOL_SIZE = 260;
+const POOL_SIZE = 300;
 const RARE_POOL_SIZE = 40;
 /** A fleet that has no server until a caller waits for one. */
 const SCARCE = "scarce";
@@ -35,6 +35,7 @@ const OUTAGES = {
   "API server silent": ({ cluster }, until) => {
     for (const { link } of cluster.allocators) link.droppedUntil = until;
   },
+  "failing allocations": ({ faults }) => Object.assign(faults, { allocationsFail: true }),
   "slow writes": ({ cluster: { network, timeline } }) => {
     const delayMs = timeline.pick([1500, 4000]);
     network.admissionDelayMs = ({ method, path }) => (method === "PUT" && path.includes("/gameservers/") ? delayMs : 0);
@@ -42,8 +43,8 @@ const OUTAGES = {
 } satisfies Record<string, (peer: Peer, until: number) => unknown>;
 type Kind = keyof typeof OUTAGES;
 const KINDS = Object.keys(OUTAGES) as Kind[];
-/** Health checks do not show this one. */
-const HIDDEN: Kind = "slow writes";
+/** Health checks do not show these. */
+const HIDDEN: readonly string[] = ["failing allocations", "slow writes"] satisfies Kind[];
 
 function restore(peer: Peer): void {
   peer.faults = {};
@@ -68,7 +69,7 @@ const scenario = (events: (run: RegionRun) => Promise<void>): Scenario => ({
 
 export const darkRegion = scenario((run) => run.outages(["refused", "silent", "lost responses", "intermittent"]));
 export const brokenRegion = scenario((run) =>
-  run.outages(["slow", "errors", "API server down", "API server silent", HIDDEN]),
+  run.outages(["slow", "errors", "API server down", "API server silent", "failing allocations", "slow writes"]),
 );
 export const regionStorm = scenario((run) => run.storm());
 
@@ -166,7 +167,7 @@ class RegionRun {
     this.#crowded = region;
     this.#setLoad(4);
     if (kind === "intermittent") {
-      const each = timeline.pick(KINDS.filter((other) => other !== HIDDEN));
+      const each = timeline.pick(KINDS.filter((other) => !HIDDEN.includes(other)));
       await fail(each, timeline.between(3000, 4000));
       for (let relapse = 0; relapse < 4; relapse++) {
         await timeline.sleep(timeline.between(500, 2500));
@@ -178,7 +179,7 @@ class RegionRun {
       const failure = fail(kind, OUTAGE_MS);
       if (timeline.chance(0.3)) timeline.pick(allocators).process.kill();
       await timeline.sleep(2 * FAILOVER_MS);
-      if (kind !== HIDDEN)
+      if (!HIDDEN.includes(kind))
         this.#matchmakers.push(this.#waitFor(timeline.pick(REGIONS.filter((each) => each !== region))));
       await failure;
     }
@@ -191,7 +192,7 @@ class RegionRun {
     );
     await timeline.sleep(DEADLINE_MS);
     await Promise.all(this.#matchmakers.splice(0));
-    this.#oracle.checkOutage({ kind, region, from, until, isHidden: kind === HIDDEN });
+    this.#oracle.checkOutage({ kind, region, from, until, isHidden: HIDDEN.includes(kind) });
     this.#oracle.checkReturn(this.#oracle.between(until, timeline.now), region);
   }
 
