@@ -10,7 +10,7 @@ import { TIMED_OUT, within } from "./time-limit.ts";
 const RELATED_MS = 10_000;
 /** Calls must fail for this long, without an allocation in between. */
 const FAILING_MS = 1000;
-/** A caller that leaves earlier says nothing about the endpoint. */
+/** A call that is cancelled or refused earlier says nothing about the endpoint. */
 const MIN_PATIENCE_MS = 400;
 /** The time without a failure that ends an outage. It doubles with each relapse. */
 const FIRST_HOLD_MS = 5000;
@@ -131,7 +131,9 @@ export class EndpointHealth {
     } catch (cause) {
       const error = toAllocationError(cause);
       const isCutShort = signal.aborted || error.code === "DeadlineExceeded";
-      const isFault = isCutShort ? this.#now - started >= expectedMs + MIN_PATIENCE_MS : !isRefusal(error);
+      // A cluster with slow writes queues each request and then refuses it, which delays every caller.
+      const isFault =
+        isCutShort || isOverload(error) ? this.#now - started >= expectedMs + MIN_PATIENCE_MS : !isRefusal(error);
       if (isFault && !isSlow)
         this.#callFailed(started, isCutShort ? waitMs : 0, isCutShort ? "an allocation timed out" : error.message);
       throw error;

@@ -105,6 +105,12 @@ test.each([3000, undefined])("with a deadline of %s, a late overload refusal lea
   expect([outcome, ms <= 2000]).toEqual(["far", true]);
 });
 
+test("a cluster that only refuses, and does so late, is skipped within three seconds", async () => {
+  const clusters = await openFakeClusters(["near", "far"]);
+  clusters.endpoint("near").behavior = "overloaded";
+  expect((await steadily(clusters, 5)).slice(12)).toMatchObject(Array(8).fill({ outcome: "far", ms: 0 }));
+});
+
 test("a key waits beyond its cluster's share for a slow response", async () => {
   const { endpoint, send } = await openFakeClusters(["near", "far"]);
   endpoint("near").delayMs = 2500;
