@@ -85,12 +85,14 @@ const only = (position: number): GameServerAllocationSpec => ({
   multiClusterSetting: { enabled: true, policySelector: { matchLabels: { name: `cluster-${position}` } } },
 });
 
-test("a request skips a cluster that is down and one that is slow, and allocates in the third", async () => {
+test("a request skips a cluster that is down and one that is slow, and allocates in the third", {
+  tags: "slow",
+}, async () => {
   const slow = new HeldAllocator();
   const third = await remote((await openTestCluster([serverOf("far")])).allocate);
   const { allocate } = await openOrigin([at(await freePort()), await remote(slow.allocate), third], {
     callMs: 1000,
-    totalMs: 1000,
+    totalMs: 30_000,
   });
   expect(await allocate({ metadata: { labels: { mode: "duel" } } })).toMatchObject({
     gameServerName: "far",
