@@ -11,11 +11,16 @@ const replacing = (of: string, state: GameServerState) =>
   buildGameServer(`new-${of}`, state, { metadata: { annotations: { "stadion.dev/replaces": of } } });
 const names = (servers: readonly GameServer[]) => servers.map(({ metadata }) => metadata.name);
 
-function decide(replicas: number, servers: readonly GameServer[], creationBudget = Number.POSITIVE_INFINITY) {
+function decide(
+  replicas: number,
+  servers: readonly GameServer[],
+  creationBudget = Number.POSITIVE_INFINITY,
+  nodes = new Map(),
+) {
   const { create, replace, remove } = decideScale({
     set: buildSet("set", replicas),
     servers,
-    nodes: new Map(),
+    nodes,
     availabilityOf: () => "Available",
     needsRoom: () => false,
     limits: { maxCreations: 64, maxDeletions: 64, maxPending: 5000 },
@@ -89,6 +94,16 @@ describe("servers marked with stadion.dev/replace", () => {
   ])("are kept in a scale-down that can remove a starting marked server %s a replacement", (_, more, remove) => {
     const servers = [marked("a"), replacing("a", "Starting"), marked("c"), marked("b", "Scheduled"), ...more];
     expect(decide(2, servers)).toEqual({ ...nothing, remove });
+  });
+
+  test("stay when their mark is withdrawn, and the starting replacement goes", () => {
+    const on = (nodeName: string, server: GameServer) => ({ ...server, status: { ...server.status, nodeName } });
+    const servers = [on("emptier", buildGameServer("a", "Ready")), on("fuller", replacing("a", "Scheduled"))];
+    const nodes = new Map([
+      ["emptier", { ready: 1, allocated: 0 }],
+      ["fuller", { ready: 5, allocated: 0 }],
+    ]);
+    expect(decide(1, servers, undefined, nodes)).toEqual({ ...nothing, remove: ["new-a"] });
   });
 
   test("lose the starting replacements that exceed the surge, but not the Ready ones", () => {

@@ -3,7 +3,13 @@ import { deletionOrder, type NodeServerCounts } from "#api/agones/fleet/deletion
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { decideReplacements, type Replacements, removedFirst, type Surroundings } from "./decide-replacements.ts";
+import {
+  decideReplacements,
+  isReplacement,
+  type Replacements,
+  removedFirst,
+  type Surroundings,
+} from "./decide-replacements.ts";
 
 /** How much one pass may do, so that a large set neither floods the API nor starves others. */
 export interface ScaleLimits {
@@ -132,7 +138,8 @@ function surplusServers(
   const idlePairs = pairs.filter(({ replacement }) => isDeletable(replacement));
   const involved = new Set([...waiting, ...pairs.flatMap(({ marked, replacement }) => [marked, replacement])]);
   const others = up.filter((server) => isDeletable(server) && !involved.has(server));
-  const goesFirst = (server: GameServer): boolean => involved.size > 0 && !isActive(server);
+  // A replacement is among the others once the mark has been withdrawn, as after an uncordon.
+  const goesFirst = (server: GameServer): boolean => !isActive(server) && (involved.size > 0 || isReplacement(server));
   const moving = [...inOrder(waiting), ...idlePairs.map(({ marked, replacement }) => [replacement, marked])];
   const replicas = [
     ...inOrder(others.filter(goesFirst)),
