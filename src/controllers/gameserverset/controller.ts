@@ -23,7 +23,7 @@ import { OwnWrites } from "../own-writes.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";
 import { type BackOff, type ConditionsSnapshot, decideConditions, stuckAfter } from "./decide-conditions.ts";
 import { decideOverflow } from "./decide-overflow.ts";
-import { isReplacement, replacementSurge, withoutSurge } from "./decide-replacements.ts";
+import { decideUnlinks, isReplacement, replacementSurge, withoutSurge } from "./decide-replacements.ts";
 import { decideScale } from "./decide-scale.ts";
 import { decideStatus } from "./decide-status.ts";
 import { PassPacer } from "./pass-pacer.ts";
@@ -247,7 +247,7 @@ class SetReconciler {
     );
     await forEachConcurrently(
       1,
-      decideOverflow(set, servers, nodeCounts.counts),
+      [...decideUnlinks(this.#servers.ownedBy(set)), ...decideOverflow(set, servers, nodeCounts.counts)],
       (server) => this.#servers.update(server, () => this.#options.client.update(GAMESERVERS, server)),
       failed,
     );

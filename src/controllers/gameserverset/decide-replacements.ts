@@ -53,6 +53,21 @@ export function decideReplacements(servers: readonly GameServer[]): Replacements
   return { pairs, waiting: [...waiting.values()], replaced: started.map(({ marked }) => marked) };
 }
 
+/**
+ * Unlinks the replacements whose server has lost its mark or is in use, and returns the updates. They are ordinary replicas
+ * now. If that server were marked again, the link would have it removed without a new replacement.
+ */
+export function decideUnlinks(servers: readonly GameServer[]): readonly GameServer[] {
+  const replacements = servers.filter((server) => isReplacement(server) && !isBeingDeleted(server));
+  if (replacements.length === 0) return [];
+  const staying = servers.filter((server) => !isBeingDeleted(server) && !isMarkedIdle(server));
+  const names = new Set(staying.map(({ metadata }) => metadata.name));
+  return replacements.flatMap((server) => {
+    const { [REPLACES_ANNOTATION]: replaced, ...annotations } = server.metadata.annotations ?? {};
+    return names.has(replaced) ? [{ ...server, metadata: { ...server.metadata, annotations } }] : [];
+  });
+}
+
 export interface Surroundings {
   readonly availabilityOf: (node: string) => NodeAvailability;
   /** True if the replacement fits on no node, and the fleet's strategy is Recreate. */

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
-import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { statusError } from "#api/meta/status.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import { inState, settled, update, versionOf, withFleet } from "#tests/controller-harness/arena.ts";
@@ -51,6 +51,27 @@ test("marked servers stay while their replacements do not start, and unmarking t
   await mark(world, before, null);
   await world.pass(2000);
   expect((await living(world)).map(({ metadata }) => metadata.uid)).toEqual(before.map(({ metadata }) => metadata.uid));
+});
+
+test("a server that is marked again waits for a new replacement, if its first one has become a replica", async () => {
+  const world = await withFleet(fleetOf("arena", 1));
+  const first = await world.servers();
+  world.nodes.gamesBecomeReady = false;
+  await mark(world, first);
+  await world.pass(1000, 500);
+  await world.stopControllers();
+  await mark(world, first, null);
+  await world.scale("arena", 2);
+  const [set] = await world.sets();
+  const patch = { spec: { replicas: 2 } };
+  await world.api.client.patch(GAMESERVERSETS, "default", set?.metadata.name ?? "", { type: "merge", patch });
+  world.startControllers();
+  world.nodes.gamesBecomeReady = true;
+  await world.pass(3000, 500);
+  world.nodes.gamesBecomeReady = false;
+  await mark(world, first);
+  await world.pass(3000, 500);
+  expect(inState(await living(world), "Ready")).toHaveLength(2);
 });
 
 test("replacement finishes while other servers are always starting", { tags: "slow" }, async () => {
