@@ -1,7 +1,7 @@
 /** Keeps the outcomes of a fleet's earlier revisions, and decides which old sets are kept from new players. */
 import { createHash } from "node:crypto";
 import type { FleetSpec, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import type { EarlierRevision, RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import type { EarlierRevision, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { MAX_REVISIONS } from "#api/agones/fleet/rollout.ts";
 import { allocationWeight } from "#api/agones/gameserver/eligibility.ts";
 import { isJsonObject, stringifyJson } from "#api/meta/json.ts";
@@ -31,17 +31,17 @@ export function earlierRevisionWith(
 /** Records an earlier revision. Like the history, the list has each template once and always keeps the stable one. */
 export function withOutcome(
   rollout: RolloutStatus,
-  revision: number,
   set: GameServerSet | undefined,
-  outcome: RevisionOutcome | undefined,
+  record: Pick<EarlierRevision, "revision" | "outcome" | "wasStable">,
 ): RolloutStatus {
+  const { revision, outcome } = record;
   const { earlierRevisions = [], stableRevision } = rollout;
   if (earlierRevisions.some((each) => each.revision === revision && each.outcome === outcome)) return rollout;
   const templateDigest = set && digestOf(set.spec.template);
   const others = earlierRevisions.filter(
     (each) => each.revision !== revision && (!set || each.templateDigest !== templateDigest),
   );
-  const all = [...others, { revision, outcome, gameServerSet: set?.metadata.name, templateDigest }].toSorted(
+  const all = [...others, { ...record, gameServerSet: set?.metadata.name, templateDigest }].toSorted(
     (a, b) => a.revision - b.revision,
   );
   const dropped = all.length > MAX_REVISIONS && all.find((each) => each.revision !== stableRevision);

@@ -111,11 +111,12 @@ function superseded(
       ? { stableRevision: revision, stableGameServerSet: previous.metadata.name }
       : { stableRevision, stableGameServerSet }),
   };
-  next = withOutcome(next, revision, previous, outcome);
+  const wasStable = outcome === "Undone" && outcomeOf(stored, revision) === "Stable";
+  next = withOutcome(next, previous, { revision, outcome, ...(wasStable && { wasStable }) });
   // A build that carries the next release cannot also be kept from players.
   const stable = named(sets, next.stableGameServerSet);
   const isCarrier = stable && restored === undefined && fleet.spec.strategy?.type !== "Recreate";
-  return isCarrier ? withOutcome(next, next.stableRevision ?? 0, stable, "Stable") : next;
+  return isCarrier ? withOutcome(next, stable, { revision: next.stableRevision ?? 0, outcome: "Stable" }) : next;
 }
 
 function finalOutcome(
@@ -138,11 +139,11 @@ function withRoles(
   fallback: GameServerSet | undefined,
 ): RolloutStatus {
   const gameServerSet = active?.metadata.name;
-  // Without a version to return to, an abort or canary would leave the fleet empty.
-  const { stableRevision = 0, stableGameServerSet, abort: _, canary, probationPassed: __, ...rest } = rollout;
-  // An adopted set, or one from before outcomes were stored, has none yet.
+  const { stableRevision: revision = 0, stableGameServerSet, abort: _, canary, probationPassed: __, ...rest } = rollout;
+  // An adopted set, or one from before outcomes were stored, has no record yet.
   if (fallback)
-    return withOutcome({ ...rollout, gameServerSet }, stableRevision, fallback, outcomeOf(rollout, stableRevision));
+    return withOutcome({ ...rollout, gameServerSet }, fallback, { revision, outcome: outcomeOf(rollout, revision) });
+  // Without a version to return to, an abort or canary would leave the fleet empty.
   const isStable = active !== undefined && gameServerSet === stableGameServerSet;
   return { ...rest, gameServerSet, ...(isStable && { stableRevision: rollout.revision, stableGameServerSet, canary }) };
 }

@@ -85,6 +85,9 @@ describe("undo", () => {
     await arena.traffic.idle(20_000, 1000);
     expect(await arena.traffic.ready()).toEqual(times(2, "good"));
     expect(await outcomes(arena)).toEqual(["2 Blocked", "3 Undone", "4 Stable"]);
+    await release(arena, "hangs", 1000);
+    await release(arena, "good", 10_000);
+    expect(await undo(arena)).toBe(3);
   });
 
   test("of a canary gives it no more matches", async () => {

@@ -4722,6 +4722,9 @@ spec:
                               - Aborted
                               - Undone
                             description: How its rollout ended. Absent if it was replaced before it had worked or failed.
+                          wasStable:
+                            type: boolean
+                            description: It was stable before it was undone.
                           gameServerSet:
                             type: string
                             description: Its GameServerSet, which may have been deleted.

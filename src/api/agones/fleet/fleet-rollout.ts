@@ -75,6 +75,7 @@ const EarlierRevision = Type.Object({
       description: "How its rollout ended. Absent if it was replaced before it had worked or failed.",
     }),
   ),
+  wasStable: flag("It was stable before it was undone."),
   gameServerSet: text("Its GameServerSet, which may have been deleted."),
   templateDigest: text("Identifies its template, whatever the order of its fields."),
 });

@@ -60,6 +60,11 @@ describe("history", () => {
     const fleet = fleetWith({ ...rollout, earlierRevisions });
     expect(previousRevision(fleet, revisionsOf(fleet, objects))?.name).toBe(name);
   });
+
+  test("previousRevision is an undone revision that was stable before one without an outcome", () => {
+    const fleet = fleetWith({ ...complete, earlierRevisions: [{ revision: 1, outcome: "Undone", wasStable: true }] });
+    expect(previousRevision(fleet, revisionsOf(fleet, objects))?.name).toBe("a");
+  });
 });
 
 describe("requests", () => {

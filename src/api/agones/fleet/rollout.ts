@@ -79,13 +79,15 @@ export const revisionWith = (revisions: readonly Revision[], template: FleetSpec
   revisions.findLast((revision) => semanticEqual(revision.template, template));
 
 /**
- * Where an undo goes by default: to the newest stable revision with another template. If there is none, it goes to one
- * without an outcome, and then to one that was undone. It never goes to one that was blocked or aborted.
+ * Where an undo goes by default: to the newest stable revision with another template. If there is none, it goes to the
+ * one that is most likely to work, but never to one that was blocked or aborted.
  */
 export function previousRevision(fleet: Fleet, revisions: readonly Revision[]): Revision | undefined {
   const others = revisions.filter(({ template }) => !semanticEqual(template, fleet.spec.template));
   const newest = (wanted?: RevisionOutcome) => others.findLast(({ outcome }) => outcome === wanted);
-  return newest("Stable") ?? newest(undefined) ?? newest("Undone");
+  const wasStable = ({ number }: Revision) =>
+    fleet.status?.rollout?.earlierRevisions?.find(({ revision }) => revision === number)?.wasStable;
+  return newest("Stable") ?? others.findLast(wasStable) ?? newest(undefined) ?? newest("Undone");
 }
 
 /** A merge patch that replaces every server by starting a rollout. `now` is in milliseconds since the epoch. */
