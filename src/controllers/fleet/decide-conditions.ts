@@ -2,7 +2,7 @@ import type { FLEET_CONDITIONS } from "#api/agones/fleet/condition-types.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { type Condition, conditionOf } from "#api/meta/conditions.ts";
-import { type Verdict as AnyVerdict, withVerdicts } from "../condition-verdicts.ts";
+import { type Verdict as AnyVerdict, withVerdicts } from "../decide-conditions.ts";
 import type { Release } from "./decide-release.ts";
 import { lacksNodes, troubleOf, waitingOf } from "./decide-set-health.ts";
 import { type ReplicaCounts, replicaCounts, sum } from "./decide-shrink.ts";

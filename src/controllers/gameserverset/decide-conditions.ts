@@ -5,7 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
-import { type Verdict, withVerdicts } from "../condition-verdicts.ts";
+import { type Verdict, withVerdicts } from "../decide-conditions.ts";
 import { withPause } from "../decide-pause.ts";
 import { decideReplacements, withoutSurge } from "./decide-replacements.ts";
 
