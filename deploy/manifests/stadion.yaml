@@ -1164,7 +1164,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "stadion-certificates-21eb56a3"
+  name: "stadion-certificates-98e160ce"
   namespace: "agones-system"
   labels:
     app: agones

@@ -1,10 +1,17 @@
 import { X509Certificate } from "node:crypto";
 import { expect, onTestFinished, test } from "vitest";
 import { SECRETS } from "#api/core/resources.ts";
+import { statusError } from "#api/meta/status.ts";
+import type { Client } from "#kube/client.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
-import { ensureAllocatorCertificate, ensureClientCertificates, ensureWebhookCertificate } from "./certificates.ts";
+import {
+  ensureAllocatorCertificate,
+  ensureCertificates,
+  ensureClientCertificates,
+  ensureWebhookCertificate,
+} from "./certificates.ts";
 
 async function setUp(secrets: Record<string, Record<string, string>> = {}) {
   const { client, close } = await openTestApi({ clock, random: Math.random });
@@ -84,3 +91,31 @@ test("a renewal step can be repeated, skipped or abandoned", async () => {
   const old = new Set(initial.secrets.flatMap(Object.values));
   expect(renewed.secrets.flatMap(Object.values).filter((value) => old.has(value))).toEqual([]);
 });
+
+test.each(["NotFound", "Forbidden"] as const)(
+  "the APIService gets its CA bundle although the optional webhook is %s",
+  async (reason) => {
+    const { context } = await setUp({ webhook: { "server.crt": btoa("theirs") } });
+    const patched: string[] = [];
+    const patch = async (_type: unknown, _namespace: string, name: string) => {
+      if (name === "agones-managed-fields-webhook") throw statusError(reason, "refused");
+      patched.push(name);
+    };
+    const client: Client = new Proxy(context.client, {
+      get: (target, name) => (name === "patch" ? patch : Reflect.get(target, name).bind(target)),
+    });
+    await ensureCertificates(
+      { ...context, client },
+      {
+        namespaces: "",
+        allocatorHosts: "",
+        webhookSecret: "webhook",
+        patchWebhooks: true,
+        patchApiService: true,
+        renewClients: "none",
+        renewServers: "none",
+      },
+    );
+    expect(patched).toContain("v1.allocation.agones.dev");
+  },
+);

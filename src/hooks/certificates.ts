@@ -4,7 +4,7 @@ import { isIP } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import { SECRETS, type Secret } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
-import { StatusError, unlessNotFound } from "#api/meta/status.ts";
+import { isForbidden, StatusError, unlessNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -57,7 +57,7 @@ export async function ensureCertificates(context: CertificateContext, settings: 
   if (allocatorHosts) await ensureAllocatorCertificate(context, split(allocatorHosts), renewServers);
   if (webhookSecret) {
     const caBundle = await ensureWebhookCertificate(context, webhookSecret, renewServers);
-    if (settings.patchWebhooks) await setWebhookCaBundles(context.client, caBundle);
+    if (settings.patchWebhooks) await setWebhookCaBundles(context, caBundle);
     if (settings.patchApiService) await setApiServiceCaBundle(context.client, caBundle);
   }
   if (failed.length > 0)
@@ -190,7 +190,7 @@ export async function ensureClientCertificates(
   return failed;
 }
 
-async function setWebhookCaBundles(client: Client, caBundle: string): Promise<void> {
+async function setWebhookCaBundles({ client, log }: CertificateContext, caBundle: string): Promise<void> {
   const set = (kind: string, name: string): Promise<KubeObject> =>
     client.patch(clusterResource("admissionregistration.k8s.io", `${kind}WebhookConfiguration`), "", name, {
       type: "json",
@@ -199,8 +199,11 @@ async function setWebhookCaBundles(client: Client, caBundle: string): Promise<vo
   await set("Validating", "agones-validation-webhook");
   await set("Mutating", "agones-mutation-webhook");
   await set("Mutating", "zzz-agones-mutation-webhook");
-  // The chart can leave this one out.
-  await unlessNotFound(set("Mutating", "agones-managed-fields-webhook"));
+  // The chart can leave this one out, and a role written for an earlier release does not name it. Nothing depends on it.
+  await unlessNotFound(set("Mutating", "agones-managed-fields-webhook")).catch((error: unknown) => {
+    if (!isForbidden(error)) throw error;
+    log.warn({ error }, "Game Pods keep their field tracking, because the webhook that clears it has no CA bundle");
+  });
 }
 
 async function setApiServiceCaBundle(client: Client, caBundle: string): Promise<void> {

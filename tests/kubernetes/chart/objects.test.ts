@@ -200,3 +200,13 @@ test("stadion.nodes values set TERMINATION_TAINTS in four components, and CONSOL
 test("values from a release without stadion.nodes leave the programs' defaults in effect", async () => {
   expect(envOf(await render(["stadion.nodes=null"]), "controller")).not.toHaveProperty("LEAVING_TAINTS");
 });
+
+test("the certificates Job runs again when a webhook is added, which needs a CA bundle", async () => {
+  const [without, added] = await Promise.all(
+    [false, true].map(async (clears) => {
+      const objects = await render([`stadion.clearManagedFields=${clears}`]);
+      return Object.keys(objects).find((key) => key.startsWith("Job/stadion-certificates-"));
+    }),
+  );
+  expect(added).not.toBe(without);
+});

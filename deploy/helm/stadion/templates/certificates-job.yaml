@@ -54,9 +54,11 @@ rules:
 {{- include "stadion.binding" (dict "root" . "name" $name "clusterScoped" true "clusterRole" $name "account" $name) }}
 {{- end }}
 {{- end }}
-{{- /* A Job's Pod template is immutable, so a changed template gets a new name. So does a change to allocator-client-ca, which may drop the Job's entries. */}}
+{{- /* A Job's Pod template is immutable, so a changed template gets a new name. So does a change to allocator-client-ca, which may drop the Job's entries,
+and one to the webhooks, since a new one has no CA bundle. */}}
 {{- $pod := include "stadion.hookPod" (dict "root" . "task" "certificates" "args" $args) }}
-{{- $revision := print $pod ($agones.allocator.clientCAs | default dict) | sha256sum | trunc 8 }}
+{{- $clears := ne (toString .Values.stadion.clearManagedFields) "false" }}
+{{- $revision := print $pod ($agones.allocator.clientCAs | default dict) $clears | sha256sum | trunc 8 }}
 ---
 apiVersion: batch/v1
 kind: Job
