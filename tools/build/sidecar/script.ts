@@ -15,8 +15,8 @@ const V8_FLAGS = [
   "--no-turbofan",
   "--no-maglev",
   "--no-sparkplug",
-  "--regexp-interpret-all",
-  "--no-regexp-tier-up",
+  // With these, V8 aborts on a pattern that already has machine code. NODE_OPTIONS can preload a module that has one.
+  ...(process.env.NODE_OPTIONS ? [] : ["--regexp-interpret-all", "--no-regexp-tier-up"]),
   // Optimizing the IPv6 pattern of Node.js takes several milliseconds.
   "--no-regexp-optimization",
   "--no-regexp-peephole-optimization",

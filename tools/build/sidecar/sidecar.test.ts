@@ -114,6 +114,19 @@ test("the sidecar starts with V8 flags that the cache does not fit", async () =>
   expect(await nameAt(await serve(imageCommand(), { NODE_OPTIONS: "--jitless" }))).toBe("game");
 });
 
+test("a regular expression that a preloaded module has used still works after the flags change", async () => {
+  const preload = join(home, "preload.cjs");
+  writeFileSync(
+    preload,
+    `const shout = (text) => text.replace(/a+/g, (found) => found.toUpperCase());
+    shout("before");
+    setImmediate(() => console.log(shout("after")));`,
+  );
+  const env = { NODE_OPTIONS: `--require=${preload}` };
+  const { stdout } = await promisify(execFile)(process.execPath, [...imageCommand(), "--version"], { env });
+  expect(stdout).toContain("After");
+});
+
 test("the command of earlier images still starts a sidecar", async () => {
   const flags = [
     "--max-semi-space-size=1",
