@@ -1,9 +1,11 @@
 /** What the chart saves the API server for each game server: field tracking, and the call of the mutating webhook. */
 import { beforeAll, expect, test } from "vitest";
+import { SAFE_TO_EVICT_ANNOTATION } from "#api/agones/constants.ts";
 import { gameServerFromSet } from "#api/agones/fleet/children.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { applyMergePatch } from "#api/meta/patch/merge-patch.ts";
 import { managedFieldsOf } from "#cluster/apiserver/apply/managed-fields.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
@@ -113,6 +115,50 @@ test("only the controller's own objects lose their field tracking and skip the m
       map: "harbour",
     });
     await transport.close();
+  }));
+
+test("the controller's server gets its defaults if an earlier webhook has changed it", () =>
+  inFolder(async (folder) => {
+    await using chart = await Installation.open(ROOT, folder);
+    await chart.startExtensions();
+    const path = "/apis/agones.dev/v1/namespaces/default/gameservers";
+    const kubeconfigs = [
+      await chart.accountKubeconfig("agones-system", "agones-controller"),
+      chart.controlPlane.kubeconfig,
+    ];
+    const transports = await Promise.all(
+      kubeconfigs.map(async (each) => httpsTransport(await kubeconfigAccess(each, { clock }))),
+    );
+    /** As the controller, and as a user, for whom the webhook always runs. */
+    const admitted = (body: JsonObject) =>
+      Promise.all(
+        transports.map(async (each) => {
+          const created = await each.exchange({ method: "POST", path, query: { dryRun: "All" }, body });
+          const { metadata, spec, status } = created as Record<"metadata" | "spec" | "status", JsonObject>;
+          return { metadata: { name: "a", finalizers: metadata.finalizers ?? [] }, spec, status };
+        }),
+      );
+    const kind = { apiVersion: "agones.dev/v1", kind: "GameServer" };
+    const bare = { ...kind, metadata: { name: "a" }, spec: GAME as unknown as JsonObject };
+    // The API server needs a moment to load a new webhook.
+    await eventually(async () => expect((await admitted(bare))[1]).toHaveProperty("status.eviction"));
+    const [defaulted] = await admitted(bare);
+    const annotations = { [SAFE_TO_EVICT_ANNOTATION]: "true" };
+    const changes: readonly JsonObject[] = [
+      { spec: { eviction: { safe: "Always" } } },
+      { spec: { template: { metadata: { annotations } } } },
+      { spec: { counters: { rooms: { count: 0, capacity: 4 } } } },
+      { spec: { lists: { players: { capacity: 4 } } } },
+      { spec: { sdkServer: { grpcPort: null } } },
+      { spec: { health: { disabled: null, periodSeconds: 30, initialDelaySeconds: null } } },
+      { spec: { ports: [{ name: "a", portPolicy: "None", containerPort: 7654 }] } },
+      { metadata: { finalizers: null } },
+    ];
+    for (const change of changes) {
+      const [own, users] = await admitted(applyMergePatch({ ...kind, ...defaulted }, change) as JsonObject);
+      expect(own, JSON.stringify(change)).toEqual(users);
+    }
+    await Promise.all(transports.map((each) => each.close()));
   }));
 
 test("stadion.clearManagedFields=false keeps field tracking", () =>
