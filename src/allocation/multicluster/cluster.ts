@@ -13,6 +13,8 @@ export interface Attempt extends CallOptions {
    * cannot leave once it was sent, and waits beyond the share for the outcome.
    */
   readonly hasFallback: boolean;
+  /** The request has a result without this cluster, so it does not wait for an outage to end. */
+  readonly isOptional: boolean;
   /** Makes retries safe for a request without an idempotency key. */
   readonly fallbackKey: string;
 }

@@ -103,7 +103,8 @@ function byPriorityAndWeight(policies: readonly Policy[], random: () => number):
 }
 
 /**
- * Whether a cluster takes requests. `reserve` has passed a probe since its outage, but not for long enough to be preferred again.
+ * Whether a cluster takes requests. `reserve` comes after those that are available: it is slow, has failed a single probe, or has
+ * not worked for long enough since its outage.
  */
 export type Standing = "available" | "reserve" | "down";
 

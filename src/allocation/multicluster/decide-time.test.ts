@@ -16,6 +16,7 @@ test.each([
 
 test.each([
   ["half of a short deadline", 3000, 0, 1500],
+  ["at least a second", 1500, 0, 1000],
   ["three seconds of a long deadline", 60_000, 0, 3000],
   ["three seconds without a deadline", Infinity, 0, 3000],
   ["its wait in addition", 5000, 2000, 3500],

@@ -14,6 +14,8 @@ export const slowMsOf = ({ callMs }: RemoteTimeouts): number => Math.max(1000, c
 
 /** For a response to travel back. */
 const MARGIN_MS = 250;
+/** A healthy cluster can take this long. Leaving it earlier would leave a server behind with every request. */
+const MIN_SHARE_MS = 1000;
 const FIRST_TURN_SECONDS = 2;
 /** Ends the rotation over clusters that ignore the wait, as Agones does. Otherwise the longest wait takes fewer rounds. */
 export const MAX_WAIT_ROUNDS = 6;
@@ -21,9 +23,9 @@ export const MAX_WAIT_ROUNDS = 6;
 /** The request ends before its caller leaves, so that the caller learns what became of its key. */
 export const usableMs = (timeoutMs: number): number => timeoutMs - Math.min(timeoutMs / 10, MARGIN_MS);
 
-/** The time for a cluster or endpoint that another one follows: its wait, and half of the rest, up to three slow calls. */
+/** The time for a cluster or endpoint that another one follows: its wait, and half of the rest, from a second to three slow calls. */
 export const decideShare = (remainingMs: number, waitMs: number, slowMs: number): number =>
-  Math.min(remainingMs, waitMs + Math.min((remainingMs - waitMs) / 2, 3 * slowMs));
+  Math.min(remainingMs, waitMs + Math.min(Math.max((remainingMs - waitMs) / 2, MIN_SHARE_MS), 3 * slowMs));
 
 export interface Turn {
   /** What is left of the request's `waitSeconds`. */

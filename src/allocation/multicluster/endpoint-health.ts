@@ -48,6 +48,8 @@ export class EndpointHealth {
   #probeFails = false;
   /** Probes passed while calls failed, so only a real call can show a recovery. */
   #needsTrial = false;
+  /** The last call allocated, but late. That is still better than no server. */
+  #isOnlySlow = false;
   #holdMs = FIRST_HOLD_MS;
   /** The rest are monotonic times. */
   #probeFailedAt = NEVER;
@@ -74,9 +76,10 @@ export class EndpointHealth {
 
   get standing(): Standing {
     const state = this.#advance();
-    if (this.#probeFails) return "down";
-    if (state === "Down") return this.#needsTrial ? "down" : "reserve";
-    return state === "Recovering" && this.#now < this.#trialEndsAt ? "down" : "available";
+    if (this.#probeFails) return state === "Down" ? "down" : "reserve";
+    const awaitsTrial = state === "Down" ? this.#needsTrial : state === "Recovering" && this.#now < this.#trialEndsAt;
+    if (awaitsTrial) return this.#isOnlySlow ? "reserve" : "down";
+    return state === "Down" ? "reserve" : "available";
   }
 
   /** A request has chosen the endpoint. While it is Recovering, others skip it until that request's call ends. */
@@ -126,7 +129,7 @@ export class EndpointHealth {
     );
     try {
       const result = await call();
-      if (!isSlow && isNewAllocation(result)) this.#allocated();
+      if (isNewAllocation(result)) this.#allocated(isSlow);
       return result;
     } catch (cause) {
       const error = toAllocationError(cause);
@@ -134,6 +137,7 @@ export class EndpointHealth {
       // A cluster with slow writes queues each request and then refuses it, which delays every caller.
       const isFault =
         isCutShort || isOverload(error) ? this.#now - started >= expectedMs + MIN_PATIENCE_MS : !isRefusal(error);
+      if (isFault && !isOverload(error)) this.#isOnlySlow = false;
       if (isFault && !isSlow)
         this.#callFailed(started, isCutShort ? waitMs : 0, isCutShort ? "an allocation timed out" : error.message);
       throw error;
@@ -145,6 +149,7 @@ export class EndpointHealth {
 
   /** A request could not connect. */
   unreachable(message: string): void {
+    this.#isOnlySlow = false;
     this.#callFailed(this.#now, 0, message);
   }
 
@@ -163,7 +168,9 @@ export class EndpointHealth {
     this.#isTesting = false;
   }
 
-  #allocated(): void {
+  #allocated(isSlow: boolean): void {
+    this.#isOnlySlow = isSlow;
+    if (isSlow) return;
     this.#allocatedAt = this.#now;
     this.#failingSince = undefined;
     if (this.#advance() !== "Down") this.#state = "Healthy";

@@ -11,10 +11,10 @@ import type { Logger } from "#runtime/logger.ts";
 import { AllocationError, isOverload, toAllocationError } from "../allocation-error.ts";
 import type { CallOptions } from "../allocator.ts";
 import { FORWARDED_KEY_PREFIX } from "../engine/key-record.ts";
-import type { Cluster, Send } from "./cluster.ts";
+import type { Attempt, Cluster, Send } from "./cluster.ts";
 import type { ClusterMetrics } from "./cluster-metrics.ts";
 import type { ClusterPin } from "./cluster-pin.ts";
-import { decideCandidates } from "./decide-clusters.ts";
+import { decideCandidates, type Standing } from "./decide-clusters.ts";
 import { decideWait, MAX_WAIT_ROUNDS, usableMs } from "./decide-time.ts";
 import { TIMED_OUT, within } from "./time-limit.ts";
 
@@ -32,6 +32,7 @@ interface Target {
   explanation: ClusterExplanation;
 }
 
+type Alternatives = Pick<Attempt, "hasFallback" | "isOptional">;
 type Outcome = GameServerAllocation | AllocationError;
 
 const NOT_SELECTED = "the idempotency key was used in a cluster that no selected policy names";
@@ -104,7 +105,7 @@ export class MultiClusterRequest {
       const { target, send } = chosen;
       tried.add(target);
       const others = candidates.filter((each) => each !== target);
-      if (await this.#try(target, send, waitSeconds, this.#hasFallback(target, others, chosen.isDown))) return true;
+      if (await this.#try(target, send, waitSeconds, this.#alternatives(target, others, chosen.standing))) return true;
     }
   }
 
@@ -119,20 +120,22 @@ export class MultiClusterRequest {
     return candidates;
   }
 
-  #hasFallback(target: Target, others: readonly Target[], isDown: boolean): boolean {
-    if (others.some(({ cluster }) => isDown || cluster.standing() !== "down")) return true;
+  #alternatives(target: Target, others: readonly Target[], standing: Standing): Alternatives {
+    const hasNext = others.some(({ cluster }) => standing === "down" || cluster.standing() !== "down");
     // The request can go back to wait in an empty cluster, or report that there is no server.
-    return this.#all.some((each) => each !== target && hasResponded(each)) && (isDown || this.#waitMs > 0);
+    const hasResponse = this.#all.some((each) => each !== target && hasResponded(each));
+    const hasFallback = hasNext || (hasResponse && this.#waitMs > 0);
+    return { hasFallback, isOptional: hasFallback || (hasResponse && standing !== "available") };
   }
 
   /** The cluster that the key is pinned to, or else `preferred`. Undefined if there is none, or if it has been tried. */
   async #choose(
     preferred: Target | undefined,
     tried: ReadonlySet<Target>,
-  ): Promise<{ target: Target; send: Send; isDown: boolean } | undefined> {
+  ): Promise<{ target: Target; send: Send; standing: Standing } | undefined> {
     const { pin } = this.#context;
     const choose = (target: Target | undefined) =>
-      target && { target, isDown: target.cluster.standing() === "down", send: target.cluster.choose() };
+      target && { target, standing: target.cluster.standing(), send: target.cluster.choose() };
     const first = choose(preferred);
     if (!pin) return first;
     const named = (name: string | undefined): Target | undefined =>
@@ -148,11 +151,11 @@ export class MultiClusterRequest {
   }
 
   /** Resolves with true if the request must not move on. Releases the pin if the cluster certainly allocated nothing. */
-  async #try(target: Target, send: Send, waitSeconds: number, hasFallback: boolean): Promise<boolean> {
+  async #try(target: Target, send: Send, waitSeconds: number, alternatives: Alternatives): Promise<boolean> {
     const { pin, log } = this.#context;
     const { signal } = this.#options;
     const request = { ...this.#allocation, spec: { ...this.#allocation.spec, waitSeconds } };
-    const attempt = { ...this.#options, timeoutMs: this.#remainingMs, hasFallback, fallbackKey: this.#fallbackKey };
+    const attempt = { ...this.#options, ...alternatives, timeoutMs: this.#remainingMs, fallbackKey: this.#fallbackKey };
     const isOutOfTurn = this.#all.slice(this.#all.indexOf(target) + 1).some(hasResponded);
     const outcome = await send(request, attempt).catch(toAllocationError);
     const result = resultOf(outcome);

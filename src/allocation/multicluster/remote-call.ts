@@ -98,16 +98,16 @@ export class RemoteCall {
     // A retry would only add to the load. After an unknown outcome, though, the cluster may hold a server for the key.
     if (failure.code === "ResourceExhausted" || (isOverload(failure) && !this.#outcomeUnknown)) return false;
     // One repeat fetches a server whose response was lost, which moving on would leak.
-    return !this.#attempt.hasFallback || this.#isStuck || (this.#outcomeUnknown && round === 1);
+    return !this.#attempt.isOptional || this.#isStuck || (this.#outcomeUnknown && round === 1);
   }
 
   /** After an unknown outcome. Where the key is ignored, only a request that would otherwise fail risks a second server. */
   #mayRepeat({ endpoint }: Route, { idempotencyKey }: AllocationRequest): boolean {
-    return idempotencyKey !== "" && (endpoint.honorsKeys || !(this.#hasKey || this.#attempt.hasFallback));
+    return idempotencyKey !== "" && (endpoint.honorsKeys || !(this.#hasKey || this.#attempt.isOptional));
   }
 
   async #call({ endpoint, health }: Route, request: AllocationRequest, hasNext: boolean): Promise<AllocationResponse> {
-    const { signal, hasFallback } = this.#attempt;
+    const { signal, isOptional, timeoutMs } = this.#attempt;
     const clock = this.#clock;
     const waitSeconds = Math.max(0, Math.ceil((this.#waitEnds - clock.monotonic()) / 1000));
     const waitMs = waitSeconds * 1000;
@@ -115,8 +115,10 @@ export class RemoteCall {
     const shareOf = (ms: number): number =>
       Math.min(callMs, hasNext ? decideShare(this.remainingMs, ms, slowMsOf(this.#timeouts)) : this.remainingMs);
 
-    const isBrief = (hasFallback || hasNext) && health.standing === "down" && health.status.state !== "Recovering";
-    const connectMs = Math.min(shareOf(0), isBrief ? BRIEF_CONNECT_MS : Infinity);
+    const isDown = health.standing === "down" && health.status.state !== "Recovering";
+    // Giving up before anything is sent leaves no server behind, so a short deadline is divided too.
+    const patienceMs = isDown ? BRIEF_CONNECT_MS : timeoutMs / 2;
+    const connectMs = Math.min(shareOf(0), isOptional || hasNext ? patienceMs : Infinity);
     await endpoint.connect(connectMs, signal).catch((error: AllocationError) => {
       if (connectMs > BRIEF_CONNECT_MS) health.unreachable(error.message);
       throw error;

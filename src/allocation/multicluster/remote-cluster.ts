@@ -72,7 +72,7 @@ export class RemoteCluster implements Cluster {
     const working = routes.filter(({ health }) => health.standing !== "down");
     routes[0]?.health.choose();
     return (allocation, attempt) =>
-      this.#allocate(attempt.hasFallback && working.length > 0 ? working : routes, allocation, attempt);
+      this.#allocate(attempt.isOptional && working.length > 0 ? working : routes, allocation, attempt);
   }
 
   probe(): void {
@@ -111,7 +111,7 @@ export class RemoteCluster implements Cluster {
     // A request does not wait for this cluster's API server, which may be the one that failed, unless it has no Secret yet.
     const reading = this.#readSecret(routes.length > 0 ? SECRET_AGE_MS.inUse : 0);
     if (routes.length > 0) return call.send(routes, this.#connection.namespace);
-    const limitMs = attempt.hasFallback ? call.remainingMs : attempt.timeoutMs;
+    const limitMs = attempt.isOptional ? call.remainingMs : attempt.timeoutMs;
     await within(clock, limitMs, undefined, async () => reading).catch(() => {});
     if (this.#routes.length > 0) return call.send(this.#routes, this.#connection.namespace);
     throw new AllocationError("Unknown", this.#problem?.lastError?.message ?? "timed out reading the policy's secret");

@@ -19,6 +19,7 @@ import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
+import { NO_SERVER } from "../messages/failure.ts";
 import { apiCheck } from "./api-check.ts";
 import { clientContext, expiryOf } from "./client-secret.ts";
 import { RemoteConnection } from "./remote-connection.ts";
@@ -58,10 +59,10 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-const http2Server = (onStream: (stream: ServerHttp2Stream) => void): Promise<number> =>
+const http2Server = (onStream: (stream: ServerHttp2Stream, path?: string) => void): Promise<number> =>
   listen(
-    createSecureServer({ cert: valid.certificate, key: valid.key }).on("stream", (stream) =>
-      onStream(stream.on("error", onChange) as ServerHttp2Stream),
+    createSecureServer({ cert: valid.certificate, key: valid.key }).on("stream", (stream, headers) =>
+      onStream(stream.on("error", onChange) as ServerHttp2Stream, headers[":path"]),
     ),
   );
 
@@ -134,6 +135,21 @@ test("a probe moves to another replica when its own shuts down", async () => {
 test("a proxy that does not pass health checks on is not down", async () => {
   for (const code of [7, 12]) await endpointAt(await http2Server(grpcStatus(code))).probe();
   await expect(endpointAt(await http2Server(grpcStatus(14))).probe()).rejects.toThrow("failed");
+});
+
+test.each([200, 400, 502])("a proxy whose default backend responds %i is up if it allocates", async (status) => {
+  const defaultBackend = (stream: ServerHttp2Stream): void =>
+    stream.respond({ ":status": status, "content-type": "text/html" }, { endStream: true });
+  let allocations = 0;
+  const port = await http2Server((stream, path) => {
+    if (!path?.endsWith("/Allocate")) return defaultBackend(stream);
+    allocations++;
+    grpcStatus(8, NO_SERVER)(stream);
+  });
+  const endpoint = endpointAt(port);
+  for (let each = 0; each < 3; each++) await endpoint.probe();
+  expect([allocations, endpoint.honorsKeys]).toEqual([1, false]);
+  await expect(endpointAt(await http2Server(defaultBackend)).probe()).rejects.toThrow("the health check of");
 });
 
 test.each(["before", "after"])(

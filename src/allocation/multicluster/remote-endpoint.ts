@@ -10,9 +10,10 @@ import { Health, HealthCheckResponse_ServingStatus as Serving } from "#proto/gen
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { aborted } from "#runtime/runnable.ts";
-import { AllocationError, isOverload, refusal, SHUTTING_DOWN } from "../allocation-error.ts";
+import { AllocationError, isOverload, refusal, SHUTTING_DOWN, toAllocationError } from "../allocation-error.ts";
 import { CONTENTION, codeName, INVALID_REQUEST, NO_SERVER } from "../messages/failure.ts";
 import { type Connection, NOT_SENT } from "./remote-connection.ts";
+import { testAllocation } from "./test-allocation.ts";
 import { TIMED_OUT, within } from "./time-limit.ts";
 
 const PROBE_TIMEOUT_MS = 1000;
@@ -47,6 +48,8 @@ export class RemoteEndpoint implements Endpoint {
   #connection: Connection | undefined;
   /** The connection on which the last probe passed. */
   #proven: Connection | undefined;
+  /** The connection on which health checks get an error although allocations work. */
+  #unrouted: Connection | undefined;
 
   constructor(endpoint: string, open: (url: URL) => Connection, clock: Clock) {
     this.address = withPort(endpoint);
@@ -101,11 +104,25 @@ export class RemoteEndpoint implements Endpoint {
       );
     if (!(status instanceof ConnectError)) {
       this.honorsKeys = service !== "";
+      this.#unrouted = undefined;
       if (status !== Serving.SERVING) throw new Error("it is shutting down, or cannot reach its API server");
     } else if (status.code === Code.NotFound && service) return this.#check(connection, "", signal);
     else if (status.code === Code.NotFound || NOT_HANDLED.includes(status.code)) this.honorsKeys = false;
-    else if (!isOverload({ code: codeName(status.code), message: status.rawMessage })) throw status;
+    else if (!isOverload({ code: codeName(status.code), message: status.rawMessage })) {
+      if (!(await this.#isUnrouted(connection, status, signal))) throw status;
+      this.honorsKeys = false;
+    }
     return this.#clock.monotonic() - started;
+  }
+
+  /** A proxy that routes only allocations sends the health check to its default backend, which may respond with anything. */
+  async #isUnrouted(connection: Connection, { metadata }: ConnectError, signal: AbortSignal): Promise<boolean> {
+    if (!connection.isUsable || metadata.has("grpc-status")) return false;
+    if (connection !== this.#unrouted) {
+      const outcome = await this.allocate(testAllocation(), PROBE_TIMEOUT_MS, signal).catch(toAllocationError);
+      if (outcome instanceof AllocationError && outcome.message === NO_SERVER) this.#unrouted = connection;
+    }
+    return connection === this.#unrouted;
   }
 
   async allocate(request: AllocationRequest, timeoutMs: number, signal: AbortSignal): Promise<AllocationResponse> {
