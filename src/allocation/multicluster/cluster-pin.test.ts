@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
-import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
+import { openFakeClusters, policyOf } from "#tests/controller-harness/fake-clusters.ts";
 
 const KEY = { idempotencyKey: "k" };
 const latenciesOf = (times: Record<string, number>) => ({
@@ -76,4 +76,29 @@ test("a pin that was written after its caller left is removed", async () => {
   await send(KEY, { signal: caller.signal });
   await world.clock.advance(100);
   expect([endpoint("near").calls, (await client.list(ALLOCATIONKEYS)).items]).toEqual([[], []]);
+});
+
+test("a key with new latencies does not reach a second policy that has the same cluster name", async () => {
+  const { client, clock, endpoint, send } = await openFakeClusters(["eu", "us"]);
+  const patch = { spec: { connectionInfo: { clusterName: "eu" } } };
+  await client.patch(GAMESERVERALLOCATIONPOLICIES, "default", "us", { type: "merge", patch });
+  await clock.advance(1000);
+  for (const ms of [10, 200]) {
+    const latencies = [
+      { player: "a", region: "eu", ms },
+      { player: "a", region: "us", ms: 100 },
+    ];
+    await send({ idempotencyKey: "k", multiClusterSetting: { latencies } });
+  }
+  expect([endpoint("eu").calls.length, endpoint("us").calls.length]).toEqual([2, 0]);
+});
+
+test("replicas choose the same policy of a cluster, in whatever order they saw them", async () => {
+  const { client, send, startReplica } = await openFakeClusters(["second"]);
+  const first = policyOf("first", 0);
+  const connectionInfo = { namespace: "default", ...first.spec?.connectionInfo, clusterName: "second" };
+  await client.create(GAMESERVERALLOCATIONPOLICIES, { ...first, spec: { priority: 0, weight: 1n, connectionInfo } });
+  const other = await startReplica("other");
+  const results = [await send({ idempotencyKey: "k" }), await other.send({ idempotencyKey: "k" })];
+  expect(results.map(({ outcome }) => outcome)).toEqual(["first", "first"]);
 });

@@ -89,7 +89,7 @@ test("a policy without a region or a weight does not set the band", () => {
     ["drained", 1, 0n],
     ["unlabelled", 0],
   ] as const;
-  expect(place(regions, [{ a: 45, b: 30, drained: 10 }])).toBe("a b drained:ZeroWeight unlabelled:NotMeasured");
+  expect(place(regions, [{ a: 45, b: 30, drained: 10 }])).toBe("a b unlabelled:NotMeasured drained:ZeroWeight");
 });
 
 test("weight divides the requests within a band and priority", () => {

@@ -1,5 +1,6 @@
 /** The order in which a request tries clusters. */
 import type { ClusterExplanation, LatencySetting, PlayerLatency } from "#api/allocation/placement.ts";
+import { byName } from "#api/meta/object-order.ts";
 import {
   clusterNameOf,
   type GameServerAllocationPolicy as Policy,
@@ -48,18 +49,20 @@ export function decideClusters(
     const place = { ...(region && { region }), ...(latencyMs !== undefined && { latencyMs }) };
     if (!chosen.has(cluster)) chosen.set(cluster, { policy, explanation: { cluster, ...place, ...outcome } });
   };
-  const eligible = policies.filter((policy) => !whyLeftOut(policy));
-  // A region that only has policies of weight 0 must not set the start of a band.
-  const offered = new Set(eligible.filter(({ spec }) => spec?.weight).map(regionOf));
+  // A key is pinned to a cluster's name, so every replica must take the same policy for it, whatever the latencies.
+  const sorted = policies.toSorted((a, b) => priorityOf(a) - priorityOf(b) || byName(a, b));
+  const drawn = [...Map.groupBy(byWeight(sorted, random), clusterNameOf).values()].map(([first]) => first as Policy);
+  const eligible = drawn.filter((policy) => !whyLeftOut(policy));
+  const offered = new Set(eligible.map(regionOf));
   const bands = bandsOf([...regions.values()].filter(({ name }) => offered.has(name)));
   const groups =
     regions.size === 0 ? [eligible] : bands.map((band) => eligible.filter((each) => band.has(regionOf(each))));
-  for (const policy of groups.flatMap((group) => byPriorityAndWeight(group, random))) {
+  for (const policy of groups.flat()) {
     const missing = regions.get(regionOf(policy))?.missing;
     const message = missing ? `${missing} of the players did not measure the region` : undefined;
     add(policy, { result: "NotTried", ...(message && { message }) });
   }
-  for (const policy of policies) add(policy, whyLeftOut(policy) ?? { result: "ZeroWeight" });
+  for (const policy of [...drawn, ...sorted]) add(policy, whyLeftOut(policy) ?? { result: "ZeroWeight" });
   return [...chosen.values()];
 }
 
@@ -85,13 +88,13 @@ function bandsOf(regions: readonly Region[]): Set<string>[] {
   return bands.map(({ names }) => names);
 }
 
+const priorityOf = ({ spec }: Policy): number => spec?.priority ?? 0;
+
 /**
- * Lowest priority number first, and by weighted draw within a priority. A cluster's weight is the integer average of its
+ * Takes policies in order of priority, and orders each priority by a weighted draw. A cluster's weight is the integer average of its
  * policies at that priority, and a weight of 0 is never drawn.
  */
-function byPriorityAndWeight(policies: readonly Policy[], random: () => number): Policy[] {
-  const priorityOf = ({ spec }: Policy): number => spec?.priority ?? 0;
-  const sorted = policies.filter(({ spec }) => spec).sort((a, b) => priorityOf(a) - priorityOf(b));
+function byWeight(sorted: readonly Policy[], random: () => number): Policy[] {
   return [...Map.groupBy(sorted, priorityOf).values()].flatMap((samePriority) => {
     const draws = [...Map.groupBy(samePriority, clusterNameOf).values()].flatMap((group) => {
       const weight = group.reduce((sum, { spec }) => sum + (spec?.weight ?? 0n), 0n) / BigInt(group.length);

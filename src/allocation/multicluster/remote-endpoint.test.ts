@@ -186,7 +186,7 @@ test.each<[string, (stream: ServerHttp2Stream) => void, boolean]>([
   ["a denied call", grpcStatus(7), false],
   ["a proxy's 404", (stream) => stream.respond({ ":status": 404 }, { endStream: true }), false],
   ["an overload refusal", grpcStatus(14, "too many requests"), false],
-  ["a wait that a shutdown ended", grpcStatus(14, "the allocator is shutting down"), false],
+  ["a wait that a shutdown ended", grpcStatus(14, "the allocator is shutting down"), true],
   ["a proxy's 503", (stream) => stream.respond({ ":status": 503 }, { endStream: true }), true],
   ["a success without a message", grpcStatus(0), true],
   ["an internal error", grpcStatus(13), true],

@@ -10,7 +10,7 @@ import { Health, HealthCheckResponse_ServingStatus as Serving } from "#proto/gen
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { aborted } from "#runtime/runnable.ts";
-import { AllocationError, isOverload, refusal, SHUTTING_DOWN, toAllocationError } from "../allocation-error.ts";
+import { AllocationError, isOverload, refusal, toAllocationError } from "../allocation-error.ts";
 import { CONTENTION, codeName, INVALID_REQUEST, NO_SERVER } from "../messages/failure.ts";
 import { type Connection, NOT_SENT } from "./remote-connection.ts";
 import { testAllocation } from "./test-allocation.ts";
@@ -157,8 +157,9 @@ function classify({ code, rawMessage, metadata }: ConnectError): AllocationError
     return refusal("Invalid", decodeURIComponent(metadata.get("grpc-message") ?? ""));
   if (code === Code.AlreadyExists) return refusal("Conflict", rawMessage);
   if (code === Code.InvalidArgument) return refusal("BadRequest", rawMessage);
+  // A shutdown proves nothing: it also ends a wait that was queued again after its processor died.
   const isRefused =
-    [NOT_SENT, CONTENTION, SHUTTING_DOWN.message].includes(rawMessage) ||
+    [NOT_SENT, CONTENTION].includes(rawMessage) ||
     isOverload({ code: codeName(code), message: rawMessage }) ||
     // Connect also reports a malformed response as Unimplemented.
     (NOT_HANDLED.includes(code) && (metadata.has("grpc-status") || /^HTTP 40[134]$/.test(rawMessage))) ||
