@@ -71,7 +71,13 @@ export class VersionLedger {
       const set = sets.find(({ metadata }) => metadata.name === name);
       return set && versionOf(set.spec.template);
     });
-    if (!current) return undefined;
+    const ageOf = (version: string | undefined): number => this.#revisions.get(version) ?? 0;
+    // A revision may be replaced before the status names its set, but its stable version counts.
+    if (!current) {
+      if (stable) this.#last = { ...this.#last, stable };
+      if (stable && ageOf(stable) >= ageOf(this.#proven)) this.#proven = stable;
+      return undefined;
+    }
     const last = this.#last;
     this.#last = { revision, current, stable, isFailing: phase === "Blocked" || phase === "Aborted" };
     if (revision !== last.revision) {
@@ -99,7 +105,6 @@ export class VersionLedger {
     }
     const isWanted = versionOf(fleet.spec.template) === current;
     if (isWanted && this.#hasSurvived && now - this.#pastCanarySince > this.#lagMs) this.#proven = current;
-    const ageOf = (version: string | undefined): number => this.#revisions.get(version) ?? 0;
     if (ageOf(stable) >= ageOf(this.#proven)) this.#proven = stable;
     // Until the next release, the status may name the version that an abort would return to.
     const isOlder = stable !== this.#proven && (current !== this.#proven || last.stable === this.#proven);
