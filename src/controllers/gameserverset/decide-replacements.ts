@@ -54,11 +54,11 @@ export function decideReplacements(servers: readonly GameServer[]): Replacements
 }
 
 /**
- * Unlinks the replacements whose server has lost its mark or is in use, and returns the updates. They are ordinary replicas
+ * Unlinks the started replacements whose server has lost its mark or is in use, and returns the updates. They are ordinary replicas
  * now. If that server were marked again, the link would have it removed without a new replacement.
  */
 export function decideUnlinks(servers: readonly GameServer[]): readonly GameServer[] {
-  const replacements = servers.filter((server) => isReplacement(server) && !isBeingDeleted(server));
+  const replacements = servers.filter((server) => isReplacement(server) && isActive(server));
   if (replacements.length === 0) return [];
   const staying = servers.filter((server) => !isBeingDeleted(server) && !isMarkedIdle(server));
   const names = new Set(staying.map(({ metadata }) => metadata.name));
