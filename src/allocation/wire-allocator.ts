@@ -54,6 +54,9 @@ export function allocatorOver(engine: AllocationEngine, options: AllocatorOption
   };
 }
 
+/** How long a new replica waits for the sets' weights. Without them, it takes a rejected version for a normal one. */
+export const WEIGHTS_WAIT_MS = 5000;
+
 /** An allocator with an engine and caches of its own. */
 export function wireAllocator(
   options: AllocatorOptions &
@@ -88,9 +91,14 @@ export function wireAllocator(
     replicated: true,
   });
   const { runnables, ...allocator } = allocatorOver(engine, options);
-  // Readiness does not wait for these, so that an account that may not list them can still allocate.
-  const optional = [weightedSets, autoscalers].map(
-    (each): Runnable => ({ name: each.name, run: (signal) => each.run(signal) }),
-  );
+  // Readiness does not depend on these, so that an account that may not list them can still allocate.
+  const optional: Runnable[] = [
+    {
+      name: weightedSets.name,
+      run: (signal) => weightedSets.run(signal),
+      ready: () => Promise.race([weightedSets.ready(), new Promise<void>((end) => clock.after(WEIGHTS_WAIT_MS, end))]),
+    },
+    { name: autoscalers.name, run: (signal) => autoscalers.run(signal) },
+  ];
   return { ...allocator, runnables: [gameServers, nodes, ...optional, recorder, ...runnables] };
 }
