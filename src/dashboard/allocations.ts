@@ -13,7 +13,7 @@ import {
   type GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
-import { nameTest, selectorMatcher } from "#api/allocation/match.ts";
+import { nameTest, type Peers, selectorMatcher } from "#api/allocation/match.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
 import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
@@ -78,8 +78,10 @@ function chosenEligibility(
   eligibilityOf: EligibilityOf,
 ): Eligibility | undefined {
   const running = candidates.filter((server) => isActive(server) && eligibilityOf(server).rank !== "Never");
-  const isShared = (key: string, value: string): boolean =>
-    running.filter(({ metadata }) => metadata.labels?.[key] === value).length > 1;
+  const peers: Peers = {
+    isShared: (key, value) => running.filter(({ metadata }) => metadata.labels?.[key] === value).length > 1,
+    idle: () => running.filter(({ status }) => status?.state === "Ready"),
+  };
   const found = new Set<Eligibility>();
   for (const selector of spec.selectors ?? []) {
     const own = new Set(
@@ -87,7 +89,7 @@ function chosenEligibility(
     );
     const best = ALLOCATABLE.find((each) => own.has(each));
     if (!best) continue;
-    if (best.rank === "Normal" || nameTest(selector, spec)(isShared)) return best;
+    if (best.rank === "Normal" || nameTest(selector, spec)(peers)) return best;
     found.add(best);
   }
   return ALLOCATABLE.find((each) => found.has(each));

@@ -83,6 +83,12 @@ export class CandidateIndex {
     for (const state of STATES) yield* this.#byLabel.get(labelTerm(scopeName(namespace, state), key, value)) ?? [];
   }
 
+  /** Considers only normal servers. */
+  oneReadyOfEachFleet(namespace: string | undefined): GameServer[] {
+    const fleets = this.#scopes.get(bucketsKey(scopeName(namespace, "Ready"), ELIGIBILITY.normal));
+    return [...(fleets?.values() ?? [])].flatMap(({ all }) => all[0] ?? []);
+  }
+
   /** The buckets that can contain a match: one if the selector names a fleet, otherwise all of the namespace. */
   buckets({ scope, fleet }: CompiledSelector, eligibility: Eligibility): readonly Bucket[] {
     const fleets = this.#scopes.get(bucketsKey(scope, eligibility));

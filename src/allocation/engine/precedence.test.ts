@@ -33,7 +33,7 @@ function ready(
     {
       nodeName: node,
       counters: { rooms: { count: 0n, capacity: rooms } },
-      lists: { players: { capacity: 9n, values: [`on-${name}`] } },
+      lists: { players: { capacity: 9n, values: [`on-${name}`] }, maps: { capacity: 9n, values: ["dust"] } },
     },
     { [FLEET_LABEL]: "arena", [GAMESERVERSET_LABEL]: set, game: "duel", ...labels },
   );
@@ -65,6 +65,12 @@ const orReady = (selector: GameServerSelector, spec: GameServerAllocationSpec = 
 const ROOM = orReady(
   { counters: { rooms: { minAvailable: 1n } } },
   { counters: { rooms: { action: "Increment", amount: 1n } } },
+);
+
+/** Joins the match `m1` if it has a free slot, or else starts it. */
+const JOIN_OR_START = orReady(
+  { matchLabels: { match: "m1" }, lists: { players: { minAvailable: 1n } } },
+  { metadata: { labels: { match: "m1" } } },
 );
 
 /** `weight` is that of the set `new`. */
@@ -126,6 +132,8 @@ describe.each<[string, (traits: Traits) => GameServer]>([
       [orReady({ matchLabels: { phase: "lobby" } }, { metadata: { labels: { phase: "playing" } } }), "normal"],
       [orReady({ matchLabels: { phase: "lobby" }, counters: { rooms: { minAvailable: 1n } } }), "normal"],
       [orReady({ matchLabels: { match: "m2" } }), "normal"],
+      [orReady({ lists: { maps: { containsValue: "dust" } }, counters: { rooms: { minAvailable: 1n } } }), "normal"],
+      [JOIN_OR_START, "last"],
       [orReady({ matchLabels: { game: "duel", match: "m1" } }), "last"],
       [orReady({ matchLabels: { match: "m1" } }, { metadata: { labels: { match: "m1" } } }), "last"],
       [orReady({ lists: { players: { containsValue: "on-last", minAvailable: 1n } } }), "last"],
@@ -218,7 +226,7 @@ describe("a canary with weight 20", () => {
     const { inTurn } = await open(20, [canary, ready("spare", { set: "new" }), shared("stable"), ready("idle")]);
     const matchLabels = { [GAMESERVERSET_LABEL]: "new" };
     const preferring = (ROOM.selectors ?? []).map((selector) => ({ ...selector, matchLabels }));
-    for (const spec of [orReady({ matchLabels: { match: "m1" } }), { selectors: [...preferring, {}] }])
+    for (const spec of [orReady({ matchLabels: { match: "m1" } }), JOIN_OR_START, { selectors: [...preferring, {}] }])
       expect(share(await inTurn(5, spec))).toBe(5);
   });
 });

@@ -1,6 +1,7 @@
 /** The order in which a request's selectors, the servers' eligibility and a canary's weight decide. */
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { Peers } from "#api/allocation/match.ts";
 import type { CandidateIndex, CompiledSelector } from "./candidate-index.ts";
 import type { Ticket } from "./ticket.ts";
 import { narrowed, type Turn, type VersionWeights } from "./version-weights.ts";
@@ -24,10 +25,13 @@ export function selectServer(
   find: Find,
 ): Selected | undefined {
   const { namespace, selectors } = ticket;
-  const isShared = (key: string, value: string): boolean => !index.withLabel(namespace, key, value).drop(1).next().done;
+  const peers: Peers = {
+    isShared: (key, value) => !index.withLabel(namespace, key, value).drop(1).next().done,
+    idle: () => index.oneReadyOfEachFleet(namespace),
+  };
   for (const eligibility of ALLOCATABLE)
     for (const selector of selectors) {
-      if (selector.namesMatch(isShared)) {
+      if (selector.namesMatch(peers)) {
         const match = eligibility === ELIGIBILITY.normal && findFirst([selector], ALLOCATABLE, find);
         if (match) return match;
         continue;

@@ -11,6 +11,7 @@ import type {
   ListSelector,
 } from "./gameserverallocation.ts";
 
+type Bounds = Partial<Record<keyof CounterSelector, unknown>>;
 type Test = (gameServer: GameServer) => boolean;
 
 /**
@@ -38,23 +39,40 @@ export function selectorMatcher(selector: GameServerSelector, gates: FeatureGate
   return (gameServer) => tests.every((test) => test(gameServer));
 }
 
-/** Tells whether a selector names one running match, given a way to tell whether several servers have a label. */
-export type NameTest = (isShared: (key: string, value: string) => boolean) => boolean;
+/** The servers among which a selector may name one. */
+export interface Peers {
+  /** True if several servers have the label. */
+  isShared(key: string, value: string): boolean;
+  /** Ready servers, which show what a server has before any match. One of each fleet is enough. */
+  idle(): readonly GameServer[];
+}
+
+/** Tells whether a selector names one running match. */
+export type NameTest = (peers: Peers) => boolean;
 
 /**
- * A selector names a match by a list value, such as a player, or by a label that no other server has. Games show room through
- * capacity or a flag, so a label names nothing beside a condition on capacity, or if it is a boolean or the request changes it.
+ * A selector names a match by a list value that idle servers lack, such as a player, or by a label that no other server has.
+ * Games show room through capacity or a flag, so a label names nothing if it is a boolean or the request changes it. Beside a
+ * condition on capacity, it names a match only if the request would give it to a new one.
  */
 export function nameTest(selector: GameServerSelector, spec: GameServerAllocationSpec): NameTest {
   const { gameServerState, matchLabels, counters, lists, players } = selector;
   if (gameServerState !== "Allocated") return () => false;
-  if (Object.values(lists ?? {}).some(({ containsValue }) => containsValue)) return () => true;
+  const members = Object.entries(lists ?? {}).flatMap(([key, { containsValue }]) =>
+    containsValue ? [({ status }: GameServer) => own(status?.lists, key)?.values?.includes(containsValue)] : [],
+  );
   const bounds = [...Object.values(counters ?? {}), ...Object.values(lists ?? {}), players ?? {}];
-  if (bounds.some((each) => Object.values(each).some(Boolean))) return () => false;
-  const isFlag = (key: string, value: string): boolean =>
-    /^(true|false)$/i.test(value) || (own(spec.metadata?.labels, key) ?? value) !== value;
-  const labels = Object.entries(matchLabels ?? {}).filter(([key, value]) => key !== FLEET_LABEL && !isFlag(key, value));
-  return (isShared) => labels.some(([key, value]) => !isShared(key, value));
+  const asksForRoom = bounds.some(({ minAvailable, maxAvailable, minCount, maxCount }: Bounds) =>
+    Boolean(minAvailable || maxAvailable || minCount || maxCount),
+  );
+  const labels = Object.entries(matchLabels ?? {}).filter(([key, value]) => {
+    const written = own(spec.metadata?.labels, key);
+    if (key === FLEET_LABEL || /^(true|false)$/i.test(value)) return false;
+    return written === undefined ? !asksForRoom : written === value;
+  });
+  return (peers) =>
+    members.some((isMember) => !peers.idle().some(isMember)) ||
+    labels.some(([key, value]) => !peers.isShared(key, value));
 }
 
 function playersTest({ minAvailable, maxAvailable }: NonNullable<GameServerSelector["players"]>): Test {
