@@ -22,7 +22,6 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import { CLEAR_MANAGED_FIELDS } from "#api/meta/field-tracking.ts";
 import { msPerOperation } from "../allocation/allocator-load.ts";
 import { inFolder, ROOT } from "../cluster.ts";
 import { type Benchmark, type Figure, median, selectPhases, withBaseline } from "../figure.ts";
@@ -275,7 +274,7 @@ class Launch {
     const { metadata, ...server } = probes.shift() as GameServer;
     const changes = {
       labels: { version: `${metadata.resourceVersion}` },
-      managedFields: tracking === "untracked" ? CLEAR_MANAGED_FIELDS : undefined,
+      managedFields: tracking === "untracked" ? [{}] : undefined,
     };
     probes.push(
       await this.#installation.client.update(GAMESERVERS, { ...server, metadata: { ...metadata, ...changes } }),

@@ -1244,19 +1244,6 @@ webhooks:
         namespace: agones-system
         path: /mutate
     failurePolicy: Fail
-    matchConditions:
-    - expression: request.userInfo.username != "system:serviceaccount:agones-system:agones-controller"
-        || !(object.?status.?eviction.?safe.hasValue() && object.?status.?eviction ==
-        object.?spec.?eviction && object.?status.?counters == object.?spec.?counters
-        && object.?status.?lists == object.?spec.?lists && object.?status.?players.?capacity
-        == object.?spec.?players.?initialCapacity && object.?spec.?template.?metadata.?annotations[?'cluster-autoscaler.kubernetes.io/safe-to-evict'].orValue('')
-        != 'true' && object.metadata.?finalizers.orValue([]).exists(name, name == 'agones.dev/controller')
-        && (['logLevel', 'grpcPort', 'httpPort'].all(key, key in object.?spec.?sdkServer.orValue({})))
-        && (object.?spec.?health.?disabled.orValue(false) || ['periodSeconds', 'failureThreshold',
-        'initialDelaySeconds'].all(key, key in object.?spec.?health.orValue({}))) &&
-        object.?spec.?ports.orValue([]).all(port, ['portPolicy', 'range', 'protocol',
-        'container'].all(key, key in port)))
-      name: needs-defaults
     name: mutations.agones.dev
     rules:
     - apiGroups:

@@ -59,7 +59,6 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
     workers: config.numWorkers,
     taints: nodeTaints(config),
     consolidateAfterMs: config.consolidateAfter,
-    clearManagedFields: config.clearManagedFields,
     pod: {
       version,
       product,

@@ -36,7 +36,16 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
   const frontProxy = createFrontProxy({ client, clock, log });
   const server = createExtensionsServer({
     handler: createExtensionsHandler({
-      admission: [agonesAdmission({ gates, version, product, clock, nodeSdkServer: config.nodeSdkHost !== "" })],
+      admission: [
+        agonesAdmission({
+          gates,
+          version,
+          product,
+          clock,
+          nodeSdkServer: config.nodeSdkHost !== "",
+          clearManagedFields: config.clearManagedFields,
+        }),
+      ],
       groups: [allocationGroup({ allocate: endWaitsOn(lifecycle.stopping, allocate), clock })],
       log,
     }),

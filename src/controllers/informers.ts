@@ -30,7 +30,7 @@ export interface ControllerInformers {
 }
 
 /** Options common to all informers. */
-type CacheOptions = Omit<InformerOptions<KubeObject>, "transform" | "endsFieldTracking">;
+type CacheOptions = Omit<InformerOptions<KubeObject>, "transform">;
 
 /** Indexes GameServers and GameServerSets by the UID of their controlling owner. */
 export const BY_OWNER = "owner";
@@ -45,27 +45,13 @@ export const BY_FLEET = "fleet";
 export const fleetKeyOf = (server: GameServer): string | undefined =>
   server.metadata.ownerReferences?.length ? fleetKey(server) : undefined;
 
-/**
- * Creates the informers and the indexes that the controllers use, without starting them. With `clearManagedFields`, the first update of
- * a set's server or a fleet's set ends its field tracking.
- */
-export function createControllerInformers(
-  client: Client,
-  options: CacheOptions,
-  clearManagedFields: boolean = true,
-): ControllerInformers {
-  const childOf = (kind: string) => ({
-    ...options,
-    endsFieldTracking: (object: KubeObject) => clearManagedFields && controllerOf(object)?.kind === kind,
-  });
+/** Creates the informers and the indexes that the controllers use, without starting them. */
+export function createControllerInformers(client: Client, options: CacheOptions): ControllerInformers {
   const sharePod = shareEqualParts<Pod>(({ metadata }) => metadata.namespace);
   const shareNode = shareEqualParts<Node>();
   const informers = {
-    gameServers: createInformer(client, GAMESERVERS, {
-      ...childOf(GAMESERVERSETS.kind),
-      transform: shareEqualParts<GameServer>(),
-    }),
-    gameServerSets: createInformer(client, GAMESERVERSETS, childOf(FLEETS.kind)),
+    gameServers: createInformer(client, GAMESERVERS, { ...options, transform: shareEqualParts<GameServer>() }),
+    gameServerSets: createInformer(client, GAMESERVERSETS, options),
     fleets: createInformer(client, FLEETS, options),
     pods: createInformer(client, PODS, {
       ...options,

@@ -33,6 +33,8 @@ export interface AgonesAdmissionOptions {
   readonly product?: CloudProduct;
   /** Whether game servers may opt in to a node SDK server. Default true: the local node agent is one. */
   readonly nodeSdkServer?: boolean;
+  /** Whether the objects that Stadion creates lose their field tracking. Default true. */
+  readonly clearManagedFields?: boolean;
   /** Used to detect expired schedules. */
   readonly clock?: Clock;
 }

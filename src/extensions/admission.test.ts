@@ -38,6 +38,41 @@ const object = (kind: string, spec: JsonValue, metadata: JsonObject = { name: "d
   metadata,
   spec,
 });
+describe("field tracking", () => {
+  const owner = { apiVersion: "agones.dev/v1", kind: "GameServerSet", name: "duel", uid: "1", controller: true };
+  const updated = [{ manager: "stadion", operation: "Update" }];
+  const keeps = async (metadata: JsonObject, admission = plugin, operation: AdmissionOperation = "CREATE") => {
+    const set = object(
+      "GameServerSet",
+      { replicas: 1, template: { spec: { template: pod() } } },
+      { name: "duel", ...metadata },
+    );
+    const { patch = [] } = (await admission.mutate?.admit(request(set, operation))) ?? {};
+    return "managedFields" in ((applyJsonPatch(set, patch) as JsonObject).metadata as JsonObject);
+  };
+  const own = { ownerReferences: [owner], managedFields: updated };
+
+  test("ends for a new object that one of Stadion's kinds controls", async () => {
+    expect(await keeps(own)).toBe(false);
+  });
+
+  test.each([
+    ["has no owner", { managedFields: updated }],
+    ["has another controller", { ...own, ownerReferences: [{ ...owner, apiVersion: "example.dev/v1" }] }],
+    ["is not controlled by its owner", { ...own, ownerReferences: [{ ...owner, controller: false }] }],
+    ["was applied", { ...own, managedFields: [{ manager: "operator", operation: "Apply" }] }],
+  ])("goes on for an object that %s", async (_, metadata) => {
+    expect(await keeps(metadata)).toBe(true);
+  });
+
+  test("goes on in an update, and when clearing is off", async () => {
+    expect(await keeps(own, plugin, "UPDATE")).toBe(true);
+    expect(await keeps(own, agonesAdmission({ gates: featureGates(), version: "1", clearManagedFields: false }))).toBe(
+      true,
+    );
+  });
+});
+
 const container = { name: "duel", image: "registry.example.net/duel:3" };
 const pod = (more: JsonObject = {}): JsonObject => ({ spec: { containers: [{ ...container, ...more }] } });
 const gameServer = (spec: JsonObject = {}, metadata?: JsonObject) =>

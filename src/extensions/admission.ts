@@ -9,6 +9,7 @@ import { diffJson } from "#api/meta/patch/json-diff.ts";
 import { invalidObject, statusError } from "#api/meta/status.ts";
 import { DecodeError } from "./admission-decode.ts";
 import { type AgonesAdmissionOptions, createKinds, type KindAdmission, kindKey } from "./admission-kinds.ts";
+import { clearingPatch } from "./field-tracking.ts";
 
 export type { AgonesAdmissionOptions } from "./admission-kinds.ts";
 
@@ -27,7 +28,7 @@ export function agonesAdmission(options: AgonesAdmissionOptions): AdmissionPlugi
     mutate: {
       webhook: "mutations.agones.dev",
       rules: rules("mutated"),
-      admit: (request) => mutate(request, kindOf(request)),
+      admit: (request) => mutate(request, kindOf(request), options),
     },
     validate: {
       webhook: "validations.agones.dev",
@@ -37,22 +38,17 @@ export function agonesAdmission(options: AgonesAdmissionOptions): AdmissionPlugi
   };
 }
 
-/** Ends the field tracking of a new Pod, which makes the kubelet's status updates cheaper. The chart selects the Pods. */
-export const clearManagedFields: AdmissionPlugin = {
-  name: "managed-fields",
-  mutate: {
-    rules: [{ group: "", resource: "pods", operations: ["CREATE"] }],
-    // Unlike `remove`, this cannot fail. A patch that fails would refuse the Pod, whatever the webhook's failure policy.
-    admit: () => ({ allowed: true, patch: [{ op: "add", path: "/metadata/managedFields", value: [] }] }),
-  },
-};
-
 /** Applies defaults and canonicalizes quantities. Undecodable objects pass unchanged: schema validation gives better errors. */
-function mutate(request: AdmissionRequest, kind: KindAdmission | undefined): AdmissionResponse {
+function mutate(
+  request: AdmissionRequest,
+  kind: KindAdmission | undefined,
+  { clearManagedFields = true }: AgonesAdmissionOptions,
+): AdmissionResponse {
   const { object, operation } = request;
   if (!object || !kind?.mutated.includes(operation)) return allowed;
   try {
-    const patch = diffJson(object, kind.complete(kind.read(object), operation));
+    const completed = kind.complete(kind.read(object), operation);
+    const patch = [...diffJson(object, completed), ...(clearManagedFields ? clearingPatch(request) : [])];
     return patch.length === 0 ? allowed : { allowed: true, patch };
   } catch (error) {
     if (error instanceof DecodeError) return allowed;

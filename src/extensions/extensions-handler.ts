@@ -9,8 +9,8 @@ import { decodeJson, decodeYaml, JSON_TYPE, mediaTypeOf, YAML_TYPE } from "#net/
 import { pageNotFound } from "#net/http/respond.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { clearManagedFields } from "./admission.ts";
 import { handleReview } from "./admission-review.ts";
+import { podFieldTracking } from "./field-tracking.ts";
 import { negotiated } from "./negotiation.ts";
 
 export interface ExtensionsOptions {
@@ -29,7 +29,7 @@ export function createExtensionsHandler({ admission, groups, log }: ExtensionsOp
   const reviews = new Map<string, Review>([
     ["/mutate", (body) => handleReview(admission, "mutate", body)],
     ["/validate", (body) => handleReview(admission, "validate", body)],
-    ["/clear-managed-fields", (body) => handleReview([clearManagedFields], "mutate", body)],
+    ["/clear-managed-fields", (body) => handleReview([podFieldTracking], "mutate", body)],
   ]);
   return async (request) => {
     try {

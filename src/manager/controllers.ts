@@ -45,8 +45,6 @@ export interface ControllersOptions {
   readonly taints?: NodeTaints;
   /** Vacates nodes that have had no match for this long. Off if 0 or absent. */
   readonly consolidateAfterMs?: number;
-  /** Default true. */
-  readonly clearManagedFields?: boolean;
   readonly metrics?: {
     readonly queues: WorkQueueMetrics;
     readonly caches: CacheMetrics;
@@ -73,7 +71,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
   const { client, gates, clock, log, workers, metrics, limits } = options;
   const { product } = options.pod;
   const cache = { clock, log, ...(metrics && { metrics: metrics.caches }) };
-  const informers = createControllerInformers(client, cache, options.clearManagedFields);
+  const informers = createControllerInformers(client, cache);
   const autoscalers = createInformer(client, FLEETAUTOSCALERS, cache);
   const nodeCounts = new NodeCounts(options.taints);
   nodeCounts.follow(informers);
@@ -106,7 +104,6 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     ...createPodFollowers({ ...shared, product, recorderFor }),
     createGameServerSetController({
       ...shared,
-      version: pod.version,
       nodeCounts,
       ports,
       ...portSetting,

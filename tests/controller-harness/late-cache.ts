@@ -55,18 +55,7 @@ export async function withLateCache(
   const ports = new PortAllocator(portRanges({ min: 7000, max: 7099 }), { namedRanges: true });
   ports.follow(informers);
   const recorder = new FakeEventRecorder();
-  const controller = create({
-    client,
-    informers,
-    nodeCounts,
-    ports,
-    gates,
-    version: "0.0.0",
-    recorder,
-    clock,
-    log,
-    workers: 2,
-  });
+  const controller = create({ client, informers, nodeCounts, ports, gates, recorder, clock, log, workers: 2 });
   const stop = new AbortController();
   const running = runGroups([Object.values(informers), [controller]], stop.signal, log);
   onTestFinished(async () => {

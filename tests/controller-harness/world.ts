@@ -110,13 +110,7 @@ export class World {
       createDrainController({ ...shared, consolidator }),
       ...createGameServerControllers({ ...shared, ports, pod: { ...pod, vacatedNode: () => consolidator?.node } }),
       ...createPodFollowers({ ...shared, recorderFor: () => recorder }),
-      createGameServerSetController({
-        ...shared,
-        version: pod.version,
-        nodeCounts,
-        ports,
-        ...(creationMetrics && { creationMetrics }),
-      }),
+      createGameServerSetController({ ...shared, nodeCounts, ports, ...(creationMetrics && { creationMetrics }) }),
       createFleetController({ ...shared, isAutoscaled: (key) => hasAutoscaler(autoscalers, key) }),
       createHistoryController(shared),
       createFleetAutoscalerController({

@@ -81,7 +81,6 @@ export const CONTROLLER = {
       min: 1,
       help: "maximum starting (not yet Ready) GameServers per GameServerSet",
     }),
-    "clear-managed-fields": boolean({ default: true, help: "clear the managedFields of fleets' servers and sets" }),
     ...consolidationSettings,
     ...gamePodSettings,
     "leader-election": boolean({
@@ -102,6 +101,7 @@ export const EXTENSIONS = {
   about: "Serves the admission webhooks and the allocation API over HTTPS. Any number of replicas can run.",
   options: {
     ...nodeSdkHost,
+    "clear-managed-fields": boolean({ default: true, help: "clear the managedFields of fleets' servers and sets" }),
     "webhook-port": port({ default: 8081, help: "the HTTPS port for the admission webhooks and the allocation API" }),
     "cert-file": text({
       default: "/certs/server.crt",

@@ -57,8 +57,6 @@ export interface GameServerSetOptions {
   readonly nodeCounts: NodeCounts;
   readonly ports: PortAllocator;
   readonly gates: FeatureGates;
-  /** Stadion's version, recorded on new servers. */
-  readonly version: string;
   readonly recorder: EventRecorder;
   readonly clock: Clock;
   readonly log: Logger;

@@ -1,5 +1,4 @@
 import { END_REASON_ANNOTATION, REPLACES_ANNOTATION } from "#api/agones/constants.ts";
-import { type DefaultingOptions, defaultGameServer } from "#api/agones/defaults.ts";
 import { gameServerFromSet } from "#api/agones/fleet/children.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -14,7 +13,7 @@ import type { OwnWrites } from "../own-writes.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";
 import { endReasonOf } from "./decide-replacements.ts";
 
-interface RequestOptions extends DefaultingOptions {
+interface RequestOptions {
   readonly client: Pick<Client, "create" | "get" | "update">;
   readonly ports: Pick<PortAllocator, "reserve" | "cancel">;
   readonly recorder: EventRecorder;
@@ -82,16 +81,13 @@ export class ServerRequests {
     this.#lost.clear();
   }
 
-  /**
-   * Creates the server with its host ports and defaults if possible. That saves the write that would assign the ports, and the call of
-   * the mutating webhook.
-   */
+  /** Creates the server with its host ports if possible, which saves the write that would assign them. */
   async #post(set: GameServerSet, server: GameServer): Promise<GameServer> {
     const { client, ports, clock } = this.#options;
     const withPorts = clock.monotonic() >= this.#withoutPortsUntil && ports.reserve(server, objectKey(set));
     if (!withPorts) return client.create(GAMESERVERS, server);
     try {
-      return await client.create(GAMESERVERS, defaultGameServer(withPorts, this.#options));
+      return await client.create(GAMESERVERS, withPorts);
     } catch (error) {
       if (!mayBeAboutPorts(error)) throw error;
     }

@@ -304,19 +304,6 @@ test("applies transform, drops managedFields, and freezes cached objects when fr
   expect(full.metadata).toHaveProperty("managedFields");
 });
 
-test.each([
-  ["only updates", "own", [{ operation: "Update" }], [{}]],
-  ["an apply", "own", [{ operation: "Apply" }, { operation: "Update" }], undefined],
-  ["no records", "own", undefined, undefined],
-  ["only updates, but is not selected", "other", [{ operation: "Update" }], undefined],
-])("endsFieldTracking for an object that has %s", async (_, name, managedFields, cached) => {
-  const endsFieldTracking = ({ metadata }: Pod) => metadata.name === "own";
-  const { informer, run } = start([[pod(name, 1, { meta: { managedFields } })]], [stay], { endsFieldTracking });
-  run();
-  await informer.ready();
-  expect(informer.lister.get(`ns/${name}`)).toEqual(pod(name, 1, { meta: { managedFields: cached } }));
-});
-
 test("indexes follow every change", async () => {
   const batches = [[modified(pod("a", 3, { node: "n2" })), added(pod("c", 4, { node: "n2" })), deleted(pod("b", 5))]];
   const { informer, clock, run } = start(

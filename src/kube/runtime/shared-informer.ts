@@ -1,4 +1,3 @@
-import { CLEAR_MANAGED_FIELDS, hasOnlyUpdateRecords } from "#api/meta/field-tracking.ts";
 import { type KubeObject, objectKey, type ResourceType, type WatchEvent } from "#api/meta/object.ts";
 import { isExpired, isThrottled } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -18,10 +17,8 @@ export interface InformerOptions<T> {
   readonly namespace?: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
-  /** Trims objects before caching, and must return a copy. The records in `metadata.managedFields` are always dropped. */
+  /** Trims objects before caching, and must return a copy. `metadata.managedFields` is always dropped. */
   readonly transform?: (object: T) => T;
-  /** Selects the objects whose field tracking ends when their cached copy is written back. It goes on after a server-side apply. */
-  readonly endsFieldTracking?: (object: T) => boolean;
   /** Freezes cached objects deeply, so that changing one throws. For tests and development. */
   readonly freeze?: boolean;
   readonly clock: Clock;
@@ -246,12 +243,11 @@ class SharedInformer<T extends KubeObject> implements ReconnectableInformer<T> {
   }
 
   #prepare(received: T): T {
-    const { transform, endsFieldTracking, freeze } = this.#options;
+    const { transform, freeze } = this.#options;
     let object = received;
     if ("managedFields" in object.metadata) {
-      const { managedFields, ...metadata } = object.metadata;
-      const clears = endsFieldTracking?.(object) && hasOnlyUpdateRecords(managedFields);
-      object = { ...object, metadata: { ...metadata, ...(clears && { managedFields: CLEAR_MANAGED_FIELDS }) } };
+      const { managedFields: _, ...metadata } = object.metadata;
+      object = { ...object, metadata };
     }
     if (transform) object = transform(object);
     return freeze ? deepFreeze(object) : object;

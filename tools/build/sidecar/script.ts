@@ -9,14 +9,15 @@ import { SIDECAR_FILES } from "./command.ts";
 /** Every sidecar uses these. They are loaded before the flags change, while their own bytecode is still valid. */
 const BUILT_INS = ["cluster", "dns", "http", "http2", "https", "timers/promises"];
 
-/** V8 reads these flags whenever it compiles or collects, so they can change after start-up. */
+/**
+ * V8 reads these flags whenever it compiles or collects, so they can change after start-up. `--regexp-interpret-all` cannot: V8 then
+ * aborts on a pattern that already has machine code.
+ */
 const V8_FLAGS = [
   // Machine code would cost memory, and at start-up more time than it saves.
   "--no-turbofan",
   "--no-maglev",
   "--no-sparkplug",
-  // With these, V8 aborts on a pattern that already has machine code. NODE_OPTIONS can preload a module that has one.
-  ...(process.env.NODE_OPTIONS ? [] : ["--regexp-interpret-all", "--no-regexp-tier-up"]),
   // Optimizing the IPv6 pattern of Node.js takes several milliseconds.
   "--no-regexp-optimization",
   "--no-regexp-peephole-optimization",

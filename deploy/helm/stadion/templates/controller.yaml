@@ -30,9 +30,6 @@ env:
   {{- if eq (toString .Values.stadion.recordOutput) "false" }}
   RECORD_OUTPUT: false
   {{- end }}
-  {{- if eq (toString .Values.stadion.clearManagedFields) "false" }}
-  CLEAR_MANAGED_FIELDS: false
-  {{- end }}
   NUM_WORKERS: {{ $values.numWorkers }}
   MAX_CREATION_PARALLELISM: {{ $values.maxCreationParallelism }}
   MAX_DELETION_PARALLELISM: {{ $values.maxDeletionParallelism }}

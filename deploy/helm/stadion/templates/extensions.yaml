@@ -28,6 +28,9 @@ env:
   WEBHOOK_PORT: {{ $values.webhooks.port }}
   {{- include "stadion.nodeSdkEnv" . | nindent 2 }}
   CLOUD_PRODUCT: {{ $agones.cloudProduct }}
+  {{- if eq (toString .Values.stadion.clearManagedFields) "false" }}
+  CLEAR_MANAGED_FIELDS: false
+  {{- end }}
   NUM_WORKERS: {{ $values.numWorkers }}
   MAX_WAITING_ALLOCATIONS: {{ div (include "stadion.flowControl" . | fromJson).waitingAllocations (max 1 $values.replicas) | max 1 }}
 {{- end }}

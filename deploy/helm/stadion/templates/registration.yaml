@@ -46,7 +46,7 @@ spec:
   {{- end }}
 {{- end }}
 
-{{- /* Clears the managedFields of new game Pods, which the controller never updates. A Pod is created without it if the call fails. */}}
+{{- /* Clears the managedFields of new game Pods. If the call fails, the Pod is created with them. */}}
 {{- define "stadion.managedFieldsWebhook" }}
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
@@ -66,23 +66,6 @@ webhooks:
     clientConfig: {service: {name: agones-controller-service, path: /clear-managed-fields}}
 {{- end }}
 
-{{- /*
-CEL conditions that hold for a GameServer which needs no defaults. Controllers of earlier releases and of Agones send no status.eviction,
-and a webhook that runs earlier may have changed the spec. An error would refuse the object, so every field is optional.
-*/}}
-{{- define "stadion.hasDefaults" }}
-- object.?status.?eviction.?safe.hasValue()
-- object.?status.?eviction == object.?spec.?eviction
-- object.?status.?counters == object.?spec.?counters
-- object.?status.?lists == object.?spec.?lists
-- object.?status.?players.?capacity == object.?spec.?players.?initialCapacity
-- object.?spec.?template.?metadata.?annotations[?'cluster-autoscaler.kubernetes.io/safe-to-evict'].orValue('') != 'true'
-- object.metadata.?finalizers.orValue([]).exists(name, name == 'agones.dev/controller')
-- (['logLevel', 'grpcPort', 'httpPort'].all(key, key in object.?spec.?sdkServer.orValue({})))
-- (object.?spec.?health.?disabled.orValue(false) || ['periodSeconds', 'failureThreshold', 'initialDelaySeconds'].all(key, key in object.?spec.?health.orValue({})))
-- object.?spec.?ports.orValue([]).all(port, ['portPolicy', 'range', 'protocol', 'container'].all(key, key in port))
-{{- end }}
-
 {{- if $agones.registerWebhooks }}
 {{- $controller := printf "system:serviceaccount:%s:%s" .Release.Namespace $agones.serviceaccount.controller.name }}
 {{- $configurations := .Files.Get "webhooks.generated.json" | fromJsonArray }}
@@ -91,11 +74,6 @@ and a webhook that runs earlier may have changed the spec. An error would refuse
 {{- end }}
 {{- range $configurations }}
 {{- $own := get $options (trimSuffix "Configuration" .kind | untitle) }}
-{{- if eq .metadata.name "agones-mutation-webhook" }}
-  {{- $defaulted := include "stadion.hasDefaults" $ | fromYamlArray | join " && " }}
-  {{- $expression := printf "request.userInfo.username != %q || !(%s)" $controller $defaulted }}
-  {{- $_ := set (first .webhooks) "matchConditions" (list (dict "name" "needs-defaults" "expression" $expression)) }}
-{{- end }}
 {{- range .webhooks }}
   {{- $_ := set .clientConfig.service "namespace" $.Release.Namespace }}
   {{- if $own.caBundle }}{{ $_ := set .clientConfig "caBundle" $own.caBundle }}{{ end }}

@@ -38,6 +38,9 @@ export interface Changes {
 export const managedFieldsOf = (object: JsonObject): readonly JsonObject[] =>
   objectsAt(objectAt(object, "metadata"), "managedFields");
 
+/** An update clears the records with one empty entry. An absent or empty list keeps them. */
+export const clearsManagedFields = (object: JsonObject): boolean => deepEqual(managedFieldsOf(object), [{}]);
+
 export const withManagedFields = (object: JsonObject, entries: readonly JsonObject[]): JsonObject =>
   withMeta(object, { managedFields: entries.length > 0 ? entries : undefined });
 

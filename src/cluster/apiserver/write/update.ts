@@ -2,17 +2,16 @@
 
 import { deepEqual } from "#api/meta/equality.ts";
 import { invalid } from "#api/meta/field.ts";
-import { clearsManagedFields } from "#api/meta/field-tracking.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { invalidObject, notFound } from "#api/meta/status.ts";
 import type { Mutation, StoredObject } from "../../store/objects.ts";
-import { managedFieldsOf, trackUpdate, withManagedFields } from "../apply/managed-fields.ts";
+import { clearsManagedFields, managedFieldsOf, trackUpdate, withManagedFields } from "../apply/managed-fields.ts";
 import { identified } from "../metadata/identity.ts";
 import { carriedOver, checkPreconditions, metadataUpdateErrors } from "../metadata/lifecycle.ts";
 import { metadataErrors } from "../metadata/validate.ts";
 import type { WriteOptions } from "../request/options.ts";
 import type { ResourceDefinition } from "../resource-definition.ts";
-import { metaOf, objectAt, withMember, withMeta } from "../resources/object-fields.ts";
+import { metaOf, withMember, withMeta } from "../resources/object-fields.ts";
 import { keyOf, type ServedResource, shown } from "../resources/served-resource.ts";
 import type { AdmissionSubject } from "./admission.ts";
 import { type Addressed, fieldWriter, type Requester, type Writing, type Written } from "./context.ts";
@@ -76,7 +75,7 @@ function planUpdate(
   const clean = withSchemaDefaults(resource, pruned(definition, body, update.policy, update.duplicates));
   checkVersion(update, metaOf(clean), old);
   const allowed = half(resource, update.half, carriedOver(clean, old), old);
-  const clears = update.half === "main" && clearsManagedFields(objectAt(proposed, "metadata").managedFields);
+  const clears = update.half === "main" && clearsManagedFields(proposed);
   const wanted = update.isApply
     ? withManagedFields(allowed, managedFieldsOf(proposed))
     : clears
