@@ -50,6 +50,8 @@ export class EndpointHealth {
   #needsTrial = false;
   /** The last call allocated, but late. That is still better than no server. */
   #isOnlySlow = false;
+  /** A caller left too early to show whether the endpoint hangs, so the next probe tests that. */
+  #isInDoubt = false;
   #holdMs = FIRST_HOLD_MS;
   /** The rest are monotonic times. */
   #probeFailedAt = NEVER;
@@ -96,7 +98,9 @@ export class EndpointHealth {
       if (this.#probeFails) this.#probePassesSince = this.#now;
       this.#probeFails = false;
       if (this.#state === "Unknown") this.#state = "Healthy";
-      if (this.#advance() === "Down" && this.#needsTrial) await this.#test();
+      const isDown = this.#advance() === "Down";
+      if (isDown ? this.#needsTrial && this.#now - this.#callFailedAt <= MAX_TESTING_MS : this.#isInDoubt)
+        await this.#test();
     } catch (error) {
       const isRepeated = this.#now - this.#probeFailedAt < RELATED_MS;
       if (this.#advance() === "Recovering" || isRepeated) this.#goDown();
@@ -137,6 +141,7 @@ export class EndpointHealth {
       // A cluster with slow writes queues each request and then refuses it, which delays every caller.
       const isFault =
         isCutShort || isOverload(error) ? this.#now - started >= expectedMs + MIN_PATIENCE_MS : !isRefusal(error);
+      if (isCutShort && !isFault && waitMs === 0) this.#isInDoubt = true;
       if (isFault && !isOverload(error)) this.#isOnlySlow = false;
       if (isFault && !isSlow)
         this.#callFailed(started, isCutShort ? waitMs : 0, isCutShort ? "an allocation timed out" : error.message);
@@ -156,20 +161,26 @@ export class EndpointHealth {
   /** Never rejects. */
   async #test(): Promise<void> {
     const { test, clock, slowMs } = this.#options;
-    if (!test || this.#now - this.#callFailedAt > MAX_TESTING_MS) return;
+    if (!test) return;
     const timeoutMs = slowMs + this.#roundTripMs;
     this.#isTesting = true;
+    this.#isInDoubt = false;
     await within(clock, timeoutMs, undefined, (signal) => test(timeoutMs, signal)).catch((cause: unknown) => {
       const error = toAllocationError(cause);
       if (isRefusal(error)) return;
       this.#testFailedAt = this.#now;
       this.#note(error === TIMED_OUT ? `a test allocation took more than ${slowMs} ms` : error.message);
+      if (error.code !== "DeadlineExceeded" || this.#state === "Down") return;
+      this.#callFailedAt = this.#now;
+      this.#needsTrial = true;
+      this.#goDown();
     });
     this.#isTesting = false;
   }
 
   #allocated(isSlow: boolean): void {
     this.#isOnlySlow = isSlow;
+    this.#isInDoubt = false;
     if (isSlow) return;
     this.#allocatedAt = this.#now;
     this.#failingSince = undefined;

@@ -79,6 +79,16 @@ test.each<Behavior>(["empty", "invalid"])("a cluster that responds %s is not dow
   expect(await clusters.send()).toMatchObject({ outcome: "near" });
 });
 
+test.each([false, true])("a hanging cluster is skipped although callers leave early; keys: %s", async (hasKey) => {
+  const { endpoint, send } = await openFakeClusters(["near", "far"]);
+  endpoint("near").behavior = "hanging";
+  const results: Result[] = [];
+  for (let each = 0; each < 10; each++)
+    results.push(await send(hasKey ? { idempotencyKey: `key-${each}` } : {}, { timeoutMs: 400 }));
+  expect(runsOf(results)).toEqual(["DeadlineExceeded", "far"]);
+  expect(results.reduce((sum, { ms }) => sum + ms, 0)).toBeLessThan(3000);
+});
+
 test("neither long waits nor impatient callers mark a cluster as down", async () => {
   const { endpoint, send } = await openFakeClusters(["near", "far"]);
   endpoint("near").behavior = endpoint("far").behavior = "empty";
