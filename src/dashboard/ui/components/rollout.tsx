@@ -48,7 +48,7 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
               {revision === undefined ? <Image image={image} /> : <strong>Revision {revision}</strong>}
               <div class="row">
                 {current && <span class="badge info">Current</span>}
-                {!current && !rowOf(revision)?.outcome && <span class="badge Stopping">Previous</span>}
+                {!current && !isRejected && <span class="badge Stopping">Previous</span>}
                 <Outcome revision={rowOf(revision)} />
               </div>
             </div>
