@@ -160,8 +160,11 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
   if (state === "Allocated") return;
   const servers = fleet === undefined ? "no server" : `no server of fleet ${fleet}`;
   const failure = notAllocated(state, selector ? `${servers} that matches the selector` : servers, namespace);
+  const isMultiCluster = flagged.spec?.multiClusterSetting?.enabled;
+  if (isMultiCluster && !flagged.spec?.explain && !options.dryRun)
+    throw new StadionError("NotAllocated", `${failure.message}\nAdd --explain to see the reason for each cluster.`);
   // The advice is about this cluster's fleet.
-  if (fleet === undefined || flagged.spec?.multiClusterSetting?.enabled) throw failure;
+  if (fleet === undefined || isMultiCluster) throw failure;
   const advice = await adviceFor(session, connection.client, { namespace, name: fleet }, options).catch(
     (error: unknown) => {
       if (isNotFound(error))
@@ -253,5 +256,7 @@ async function adviceFor(
   if (desired <= inUse && !isAutoscaled)
     return `${state}, and it has no autoscaler. Try: ${commandPrefix} scale fleet ${name} --replicas ${inUse + 1}${flag}`;
   if (wait) return `${state}. For details: ${commandPrefix} describe fleet ${name}${flag}`;
+  // Waiting does not help if the node is drained or the game fails to start.
+  if (desired > inUse) return `${state}. Add --wait 30s to wait for a server, or find out why: ${commandPrefix} status`;
   return `${state}. Add --wait 30s to wait for a server${desired === 0 ? ", which makes the autoscaler start one" : ""}.`;
 }

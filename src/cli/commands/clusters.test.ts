@@ -83,4 +83,6 @@ test("allocate exits with 4 when another cluster has no server", async () => {
   const { run } = await open(() => Promise.reject(new AllocationError("ResourceExhausted", NO_SERVER, { routing })));
   const { code, err } = await run("allocate arena --multi-cluster --explain");
   expect([code, err]).toEqual([4, expect.stringMatching(/cluster west: NoServer\n.*no server of fleet arena/)]);
+  expect(err).not.toContain("--explain");
+  expect((await run("allocate arena --multi-cluster")).err).toContain("Add --explain");
 });

@@ -88,6 +88,8 @@ describe("allocate", () => {
       err: `error: UnAllocated: no server of fleet arena could be allocated in namespace default
 The fleet is scaled to zero, and it has no autoscaler. Try: npx stadion --data-dir ${dataDir} scale fleet arena --replicas 1`,
     });
+    await server.make(FLEETS, fleetManifest("starting", 1));
+    expect((await run("allocate starting")).err).toContain(`find out why: npx stadion --data-dir ${dataDir} status`);
     expect((await run("allocate nope")).err).toBe("error: UnAllocated: fleet nope not found in namespace default");
     expect((await run("allocate")).err).toBe("error: UnAllocated: no server could be allocated in namespace default");
   });

@@ -54,7 +54,10 @@ function requested({ fleet, rollout, now }: CanarySnapshot): RolloutStatus | und
   const request = pendingRequest({ ...fleet, status: { rollout } });
   if (!request) return undefined;
   if (request === "abort")
-    return { ...rollout, abort: { reason: "AbortRequested", message: "aborted on request", time: timeText(now) } };
+    return {
+      ...rollout,
+      abort: { reason: "AbortRequested", message: "the rollout was aborted on request", time: timeText(now) },
+    };
   const { abort, canary, ...rest } = rollout;
   if (!canary || canary.promoted) return { ...rest, canary };
   // The failures that were overridden must not abort the rollout again.
