@@ -9,7 +9,7 @@ import { Processor, type ResponseWrapper } from "#proto/gen/allocation/processor
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import { AllocationError } from "../allocation-error.ts";
+import { AllocationError, isOverload, toAllocationError } from "../allocation-error.ts";
 import { type Allocate, type CallOptions, remainingTime } from "../allocator.ts";
 import { toRequest } from "../messages/request.ts";
 import { findLeader, type ProcessorConnection } from "./find-leader.ts";
@@ -30,7 +30,17 @@ interface Pending extends CallOptions {
   readonly waitEnds: number;
   readonly callerMs: () => number | undefined;
   readonly result: PromiseWithResolvers<ResponseWrapper>;
+  /** A processor that was lost may have allocated for its key. */
+  inDoubt?: boolean;
 }
+
+const LOST = new AllocationError(
+  "Unavailable",
+  "lost the connection to the processor; a server may have been allocated",
+  {
+    outcomeUnknown: true,
+  },
+);
 
 /** A request's own wait is added to this. */
 const TIMEOUT_SECONDS = 30;
@@ -97,12 +107,26 @@ export class ProcessorClient implements Runnable {
     });
     signal.addEventListener("abort", cancel);
     const waitEnds = clock.monotonic() + request.waitSeconds * 1000;
-    this.#queued.set(id, { request, bytes, waitEnds, callerMs: remainingTime(options, clock), dryRun, signal, result });
+    const pending: Pending = {
+      request,
+      bytes,
+      waitEnds,
+      callerMs: remainingTime(options, clock),
+      dryRun,
+      signal,
+      result,
+    };
+    this.#queued.set(id, pending);
     this.#sendBatch();
     try {
       const wrapper = await result.promise;
       if (wrapper.result.case === "error" && wrapper.result.value.code === RPC_CODES.Canceled) signal.throwIfAborted();
       return unwrap(allocation, wrapper);
+    } catch (cause) {
+      if (!pending.inDoubt) throw cause;
+      const error = toAllocationError(cause);
+      // The message of an overload says that nothing was allocated.
+      throw isOverload(error) ? LOST : error.with({ outcomeUnknown: true });
     } finally {
       cancelTimer();
       signal.removeEventListener("abort", cancel);
@@ -164,13 +188,9 @@ export class ProcessorClient implements Runnable {
     const again = new Map<string, Pending>();
     for (const [id, pending] of this.#sent) {
       const isSafe = isDrained || pending.dryRun || pending.request.idempotencyKey !== "";
+      pending.inDoubt ||= !isDrained && !pending.dryRun;
       if (isSafe && !pending.signal.aborted) again.set(id, pending);
-      else
-        pending.result.reject(
-          new AllocationError("Unavailable", "lost the connection to the processor; a server may have been allocated", {
-            outcomeUnknown: true,
-          }),
-        );
+      else pending.result.reject(LOST);
     }
     this.#sent.clear();
     this.#queued = new Map([...again, ...this.#queued]);

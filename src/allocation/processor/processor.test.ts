@@ -160,6 +160,24 @@ test("after a lost connection, only keyed requests are sent again", async () => 
   expect(next.calls).toHaveLength(1);
 });
 
+test.each([
+  ["overload", overloadError("requests"), /^lost the connection/],
+  ["another refusal", statusError("ServiceUnavailable", "not now"), /^not now/],
+])("a keyed request that a lost leader held has an unknown outcome after %s", async (_, refusal, message) => {
+  const old = new HeldAllocator();
+  const [leader, standby] = [
+    await openProcessor(old.allocate),
+    await openProcessor(() => Promise.reject(refusal), false),
+  ];
+  const allocate = clientOf([standby, leader]);
+  const keyed = allocate({ idempotencyKey: "key" }).catch((error: unknown) => error);
+  await old.call(0);
+  void leader.close(0);
+  standby.lead();
+  expect(await keyed).toMatchObject({ outcomeUnknown: true, message: expect.stringMatching(message) });
+  await expect(allocate({ idempotencyKey: "other" })).rejects.toMatchObject({ outcomeUnknown: false });
+});
+
 test("without a leader, a request times out after 30 seconds", async () => {
   const time = new FakeClock();
   const failure = clientOf([], time)().catch((error: unknown) => error);

@@ -106,8 +106,12 @@ function validatePlayer(player: string | undefined, path: string): readonly Fiel
   return Buffer.byteLength(player) > MAX_PLAYER_BYTES ? [tooLong(path, MAX_PLAYER_BYTES)] : [];
 }
 
+/** That of a label's value. */
+const MAX_REGION_LENGTH = 63;
+
 function validateRegion(region: string | undefined, path: string): readonly FieldError[] {
   if (!region) return [required(path, "must name the region")];
+  if (region.length > MAX_REGION_LENGTH) return [tooLong(path, MAX_REGION_LENGTH)];
   return isLabelValue(region).map((rule) => invalid(path, region, rule));
 }
 
