@@ -1,6 +1,8 @@
 /** What an operator who follows a fleet knows about its versions: which were rejected, and which have proved themselves. */
+
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { versionOf } from "./changes.ts";
 
 /** The documented probation of a template without health checks. */
@@ -96,7 +98,13 @@ export class VersionLedger {
     this.#wasStable.add(stable);
     for (const version of this.#rejected) this.#wasStable.delete(version);
 
-    const isPastCanary = !abort && !fleet.spec.paused && (!canary || canary.promoted);
+    // A version that stalls before it has taken over most of the idle servers has not proved itself.
+    const idle = servers.filter((server) => isDeletable(server) && !isBeingDeleted(server));
+    const ready = idle.filter((server) => versionOf(server) === current && server.status?.state === "Ready");
+    const isDisproved =
+      phase === "Blocked" && idle.filter((server) => versionOf(server) === stable).length > ready.length;
+    if (isDisproved && this.#proven === current) this.#proven = stable;
+    const isPastCanary = !abort && !isDisproved && !fleet.spec.paused && (!canary || canary.promoted);
     this.#pastCanarySince = isPastCanary ? Math.min(this.#pastCanarySince, now) : Number.POSITIVE_INFINITY;
     for (const server of servers) {
       const isUp = server.status?.state === "Ready" || server.status?.state === "Allocated";

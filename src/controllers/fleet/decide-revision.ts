@@ -6,7 +6,7 @@ import { semanticEqual } from "#api/meta/equality.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
 import { earlierRevisionWith, withOutcome } from "./decide-outcomes.ts";
 import { hasPassedProbation } from "./decide-probation.ts";
-import { failureOf, isServing } from "./decide-set-health.ts";
+import { failsAfterReady, failureOf, isServing } from "./decide-set-health.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
 /** Compares templates semantically: `1000m` equals `1`, and absent equals empty. */
@@ -101,8 +101,9 @@ function superseded(
   restored: number | undefined,
 ): RolloutStatus {
   const { revision = 0, stableRevision, stableGameServerSet, earlierRevisions } = stored;
-  const outcome = finalOutcome(fleet, stored, previous, restored !== undefined);
-  const takesOver = named(sets, stableGameServerSet) ? outcome === "Stable" : isServing(previous);
+  const fallback = named(sets, stableGameServerSet);
+  const outcome = finalOutcome(fleet, stored, previous, fallback, restored !== undefined);
+  const takesOver = fallback ? outcome === "Stable" : isServing(previous);
   let next: RolloutStatus = {
     revision: revision + 1,
     restoredRevision: restored,
@@ -120,16 +121,33 @@ function superseded(
 }
 
 function finalOutcome(
-  { spec }: Fleet,
+  fleet: Fleet,
   stored: RolloutStatus,
   set: GameServerSet | undefined,
+  fallback: GameServerSet | undefined,
   isUndo: boolean,
 ): RevisionOutcome | undefined {
   const outcome = outcomeOf(stored, stored.revision);
   if (outcome === "Aborted" || outcome === "Blocked") return outcome;
-  // Recreate has no probation, and a pause can hide the phase Blocked.
-  if (failureOf(set) && (outcome === undefined || spec.strategy?.type === "Recreate")) return "Blocked";
+  // A pause can hide the phase Blocked.
+  if (outcome === undefined ? failureOf(set) : isDisproved(fleet, stored, set, fallback)) return "Blocked";
   return isUndo ? "Undone" : outcome;
+}
+
+/** True if a revision that has counted as stable does not work after all. */
+function isDisproved(
+  { spec }: Fleet,
+  { revision, stableRevision, phase }: RolloutStatus,
+  set: GameServerSet | undefined,
+  fallback: GameServerSet | undefined,
+): boolean {
+  const isComplete = revision === stableRevision;
+  // Recreate has no probation. Once it is complete, servers that cannot start point to an outage or a quota.
+  if (spec.strategy?.type === "Recreate") return isComplete ? failsAfterReady(set) : !!failureOf(set);
+  if (isComplete || (phase !== "Blocked" && !failureOf(set))) return false;
+  // One server is enough to pass the probation, so a build that then stalls must have taken over most of the fleet.
+  const { replicas, busy } = replicaCounts(fallback);
+  return replicas - busy > replicaCounts(set).ready;
 }
 
 /** Names the sets in the status, and drops what cannot apply without a fallback. */

@@ -14,6 +14,9 @@ export function failureOf(set: GameServerSet | undefined): string | undefined {
   return reason === "CreationRefused" ? message : undefined;
 }
 
+export const failsAfterReady = (set: GameServerSet | undefined): boolean =>
+  conditionOf(set?.status?.conditions, "BackingOff")?.reason === "FailsAfterReady";
+
 /** Like `failureOf`, but also reports servers that take too long to start. */
 export function troubleOf(set: GameServerSet | undefined): string | undefined {
   const { reason, message } = availability(set) ?? {};

@@ -69,7 +69,44 @@ describe("the next release falls back on a promoted version", () => {
   });
 });
 
+test.each(["exit", "hang"])(
+  "a build does not become the fallback if one server stays up and the others %s",
+  async (how) => {
+    const arena = await fixed(4, { turnMs: 1000 });
+    const { world, traffic } = arena;
+    const setState = world.nodes.setState.bind(world.nodes);
+    let starts = 0;
+    world.nodes.setState = async (server, state) => {
+      if (versionOf(server) !== "v2" || state !== "RequestReady" || starts++ === 0) return setState(server, state);
+      return how === "exit" && traffic.crash(server);
+    };
+    await release(arena, "v2");
+    await traffic.idle(140_000, 20_000);
+    expect(await traffic.rollout()).toMatchObject({ phase: "Blocked", probationPassed: true });
+    await release(arena, "exits", 10_000);
+    expect(await outcomes(arena)).toEqual(["1 Stable", "2 Blocked", "3 Blocked"]);
+    await traffic.run(4000);
+    await traffic.idle(50_000, 5000);
+    expect([traffic.refused, await traffic.ready()]).toEqual([0, times(4, "good")]);
+    expect(await undo(arena)).toBe(1);
+  },
+);
+
 describe("undo", () => {
+  test("with Recreate returns to a build that had worked, although an outage stopped its starts", async () => {
+    const arena = await fixed(2, { spec: { strategy: { type: "Recreate" } } });
+    const { world, traffic } = arena;
+    const setState = world.nodes.setState;
+    world.nodes.setState = (server) => traffic.crash(server);
+    await world.changeFleet("arena", (fleet) => ({ ...fleet, spec: { ...fleet.spec, replicas: 3 } }));
+    await traffic.idle(5000);
+    await traffic.release("exits");
+    await traffic.idle(500);
+    world.nodes.setState = setState;
+    await traffic.idle(5000);
+    expect(await undo(arena)).toBe(1);
+  });
+
   test.each([
     ["RollingUpdate", "exits"],
     ["RollingUpdate", "dies"],
