@@ -75,9 +75,8 @@ async function runPhase(phase: Phase, clusters: Clusters, report: Report): Promi
   const errors = during.flatMap(({ error }) => error ?? []);
   const times = during.map(({ error, ms }) => (error ? DEADLINE_MS : ms)).sort((a, b) => a - b);
   const p99 = times[Math.ceil(0.99 * times.length) - 1] ?? 0;
-  const lastAffected = during.findLast(
-    (each) => each.error || isPreferred(each) || each.ms > normalMs + NORMAL_MARGIN_MS,
-  );
+  const affected = during.filter((each) => each.error || isPreferred(each) || each.ms > normalMs + NORMAL_MARGIN_MS);
+  const lastAffected = affected.at(-1);
   const failoverMs = lastAffected ? Math.min(FAILURE_MS, lastAffected.sentAt + INTERVAL_MS - failedAt) : 0;
   const returnMs = (returned?.sentAt ?? 0) - restoredAt;
   const failedAfter = requests.filter(({ sentAt, error }) => error && sentAt >= restoredAt).length;
@@ -88,6 +87,11 @@ async function runPhase(phase: Phase, clusters: Clusters, report: Report): Promi
   );
   for (const [error, all] of Map.groupBy(errors, (error) => error.replaceAll(/"[^"]*"/g, '"…"')))
     report(`  ${all.length} × ${error}`);
+  // A busy machine can delay a request too. Its server shows whether the preferred cluster was involved.
+  for (const { sentAt, ms, server, error } of affected
+    .filter((each) => each.sentAt > failedAt + FAILOVER_TARGET_MS)
+    .slice(-3))
+    report(`  sent after ${(sentAt - failedAt).toFixed(0)} ms, took ${ms.toFixed(0)} ms: ${server ?? error}`);
   const name = (figure: string): string => `regions-${phase}-${figure}`;
   return [
     { name: name("unserved"), value: errors.length, unit: "requests", against: during.length, target: null },
