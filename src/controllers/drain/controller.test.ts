@@ -137,6 +137,20 @@ test("replacements that tolerate the cordon are not replaced endlessly", async (
   expect(await placement(world)).toEqual(UNMOVED);
 });
 
+test("idle servers that tolerate a termination taint are replaced only once", async () => {
+  const { spec } = templateOf("1");
+  const pod = { ...spec.template.spec, tolerations: [{ operator: "Exists" }] };
+  const template = { spec: { ...spec, template: { spec: pod } } } as Fleet["spec"]["template"];
+  const world = await withFleet(fleetOf("arena", 2, "1", { template }));
+  const seen = new Set(await names(world));
+  await taint(world.api.client, "node-1", SPOT_TAINT);
+  for (let turn = 0; turn < 10; turn++) {
+    await world.pass(500);
+    for (const name of await names(world)) seen.add(name);
+  }
+  expect(seen.size).toBe(4);
+});
+
 test("missed heartbeats alone move no server and warn no match", async () => {
   const { world, client, writes } = await open();
   writes.length = 0;

@@ -1,13 +1,18 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type Departure, type NodeTaints, nodeDeparture } from "#api/agones/leaving-node.ts";
-import type { Node } from "#api/core/node.ts";
+import type { Node, Taint } from "#api/core/node.ts";
+import { tolerates } from "#api/core/node-affinity.ts";
 import type { Clock } from "#runtime/clock.ts";
 
 /** How long after a node's change a scheduler with a stale cache may still bind new Pods to it. */
 const SCHEDULER_LAG_MS = 10_000;
 
+const CORDON: Taint = { key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" };
+
 interface LeavingNode {
   readonly departure: Departure;
+  /** The taints that keep new Pods off the node. */
+  readonly barriers: readonly Taint[];
   /** The node's state as far as it affects scheduling. */
   readonly signature: string;
   /** When the signature last changed, in monotonic time. */
@@ -40,11 +45,16 @@ export class LeavingNodes {
   /**
    * True if the server is on one of these nodes, and a replacement can be expected to start elsewhere. A server that was created
    * after the node began to leave shows that the scheduler still uses the node, through a toleration or a soft taint. Replacing
-   * it would never end.
+   * it would never end. Only a server that should have been kept off the node can be put down to the scheduler's lag.
    */
-  shouldMove({ metadata, status }: GameServer): boolean {
+  shouldMove({ metadata, spec, status }: GameServer): boolean {
     const node = this.#nodes.get(status?.nodeName ?? "");
-    return !!node && (this.#created.get(metadata.uid) ?? 0) <= node.changedAt + SCHEDULER_LAG_MS;
+    if (!node) return false;
+    const createdAfterMs = (this.#created.get(metadata.uid) ?? -Infinity) - node.changedAt;
+    if (createdAfterMs < 0) return true;
+    const pod = spec.template.spec;
+    const isBarred = !pod?.nodeName && node.barriers.some((taint) => !tolerates(pod?.tolerations ?? [], taint));
+    return isBarred && createdAfterMs <= SCHEDULER_LAG_MS;
   }
 
   /** Returns true if the node's servers must be looked at again. */
@@ -57,7 +67,9 @@ export class LeavingNodes {
     const signature = JSON.stringify([departure, node.spec?.unschedulable, node.spec?.taints]);
     if (signature === before?.signature) return false;
     const terminatingSince = departure.terminating ? seenAt : undefined;
-    this.#nodes.set(name, { departure, signature, changedAt: this.#clock.monotonic(), terminatingSince });
+    const barriers = (node.spec?.taints ?? []).filter(({ effect }) => effect !== "PreferNoSchedule");
+    if (node.spec?.unschedulable) barriers.push(CORDON);
+    this.#nodes.set(name, { departure, barriers, signature, changedAt: this.#clock.monotonic(), terminatingSince });
     return true;
   }
 
