@@ -167,6 +167,8 @@ export interface RolloutSummary {
   readonly message: string;
   readonly revision?: number;
   readonly stableRevision?: number;
+  /** A revision that is Blocked after its probation still gets matches. */
+  readonly probationPassed?: boolean;
   readonly paused: boolean;
   /** Identifies the revision and step. A promote or abort sends it back, and fails if it has changed. */
   readonly position: string;

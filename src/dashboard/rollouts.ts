@@ -20,7 +20,7 @@ const MAX_DIFF_MS = 200;
 export function summarizeRollout(fleet: Fleet): RolloutSummary | undefined {
   const { spec, status: { rollout } = {} } = fleet;
   if (!rollout?.phase) return undefined;
-  const { phase, message = "", revision, stableRevision, canary } = rollout;
+  const { phase, message = "", revision, stableRevision, probationPassed, canary } = rollout;
   const { steps = [], maxFailurePercent } = spec.strategy?.canary ?? {};
   const isFinished = canary?.promoted && phase === "Complete";
   return {
@@ -28,6 +28,7 @@ export function summarizeRollout(fleet: Fleet): RolloutSummary | undefined {
     message,
     revision,
     stableRevision,
+    probationPassed,
     paused: spec.paused === true,
     position: positionOf(fleet),
     canPromote: whyNotApplicable(fleet, "promote") === undefined,

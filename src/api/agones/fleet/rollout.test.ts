@@ -61,6 +61,14 @@ describe("history", () => {
     expect(previousRevision(fleet, revisionsOf(fleet, objects))?.name).toBe(name);
   });
 
+  test.each([
+    ["Progressing", "Stable"],
+    ["Blocked", "Blocked"],
+  ] as const)("a revision that is %s after its probation shows as %s", (phase, outcome) => {
+    const fleet = fleetWith({ revision: 3, stableRevision: 1, probationPassed: true, phase });
+    expect(revisionsOf(fleet, objects).map((each) => each.outcome)).toEqual(["Stable", undefined, outcome]);
+  });
+
   test("previousRevision is an undone revision that was stable before one without an outcome", () => {
     const fleet = fleetWith({ ...complete, earlierRevisions: [{ revision: 1, outcome: "Undone", wasStable: true }] });
     expect(previousRevision(fleet, revisionsOf(fleet, objects))?.name).toBe("a");

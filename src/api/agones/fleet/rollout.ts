@@ -50,6 +50,13 @@ export function outcomeOf(rollout: RolloutStatus, number: number | undefined): R
   return restoredRevision === undefined ? undefined : "Stable";
 }
 
+/** A rollout that is Blocked after its probation shows as such, although its revision may still become the fallback. */
+function shownOutcome(rollout: RolloutStatus, number: number): RevisionOutcome | undefined {
+  const { phase, revision, stableRevision } = rollout;
+  const isBlocked = phase === "Blocked" && number === revision && number !== stableRevision;
+  return isBlocked ? "Blocked" : outcomeOf(rollout, number);
+}
+
 /** The label selector that lists a fleet's ControllerRevisions in its namespace. */
 export const revisionSelector = ({ metadata }: Fleet): string => `${FLEET_LABEL}=${metadata.name}`;
 
@@ -67,7 +74,7 @@ export function revisionsOf(fleet: Fleet, objects: readonly ControllerRevision[]
           time: metadata.annotations?.[RELEASED_AT_ANNOTATION] ?? metadata.creationTimestamp ?? "",
           changeCause: metadata.annotations?.[CHANGE_CAUSE_ANNOTATION],
           template: template as unknown as FleetSpec["template"],
-          outcome: outcomeOf(fleet.status?.rollout ?? {}, revision),
+          outcome: shownOutcome(fleet.status?.rollout ?? {}, revision),
         },
       ];
     })

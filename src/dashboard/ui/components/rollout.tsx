@@ -19,8 +19,10 @@ export function Rollout({ view, readOnly }: { view: FleetView; readOnly: boolean
   const isStopped = rollout && ["Paused", "Blocked", "Aborted"].includes(rollout.phase);
   const note = rollout?.phase === "Progressing" || isStopped ? rollout.message : rolloutNote;
   const rowOf = (number: number | undefined) => revisions.items.find((revision) => revision.number === number);
+  const outcome = rowOf(rollout?.revision)?.outcome;
   const isRejected =
-    rollout?.stableRevision !== undefined && ["Blocked", "Aborted"].includes(rowOf(rollout.revision)?.outcome ?? "");
+    rollout?.stableRevision !== undefined &&
+    (outcome === "Aborted" || (outcome === "Blocked" && !rollout.probationPassed));
   const isAborted = rollout?.phase === "Aborted";
   const target = { namespace: fleet.namespace, name: fleet.name, uid: fleet.uid };
   return (
