@@ -49,6 +49,17 @@ export function decideCanary(snapshot: CanarySnapshot): RolloutStatus {
   return rollout;
 }
 
+/** An undo that a pause holds back still takes the players off the current revision. No request overrides that. */
+export const abortedByUndo = ({ abort, canary, ...rest }: RolloutStatus, now: number): RolloutStatus => ({
+  ...rest,
+  abort: abort ?? {
+    reason: "AbortRequested",
+    message: "the template was reverted while the fleet was paused",
+    time: timeText(now),
+  },
+  ...(canary && { canary: canary.promoted ? canary : { ...canary, weight: 0 } }),
+});
+
 /** The status after the pending request; undefined if there is none. */
 function requested({ fleet, rollout, now }: CanarySnapshot): RolloutStatus | undefined {
   const request = pendingRequest({ ...fleet, status: { rollout } });

@@ -223,6 +223,39 @@ describe("after an abort, the new version's idle servers", () => {
   );
 });
 
+describe("if a rejected version's matches fill the fleet, the stable version", () => {
+  const full = { v1: {}, v2: { allocated: 20, wants: 0 } };
+  sizesAre([
+    ["gets one server after an abort", full, { v1: 1, v2: 0 }, { status: ABORTED }],
+    ["gets one server after an undo", full, { v1: 1, v2: 0 }, { template: "v1" }],
+    ["gets no second server", { ...full, v1: { allocated: 1 } }, { v1: 1, v2: 0 }, { status: ABORTED }],
+  ]);
+});
+
+describe("when v3 follows an undo from v2 to v1", () => {
+  const undone = { revision: 2, gameServerSet: "v2", outcome: "Undone", wasStable: true } as const;
+  const v2 = { ready: 10, starting: 5 };
+  const v3 = { starting: 1, problem: "crashing" } as const;
+  sizesAre(
+    [
+      ["v2 carries the fleet while v1 tries one server", { v1: { starting: 1 }, v2, v3 }, { v1: 1, v2: 20, v3: 4 }],
+      ["v1 takes over once it has a server", { v1: { ready: 1 }, v2, v3 }, { v1: 9, v2: 10, v3: 1 }],
+      [
+        "v1 takes over if v2 is failing",
+        { v1: { starting: 1 }, v2: { ...v2, problem: "crashing" }, v3 },
+        { v1: 9, v2: 10, v3: 1 },
+      ],
+      [
+        "v2 keeps a fleet's only server",
+        { v1: { starting: 1 }, v2: { ready: 1 }, v3: {} },
+        { v1: 0, v2: 1, v3: 0 },
+        { replicas: 1 },
+      ],
+    ],
+    { status: { revision: 4, stableRevision: 3, gameServerSet: "v3", earlierRevisions: [undone] } },
+  );
+});
+
 describe("when v3 follows an unfinished rollout of v2", () => {
   sizesAre(
     [

@@ -10,7 +10,7 @@ import { maxSurge, maxUnavailable, type ReplicaCounts, replicaCounts, sum } from
  * until the carrier has enough. The total never exceeds replicas plus surge.
  */
 export function decideCarry(fleet: Fleet, release: Release, carrier: GameServerSet): Rollout {
-  const { active, inactive, weight, trouble, isDraining } = release;
+  const { active, inactive, fallback, weight, trouble, isDraining } = release;
   const current = replicaCounts(active);
   const sets = [...inactive, ...(active ? [active] : [])];
   if (sets.some(isBehind)) return { active: current.spec, inactive: new Map() };
@@ -29,7 +29,9 @@ export function decideCarry(fleet: Fleet, release: Release, carrier: GameServerS
   // After an abort, idle servers make room for a carrier that has none.
   const yielded = weight === 0 && shortageOf(carrier, true) && !isDraining ? maxUnavailable(fleet, idle) : 0;
   let lacking = Math.max(0, needed - supply - yielded);
-  let kept = 0;
+  // A fallback that does not carry yet tries one server, unless that would be the whole fleet.
+  const trial = fallback && fallback !== carrier && desired > 1 ? fallback : undefined;
+  let kept = trial ? 1 : 0;
   const retire = ({ spec, ready, busy }: ReplicaCounts): number => {
     const keep = Math.min(ready, lacking, Math.max(0, spec - busy));
     lacking -= keep;
@@ -45,7 +47,10 @@ export function decideCarry(fleet: Fleet, release: Release, carrier: GameServerS
   const steady = (spec: number, target: number): number =>
     spec >= target && spec <= target + tolerance ? spec : target + Math.floor(tolerance / 2);
   const activeTarget = weight === 0 ? retire(current) : steady(current.spec, wanted);
-  const stableTarget = steady(stable.spec, Math.max(0, Math.min(stable.busy, desired - busy + stable.busy) + needed));
+  // Rejected servers in use may have free rooms, so players need another server even if those fill the fleet.
+  const least = release.allocationWeight === 0 && current.busy > 0 ? 1 : 0;
+  const stableShare = Math.min(stable.busy, desired - busy + stable.busy) + needed;
+  const stableTarget = steady(stable.spec, Math.max(least, stableShare));
 
   let room = desired + maxSurge(fleet) - sum(all, ({ spec, replicas }) => Math.max(spec, replicas));
   const grow = (from: number, { replicas }: ReplicaCounts, target: number): number => {
@@ -58,6 +63,7 @@ export function decideCarry(fleet: Fleet, release: Release, carrier: GameServerS
   const isShutOut = activeTarget > 0 && current.spec === 0 && room <= 0;
   const gapsOnly = Math.max(0, stableTarget - kept);
   let stableSize = grow(Math.min(stable.spec, isShutOut ? gapsOnly : stableTarget), stable, gapsOnly);
+  if (trial) targets.set(trial, grow(Math.min(trial.spec.replicas, 1), replicaCounts(trial), 1));
   let activeSize = grow(Math.min(current.spec, activeTarget), current, Math.min(activeTarget, current.busy + 1));
   // While a new version is merely starting, it is the one that will replace the other old sets' servers.
   if (!isShutOut && (weight !== undefined || trouble !== undefined))

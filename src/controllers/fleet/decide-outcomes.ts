@@ -48,11 +48,17 @@ export function withOutcome(
   return { ...rollout, earlierRevisions: all.filter((each) => each !== dropped) };
 }
 
+export const earlierRevisionOf = (
+  { earlierRevisions }: RolloutStatus,
+  set: GameServerSet,
+): EarlierRevision | undefined =>
+  earlierRevisions?.findLast(({ gameServerSet }) => gameServerSet === set.metadata.name);
+
 /**
  * True if an inactive set's build was blocked, aborted or undone. Without an outcome, a set that has a weight stays limited:
  * it is a canary that was never promoted, or it has outlived the record of its revision.
  */
-export function isRejected({ earlierRevisions }: RolloutStatus, set: GameServerSet): boolean {
-  const outcome = earlierRevisions?.findLast(({ gameServerSet }) => gameServerSet === set.metadata.name)?.outcome;
+export function isRejected(rollout: RolloutStatus, set: GameServerSet): boolean {
+  const outcome = earlierRevisionOf(rollout, set)?.outcome;
   return outcome ? outcome !== "Stable" : allocationWeight(set) !== undefined;
 }

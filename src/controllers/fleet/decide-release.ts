@@ -2,10 +2,11 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { isInCanary } from "#api/agones/fleet/rollout.ts";
-import { decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
+import { abortedByUndo, decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
 import { decideHealth, type Health, type Observation } from "./decide-health.ts";
-import { isRejected } from "./decide-outcomes.ts";
-import type { Revisions } from "./decide-revision.ts";
+import { earlierRevisionOf, earlierRevisionWith, isRejected } from "./decide-outcomes.ts";
+import { hasTemplateOf, type Revisions } from "./decide-revision.ts";
+import { isServing, troubleOf } from "./decide-set-health.ts";
 import { replicaCounts, sum } from "./decide-shrink.ts";
 import { blocked, decideStage, describeStage, STAGES } from "./decide-stage.ts";
 
@@ -39,7 +40,8 @@ export function decideRelease({ fleet, revisions, observation, isAutoscaled, now
   const started = !health.trouble && (!!revisions.rollout.started || availableReplicas > 0);
   const { probationPassed } = health;
   let rollout: RolloutStatus = { ...revisions.rollout, started, ...(fallback && { probationPassed }) };
-  if (fallback && observation) rollout = decideCanary({ fleet, rollout, now, ...observation });
+  if (isUndoHeld(fleet, revisions)) rollout = abortedByUndo(rollout, now);
+  else if (fallback && observation) rollout = decideCanary({ fleet, rollout, now, ...observation });
 
   const old = inactive.map(replicaCounts);
   const needed = Math.max(0, (fleet.spec.replicas ?? 0) - sum(old, ({ busy }) => busy));
@@ -52,16 +54,16 @@ export function decideRelease({ fleet, revisions, observation, isAutoscaled, now
   if (stage === "Complete") rollout = withoutFallback(rollout, active);
   // Nothing will try the revision of a fleet that was scaled to zero by hand, so its old set would stay for good.
   if (stage === "Untried" && fallback && !isAutoscaled) rollout = withoutFallback(rollout, undefined);
-  const remaining = fleet.spec.paused ? inactive.findLast(({ spec }) => spec.replicas > 0) : undefined;
+  // Only an undo rejects the fallback. If the undo fails, the build that it was to replace serves again.
+  const spared = rules.isRejected || rollout.restoredRevision === undefined ? fallback : undefined;
   const weight = stage === "Aborted" ? 0 : isInCanary(rollout) ? rollout.canary?.weight : undefined;
   const waits = [...health.waits, stepWait(fleet, rollout, now)].filter((ms) => ms > 0);
   return {
     ...revisions,
     ...health,
     fallback: fallback?.metadata.name === rollout.stableGameServerSet ? fallback : undefined,
-    carrier: rules.isCarried ? (fallback ?? remaining) : undefined,
-    // If an undo fails, the build that it was to replace serves again.
-    rejected: inactive.filter((set) => isRejected(rollout, set) && !(set === fallback && rules.isRejected)),
+    carrier: rules.isCarried ? carrierOf(fleet, revisions) : undefined,
+    rejected: inactive.filter((set) => isRejected(rollout, set) && set !== spared),
     weight,
     allocationWeight: rules.isRejected ? 0 : weight,
     recheckAfterMs: waits.length > 0 ? Math.min(...waits) : undefined,
@@ -74,6 +76,21 @@ export function decideRelease({ fleet, revisions, observation, isAutoscaled, now
       outdatedReplicas: sum(old, ({ replicas }) => replicas),
     },
   };
+}
+
+/** True if a pause holds back a return to the fallback or, during a canary, to any stable revision. */
+function isUndoHeld(fleet: Fleet, { change, fallback, rollout }: Revisions): boolean {
+  if (change !== "Held" || !fallback) return false;
+  if (hasTemplateOf(fleet, fallback)) return true;
+  return isInCanary(rollout) && earlierRevisionWith(rollout, fleet.spec.template)?.outcome === "Stable";
+}
+
+/** A restored build can become the fallback before it has a server. Until it has one, the undone build still carries. */
+function carrierOf({ spec }: Fleet, { inactive, fallback, rollout }: Revisions): GameServerSet | undefined {
+  const remaining = inactive.filter((set) => set.spec.replicas > 0);
+  if (!fallback) return spec.paused ? remaining.at(-1) : undefined;
+  if (isServing(fallback)) return fallback;
+  return remaining.findLast((set) => earlierRevisionOf(rollout, set)?.wasStable && !troubleOf(set)) ?? fallback;
 }
 
 /** Gives up the fallback. `stable` is the current revision's set if that takes over. */

@@ -138,6 +138,20 @@ describe("a paused fleet", () => {
     expect(revisions({ template: "v3", sets: { v2: { ready: 20 } }, status })).toEqual([3, 2, "v2"]);
   });
 
+  test.each([undefined, "promote"] as const)("aborts a canary that is reverted, with the request %s", (request) => {
+    const spec = { paused: true, ...withSteps({ weight: 50 }) };
+    const reverted = { spec, sets: halfway, template: "v1", ...(request && { request }) };
+    const { status, weight, sizes } = pass({ ...reverted, status: { canary: { step: 0 } } });
+    expect([status.phase, weight, sizes]).toEqual(["Aborted", 0, { v1: 15, v2: 10 }]);
+    expect(pass({ ...reverted, status }).status).toEqual(status);
+    expect(pass({ ...reverted, status, spec: {} })).toMatchObject({ status: { stableRevision: 3 }, rejected: ["v2"] });
+  });
+
+  test("keeps its canary while it holds back a new template", () => {
+    const spec = { paused: true, ...withSteps({ weight: 50 }) };
+    expect(pass({ spec, sets: halfway, template: "v3", status: { canary: { step: 0 } } }).weight).toBe(50);
+  });
+
   test("scales its stable version if the current set is gone", () => {
     expect(pass({ ...paused, sets: { v1: {} } }).sizes).toEqual({ v1: 20 });
   });

@@ -114,10 +114,11 @@ function superseded(
   };
   const wasStable = outcome === "Undone" && outcomeOf(stored, revision) === "Stable";
   next = withOutcome(next, previous, { revision, outcome, ...(wasStable && { wasStable }) });
-  // A build that carries the next release cannot also be kept from players.
+  // An undone build that carries the next release is stable again.
   const stable = named(sets, next.stableGameServerSet);
   const isCarrier = stable && restored === undefined && fleet.spec.strategy?.type !== "Recreate";
-  return isCarrier ? withOutcome(next, stable, { revision: next.stableRevision ?? 0, outcome: "Stable" }) : next;
+  if (!isCarrier || outcomeOf(next, next.stableRevision) === "Blocked") return next;
+  return withOutcome(next, stable, { revision: next.stableRevision ?? 0, outcome: "Stable" });
 }
 
 function finalOutcome(
@@ -137,14 +138,17 @@ function finalOutcome(
 /** True if a revision that has counted as stable does not work after all. */
 function isDisproved(
   { spec }: Fleet,
-  { revision, stableRevision, phase }: RolloutStatus,
+  { revision, stableRevision, phase, earlierRevisions }: RolloutStatus,
   set: GameServerSet | undefined,
   fallback: GameServerSet | undefined,
 ): boolean {
   const isComplete = revision === stableRevision;
-  // Recreate has no probation. Once it is complete, servers that cannot start point to an outage or a quota.
-  if (spec.strategy?.type === "Recreate") return isComplete ? failsAfterReady(set) : !!failureOf(set);
-  if (isComplete || (phase !== "Blocked" && !failureOf(set))) return false;
+  const isRecreate = spec.strategy?.type === "Recreate";
+  const isFirst = !earlierRevisions?.some(({ outcome }) => outcome === "Stable" || outcome === "Undone");
+  // Neither had a probation. Once a rollout is complete, servers that cannot start point to an outage or a quota.
+  if (isComplete) return (isRecreate || isFirst) && failsAfterReady(set);
+  if (isRecreate) return !!failureOf(set);
+  if (phase !== "Blocked" && !failureOf(set)) return false;
   // One server is enough to pass the probation, so a build that then stalls must have taken over most of the fleet.
   const { replicas, busy } = replicaCounts(fallback);
   return replicas - busy > replicaCounts(set).ready;

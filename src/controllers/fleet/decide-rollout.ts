@@ -18,11 +18,11 @@ export interface Rollout {
 
 /** With either strategy, in-use servers of old sets are kept and count towards the fleet. */
 export function decideRollout(snapshot: RolloutSnapshot): Rollout {
-  const { fleet, active, inactive, isOnProbation } = snapshot;
+  const { fleet, active, inactive, keepsOne } = snapshot;
   const desired = fleet.spec.replicas ?? 0;
   const rest = inactive.map(replicaCounts);
   /** The replicas left for the active set after subtracting old sets' in-use servers. */
-  const left = Math.max(isOnProbation && desired > 0 ? 1 : 0, desired - sum(rest, ({ busy }) => busy));
+  const left = Math.max(keepsOne && desired > 0 ? 1 : 0, desired - sum(rest, ({ busy }) => busy));
   if (desired === 0 || fleet.spec.strategy?.type === "Recreate") {
     const toZero = new Map(inactive.filter(({ spec }) => spec.replicas !== 0).map((set) => [set, 0]));
     return { active: left, inactive: toZero };

@@ -2,6 +2,7 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { decideCarry } from "./decide-carry.ts";
 import type { Release } from "./decide-release.ts";
 import { decideRollout, type Rollout } from "./decide-rollout.ts";
+import { replicaCounts } from "./decide-shrink.ts";
 
 export interface FleetDecision {
   readonly rollout: Rollout;
@@ -13,6 +14,7 @@ export interface FleetDecision {
 export function decideSets(fleet: Fleet, release: Release, fix: boolean): FleetDecision {
   const { active, inactive, fallback, carrier, available } = release;
   const isOnProbation = fallback !== undefined && !release.probationPassed;
+  const hasRejectedInUse = release.rejected.some((set) => replicaCounts(set).busy > 0);
   // To a rolling update, a server is still starting until it has been Ready for minReadySeconds.
   const young = (active?.status?.readyReplicas ?? 0) - available;
   const rollout =
@@ -23,7 +25,7 @@ export function decideSets(fleet: Fleet, release: Release, fix: boolean): FleetD
           active: active && withoutReady(active, young),
           inactive,
           fix,
-          isOnProbation,
+          keepsOne: isOnProbation || (hasRejectedInUse && fleet.spec.strategy?.type !== "Recreate"),
           isDraining: release.isDraining,
           replacing: release.replacing,
         });

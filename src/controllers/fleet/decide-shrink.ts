@@ -30,8 +30,8 @@ export interface RolloutSnapshot {
   readonly inactive: readonly GameServerSet[];
   /** The RollingUpdateFix feature gate: an old set is scaled to zero as soon as all its servers are in use. */
   readonly fix: boolean;
-  /** No server of the active set has stayed up for long yet. It keeps one even if old servers fill the fleet. */
-  readonly isOnProbation?: boolean;
+  /** The active set keeps one server even if old ones fill the fleet: it is on probation, or they are rejected. */
+  readonly keepsOne?: boolean;
   /** Servers of a working active set that were allocated too recently for their replacements to be Ready. */
   readonly replacing?: number;
   /** New servers may find no node, so none may be unavailable and the update uses only its surge. */

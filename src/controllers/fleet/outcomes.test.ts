@@ -178,6 +178,43 @@ describe("undo", () => {
     await release(arena, "hangs", 5000);
     expect(await outcomes(arena)).toEqual(["2 Stable", "3 Blocked", "4 undefined"]);
   });
+
+  test("that hangs leaves the undone build to serve through a broken release, until the restored one starts", async () => {
+    const arena = await fixed(4, { turnMs: 2000, everyMs: 10_000, matchMs: 8000 });
+    const { world, traffic } = arena;
+    await release(arena, "good2");
+    const setState = world.nodes.setState.bind(world.nodes);
+    world.nodes.setState = async (server, state) => versionOf(server) !== "good" && setState(server, state);
+    await release(arena, "good", 4000);
+    await traffic.release("exits");
+    await traffic.run(70_000);
+    expect(traffic.served).toEqual(times(7, "good2"));
+    world.nodes.setState = setState;
+    await traffic.idle(30_000);
+    await traffic.run(30_000);
+    expect(traffic.served.slice(7)).toEqual(times(3, "good"));
+  });
+
+  test("does not return to a first revision whose servers failed after Ready", async () => {
+    const arena = await fixed(0, { turnMs: 1000, spec: { template: templateOf("dies") } });
+    await arena.world.changeFleet("arena", (fleet) => ({ ...fleet, spec: { ...fleet.spec, replicas: 2 } }));
+    await arena.traffic.idle(15_000);
+    await release(arena, "good2");
+    expect([await outcomes(arena), await undo(arena)]).toEqual([["1 Blocked", "2 Stable"], undefined]);
+  });
+});
+
+test("an aborted build whose shared server fills a fixed fleet gets no new rooms", async () => {
+  const template = { spec: { ...templateOf("good").spec, counters: { rooms: { capacity: 10n } } } };
+  const spec = { template, strategy: canary(100) };
+  const arena = await fixed(1, { spec, turnMs: 1000, isShared: true, matchMs: 3_600_000 });
+  const { traffic } = arena;
+  await release(arena, "bad", 10_000);
+  await traffic.request();
+  await traffic.ask("abort");
+  await traffic.idle(5000);
+  await traffic.run(3000);
+  expect(traffic.served).toEqual(["bad", ...times(3, "good")]);
 });
 
 test("an aborted build stays rejected after the next release, and an ordinary old one is not rejected", async () => {
