@@ -27,8 +27,11 @@ export const API_LIMITS: PeerLimits = {
   exemptConnections: 0,
 };
 
-/** A matchmaker may connect ahead of time, so that no player waits for a handshake. */
-export const ALLOCATOR_LIMITS: PeerLimits = { ...API_LIMITS, firstRequestMs: 300_000, idleMs: 300_000 };
+/**
+ * A matchmaker may connect ahead of time, so that no player waits for a handshake. Google's Application Load Balancers reuse an idle
+ * connection for 600 seconds, and can respond with 502 if the backend closes it first.
+ */
+export const ALLOCATOR_LIMITS: PeerLimits = { ...API_LIMITS, firstRequestMs: 300_000, idleMs: 620_000 };
 
 /** For listeners whose clients gain little from keeping a connection, such as probes. */
 export const BRIEF_LIMITS: PeerLimits = { ...API_LIMITS, idleMs: 5_000 };

@@ -46,7 +46,7 @@ interface Row {
   readonly firstRequest?: number;
 }
 
-const allocator = { http1: REST, http2: REST, grpc: ALLOCATE, idle: 300 };
+const allocator = { http1: REST, http2: REST, grpc: ALLOCATE, idle: 620 };
 const brief = { http1: "/", idle: 5 };
 const [sdkGrpc, sdkRest] = [
   { grpc: `${SDK}/GetGameServer`, idle: 120 },
@@ -56,7 +56,7 @@ const [sdkGrpc, sdkRest] = [
 const LISTENERS: Readonly<Record<string, Row>> = {
   allocator: { open: open.allocator, ...allocator },
   "allocator with TLS": { open: (clock) => open.allocator(clock, true), ...allocator, firstRequest: 300 },
-  processor: { open: open.processor, http1: "/", grpc: "/grpc.health.v1.Health/Check", idle: 300 },
+  processor: { open: open.processor, http1: "/", grpc: "/grpc.health.v1.Health/Check", idle: 620 },
   extensions: { open: open.extensions, http1: "/", http2: "/", idle: 120 },
   "local API port": { open: (clock) => open.localApi(clock, "port"), http1: "/", idle: 120 },
   "local API socket": { open: (clock) => open.localApi(clock, "socket"), http1: "/", idle: 120 },
