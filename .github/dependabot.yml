@@ -7,6 +7,10 @@ updates:
     directory: /tools/node
     schedule:
       interval: daily
+    # By default, Dependabot waits three days before it offers a version, even a security release.
+    cooldown:
+      default-days: 3
+      exclude: ["*"]
     groups:
       node:
         patterns: ["*"]
