@@ -6,17 +6,19 @@ import { parseArgs } from "node:util";
 import { NODE_PACKAGES } from "../src/runtime/node-package.mjs";
 import { SECURITY_RELEASE } from "../src/runtime/node-versions.mjs";
 import { root } from "./bundled.mjs";
-import { describeUpdates, newestPins, writePins } from "./release/node-pins.mjs";
+import { changelogOf, describeUpdates, lastSecurityRelease, newestPins, writePins } from "./release/node-pins.mjs";
 
 try {
   parseArgs({});
   const newest = await newestPins(NODE_PACKAGES);
-  const files = writePins(root, newest);
+  const securityRelease = lastSecurityRelease(await changelogOf(newest["linux-x64"]));
+  const files = writePins(root, newest, securityRelease);
   if (files.length === 0) console.log("Every platform has the newest Node.js.");
   else {
     for (const line of describeUpdates(NODE_PACKAGES, newest)) console.log(line);
+    if (securityRelease !== SECURITY_RELEASE)
+      console.log(`last security release: ${SECURITY_RELEASE} -> ${securityRelease}`);
     console.log(`Wrote ${files.join(", ")}.`);
-    console.log(`If a security release followed ${SECURITY_RELEASE}, record it: see docs/releasing.md.`);
   }
 } catch (error) {
   console.error(`error: ${error.message}`);

@@ -1,7 +1,7 @@
 /** Which versions of Node.js can run Stadion, and which are patched. Plain JavaScript, since it runs on Node.js 20. */
 
-/** The last known security release. See docs/releasing.md. */
-export const SECURITY_RELEASE = "26.13.1";
+/** The last security release in the pinned Node.js' changelog. `npm run update:node` rewrites it. */
+export const SECURITY_RELEASE = "26.15.0";
 
 /**
  * Orders versions from oldest to newest. It ignores a prerelease suffix.

@@ -7,7 +7,7 @@ test.each([
   ["26.3.1", false, false],
   ["26.4.0", true, false],
   ["26.9.9", true, false],
-  ["26.13.0", true, false],
+  ["26.14.0", true, false],
   [SECURITY_RELEASE, true, true],
   ["26.100.0", true, true],
   ["27.0.0-alpha.1", true, false],

@@ -1,4 +1,5 @@
 /** Compares the Node.js pins with the npm registry, and writes every copy of them. Plain JavaScript, since it runs on Node.js 20. */
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -65,19 +66,52 @@ export const describeUpdates = (pins, newest) =>
     .map(([platform, { version }]) => `${platform}: ${version} -> ${newest[platform].version}`);
 
 /**
+ * The newest version that a Node.js changelog calls a security release.
+ * @param {string} changelog
+ * @returns {string}
+ */
+export function lastSecurityRelease(changelog) {
+  const [version] = changelog
+    .split(/^## /m)
+    .filter((section) => /^This is a security release/im.test(section))
+    .flatMap((section) => /^.*Version (\d+\.\d+\.\d+)/.exec(section)?.[1] ?? [])
+    .sort((a, b) => compareVersions(b, a));
+  if (version === undefined)
+    throw new Error("the Node.js changelog names no security release. Update tools/release/node-pins.mjs.");
+  return version;
+}
+
+/**
+ * Downloads a package, and returns the changelog in it.
+ * @param {NodePackage} pin
+ * @returns {Promise<string>}
+ */
+export async function changelogOf({ name, version }) {
+  const cwd = mkdtempSync(join(tmpdir(), "stadion-changelog-"));
+  try {
+    await runNpm(["pack", `${name}@${version}`, "--no-dry-run"], { pack_destination: cwd });
+    execFileSync("tar", ["-xzf", `${name}-${version}.tgz`, "package/CHANGELOG.md"], { cwd });
+    return readFileSync(join(cwd, "package", "CHANGELOG.md"), "utf8");
+  } finally {
+    rmSync(cwd, { recursive: true, force: true });
+  }
+}
+
+/**
  * The new text of each file that does not match the pins.
  * @param {string} root
  * @param {Pins} pins
+ * @param {string} securityRelease
  * @returns {Map<string, string>}
  */
-export function filesWithOtherPins(root, pins) {
+export function filesWithOtherPins(root, pins, securityRelease) {
   const before = new Map();
   const after = new Map();
   /** Replaces the version or checksum that follows the pattern `prefix`. */
   const set = (/** @type {string} */ file, /** @type {string} */ prefix, /** @type {string} */ value) => {
     if (!before.has(file)) before.set(file, readFileSync(join(root, file), "utf8"));
     const text = after.get(file) ?? before.get(file);
-    const pattern = new RegExp(`(${prefix})(?:sha512-[^"]+|[\\d.]+)`);
+    const pattern = new RegExp(`(${prefix})(?:sha512-[^"]+|\\d+(?:\\.\\d+)*)`);
     if (!pattern.test(text))
       throw new Error(`nothing follows ${prefix} in ${file}. Update tools/release/node-pins.mjs.`);
     after.set(file, text.replace(pattern, `$1${value}`));
@@ -92,6 +126,8 @@ export function filesWithOtherPins(root, pins) {
     }
   }
   set("Dockerfile", "/library/node:", pins["linux-x64"].version);
+  set("src/runtime/node-versions.mjs", 'SECURITY_RELEASE = "', securityRelease);
+  set("docs/reference/platforms.md", "security release that Stadion knows of is ", securityRelease);
   return new Map([...after].filter(([file, text]) => text !== before.get(file)));
 }
 
@@ -99,10 +135,11 @@ export function filesWithOtherPins(root, pins) {
  * Writes nothing if a copy or a checksum is missing.
  * @param {string} root
  * @param {Pins} pins
+ * @param {string} securityRelease
  * @returns {string[]} The files that it changed.
  */
-export function writePins(root, pins) {
-  const changed = filesWithOtherPins(root, pins);
+export function writePins(root, pins, securityRelease) {
+  const changed = filesWithOtherPins(root, pins, securityRelease);
   for (const [file, text] of changed) writeFileSync(join(root, file), text);
   return [...changed.keys()];
 }
