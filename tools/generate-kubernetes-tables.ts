@@ -18,7 +18,7 @@ import { protobufTables } from "./kubernetes-tables/protobuf.ts";
 /** The version that the local API server implements. */
 const VERSION = "1.35.0";
 /** Pod templates also accept the fields that were added up to this version. */
-const NEWEST_VERSION = "1.37.3";
+const NEWEST_VERSION = "1.38.0-rc.0";
 const root = join(import.meta.dirname, "..");
 
 const { values } = parseArgs({ options: { verify: { type: "boolean", default: false } } });

@@ -5,6 +5,7 @@ import type { GoSources } from "./go-sources.ts";
 interface Schema {
   readonly type?: string;
   readonly $ref?: string;
+  readonly enum?: readonly string[];
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly items?: Schema;
   readonly additionalProperties?: Schema;
@@ -81,7 +82,7 @@ export function openApiDefinitions(swagger: unknown, sources: GoSources): Defini
 }
 
 /**
- * Adds the types and fields that a newer version has in a Pod template. Nothing is removed or changed: the API server would prune
+ * Adds the types, fields and enum values that a newer version has in a Pod template. Nothing is removed: the API server would prune
  * a removed field from stored Fleets, which would replace their servers.
  */
 export function withNewerPodFields(base: Definitions, newer: Definitions): Definitions {
@@ -90,15 +91,25 @@ export function withNewerPodFields(base: Definitions, newer: Definitions): Defin
   for (const name of names) {
     const [old, latest] = [base[name], newer[name]];
     if (!latest) continue;
-    merged[name] = old?.properties
-      ? { ...old, properties: { ...old.properties, ...latest.properties, ...old.properties } }
-      : (old ?? latest);
+    merged[name] = old ? widen(old, latest) : latest;
     for (const member of Object.values(latest.properties ?? {})) {
       const reference = (member.items ?? member.additionalProperties ?? member).$ref;
       if (reference) names.add(reference);
     }
   }
   return Object.fromEntries(Object.entries(merged).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+function widen(old: Schema, latest: Schema | undefined): Schema {
+  if (!latest) return old;
+  const properties = mapValues(old.properties ?? {}, (member, name) => widen(member, latest.properties?.[name]));
+  return {
+    ...old,
+    ...(old.enum && latest.enum && { enum: [...new Set([...old.enum, ...latest.enum])].sort() }),
+    ...(old.items && { items: widen(old.items, latest.items) }),
+    // The old fields keep their order.
+    ...(old.properties && { properties: { ...properties, ...latest.properties, ...properties } }),
+  };
 }
 
 /** The enum values of each property of a definition. The published document leaves them out; the Go types have them. */

@@ -63,6 +63,7 @@ const ZERO_IS_A_VALUE = new Set([
   "enableServiceLinks",
   "expirationSeconds",
   "fsGroup",
+  "hostCgroupNamespace",
   "hostProcess",
   "hostUsers",
   "maxExpirationSeconds",

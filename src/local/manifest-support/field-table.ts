@@ -124,6 +124,7 @@ export const POD_FIELDS: readonly FieldRule[] = [
     "hostAliases dnsConfig subdomain setHostnameAsFQDN hostnameOverride",
     "Ignored: there is no cluster DNS. Use 127.0.0.1, or add the names to the machine's hosts file.",
   ),
+  warning("podNetwork", NOT_ENFORCED, (value) => value !== "Default"),
   warning("readinessGates", "Ignored: only containers decide the Pod's readiness. Use a readiness probe."),
   warning("resources", "Pod-level resources are ignored. Set them on the containers."),
   warning("evictionResponders", "Ignored. Nothing on this cluster asks them before an eviction."),
@@ -150,6 +151,7 @@ export const CONTAINER_FIELDS: readonly FieldRule[] = [
   ),
   works("ports", "The process must listen on the host port. See [Ports](#ports)."),
   works("livenessProbe readinessProbe startupProbe lifecycle", "See [Probes and hooks](#probes-and-hooks)."),
+  works("hostCgroupNamespace", "Always on: processes share the machine."),
   works("stdin", "Standard input stays open."),
   works("restartPolicy restartPolicyRules", "As on Kubernetes. `Always` makes an init container a sidecar."),
   works("resources.requests.cpu resources.requests.memory", "Counted against the node's capacity."),
@@ -202,7 +204,7 @@ export const CONTAINER_FIELDS: readonly FieldRule[] = [
   ),
   warning(
     security(
-      "allowPrivilegeEscalation appArmorProfile capabilities privileged procMount readOnlyRootFilesystem seLinuxOptions seccompProfile windowsOptions",
+      "allowPrivilegeEscalation appArmorProfile capabilities cgroupOptions privileged procMount readOnlyRootFilesystem seLinuxOptions seccompProfile windowsOptions",
     ),
     NOT_ENFORCED,
     (value, { name }) => value !== (name === "allowPrivilegeEscalation"),

@@ -34,6 +34,12 @@ test.each<[object, object, string]>([
     { tty: false },
     "",
   ],
+  [{ podNetwork: "Default" }, { hostCgroupNamespace: true }, ""],
+  [
+    { podNetwork: "Isolated" },
+    { securityContext: { cgroupOptions: { mountMode: "ReadWrite" } } },
+    "podNetwork; securityContext.cgroupOptions",
+  ],
   [{ nodeSelector: { pool: "games" }, nodeName: "here", schedulerName: "default-scheduler" }, {}, ""],
   [
     { nodeSelector: { pool: "gpu" }, nodeName: "there", schedulerName: "own" },

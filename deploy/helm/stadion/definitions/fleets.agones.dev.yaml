@@ -1596,8 +1596,28 @@ spec:
                                                 type: string
                                                 enum:
                                                   - Localhost
+                                                  - OCI
                                                   - RuntimeDefault
                                                   - Unconfined
+                                              oci:
+                                                type: object
+                                                required:
+                                                  - ref
+                                                properties:
+                                                  baseProfile:
+                                                    type: object
+                                                    required:
+                                                      - type
+                                                    properties:
+                                                      localhostProfile:
+                                                        type: string
+                                                      type:
+                                                        type: string
+                                                        enum:
+                                                          - Localhost
+                                                          - RuntimeDefault
+                                                  ref:
+                                                    type: string
                                           windowsOptions:
                                             type: object
                                             properties:
@@ -1609,6 +1629,14 @@ spec:
                                                 type: boolean
                                               runAsUserName:
                                                 type: string
+                                          cgroupOptions:
+                                            type: object
+                                            properties:
+                                              mountMode:
+                                                type: string
+                                                enum:
+                                                  - ReadOnly
+                                                  - ReadWrite
                                       startupProbe:
                                         type: object
                                         properties:
@@ -1753,6 +1781,8 @@ spec:
                                                 type: string
                                       workingDir:
                                         type: string
+                                      hostCgroupNamespace:
+                                        type: boolean
                                 dnsConfig:
                                   type: object
                                   properties:
@@ -2417,8 +2447,28 @@ spec:
                                                 type: string
                                                 enum:
                                                   - Localhost
+                                                  - OCI
                                                   - RuntimeDefault
                                                   - Unconfined
+                                              oci:
+                                                type: object
+                                                required:
+                                                  - ref
+                                                properties:
+                                                  baseProfile:
+                                                    type: object
+                                                    required:
+                                                      - type
+                                                    properties:
+                                                      localhostProfile:
+                                                        type: string
+                                                      type:
+                                                        type: string
+                                                        enum:
+                                                          - Localhost
+                                                          - RuntimeDefault
+                                                  ref:
+                                                    type: string
                                           windowsOptions:
                                             type: object
                                             properties:
@@ -2430,6 +2480,14 @@ spec:
                                                 type: boolean
                                               runAsUserName:
                                                 type: string
+                                          cgroupOptions:
+                                            type: object
+                                            properties:
+                                              mountMode:
+                                                type: string
+                                                enum:
+                                                  - ReadOnly
+                                                  - ReadWrite
                                       startupProbe:
                                         type: object
                                         properties:
@@ -2573,6 +2631,8 @@ spec:
                                                 type: string
                                       workingDir:
                                         type: string
+                                      hostCgroupNamespace:
+                                        type: boolean
                                 hostAliases:
                                   type: array
                                   items:
@@ -3245,8 +3305,28 @@ spec:
                                                 type: string
                                                 enum:
                                                   - Localhost
+                                                  - OCI
                                                   - RuntimeDefault
                                                   - Unconfined
+                                              oci:
+                                                type: object
+                                                required:
+                                                  - ref
+                                                properties:
+                                                  baseProfile:
+                                                    type: object
+                                                    required:
+                                                      - type
+                                                    properties:
+                                                      localhostProfile:
+                                                        type: string
+                                                      type:
+                                                        type: string
+                                                        enum:
+                                                          - Localhost
+                                                          - RuntimeDefault
+                                                  ref:
+                                                    type: string
                                           windowsOptions:
                                             type: object
                                             properties:
@@ -3258,6 +3338,14 @@ spec:
                                                 type: boolean
                                               runAsUserName:
                                                 type: string
+                                          cgroupOptions:
+                                            type: object
+                                            properties:
+                                              mountMode:
+                                                type: string
+                                                enum:
+                                                  - ReadOnly
+                                                  - ReadWrite
                                       startupProbe:
                                         type: object
                                         properties:
@@ -3402,6 +3490,8 @@ spec:
                                                 type: string
                                       workingDir:
                                         type: string
+                                      hostCgroupNamespace:
+                                        type: boolean
                                 nodeName:
                                   type: string
                                 nodeSelector:
@@ -3549,8 +3639,28 @@ spec:
                                           type: string
                                           enum:
                                             - Localhost
+                                            - OCI
                                             - RuntimeDefault
                                             - Unconfined
+                                        oci:
+                                          type: object
+                                          required:
+                                            - ref
+                                          properties:
+                                            baseProfile:
+                                              type: object
+                                              required:
+                                                - type
+                                              properties:
+                                                localhostProfile:
+                                                  type: string
+                                                type:
+                                                  type: string
+                                                  enum:
+                                                    - Localhost
+                                                    - RuntimeDefault
+                                            ref:
+                                              type: string
                                     supplementalGroups:
                                       type: array
                                       items:
@@ -4605,6 +4715,11 @@ spec:
                                         type: integer
                                         format: int32
                                     x-kubernetes-map-type: atomic
+                                podNetwork:
+                                  type: string
+                                  enum:
+                                    - Default
+                                    - Isolated
                                 schedulingGroup:
                                   type: object
                                   properties:

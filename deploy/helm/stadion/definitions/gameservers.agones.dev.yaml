@@ -1383,8 +1383,28 @@ spec:
                                         type: string
                                         enum:
                                           - Localhost
+                                          - OCI
                                           - RuntimeDefault
                                           - Unconfined
+                                      oci:
+                                        type: object
+                                        required:
+                                          - ref
+                                        properties:
+                                          baseProfile:
+                                            type: object
+                                            required:
+                                              - type
+                                            properties:
+                                              localhostProfile:
+                                                type: string
+                                              type:
+                                                type: string
+                                                enum:
+                                                  - Localhost
+                                                  - RuntimeDefault
+                                          ref:
+                                            type: string
                                   windowsOptions:
                                     type: object
                                     properties:
@@ -1396,6 +1416,14 @@ spec:
                                         type: boolean
                                       runAsUserName:
                                         type: string
+                                  cgroupOptions:
+                                    type: object
+                                    properties:
+                                      mountMode:
+                                        type: string
+                                        enum:
+                                          - ReadOnly
+                                          - ReadWrite
                               startupProbe:
                                 type: object
                                 properties:
@@ -1540,6 +1568,8 @@ spec:
                                         type: string
                               workingDir:
                                 type: string
+                              hostCgroupNamespace:
+                                type: boolean
                         dnsConfig:
                           type: object
                           properties:
@@ -2204,8 +2234,28 @@ spec:
                                         type: string
                                         enum:
                                           - Localhost
+                                          - OCI
                                           - RuntimeDefault
                                           - Unconfined
+                                      oci:
+                                        type: object
+                                        required:
+                                          - ref
+                                        properties:
+                                          baseProfile:
+                                            type: object
+                                            required:
+                                              - type
+                                            properties:
+                                              localhostProfile:
+                                                type: string
+                                              type:
+                                                type: string
+                                                enum:
+                                                  - Localhost
+                                                  - RuntimeDefault
+                                          ref:
+                                            type: string
                                   windowsOptions:
                                     type: object
                                     properties:
@@ -2217,6 +2267,14 @@ spec:
                                         type: boolean
                                       runAsUserName:
                                         type: string
+                                  cgroupOptions:
+                                    type: object
+                                    properties:
+                                      mountMode:
+                                        type: string
+                                        enum:
+                                          - ReadOnly
+                                          - ReadWrite
                               startupProbe:
                                 type: object
                                 properties:
@@ -2360,6 +2418,8 @@ spec:
                                         type: string
                               workingDir:
                                 type: string
+                              hostCgroupNamespace:
+                                type: boolean
                         hostAliases:
                           type: array
                           items:
@@ -3032,8 +3092,28 @@ spec:
                                         type: string
                                         enum:
                                           - Localhost
+                                          - OCI
                                           - RuntimeDefault
                                           - Unconfined
+                                      oci:
+                                        type: object
+                                        required:
+                                          - ref
+                                        properties:
+                                          baseProfile:
+                                            type: object
+                                            required:
+                                              - type
+                                            properties:
+                                              localhostProfile:
+                                                type: string
+                                              type:
+                                                type: string
+                                                enum:
+                                                  - Localhost
+                                                  - RuntimeDefault
+                                          ref:
+                                            type: string
                                   windowsOptions:
                                     type: object
                                     properties:
@@ -3045,6 +3125,14 @@ spec:
                                         type: boolean
                                       runAsUserName:
                                         type: string
+                                  cgroupOptions:
+                                    type: object
+                                    properties:
+                                      mountMode:
+                                        type: string
+                                        enum:
+                                          - ReadOnly
+                                          - ReadWrite
                               startupProbe:
                                 type: object
                                 properties:
@@ -3189,6 +3277,8 @@ spec:
                                         type: string
                               workingDir:
                                 type: string
+                              hostCgroupNamespace:
+                                type: boolean
                         nodeName:
                           type: string
                         nodeSelector:
@@ -3336,8 +3426,28 @@ spec:
                                   type: string
                                   enum:
                                     - Localhost
+                                    - OCI
                                     - RuntimeDefault
                                     - Unconfined
+                                oci:
+                                  type: object
+                                  required:
+                                    - ref
+                                  properties:
+                                    baseProfile:
+                                      type: object
+                                      required:
+                                        - type
+                                      properties:
+                                        localhostProfile:
+                                          type: string
+                                        type:
+                                          type: string
+                                          enum:
+                                            - Localhost
+                                            - RuntimeDefault
+                                    ref:
+                                      type: string
                             supplementalGroups:
                               type: array
                               items:
@@ -4392,6 +4502,11 @@ spec:
                                 type: integer
                                 format: int32
                             x-kubernetes-map-type: atomic
+                        podNetwork:
+                          type: string
+                          enum:
+                            - Default
+                            - Isolated
                         schedulingGroup:
                           type: object
                           properties:

@@ -1527,8 +1527,28 @@ spec:
                                                 type: string
                                                 enum:
                                                   - Localhost
+                                                  - OCI
                                                   - RuntimeDefault
                                                   - Unconfined
+                                              oci:
+                                                type: object
+                                                required:
+                                                  - ref
+                                                properties:
+                                                  baseProfile:
+                                                    type: object
+                                                    required:
+                                                      - type
+                                                    properties:
+                                                      localhostProfile:
+                                                        type: string
+                                                      type:
+                                                        type: string
+                                                        enum:
+                                                          - Localhost
+                                                          - RuntimeDefault
+                                                  ref:
+                                                    type: string
                                           windowsOptions:
                                             type: object
                                             properties:
@@ -1540,6 +1560,14 @@ spec:
                                                 type: boolean
                                               runAsUserName:
                                                 type: string
+                                          cgroupOptions:
+                                            type: object
+                                            properties:
+                                              mountMode:
+                                                type: string
+                                                enum:
+                                                  - ReadOnly
+                                                  - ReadWrite
                                       startupProbe:
                                         type: object
                                         properties:
@@ -1684,6 +1712,8 @@ spec:
                                                 type: string
                                       workingDir:
                                         type: string
+                                      hostCgroupNamespace:
+                                        type: boolean
                                 dnsConfig:
                                   type: object
                                   properties:
@@ -2348,8 +2378,28 @@ spec:
                                                 type: string
                                                 enum:
                                                   - Localhost
+                                                  - OCI
                                                   - RuntimeDefault
                                                   - Unconfined
+                                              oci:
+                                                type: object
+                                                required:
+                                                  - ref
+                                                properties:
+                                                  baseProfile:
+                                                    type: object
+                                                    required:
+                                                      - type
+                                                    properties:
+                                                      localhostProfile:
+                                                        type: string
+                                                      type:
+                                                        type: string
+                                                        enum:
+                                                          - Localhost
+                                                          - RuntimeDefault
+                                                  ref:
+                                                    type: string
                                           windowsOptions:
                                             type: object
                                             properties:
@@ -2361,6 +2411,14 @@ spec:
                                                 type: boolean
                                               runAsUserName:
                                                 type: string
+                                          cgroupOptions:
+                                            type: object
+                                            properties:
+                                              mountMode:
+                                                type: string
+                                                enum:
+                                                  - ReadOnly
+                                                  - ReadWrite
                                       startupProbe:
                                         type: object
                                         properties:
@@ -2504,6 +2562,8 @@ spec:
                                                 type: string
                                       workingDir:
                                         type: string
+                                      hostCgroupNamespace:
+                                        type: boolean
                                 hostAliases:
                                   type: array
                                   items:
@@ -3176,8 +3236,28 @@ spec:
                                                 type: string
                                                 enum:
                                                   - Localhost
+                                                  - OCI
                                                   - RuntimeDefault
                                                   - Unconfined
+                                              oci:
+                                                type: object
+                                                required:
+                                                  - ref
+                                                properties:
+                                                  baseProfile:
+                                                    type: object
+                                                    required:
+                                                      - type
+                                                    properties:
+                                                      localhostProfile:
+                                                        type: string
+                                                      type:
+                                                        type: string
+                                                        enum:
+                                                          - Localhost
+                                                          - RuntimeDefault
+                                                  ref:
+                                                    type: string
                                           windowsOptions:
                                             type: object
                                             properties:
@@ -3189,6 +3269,14 @@ spec:
                                                 type: boolean
                                               runAsUserName:
                                                 type: string
+                                          cgroupOptions:
+                                            type: object
+                                            properties:
+                                              mountMode:
+                                                type: string
+                                                enum:
+                                                  - ReadOnly
+                                                  - ReadWrite
                                       startupProbe:
                                         type: object
                                         properties:
@@ -3333,6 +3421,8 @@ spec:
                                                 type: string
                                       workingDir:
                                         type: string
+                                      hostCgroupNamespace:
+                                        type: boolean
                                 nodeName:
                                   type: string
                                 nodeSelector:
@@ -3480,8 +3570,28 @@ spec:
                                           type: string
                                           enum:
                                             - Localhost
+                                            - OCI
                                             - RuntimeDefault
                                             - Unconfined
+                                        oci:
+                                          type: object
+                                          required:
+                                            - ref
+                                          properties:
+                                            baseProfile:
+                                              type: object
+                                              required:
+                                                - type
+                                              properties:
+                                                localhostProfile:
+                                                  type: string
+                                                type:
+                                                  type: string
+                                                  enum:
+                                                    - Localhost
+                                                    - RuntimeDefault
+                                            ref:
+                                              type: string
                                     supplementalGroups:
                                       type: array
                                       items:
@@ -4536,6 +4646,11 @@ spec:
                                         type: integer
                                         format: int32
                                     x-kubernetes-map-type: atomic
+                                podNetwork:
+                                  type: string
+                                  enum:
+                                    - Default
+                                    - Isolated
                                 schedulingGroup:
                                   type: object
                                   properties:
