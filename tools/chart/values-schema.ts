@@ -83,6 +83,7 @@ const RULES: readonly (readonly [RegExp, JsonObject])[] = [
   [/\.sdk\.annotations$/, mapOf(mapOf(STRING))],
   [/\.(annotations|labels|additionalLabels|nodeSelector)$/, mapOf(STRING)],
   [/\.env$/, listOf({ ...closed({ name: STRING, value: STRING, valueFrom: { type: "object" } }), required: ["name"] })],
+  [/\.extraObjects$/, listOf({ type: ["object", "string"] })],
   [/\.customCertSecretPath$/, listOf({ type: "object", required: ["key", "path"] })],
 ];
 

@@ -126,6 +126,8 @@ agones:
   registerServiceAccounts: true
   registerWebhooks: true
   registerApiService: true
+  # Further manifests for the release, as objects or strings. Each is rendered as a template.
+  extraObjects: []
 
   crds:
     install: true

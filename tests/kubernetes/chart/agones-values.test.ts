@@ -79,7 +79,26 @@ const CASES: readonly (readonly [title: string, values: string, warned: readonly
 const folder = mkdtempSync(join(tmpdir(), "stadion-values-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
+const EXTRA_OBJECTS = `agones:
+  extraObjects:
+    - {apiVersion: v1, kind: ConfigMap, metadata: {name: "{{ .Release.Name }}-object"}, data: {port: "7000"}}
+    - |
+      apiVersion: v1
+      kind: ConfigMap
+      metadata: {name: {{ include "agones.fullname" . }}-string}
+      data: {app: {{ include "agones.name" . }}, port: {{ quote .Values.gameservers.maxPort }}}`;
+
 describe.each(["helm3", "helm"])("%s", (helm) => {
+  test("renders extra objects as templates", async () => {
+    const file = join(folder, "values.yaml");
+    writeFileSync(file, EXTRA_OBJECTS);
+    expect(await render([], helm, [`--values=${file}`])).toMatchObject({
+      "ConfigMap/games-object": { data: { port: "7000" } },
+      "ConfigMap/games-agones-string": { data: { app: "agones", port: "8000" } },
+    });
+    expect(checkChartValues(parse(EXTRA_OBJECTS))).toEqual([]);
+  });
+
   test.for(CASES)("accepts %s", async ([, values, warned, same]) => {
     const file = join(folder, "values.yaml");
     writeFileSync(file, values);

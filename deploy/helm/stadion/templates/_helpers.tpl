@@ -3,10 +3,18 @@
 {{ .Values.nameOverride | default "agones" | trunc 63 | trimSuffix "-" }}
 {{- end }}
 
-{{- define "stadion.webhookSecret" -}}
+{{- define "stadion.fullName" -}}
 {{- $name := include "stadion.name" . }}
 {{- $full := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) }}
-{{- .Values.fullnameOverride | default $full | trunc 63 | trimSuffix "-" }}-cert
+{{- .Values.fullnameOverride | default $full | trunc 63 | trimSuffix "-" }}
+{{- end }}
+
+{{- define "stadion.chart" -}}
+{{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+{{- end }}
+
+{{- define "stadion.webhookSecret" -}}
+{{ include "stadion.fullName" . }}-cert
 {{- end }}
 
 {{- define "stadion.releaseLabels" -}}
@@ -26,7 +34,7 @@ Object metadata. Takes root and name, and optionally namespace, clusterScoped, c
 */}}
 {{- define "stadion.metadata" -}}
 {{- $labels := include "stadion.releaseLabels" .root | fromYaml }}
-{{- $_ := set $labels "chart" (printf "%s-%s" .root.Chart.Name .root.Chart.Version | replace "+" "_") }}
+{{- $_ := set $labels "chart" (include "stadion.chart" .root) }}
 {{- with .component }}
   {{- $labels = merge $labels (dict "component" .) (include "stadion.roleLabel" . | fromYaml) }}
 {{- end }}
