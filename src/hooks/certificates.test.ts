@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { SECRETS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
+import { createAuthority } from "#net/tls/tls-authority.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
@@ -44,6 +45,31 @@ test("existing certificates that the hook did not create are kept", async () => 
   await ensureAllocatorCertificate(context, ["a.example"]);
   expect(await read("allocator-tls")).toEqual({ "tls.crt": theirs });
   expect(await ensureWebhookCertificate(context, "webhook")).toBe(theirs);
+});
+
+test.each([
+  ["studio-allocation-ca", "studio-admission-controller-ca", true],
+  ["allocation-ca", "admission-controller-ca", false],
+])("certificates from %s and %s that replace the hook's survive new hosts and a renewal: %s", async (...row) => {
+  const [allocatorCa, webhookCa, survive] = row;
+  const { context, read } = await setUp();
+  await ensureAllocatorCertificate(context, ["a.example"]);
+  await ensureWebhookCertificate(context, "webhook");
+  const replace = async (name: string, key: string, commonName: string) => {
+    const { certificate } = await (await createAuthority({ commonName, clock })).issue({ commonName: "server" });
+    const patch = { data: { [key]: btoa(certificate) } };
+    await context.client.patch(SECRETS, context.namespace, name, { type: "merge", patch });
+    return async () => (await read(name))[key] === btoa(certificate);
+  };
+  const checks = [
+    await replace("allocator-tls", "tls.crt", allocatorCa),
+    await replace("webhook", "server.crt", webhookCa),
+  ];
+  for (const step of ["none", "prepare", "switch"] as const) {
+    await ensureAllocatorCertificate(context, ["b.example"], step);
+    await ensureWebhookCertificate(context, "webhook", step);
+  }
+  expect(await Promise.all(checks.map((isKept) => isKept()))).toEqual([survive, survive]);
 });
 
 test("a client certificate is trusted alongside the existing CAs", async () => {

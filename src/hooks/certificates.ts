@@ -1,5 +1,6 @@
 /** Generates an installation's certificates inside the cluster. Every step can be repeated, and keeps existing keys. */
 
+import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import { SECRETS, type Secret } from "#api/core/resources.ts";
@@ -35,6 +36,7 @@ const HOSTS_ANNOTATION = "stadion.dev/certificate-hosts";
 const NAMESPACES_ANNOTATION = "stadion.dev/client-namespaces";
 /** On `allocator-client-ca`: removed namespaces. They keep their Secret, whose key must not be trusted if they are added again. */
 const REVOKED_ANNOTATION = "stadion.dev/revoked-namespaces";
+const KEEPING_OWN = "Keeping a certificate that was not generated. To have one generated, delete its Secret.";
 
 const split = (list: string): string[] => list.split(",").filter(Boolean);
 
@@ -64,9 +66,9 @@ export async function ensureCertificates(context: CertificateContext, settings: 
     throw new Error(`Failed to update the Secrets ${failed.join(", ")}. All other certificates are up to date.`);
 }
 
-/** Creates the serving certificate of the extensions if it is missing. Returns its base64 CA bundle. */
+/** Creates the serving certificate of the extensions if it is missing. Returns its base64 CA bundle. Never renews a user's own. */
 export async function ensureWebhookCertificate(
-  { client, clock, namespace }: CertificateContext,
+  { client, clock, log, namespace }: CertificateContext,
   name: string,
   step: RenewalStep = "none",
 ): Promise<string> {
@@ -81,22 +83,28 @@ export async function ensureWebhookCertificate(
   const existing = await readSecret(client, namespace, name);
   if (existing && !trustBundle(existing.data ?? {}, certificate))
     throw new Error(`Secret ${name} has no ca.crt. Delete it to have a new one generated.`);
+  if (isOwnCertificate(existing?.data?.["server.crt"], "admission-controller")) {
+    log.info({ secret: name }, KEEPING_OWN);
+    return trustBundle(existing?.data ?? {}, certificate);
+  }
   const data = await renew(existing?.data ?? (await certificate.issue()), step, certificate);
   await writeSecret(client, existing, { metadata: { namespace, name }, data });
   return trustBundle(data, certificate);
 }
 
 /**
- * Creates the allocator's certificate if it is missing, or if it was issued here for different hosts. One that was issued
- * elsewhere is replaced only by a renewal.
+ * Creates the allocator's certificate if it is missing, or if it was issued here for different hosts. One that Helm or
+ * Agones generated is replaced only by a renewal, and a user's own never.
  */
 export async function ensureAllocatorCertificate(
-  { client, clock, namespace }: CertificateContext,
+  { client, clock, log, namespace }: CertificateContext,
   hosts: readonly string[],
   step: RenewalStep = "none",
 ): Promise<void> {
   const certificate: Renewable = { anchors: ["ca.crt", "tls.crt"], issue: () => issue("allocation", hosts, clock) };
   const existing = await readSecret(client, namespace, "allocator-tls");
+  if (isOwnCertificate(existing?.data?.["tls.crt"], "allocation"))
+    return log.info({ secret: "allocator-tls" }, KEEPING_OWN);
   const published = await readSecret(client, namespace, "allocator-tls-ca");
   const issuedFor = existing?.metadata.annotations?.[HOSTS_ANNOTATION];
   // The `helm` provider writes the annotation as JSON.
@@ -230,6 +238,16 @@ async function issue(
     addresses: hosts.filter((host) => isIP(host)),
   });
   return { "ca.crt": btoa(authority.certificate), "tls.crt": btoa(certificate), "tls.key": btoa(key) };
+}
+
+/** Whether this is a certificate that neither Stadion nor Agones generated. The chart's `stadion.holdsOwnCertificate` does the same. */
+function isOwnCertificate(base64: string | undefined, commonName: string): boolean {
+  if (!base64) return false;
+  try {
+    return !new RegExp(`^CN=${commonName}-ca(-[-0-9a-f]{36})?$`).test(new X509Certificate(atob(base64)).issuer);
+  } catch {
+    return true;
+  }
 }
 
 function readSecret(client: Client, namespace: string, name: string): Promise<Secret | undefined> {

@@ -2,10 +2,11 @@
 import { writeFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { ROOT, Workspace } from "#tests/conformance/workspace.ts";
+import { Workspace } from "#tests/conformance/workspace.ts";
 import { allocates, buildMatchmakers } from "./matchmakers/clients.ts";
 import { Release } from "./matchmakers/release.ts";
 import { renewEverything } from "./matchmakers/renewal.ts";
+import { releasedChart } from "./pod-cluster/previous-releases.ts";
 
 const expectAllToAllocate = await buildMatchmakers();
 const openRelease = await Release.startCluster();
@@ -13,13 +14,7 @@ const workspace = new Workspace("certificates");
 vi.setConfig({ testTimeout: 900_000 });
 
 /** The last release whose namespaces shared one client key. */
-async function sharedKeyChart(): Promise<string> {
-  const archive = workspace.path("chart.tgz");
-  await workspace.run(["git", "archive", "--prefix=stadion/", `--output=${archive}`, "53b8a83:deploy/helm/stadion"], {
-    cwd: ROOT,
-  });
-  return archive;
-}
+const SHARED_KEY_CHART = releasedChart("53b8a83");
 
 test.each([
   ["helm", "helm"],
@@ -31,7 +26,7 @@ test.each([
   async (helm, name) => {
     const release = openRelease(helm);
     const provider = `stadion.certificates.provider=${name}`;
-    await release.install([], await sharedKeyChart());
+    await release.install([], SHARED_KEY_CHART);
     const port = await release.serve();
     const shared = await release.credentials("red");
 
@@ -55,7 +50,7 @@ test.each(["helm", "helm3"])("with %s, upgrades and a rollback keep a client CA 
   const release = openRelease(helm);
   const setting = "agones.allocator.generateClientTLS=false";
   const entries = async () => Object.keys(await release.secret("allocator-client-ca"));
-  await release.install([setting], await sharedKeyChart());
+  await release.install([setting], SHARED_KEY_CHART);
   await release.kubectl("patch", "secret/allocator-client-ca", '--patch={"stringData":{"own.crt":"own"}}');
   await release.install([setting]);
   await release.helm("rollback", "games");

@@ -23,6 +23,18 @@ export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
   previousRelease("0.1.0", "53b8a83"),
 ];
 
+/** The path of an archive with only the chart of a commit. */
+export function releasedChart(commit: string): string {
+  const archive = join(CACHE, `chart-${commit}.tgz`);
+  if (existsSync(archive)) return archive;
+  mkdirSync(CACHE, { recursive: true });
+  const partial = `${archive}.${process.pid}`;
+  const flags = ["--format=tgz", "--prefix=stadion/", `--output=${partial}`];
+  execFileSync("git", ["-C", ROOT, "archive", ...flags, `${commit}:deploy/helm/stadion`]);
+  renameSync(partial, archive);
+  return archive;
+}
+
 /** The first call needs the npm registry, so it must run outside the cluster's network. */
 export function buildPreviousRelease({ version, commit, folder, images }: PreviousRelease): void {
   if (existsSync(images)) return;

@@ -30,13 +30,13 @@ client: {{ if not .allocator.generateClientTLS }}none{{ else if eq $provider "he
 {{- dict "dnsNames" $names "ipAddresses" $addresses | toJson }}
 {{- end }}
 
-{{/* Takes the arguments of stadion.metadata, plus base64-encoded data, and omitData to leave that field out. */}}
+{{/* Takes the arguments of stadion.metadata, plus base64-encoded data. omitData leaves that field out, and type is that of an existing Secret. */}}
 {{- define "stadion.secret" }}
 ---
 apiVersion: v1
 kind: Secret
 {{ include "stadion.metadata" . }}
-type: {{ hasKey .data "tls.key" | ternary "kubernetes.io/tls" "Opaque" }}
+type: {{ .type | default (hasKey .data "tls.key" | ternary "kubernetes.io/tls" "Opaque") }}
 {{- if not .omitData }}
 data: {{- .data | default dict | toYaml | nindent 2 }}
 {{- end }}
@@ -45,6 +45,28 @@ data: {{- .data | default dict | toYaml | nindent 2 }}
 {{/* Takes (list root kind), where kind is "clients" or "servers". */}}
 {{- define "stadion.renewalStep" }}
 {{- get ((first .).Values.stadion.certificates.renewal | default dict) (last .) | default "none" }}
+{{- end }}
+
+{{/*
+Takes (list secret key caName). Non-empty if that key holds a certificate that neither Stadion nor Agones generated.
+A template cannot parse a certificate, so this searches its bytes for the name of a generated CA, as src/hooks/certificates.ts
+does in its issuer. That name either ends in a UUID, or follows the byte that gives its length.
+*/}}
+{{- define "stadion.holdsOwnCertificate" }}
+{{- $name := last . }}
+{{- with dig "data" (index . 1) "" (first .) }}
+  {{- $base64 := b64dec . | regexFind "-----BEGIN CERTIFICATE-----[^-]+" | trimPrefix "-----BEGIN CERTIFICATE-----" }}
+  {{- $pattern := printf "%s-[-0-9a-f]{36}|\\x%02x%s" $name (len $name) $name }}
+  {{- if not (nospace $base64 | b64dec | regexMatch $pattern) }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* Takes (list root secretName), for a Secret that holds the user's own certificate. */}}
+{{- define "stadion.warnOfSkippedRenewal" }}
+{{- if ne (include "stadion.renewalStep" (list (first .) "servers")) "none" }}
+  {{- $message := printf "has no effect on the Secret %s, which holds your own certificate. Renew it yourself, or see docs/reference/certificates.md to return to a generated one" (last .) }}
+  {{- include "stadion.warn" (list (first .) "stadion.certificates.renewal.servers" $message) }}
+{{- end }}
 {{- end }}
 
 {{/* Joins a list of base64-encoded PEM texts, and skips the empty ones. */}}
@@ -131,12 +153,12 @@ what verifies a certificate, in order of preference).
 {{- end }}
 
 {{/*
-Leaves a Secret of this release to the Job. Helm would delete it, so it is rendered once more, marked to be kept.
+Leaves a Secret of this release to the Job or the user. Helm would delete it, so it is rendered once more, marked to be kept.
 Takes root, name and namespace.
 */}}
 {{- define "stadion.handOver" }}
 {{- $live := lookup "v1" "Secret" .namespace .name }}
 {{- if include "stadion.deletedIfOmitted" (list .root $live) }}
-  {{- include "stadion.secret" (dict "root" .root "name" .name "namespace" .namespace "data" $live.data "annotations" (dict "helm.sh/resource-policy" "keep")) }}
+  {{- include "stadion.secret" (dict "root" .root "name" .name "namespace" .namespace "type" $live.type "data" $live.data "annotations" (dict "helm.sh/resource-policy" "keep")) }}
 {{- end }}
 {{- end }}

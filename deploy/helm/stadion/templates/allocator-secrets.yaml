@@ -1,13 +1,30 @@
 {{- $values := .Values.agones.allocator }}
 {{- $sources := include "stadion.certificateSources" . | fromYaml }}
+{{- $existing := lookup "v1" "Secret" .Release.Namespace "allocator-tls" }}
+{{- $isOwn := include "stadion.holdsOwnCertificate" (list $existing "tls.crt" "allocation-ca") }}
+
+{{- if and $isOwn (has $sources.allocator (list "helm" "job")) }}
+  {{- include "stadion.warnOfSkippedRenewal" (list . "allocator-tls") }}
+  {{- with .Values.stadion.certificates.allocatorHosts }}
+    {{- $message := printf "has no effect, because the Secret allocator-tls holds your own certificate. Make sure that it covers %s, or see docs/reference/certificates.md to return to a generated one" (join ", " .) }}
+    {{- include "stadion.warn" (list $ "stadion.certificates.allocatorHosts" $message) }}
+  {{- end }}
+{{- end }}
 
 {{- if eq $sources.allocator "values" }}
   {{- include "stadion.secret" (dict "root" . "name" "allocator-tls" "data" (dict "tls.crt" (b64enc $values.tlsCert) "tls.key" (b64enc $values.tlsKey))) }}
   {{- include "stadion.secret" (dict "root" . "name" "allocator-tls-ca" "data" (dict "tls-ca.crt" (b64enc $values.tlsCert))) }}
+{{- else if and $isOwn (eq $sources.allocator "helm") }}
+  {{- /* Helm would delete these if they were left out. Unchanged data does not conflict with the program that wrote it. */}}
+  {{- range $name := list "allocator-tls" "allocator-tls-ca" "allocator-tls-issuer" }}
+    {{- with lookup "v1" "Secret" $.Release.Namespace $name }}
+      {{- $annotations := pick (.metadata.annotations | default dict) "stadion.dev/certificate-hosts" }}
+      {{- include "stadion.secret" (dict "root" $ "name" $name "type" .type "data" .data "annotations" $annotations) }}
+    {{- end }}
+  {{- end }}
 {{- else if eq $sources.allocator "helm" }}
   {{- /* The certificate is reissued only when its hosts change. The CA key is kept so that clients still trust the new one. */}}
   {{- $hosts := include "stadion.allocatorHosts" . }}
-  {{- $existing := lookup "v1" "Secret" .Release.Namespace "allocator-tls" }}
   {{- $server := $existing.data }}
   {{- $trust := (lookup "v1" "Secret" .Release.Namespace "allocator-tls-ca").data | default dict }}
   {{- $issuer := (lookup "v1" "Secret" .Release.Namespace "allocator-tls-issuer").data }}
@@ -43,7 +60,7 @@
   {{- with $issuer }}
     {{- include "stadion.secret" (dict "root" $ "name" "allocator-tls-issuer" "data" .) }}
   {{- end }}
-{{- else if eq $sources.allocator "job" }}
+{{- else if or (eq $sources.allocator "job") (and $isOwn (eq $sources.allocator "none")) }}
   {{- range list "allocator-tls" "allocator-tls-ca" }}
     {{- include "stadion.handOver" (dict "root" $ "name" . "namespace" $.Release.Namespace) }}
   {{- end }}

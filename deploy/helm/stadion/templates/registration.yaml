@@ -4,18 +4,21 @@
 {{- $secret := include "stadion.webhookSecret" . }}
 {{- $data := dict }}
 {{- $step := "none" }}
+{{- $live := lookup "v1" "Secret" .Release.Namespace $secret }}
+{{- $isOwn := include "stadion.holdsOwnCertificate" (list $live "server.crt" "admission-controller-ca") }}
+{{- if and $isOwn (has $source (list "helm" "job")) }}{{ include "stadion.warnOfSkippedRenewal" (list . $secret) }}{{ end }}
 {{- if eq $source "values" }}
   {{- $data = dict "server.crt" (b64enc $agones.controller.tlsCert) "server.key" (b64enc $agones.controller.tlsKey) }}
 {{- else if eq $source "helm" }}
-  {{- $data = (lookup "v1" "Secret" .Release.Namespace $secret).data | default dict }}
+  {{- $data = $live.data | default dict }}
   {{- if not (hasKey $data "server.crt") }}{{ $data = include "stadion.issueWebhook" . | fromJson }}{{ end }}
-  {{- $step = include "stadion.renewalStep" (list . "servers") }}
-{{- else if eq $source "job" }}
+  {{- if not $isOwn }}{{ $step = include "stadion.renewalStep" (list . "servers") }}{{ end }}
+{{- else if or (eq $source "job") (and $isOwn (eq $source "none")) }}
   {{- include "stadion.handOver" (dict "root" . "name" $secret "namespace" .Release.Namespace) }}
 {{- end }}
 {{- /* Where the CA is unknown, as in a Secret left by Agones, the API server trusts the certificate itself. */}}
 {{- $bundle := include "stadion.renew" (dict "root" . "data" $data "step" $step "issue" "stadion.issueWebhook" "anchors" (list "ca.crt" "server.crt")) }}
-{{- with $data }}{{ include "stadion.secret" (dict "root" $ "name" $secret "data" .) }}{{ end }}
+{{- with $data }}{{ include "stadion.secret" (dict "root" $ "name" $secret "type" $live.type "data" .) }}{{ end }}
 {{- if eq $source "none" }}{{ $bundle = $agones.controller.tlsCert | default "" | b64enc }}{{ end }}
 
 {{- $options := dict }}
