@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync
 import { homedir } from "node:os";
 import { join } from "node:path";
 
-const KUBERNETES_VERSION = "1.34.3";
+export const KUBERNETES_VERSION = "1.34.3";
 
 const PACKAGES = [
   ...["server", "node", "client"].map((part) => `kubernetes-${part}=${KUBERNETES_VERSION}`),

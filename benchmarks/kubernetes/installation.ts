@@ -13,6 +13,7 @@ import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { ApiServer, objectPath } from "#tests/kubernetes/agreement/api-server.ts";
+import { KNOWN_CLUSTER } from "#tests/kubernetes/chart/render.ts";
 import { retry, run } from "#tests/kubernetes/pod-cluster/commands.ts";
 import { Child, waitFor } from "#tests/kubernetes/rig/child.ts";
 import { type ControlPlane, startControlPlane } from "#tests/kubernetes/rig/control-plane.ts";
@@ -107,7 +108,7 @@ export class Installation implements AsyncDisposable {
     installEtcd();
     const chart = join(this.#checkout, "deploy", "helm", "stadion");
     const values = ["stadion.certificates.provider=helm", ...settings];
-    const flags = [`--namespace=${SYSTEM}`, "--no-hooks", ...values.map((value) => `--set=${value}`)];
+    const flags = [`--namespace=${SYSTEM}`, "--no-hooks", KNOWN_CLUSTER, ...values.map((value) => `--set=${value}`)];
     const yaml = await run([tool("helm"), "template", "stadion", chart, ...flags]);
     // The warnings are a document of comments.
     this.#manifests = parseAllDocuments(yaml).flatMap((document) => document.toJS() ?? []);

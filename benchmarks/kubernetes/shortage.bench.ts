@@ -3,7 +3,8 @@
  * account wait on the aggregated API and honour `Retry-After`. Two seconds after they arrive, and then every two seconds, the fleet
  * gains five servers. Each figure with 2,000 callers has the same figure with 50 as its baseline.
  *
- * `--phases` selects from `levels` and `no-levels`: with the chart's priority levels, and without. The figures are:
+ * `--phases` selects from `levels` and `no-levels` (with the chart's priority levels, and without), and `gke` (the chart's defaults for
+ * GKE, on an API server with 122 seats). The figures are:
  * - `first-ready`: from the first scale-up to its first Ready server. `first-ready-p50` is the median of all nine scale-ups.
  * - `all-served-p50`: from a scale-up until callers have all five servers.
  * - `bystander-p50`, `-p99`: the latency of another service account's GET.
@@ -14,10 +15,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { inFolder, ROOT } from "../cluster.ts";
 import { type Benchmark, type Figure, median, selectPhases, withBaseline } from "../figure.ts";
-import { Shortage } from "./shortage.ts";
+import { type Setup, Shortage, SMALL_GKE } from "./shortage.ts";
 import { formatCounts, readUsage, usageSince } from "./usage.ts";
 
-const SETTINGS = { levels: [], "no-levels": ["stadion.flowControl.enabled=false"] } as const;
+const SETUPS = { levels: {}, "no-levels": { settings: ["stadion.flowControl.enabled=false"] }, gke: SMALL_GKE };
 const [FEW, MANY] = [50, 2000];
 const SCALE_UPS = 9;
 const SERVERS = 5;
@@ -27,14 +28,14 @@ type Report = (progress: string) => void;
 
 export const benchmark: Benchmark = async (report, options) => {
   const figures: Figure[] = [];
-  for (const phase of selectPhases(["levels", "no-levels"] as const, options))
-    figures.push(...(await measure(ROOT, phase, SETTINGS[phase], report)));
-  return options.baseline ? withBaseline(figures, await measure(options.baseline, "defaults", [], report)) : figures;
+  for (const phase of selectPhases(["levels", "no-levels", "gke"] as const, options))
+    figures.push(...(await measure(ROOT, phase, SETUPS[phase], report)));
+  return options.baseline ? withBaseline(figures, await measure(options.baseline, "defaults", {}, report)) : figures;
 };
 
-const measure = (checkout: string, phase: string, settings: readonly string[], report: Report): Promise<Figure[]> =>
+const measure = (checkout: string, phase: string, setup: Setup, report: Report): Promise<Figure[]> =>
   inFolder(async (folder) => {
-    await using shortage = await Shortage.open(checkout, folder, settings);
+    await using shortage = await Shortage.open(checkout, folder, setup);
     {
       await using _warmUp = shortage.startCallers(SERVERS);
       for (let round = 0; round < 3; round++) await shortage.scaleUp(SERVERS);

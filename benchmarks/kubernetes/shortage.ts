@@ -12,6 +12,7 @@ import { createClient } from "#kube/api-client.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
+import { FEWER_PLUGINS } from "#tests/kubernetes/rig/control-plane.ts";
 import { Account } from "./account.ts";
 import { ALLOCATIONS_PATH, Installation } from "./installation.ts";
 import { FLEET_NAME, GAME } from "./objects.ts";
@@ -51,6 +52,19 @@ const BYSTANDER_SCHEMA = {
   },
 };
 
+/** How the chart and the API server differ from their defaults. */
+export interface Setup {
+  /** `--set` expressions. */
+  readonly settings?: readonly string[];
+  readonly apiServerFlags?: readonly string[];
+}
+
+/** The chart's defaults for GKE, on an API server with the 122 seats that a new GKE cluster is reported to have. */
+export const SMALL_GKE: Setup = {
+  settings: ["agones.cloudProduct=gke-autopilot"],
+  apiServerFlags: [...FEWER_PLUGINS, "--max-requests-inflight=82", "--max-mutating-requests-inflight=40"],
+};
+
 export class Shortage implements AsyncDisposable {
   /** Set by `open`. */
   installation!: Installation;
@@ -63,11 +77,11 @@ export class Shortage implements AsyncDisposable {
   #replicas = 0;
   readonly #cleanup = new AsyncDisposableStack();
 
-  /** Installs a checkout's chart with the `--set` expressions, and creates an empty fleet. */
-  static async open(checkout: string, folder: string, settings: readonly string[]): Promise<Shortage> {
+  /** Installs a checkout's chart, and creates an empty fleet. */
+  static async open(checkout: string, folder: string, setup: Setup): Promise<Shortage> {
     const shortage = new Shortage();
     try {
-      await shortage.#open(checkout, folder, settings);
+      await shortage.#open(checkout, folder, setup);
       return shortage;
     } catch (error) {
       await shortage[Symbol.asyncDispose]();
@@ -75,8 +89,8 @@ export class Shortage implements AsyncDisposable {
     }
   }
 
-  async #open(checkout: string, folder: string, settings: readonly string[]): Promise<void> {
-    const installation = this.#cleanup.use(await Installation.open(checkout, folder, settings));
+  async #open(checkout: string, folder: string, { settings, apiServerFlags }: Setup): Promise<void> {
+    const installation = this.#cleanup.use(await Installation.open(checkout, folder, settings, apiServerFlags));
     this.installation = installation;
     const { client } = installation;
     await client.raw("POST", "/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas", BYSTANDER_SCHEMA);

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { expectShortageToEnd, openShortage } from "./rig/shortage-case.ts";
 
-const shortage = await openShortage("stadion.flowControl.enabled=false");
+const shortage = await openShortage({ settings: ["stadion.flowControl.enabled=false"] });
 
 test("without the priority levels, 600 waiting callers stop no server, allocation, leader or other workload", async () => {
   const { fullMs } = await expectShortageToEnd(shortage);

@@ -35,16 +35,23 @@ export function chartFiles(): ReadonlyMap<string, string> {
   ]);
 }
 
-/** The plain YAML install. What running game servers need is a separate file, so that the rest can be deleted safely. */
+/**
+ * The plain YAML install. What running game servers need is a separate file, so that the rest can be deleted safely.
+ * The variant with priority levels is a whole file, because the extensions' settings depend on them.
+ */
 export function manifestFiles(helm: string): ReadonlyMap<string, string> {
   const values = "stadion.certificates.provider=job,agones.crds.install=false,helm.installTests=false";
   // Agones' install.yaml has the same release name, which is part of the Deployments' immutable selectors.
   const args = ["template", "agones-manual", CHART, "--namespace=agones-system", `--set=${values}`];
-  const documents = execFileSync(helm, args, { encoding: "utf8" })
-    .split(/^---\n/m)
-    .slice(1);
-  const files = Map.groupBy(documents, (text) =>
-    text.includes("helm.sh/resource-policy") ? "gameservers.yaml" : "stadion.yaml",
+  const render = (...flags: readonly string[]): string[] =>
+    execFileSync(helm, [...args, ...flags], { encoding: "utf8" })
+      .split(/^---\n/m)
+      .slice(1);
+  const isKept = (text: string): boolean => text.includes("helm.sh/resource-policy");
+  const files = Map.groupBy(render(), (text): string => (isKept(text) ? "gameservers.yaml" : "stadion.yaml"));
+  files.set(
+    "flow-control/stadion.yaml",
+    render("--set=stadion.flowControl.enabled=true").filter((text) => !isKept(text)),
   );
   const header = "# Generated from the Helm chart by `npm run generate -- chart`. Do not edit.\n";
   return new Map(

@@ -22,7 +22,7 @@ const COPIES: readonly Copy[] = [
   { files: ["package-lock.json"], prefix: /"name": "stadion",\s+"version": "/ },
   { files: ["deploy/helm/stadion/Chart.yaml"], prefix: /^version: / },
   { files: ["deploy/helm/stadion/Chart.yaml"], prefix: /^appVersion: / },
-  { files: ["deploy/manifests/*.yaml"], prefix: /chart: stadion-/ },
+  { files: ["deploy/manifests/**/*.yaml"], prefix: /chart: stadion-/ },
   { files: ["{deploy/manifests,docs,examples}/**/*.{md,yaml}"], prefix: /localhost\/stadion-[a-z-]+:(?=\d)/ },
   { files: ["docker-bake.hcl"], prefix: /variable "TAG" \{\s+default = "/ },
   { files: ["sdks/cpp/CMakeLists.txt"], prefix: /^project\(agones VERSION / },

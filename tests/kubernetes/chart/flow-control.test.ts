@@ -1,9 +1,31 @@
 import { expect, test } from "vitest";
 import type { Pod } from "#api/core/pod.ts";
-import { render } from "./render.ts";
+import { KNOWN_CLUSTER, render as renderWith } from "./render.ts";
 
-const flowControlOf = async (...settings: string[]): Promise<string[]> =>
-  Object.keys(await render(settings)).filter((key) => /^(FlowSchema|PriorityLevelConfiguration)\//.test(key));
+type Objects = Awaited<ReturnType<typeof renderWith>>;
+
+const render = (settings: readonly string[]) => renderWith(settings, "helm", [KNOWN_CLUSTER]);
+const flowControlIn = (objects: Objects): string[] =>
+  Object.keys(objects).filter((key) => /^(FlowSchema|PriorityLevelConfiguration)\//.test(key));
+const flowControlOf = async (...settings: string[]): Promise<string[]> => flowControlIn(await render(settings));
+
+function waitingPerReplica(objects: Objects): string | undefined {
+  const { spec } = objects["Deployment/agones-extensions"] as unknown as { spec: { template: Pod } };
+  return spec.template.spec.containers[0]?.env?.find(({ name }) => name === "MAX_WAITING_ALLOCATIONS")?.value;
+}
+
+test.each([
+  ["a known cluster", [KNOWN_CLUSTER], 9, "50"],
+  ["an unknown cluster", [], 0, "4"],
+  ["an unknown cluster, on request", ["--set=stadion.flowControl.enabled=true"], 9, "50"],
+  ["GKE, as Argo CD describes it", [KNOWN_CLUSTER, "--api-versions=networking.gke.io/v1"], 0, "4"],
+  ["Autopilot, by its value", [KNOWN_CLUSTER, "--set=agones.cloudProduct=gke-autopilot"], 0, "4"],
+])("the flow control objects and waiting allocations of %s", async (_, flags, count, waiting) => {
+  for (const helm of ["helm", "helm3"]) {
+    const objects = await renderWith([], helm, flags);
+    expect([flowControlIn(objects).length, waitingPerReplica(objects)]).toEqual([count, waiting]);
+  }
+});
 
 test.each([
   ["stadion.flowControl.enabled=false", false],
@@ -27,8 +49,7 @@ test.each([
   ["stadion.flowControl.enabled=false", "20"],
   ["stadion.flowControl.waitingAllocations=4000000", "2000000"],
 ])("with %s, each replica holds %s waiting allocations", async (settings, value) => {
-  const { spec } = (await render([settings]))["Deployment/agones-extensions"] as unknown as { spec: { template: Pod } };
-  expect(spec.template.spec.containers[0]?.env).toContainEqual({ name: "MAX_WAITING_ALLOCATIONS", value });
+  expect(waitingPerReplica(await render([settings]))).toBe(value);
 });
 
 test("the schemas follow the game namespaces and the names of the service accounts", async () => {

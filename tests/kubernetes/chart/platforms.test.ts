@@ -35,6 +35,12 @@ test("the allocator gets the setting and the rule for tokens only when they are 
   ]);
 });
 
+test("no webhook sets the namespaceSelector, which AKS takes over", async () => {
+  const webhooks = Object.values(await render([])).flatMap(({ webhooks }) => webhooks ?? []);
+  expect(webhooks).toHaveLength(4);
+  for (const webhook of webhooks) expect(webhook).not.toHaveProperty("namespaceSelector");
+});
+
 test("a chart rendered without a cluster has no test Pod", async () => {
   expect(Object.keys(await render([])).filter((name) => /^Pod\/|-test$/.test(name))).toEqual([]);
 });

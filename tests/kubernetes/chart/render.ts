@@ -4,6 +4,9 @@ import { CHART } from "../../../tools/chart/files.ts";
 import { tool } from "../../../tools/kubernetes-tools.ts";
 import { run } from "../pod-cluster/commands.ts";
 
+/** Tells Helm about a cluster that is not GKE, as Argo CD does. */
+export const KNOWN_CLUSTER = "--api-versions=flowcontrol.apiserver.k8s.io/v1/FlowSchema";
+
 /** Renders the chart without a cluster. `flags` are more arguments for Helm. */
 export function template(settings: readonly string[], helm = "helm", flags: readonly string[] = []): Promise<string> {
   // CRDs and RSA keys take most of the time, so tests opt in to them.

@@ -55,9 +55,9 @@ export class Release {
   }
 
   /** Starts an API server for this test file. Resolves with a function that gives a test its release. */
-  static async startCluster(): Promise<(helm?: string) => Release> {
+  static async startCluster(apiServerFlags?: readonly string[]): Promise<(helm?: string) => Release> {
     const folder = mkdtempSync(join(tmpdir(), "stadion-certificates-"));
-    const controlPlane = await startControlPlane(folder);
+    const controlPlane = await startControlPlane(folder, apiServerFlags);
     const server = new ApiServer("Kubernetes", controlPlane.kubeconfig);
     afterAll(async () => {
       server.close();
@@ -80,9 +80,13 @@ export class Release {
   }
 
   kubectl(...args: readonly string[]): Promise<string> {
+    return this.kubectlWithInput(args);
+  }
+
+  kubectlWithInput(args: readonly string[], input?: string): Promise<string> {
     const flags = [`--kubeconfig=${this.#server.kubeconfig}`, `--cache-dir=${join(this.#folder, "cache")}`];
     if (!args.includes("--filename") && !args.includes("--all-namespaces")) flags.push(`--namespace=${SYSTEM}`);
-    return run([tool("kubectl"), ...flags, ...args]);
+    return run([tool("kubectl"), ...flags, ...args], input);
   }
 
   /** Installs or upgrades, without running the Job. */

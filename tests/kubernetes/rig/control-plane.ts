@@ -29,7 +29,7 @@ const STANDALONE_FLAGS = [
 ];
 
 /** No controller creates service accounts here. The other plugins set defaults that the embedded server does not. */
-const FEWER_PLUGINS = [
+export const FEWER_PLUGINS = [
   "--disable-admission-plugins=ServiceAccount,DefaultTolerationSeconds,Priority,TaintNodesByCondition",
 ];
 

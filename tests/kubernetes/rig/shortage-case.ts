@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { Account } from "../../../benchmarks/kubernetes/account.ts";
-import { allocate, type Queuing, Shortage } from "../../../benchmarks/kubernetes/shortage.ts";
+import { allocate, type Queuing, type Setup, Shortage } from "../../../benchmarks/kubernetes/shortage.ts";
 import { bundle } from "../../../tools/build/bundle.ts";
 import { census, serversOf } from "../controllers/objects.ts";
 
@@ -14,18 +14,18 @@ const ROOT = join(import.meta.dirname, "..", "..", "..");
 const CALLERS = 600;
 const SERVERS = 5;
 
-/** Installs the chart with the `--set` expressions, on an API server that runs until the end of the test file. */
-export async function openShortage(...settings: readonly string[]): Promise<Shortage> {
+/** Installs the chart on an API server that runs until the end of the test file. */
+export async function openShortage(setup: Setup = {}): Promise<Shortage> {
   await bundle(ROOT, join(ROOT, "dist"));
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "stadion-shortage-")));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
-  const shortage = await Shortage.open(ROOT, folder, settings);
+  const shortage = await Shortage.open(ROOT, folder, setup);
   afterAll(() => shortage[Symbol.asyncDispose]());
   return shortage;
 }
 
 /** Lets callers wait for an empty fleet, allocates from another, and scales the first up. Returns what queued meanwhile. */
-export async function expectShortageToEnd(shortage: Shortage): Promise<Queuing> {
+export async function expectShortageToEnd(shortage: Shortage, callers = CALLERS): Promise<Queuing> {
   await shortage.addOtherFleet("duel", 2);
   await eventually(async () =>
     expect(census(await serversOf(shortage.installation.client, "duel"))).toEqual({ Ready: 2 }),
@@ -33,8 +33,8 @@ export async function expectShortageToEnd(shortage: Shortage): Promise<Queuing> 
   using other = new Account(await shortage.installation.matchmakerKubeconfig("other-matchmaker"));
   const queuing = await shortage.watchQueuing();
   await using _bystander = shortage.startBystander();
-  await using _callers = shortage.startCallers(CALLERS);
-  await eventually(() => expect(shortage.matchmaker.refusals).toBeGreaterThan(CALLERS / 2));
+  await using _callers = shortage.startCallers(callers);
+  await eventually(() => expect(shortage.matchmaker.refusals).toBeGreaterThan(callers / 2));
   // Once the burst has been answered, the requests that wait must leave seats free.
   await eventually(async () => expect(await queuing()).toHaveProperty("queued", 0), { every: 1000 });
 

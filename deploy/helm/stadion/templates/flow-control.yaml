@@ -3,13 +3,30 @@ API Priority and Fairness. An allocation occupies a seat of the API server until
 with the requests that it waits for. docs/reference/flow-control.md explains the numbers.
 */}}
 
+{{- /*
+Takes root. Prints "true" on GKE, and if Helm knows nothing about the cluster. Only then does its list of APIs name no kinds.
+Argo CD passes that list, but removes the suffix from the version.
+*/}}
+{{- define "stadion.mayBeGke" }}
+{{- $apis := .Capabilities.APIVersions }}
+{{- if or
+  (not ($apis.Has "flowcontrol.apiserver.k8s.io/v1/FlowSchema"))
+  (contains "-gke." .Capabilities.KubeVersion.Version)
+  ($apis.Has "networking.gke.io/v1")
+  (eq .Values.agones.cloudProduct "gke-autopilot") }}true{{ end }}
+{{- end }}
+
 {{- /* Takes root. Prints stadion.flowControl as JSON, with auto resolved and the defaults that an upgrade with --reuse-values lacks. */}}
 {{- define "stadion.flowControl" }}
 {{- $values := dict "enabled" "auto" "waitingAllocations" "auto" "allocationShares" 60 }}
 {{- range $key, $value := .Values.stadion.flowControl }}{{ $_ := set $values $key $value }}{{ end }}
+{{- /* GKE refuses these objects, and its API server can have a fifth of the default seats. */}}
+{{- $mayBeGke := include "stadion.mayBeGke" . | empty | not }}
 {{- /* An installer who may not create roles is unlikely to have rights for these kinds. */}}
-{{- if not (kindIs "bool" $values.enabled) }}{{ $_ := set $values "enabled" .Values.agones.rbacEnabled }}{{ end }}
-{{- if kindIs "string" $values.waitingAllocations }}{{ $_ := set $values "waitingAllocations" (ternary 100 40 $values.enabled) }}{{ end }}
+{{- if not (kindIs "bool" $values.enabled) }}{{ $_ := set $values "enabled" (and .Values.agones.rbacEnabled (not $mayBeGke)) }}{{ end }}
+{{- if kindIs "string" $values.waitingAllocations }}
+  {{- $_ := set $values "waitingAllocations" (ternary 100 (ternary 8 40 $mayBeGke) $values.enabled) }}
+{{- end }}
 {{- toJson $values }}
 {{- end }}
 

@@ -62,13 +62,11 @@ webhooks:
     timeoutSeconds: 1
     rules: [{apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE]}]
     objectSelector: {matchLabels: {agones.dev/role: gameserver}}
-    # Managed clouds warn about webhooks that could apply to these namespaces.
-    namespaceSelector:
-      matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, kube-node-lease]}]
     matchConditions: [{name: own-pods, expression: {{ printf "request.userInfo.username == %q" . | quote }}}]
     clientConfig: {service: {name: agones-controller-service, path: /clear-managed-fields}}
 {{- end }}
 
+{{- /* No webhook may set namespaceSelector. AKS takes that field over, and the next server-side apply would conflict with it. */}}
 {{- if $agones.registerWebhooks }}
 {{- $controller := printf "system:serviceaccount:%s:%s" .Release.Namespace $agones.serviceaccount.controller.name }}
 {{- $configurations := .Files.Get "webhooks.generated.json" | fromJsonArray }}

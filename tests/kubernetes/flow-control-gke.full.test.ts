@@ -1,0 +1,11 @@
+/** On GKE, the chart has no priority levels, and the API server can have a fifth of the default seats. */
+import { expect, test } from "vitest";
+import { SMALL_GKE } from "../../benchmarks/kubernetes/shortage.ts";
+import { expectShortageToEnd, openShortage } from "./rig/shortage-case.ts";
+
+const shortage = await openShortage(SMALL_GKE);
+
+test("with 122 seats, 2,000 waiting callers stop no server, allocation, leader or other workload", async () => {
+  const { fullMs } = await expectShortageToEnd(shortage, 2000);
+  expect(fullMs).not.toHaveProperty("stadion-allocations");
+}, 180_000);
