@@ -94,6 +94,17 @@ test("the registry applies to every image, including the sidecar", async () => {
   expect(JSON.stringify(objects)).not.toContain("localhost/");
 });
 
+test("the node SDK server can pull with the controller's Secret, since the sidecar's is in the game namespaces", async () => {
+  const secretsWith = async (sdk: string): Promise<unknown> => {
+    const images = `agones.image.controller.pullSecret=system,agones.image.sdk.pullSecret=${sdk}`;
+    const objects = await render([images, "stadion.nodeSdkServer.enabled=true"]);
+    const { spec } = objects["DaemonSet/stadion-node-sdk-server"] as { spec: { template: { spec: JsonObject } } };
+    return spec.template.spec.imagePullSecrets;
+  };
+  expect(await secretsWith("games")).toEqual([{ name: "games" }, { name: "system" }]);
+  expect(await secretsWith("system")).toEqual([{ name: "system" }]);
+});
+
 test("a value of one component does not leak into another", async () => {
   const objects = await render([
     "agones.controller.nodeSelector.pool=system",

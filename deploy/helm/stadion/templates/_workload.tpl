@@ -23,9 +23,12 @@ nodeSelector: {{ merge (dict) (.values.nodeSelector | default dict) (dict "kuber
 {{- with .values.tolerations }}
 tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with (get $images .component).pullSecret | default $images.controller.pullSecret }}
+{{- /* The sidecar's Secret may exist only in the game namespaces, so the node SDK server needs the controller's too. */}}
+{{- with list (get $images .component).pullSecret $images.controller.pullSecret | compact | uniq }}
 imagePullSecrets:
+  {{- range . }}
   - name: {{ quote . }}
+  {{- end }}
 {{- end }}
 {{- end }}
 
