@@ -1,4 +1,4 @@
-# One target per image. `docker buildx bake` builds them all; see docs/reference/installation.md.
+# One target per image. `npm run push` builds and pushes them all; see docs/reference/installation.md.
 ARG NODE_IMAGE=docker.io/library/node:26.15.1-slim
 
 # The bundles are plain JavaScript, so one build serves every architecture and needs no emulation.

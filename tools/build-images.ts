@@ -1,24 +1,13 @@
 /** `npm run build:images`: writes all container images to one archive, and prints their names. */
 import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
-import { Command, InvalidArgumentError } from "commander";
+import { Command } from "commander";
 import { writeArchive } from "./images/archive.ts";
-import { buildImages, DEFAULT_REGISTRY, DEFAULT_TAG, REGISTRY_PATTERN } from "./images/images.ts";
-
-const matching =
-  (pattern: RegExp, expected: string) =>
-  (value: string): string => {
-    if (!pattern.test(value)) throw new InvalidArgumentError(`Expected ${expected}.`);
-    return value;
-  };
+import { buildImages, DEFAULT_REGISTRY, DEFAULT_TAG } from "./images/images.ts";
+import { matching, parseRegistry } from "./images/options.ts";
 
 const command = new Command("npm run build:images --")
-  .option(
-    "--registry <prefix>",
-    "registry of the image names",
-    matching(REGISTRY_PATTERN, "a lowercase host and path, such as registry.example.com/games"),
-    DEFAULT_REGISTRY,
-  )
+  .option("--registry <prefix>", "registry of the image names", parseRegistry, DEFAULT_REGISTRY)
   .option(
     "--tag <tag>",
     "tag of the images",
@@ -27,7 +16,7 @@ const command = new Command("npm run build:images --")
   )
   .option("--output <file>", "archive to write", "stadion-images.tar")
   .parse();
-if (process.platform !== "linux") command.error("error: this command needs Linux. Use `docker buildx bake` instead.");
+if (process.platform !== "linux") command.error("error: this command needs Linux. Use `npm run push` instead.");
 
 const { registry, tag, output } = command.opts<{ registry: string; tag: string; output: string }>();
 const images = await buildImages(registry, tag);

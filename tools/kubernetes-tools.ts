@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { existsSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 
 export const KUBERNETES_VERSION = "1.34.3";
 
@@ -34,42 +34,45 @@ const hasTools = (): boolean => existsSync(tool("helm3"));
 export function installTools(): void {
   if (hasTools()) return;
   rmSync(PREFIX, { recursive: true, force: true });
-  createEnvironment("main", PACKAGES);
-  createEnvironment("helm3", [HELM_3]);
+  createEnvironment(join(PREFIX, "main"), PACKAGES);
+  createEnvironment(join(PREFIX, "helm3"), [HELM_3]);
   symlinkSync(join(PREFIX, "helm3", "bin", "helm"), tool("helm3"));
 }
 
 /** Compiles etcd, because conda-forge's 3.4 is too old for streaming lists. Call it after `installTools`. */
 export function installEtcd(program: keyof typeof ETCD_PROGRAMS = "etcd"): void {
-  if (existsSync(tool(program))) return;
-  const { module, version } = ETCD_PROGRAMS[program];
-  console.error(`Compiling ${program} ${version}`);
-  const cwd = mkdtempSync(join(PREFIX, "etcd-"));
+  compileGo(tool(program), ETCD_PROGRAMS[program]);
+}
+
+interface GoProgram {
+  readonly module: string;
+  readonly version: string;
+  /** The main package, if it is not the module's root. */
+  readonly main?: string;
+}
+
+/** Does nothing if `file` exists. */
+export function compileGo(file: string, { module, version, main = module }: GoProgram): void {
+  if (existsSync(file)) return;
+  console.error(`Compiling ${basename(file)} ${version}`);
+  const cwd = mkdtempSync(`${file}-`);
   try {
-    writeFileSync(join(cwd, "go.mod"), `module etcd\ngo 1.24.0\nrequire ${module} v${version}\n`);
+    writeFileSync(join(cwd, "go.mod"), `module tool\ngo 1.24.0\nrequire ${module} v${version}\n`);
     const env = { ...process.env, CGO_ENABLED: "0" };
-    execFileSync("go", ["build", "-mod=mod", "-trimpath", "-ldflags=-s -w", `-o=${program}`, module], {
+    execFileSync("go", ["build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-o=program", main], {
       cwd,
       env,
       stdio: "inherit",
     });
-    renameSync(join(cwd, program), tool(program));
+    renameSync(join(cwd, "program"), file);
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
 }
 
-function createEnvironment(name: string, packages: readonly string[]): void {
-  console.error(`Installing ${packages.join(", ")} in ${PREFIX}`);
-  const args = [
-    "create",
-    "--yes",
-    "--quiet",
-    "--prefix",
-    join(PREFIX, name),
-    "--override-channels",
-    "--channel=conda-forge",
-  ];
+export function createEnvironment(prefix: string, packages: readonly string[]): void {
+  console.error(`Installing ${packages.join(", ")} in ${prefix}`);
+  const args = ["create", "--yes", "--quiet", "--prefix", prefix, "--override-channels", "--channel=conda-forge"];
   const { status, error } = spawnSync("micromamba", [...args, ...packages], { stdio: "inherit" });
   if (status !== 0)
     throw new Error(error ? "micromamba must be on the PATH" : `micromamba exited with status ${status}`);

@@ -14,6 +14,7 @@ const WITH_OWN_HELP = [
   "tools/generate.ts",
   "tools/release.ts",
   "tools/build-images.ts",
+  "tools/push.ts",
   "tests/kubernetes/cluster.ts",
 ];
 if (process.argv.at(-1) === "--help" && !WITH_OWN_HELP.includes(process.argv[2])) {

@@ -10,6 +10,7 @@ import { writeCodeCache } from "../build/sidecar/code-cache.ts";
 import { SIDECAR_ENVIRONMENT, SIDECAR_FILES, SIDECAR_FLAGS } from "../build/sidecar/command.ts";
 import { createLayer, type Files, type Image } from "./archive.ts";
 import { debianLicenses, isSharedLibrary } from "./debian.ts";
+import { ROOT } from "./programs.ts";
 
 export const DEFAULT_REGISTRY = "localhost";
 export const REGISTRY_PATTERN: RegExp = /^[a-z0-9][a-z0-9.-]*(:\d+)?(\/[a-z0-9][a-z0-9._-]*)*$/;
@@ -39,7 +40,7 @@ export const IMAGES: Readonly<Record<string, Pick<Image, "entrypoint" | "env">>>
   "simple-game-server": { entrypoint: ["node", "/app/simple-game-server.mjs"], env: ["LISTEN_ADDRESS=0.0.0.0"] },
 };
 
-const ROOT = join(import.meta.dirname, "..", "..");
+export const imageName = (registry: string, key: string, tag: string): string => `${registry}/stadion-${key}:${tag}`;
 
 interface ImageNode {
   readonly file: string;
@@ -63,7 +64,7 @@ export async function buildImages(registry = DEFAULT_REGISTRY, tag = DEFAULT_TAG
   const layers = [createLayer(runtimeFiles()), createLayer(await programFiles())];
   return Object.entries(IMAGES).map(([name, image]) => ({
     ...image,
-    name: `${registry}/stadion-${name}:${tag}`,
+    name: imageName(registry, name, tag),
     layers,
     user: "1000:1000",
   }));

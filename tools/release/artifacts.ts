@@ -2,10 +2,10 @@
 import { cpSync, existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { create } from "tar";
-import { parseDocument } from "yaml";
 import { DOTNET, DOTNET_ENV, msbuild } from "#tests/conformance/toolchains/dotnet.ts";
 import { type Command, type Environment, ROOT, type Workspace } from "#tests/conformance/workspace.ts";
 import { writeArchive } from "../images/archive.ts";
+import { setDefaultRegistry } from "../images/chart.ts";
 import { buildImages } from "../images/images.ts";
 import { tool } from "../kubernetes-tools.ts";
 import { bundledComponents, packedComponents, readTar, runtimeComponents, sbom } from "./sbom.ts";
@@ -71,13 +71,7 @@ async function packNpm({ version, output, workspace }: Release): Promise<void> {
 async function packChart(release: Release): Promise<void> {
   const { version, registry, output, workspace } = release;
   const chart = await stage(release, "deploy/helm/stadion");
-  const values = parseDocument(readFileSync(join(chart, "values.yaml"), "utf8"));
-  values.setIn(["agones", "image", "registry"], registry);
-  writeFileSync(join(chart, "values.yaml"), values.toString({ lineWidth: 0, flowCollectionPadding: false }));
-  // The templates take the default from here when a user sets the value to null.
-  const rules = JSON.parse(readFileSync(join(chart, "value-rules.generated.json"), "utf8"));
-  rules.sections["agones.image"].ifNull.registry = registry;
-  writeFileSync(join(chart, "value-rules.generated.json"), `${JSON.stringify(rules, null, 2)}\n`);
+  setDefaultRegistry(chart, registry);
   await workspace.run([HELM, "package", chart, "--destination", workspace.path()]);
   // Helm gives the file the same name as the npm tarball.
   cpSync(workspace.path(`stadion-${version}.tgz`), join(output, `stadion-chart-${version}.tgz`));
