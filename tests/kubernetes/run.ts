@@ -9,6 +9,7 @@ import { runTests, runVitest } from "../../tools/tests/vitest.ts";
 import { buildPreviousRelease, PREVIOUS_RELEASES } from "./pod-cluster/previous-releases.ts";
 import { missingRequirements } from "./pod-cluster/start.ts";
 import { runAttached, withTemporaryCluster } from "./pod-cluster/temporary.ts";
+import { installRegistryTools } from "./registry/tools.ts";
 
 const smoke = process.argv.includes("--smoke");
 const filters = process.argv.slice(2).filter((argument) => argument !== "--smoke");
@@ -55,6 +56,7 @@ async function main(): Promise<boolean> {
     console.error(`The upgrade tests will fail, because an earlier release could not be built: ${error}`);
   }
   if (!smoke && selectsPodTests("restore.full.test.ts")) installEtcd("etcdutl");
+  if (!smoke && selectsPodTests("registry.full.test.ts")) await installRegistryTools();
   process.env[EARLIER_RESULTS] = JSON.stringify(runVitest(vitestArgs("--project=!pods", "--passWithNoTests")));
   // A process cannot change its own network namespace from Node, so this script runs itself again inside.
   return (await withTemporaryCluster((sandbox) => runAttached(sandbox, process.argv))) === 0;

@@ -27,7 +27,7 @@ export function readTutorial(): Tutorial {
   return { local: stepsOf(local), kubernetes: stepsOf(kubernetes), listings: blocksOf(page, "yaml|ts") };
 }
 
-const blocksOf = (text: string, language: string): string[] =>
+export const blocksOf = (text: string, language: string): string[] =>
   [...text.matchAll(new RegExp(`^\`{3}(?:${language})\n(.*?)^\`{3}$`, "gms"))].map(([, block = ""]) => block);
 
 function stepsOf(text: string): Step[] {

@@ -28,6 +28,8 @@ sandbox_image = "${PAUSE_IMAGE}"
 disable_apparmor = true
 # Without CAP_SYS_RESOURCE, runc fails on a negative oom_score_adj.
 restrict_oom_score_adj = true
+[plugins."io.containerd.grpc.v1.cri".registry]
+config_path = "${machine.path("certs.d")}"
 [plugins."io.containerd.grpc.v1.cri".cni]
 bin_dir = "${CNI_FOLDER}"
 conf_dir = "${machine.path("cni")}"
