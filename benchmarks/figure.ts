@@ -7,6 +7,7 @@ export interface Figure {
     | "MB"
     | "writes"
     | "requests"
+    | "seats"
     | "servers"
     | "elements"
     | "matches"
