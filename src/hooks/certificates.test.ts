@@ -4,6 +4,7 @@ import { SECRETS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
+import { createCertificate } from "#net/tls/x509.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
@@ -70,6 +71,19 @@ test.each([
     await ensureWebhookCertificate(context, "webhook", step);
   }
   expect(await Promise.all(checks.map((isKept) => isKept()))).toEqual([survive, survive]);
+});
+
+test.each([
+  ["2018-02-14", true],
+  ["2021-06-30", true],
+  ["2025-01-01", false],
+])("a renewal replaces a certificate from %s with the name of Agones' bundled one: %s", async (date, isReplaced) => {
+  const subject = { commonName: "agones-controller-service.agones-system.svc" };
+  const issuedAt = Date.parse(`${date}T12:00Z`);
+  const certificate = btoa((await createCertificate({ profile: "standalone", subject, issuedAt })).certificate);
+  const { context, read } = await setUp({ webhook: { "server.crt": certificate } });
+  for (const step of ["prepare", "switch"] as const) await ensureWebhookCertificate(context, "webhook", step);
+  expect((await read("webhook"))["server.crt"] !== certificate).toBe(isReplaced);
 });
 
 test("a client certificate is trusted alongside the existing CAs", async () => {

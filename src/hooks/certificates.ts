@@ -7,6 +7,7 @@ import { SECRETS, type Secret } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { isForbidden, StatusError, unlessNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
+import { isBundled } from "#net/tls/agones-certificates.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -240,11 +241,12 @@ async function issue(
   return { "ca.crt": btoa(authority.certificate), "tls.crt": btoa(certificate), "tls.key": btoa(key) };
 }
 
-/** Whether this is a certificate that neither Stadion nor Agones generated. The chart's `stadion.holdsOwnCertificate` does the same. */
+/** Whether this is a certificate that came from neither Stadion nor Agones. The chart's `stadion.holdsOwnCertificate` does the same. */
 function isOwnCertificate(base64: string | undefined, commonName: string): boolean {
   if (!base64) return false;
   try {
-    return !new RegExp(`^CN=${commonName}-ca(-[-0-9a-f]{36})?$`).test(new X509Certificate(atob(base64)).issuer);
+    const certificate = new X509Certificate(atob(base64));
+    return !isBundled(certificate) && !new RegExp(`^CN=${commonName}-ca(-[-0-9a-f]{36})?$`).test(certificate.issuer);
   } catch {
     return true;
   }

@@ -2,6 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { describe, expect, test, vi } from "vitest";
 import { createAuthority } from "#net/tls/tls-authority.ts";
+import { createCertificate } from "#net/tls/x509.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { CHART } from "../../tools/chart/files.ts";
 import { Release } from "./matchmakers/release.ts";
@@ -104,6 +105,21 @@ describe.each(["helm", "helm3"])("with %s", (helm) => {
     await release.install([]);
     await release.install([NEW_HOST]);
     expect(await release.secret("allocator-tls")).toEqual(own);
+  });
+
+  test.each([
+    ["2018-02-14", true],
+    ["2021-06-30", true],
+    ["2025-01-01", false],
+  ])("a renewal replaces a certificate from %s with the name of Agones' bundled one: %s", async (date, isReplaced) => {
+    const release = openRelease(helm);
+    const subject = { commonName: "agones-controller-service.agones-system.svc" };
+    const issuedAt = Date.parse(`${date}T12:00Z`);
+    const { certificate, key } = await createCertificate({ profile: "standalone", subject, issuedAt });
+    const supplied = ["generateTLS=false", `tlsCert=${certificate}`, `tlsKey=${key}`];
+    await release.install(supplied.map((setting) => `agones.controller.${setting}`));
+    for (const step of ["prepare", "switch"]) await release.install([`stadion.certificates.renewal.servers=${step}`]);
+    expect((await release.secret(WEBHOOK_SECRET))["server.crt"] !== certificate).toBe(isReplaced);
   });
 
   test("a generated certificate follows the hosts, and keeps its CA", async () => {

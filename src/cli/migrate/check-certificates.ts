@@ -1,6 +1,7 @@
 /** The check of the certificates that the switch keeps. Only public fields are read. */
 import type { X509Certificate } from "node:crypto";
 import { isJsonObject } from "#api/meta/json.ts";
+import { isBundled } from "#net/tls/agones-certificates.ts";
 import { parseCertificates } from "#net/tls/pem.ts";
 import { type Finding, warning } from "./finding.ts";
 import { valueAt } from "./helm-values.ts";
@@ -8,19 +9,6 @@ import type { Snapshot } from "./snapshot.ts";
 
 const EXPIRY_NOTICE_MS = 90 * 86_400_000;
 const ALLOCATOR_CA = "CN=allocation-ca";
-const WEBHOOK = "CN=agones-controller-service.agones-system.svc";
-
-/** The certificates that Agones ships with their keys, by issuer and start of validity. */
-const BUNDLED: readonly (readonly [issuer: string, validFrom: string])[] = [
-  [WEBHOOK, "2018-02-14"],
-  [WEBHOOK, "2021-"],
-  [ALLOCATOR_CA, "2019-06-19"],
-  ["agones-discuss@googlegroups.com", "2019-05-14"],
-];
-
-/** Node.js gives an empty name as undefined, and Agones' generated client certificate has one. */
-const isBundled = ({ issuer = "", validFromDate }: X509Certificate): boolean =>
-  BUNDLED.some(([name, date]) => issuer.includes(name) && validFromDate.toISOString().startsWith(date));
 
 export function* checkCertificates(
   { certificates, values, release, isRendered, namespace }: Snapshot,

@@ -48,7 +48,7 @@ data: {{- .data | default dict | toYaml | nindent 2 }}
 {{- end }}
 
 {{/*
-Takes (list secret key caName). Non-empty if that key holds a certificate that neither Stadion nor Agones generated.
+Takes (list secret key caName). Non-empty if that key holds a certificate that came from neither Stadion nor Agones.
 A template cannot parse a certificate, so this searches its bytes for the name of a generated CA, as src/hooks/certificates.ts
 does in its issuer. That name either ends in a UUID, or follows the byte that gives its length.
 */}}
@@ -57,7 +57,9 @@ does in its issuer. That name either ends in a UUID, or follows the byte that gi
 {{- with dig "data" (index . 1) "" (first .) }}
   {{- $base64 := b64dec . | regexFind "-----BEGIN CERTIFICATE-----[^-]+" | trimPrefix "-----BEGIN CERTIFICATE-----" }}
   {{- $pattern := printf "%s-[-0-9a-f]{36}|\\x%02x%s" $name (len $name) $name }}
-  {{- if not (nospace $base64 | b64dec | regexMatch $pattern) }}true{{ end }}
+  {{- /* Agones' bundled webhook certificates, by issuer and start of validity. Their keys are public, so a renewal must replace them. */}}
+  {{- $bundled := `agones-controller-service\.agones-system\.svc(?s:.){0,80}\x30\x1e\x17\x0d(180214|21)` }}
+  {{- if not (nospace $base64 | b64dec | regexMatch (print $pattern "|" $bundled)) }}true{{ end }}
 {{- end }}
 {{- end }}
 
