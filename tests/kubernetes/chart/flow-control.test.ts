@@ -18,6 +18,21 @@ test.each([
   ["a known cluster", [KNOWN_CLUSTER], 9, "50"],
   ["an unknown cluster", [], 0, "4"],
   ["an unknown cluster, on request", ["--set=stadion.flowControl.enabled=true"], 9, "50"],
+  ["an unknown cluster, with a larger level", ["--set=stadion.flowControl.allocationShares=120"], 9, "50"],
+  ["an unknown cluster, where 42 may wait", ["--set=stadion.flowControl.waitingAllocations=42"], 9, "21"],
+  ["an unknown cluster, where 40 may wait", ["--set=stadion.flowControl.waitingAllocations=40"], 0, "20"],
+  [
+    "an unknown cluster, where 42 may wait without levels",
+    ["--set=stadion.flowControl.waitingAllocations=42,stadion.flowControl.enabled=false"],
+    0,
+    "21",
+  ],
+  [
+    "GKE, where 42 may wait",
+    ["--api-versions=networking.gke.io/v1", "--set=stadion.flowControl.waitingAllocations=42"],
+    0,
+    "21",
+  ],
   ["GKE, as Argo CD describes it", [KNOWN_CLUSTER, "--api-versions=networking.gke.io/v1"], 0, "4"],
   ["Autopilot, by its value", [KNOWN_CLUSTER, "--set=agones.cloudProduct=gke-autopilot"], 0, "4"],
 ])("the flow control objects and waiting allocations of %s", async (_, flags, count, waiting) => {

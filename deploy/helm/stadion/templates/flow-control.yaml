@@ -3,16 +3,11 @@ API Priority and Fairness. An allocation occupies a seat of the API server until
 with the requests that it waits for. docs/reference/flow-control.md explains the numbers.
 */}}
 
-{{- /*
-Takes root. Prints "true" on GKE, and if Helm knows nothing about the cluster. Only then does its list of APIs name no kinds.
-Argo CD passes that list, but removes the suffix from the version.
-*/}}
-{{- define "stadion.mayBeGke" }}
-{{- $apis := .Capabilities.APIVersions }}
+{{- /* Takes root. Non-empty on GKE. Argo CD passes the list of APIs, but removes the suffix from the version. */}}
+{{- define "stadion.isGke" }}
 {{- if or
-  (not ($apis.Has "flowcontrol.apiserver.k8s.io/v1/FlowSchema"))
   (contains "-gke." .Capabilities.KubeVersion.Version)
-  ($apis.Has "networking.gke.io/v1")
+  (.Capabilities.APIVersions.Has "networking.gke.io/v1")
   (eq .Values.agones.cloudProduct "gke-autopilot") }}true{{ end }}
 {{- end }}
 
@@ -21,9 +16,14 @@ Argo CD passes that list, but removes the suffix from the version.
 {{- $values := dict "enabled" "auto" "waitingAllocations" "auto" "allocationShares" 60 }}
 {{- range $key, $value := .Values.stadion.flowControl }}{{ $_ := set $values $key $value }}{{ end }}
 {{- /* GKE refuses these objects, and its API server can have a fifth of the default seats. */}}
-{{- $mayBeGke := include "stadion.mayBeGke" . | empty | not }}
+{{- $isGke := include "stadion.isGke" . | empty | not }}
+{{- /* The list of APIs names no kinds if Helm knows nothing about the cluster. */}}
+{{- $mayBeGke := or $isGke (not (.Capabilities.APIVersions.Has "flowcontrol.apiserver.k8s.io/v1/FlowSchema")) }}
+{{- /* Such values rely on the priority levels. Without them, that many waiting allocations can take the controller's seats. */}}
+{{- $needsLevels := or (ne (int $values.allocationShares) 60) (gt (int $values.waitingAllocations) 40) }}
+{{- $wanted := or (not $mayBeGke) (and $needsLevels (not $isGke)) }}
 {{- /* An installer who may not create roles is unlikely to have rights for these kinds. */}}
-{{- if not (kindIs "bool" $values.enabled) }}{{ $_ := set $values "enabled" (and .Values.agones.rbacEnabled (not $mayBeGke)) }}{{ end }}
+{{- if not (kindIs "bool" $values.enabled) }}{{ $_ := set $values "enabled" (and .Values.agones.rbacEnabled $wanted) }}{{ end }}
 {{- if kindIs "string" $values.waitingAllocations }}
   {{- $_ := set $values "waitingAllocations" (ternary 100 (ternary 8 40 $mayBeGke) $values.enabled) }}
 {{- end }}
