@@ -10,6 +10,7 @@ const REGISTRY = "--registry=registry.invalid/games";
 test.for([
   { args: ["--registry=studio/games"], error: /--registry .*'studio\/games'.* a host before the path/ },
   { args: [REGISTRY, "--tag=latest"], error: /--tag .*'latest'.* a version/ },
+  { args: [REGISTRY, "--tag=1.2.3-rc.1"], error: /--tag .*'1.2.3-rc.1'.* lowercase letters, digits and hyphens/ },
   { args: [REGISTRY], error: /needs Docker with Buildx, or Podman/ },
   { args: [REGISTRY], programs: ["podman"], error: /needs Helm/ },
 ])("push $args with the programs $programs fails with $error", async ({ args, programs = [], error }) => {

@@ -27,7 +27,10 @@ const options = new Command("npm run push --")
   .option(
     "--tag <version>",
     "tag of the images, and version of the chart",
-    matching(TAG_PATTERN, `a version of up to 55 characters, such as ${DEFAULT_TAG} or ${DEFAULT_TAG}-fix-2`),
+    matching(
+      TAG_PATTERN,
+      `a version such as ${DEFAULT_TAG} or ${DEFAULT_TAG}-fix-2, of up to 55 characters. A suffix can have lowercase letters, digits and hyphens`,
+    ),
     DEFAULT_TAG,
   )
   .option(
