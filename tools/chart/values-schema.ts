@@ -25,6 +25,7 @@ const OPTIONAL_VALUES: readonly (readonly [RegExp, JsonObject])[] = [
 ];
 
 const STRING = { type: "string" };
+const MANIFEST = { type: ["object", "string"] };
 const PORT = { type: "integer", minimum: 1, maximum: 65535 };
 const TAINT_KEY = "([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?";
 const QUANTITY = {
@@ -83,7 +84,7 @@ const RULES: readonly (readonly [RegExp, JsonObject])[] = [
   [/\.sdk\.annotations$/, mapOf(mapOf(STRING))],
   [/\.(annotations|labels|additionalLabels|nodeSelector)$/, mapOf(STRING)],
   [/\.env$/, listOf({ ...closed({ name: STRING, value: STRING, valueFrom: { type: "object" } }), required: ["name"] })],
-  [/\.extraObjects$/, listOf({ type: ["object", "string"] })],
+  [/\.extraObjects$/, { type: ["array", "object"], items: MANIFEST, additionalProperties: MANIFEST }],
   [/\.customCertSecretPath$/, listOf({ type: "object", required: ["key", "path"] })],
 ];
 

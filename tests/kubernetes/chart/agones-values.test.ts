@@ -99,6 +99,14 @@ describe.each(["helm3", "helm"])("%s", (helm) => {
     expect(checkChartValues(parse(EXTRA_OBJECTS))).toEqual([]);
   });
 
+  test("takes extra objects as a map too", async () => {
+    const file = join(folder, "values.yaml");
+    const values = "agones: {extraObjects: {first: {apiVersion: v1, kind: ConfigMap, metadata: {name: first}}}}";
+    writeFileSync(file, values);
+    expect(await render([], helm, [`--values=${file}`])).toHaveProperty(["ConfigMap/first"]);
+    expect(checkChartValues(parse(values))).toEqual([]);
+  });
+
   test.for(CASES)("accepts %s", async ([, values, warned, same]) => {
     const file = join(folder, "values.yaml");
     writeFileSync(file, values);
