@@ -4,7 +4,7 @@
  *
  * `dense` fills Allocated servers before Ready ones, in a fleet where half of the servers are full.
  */
-import type { AllocationEngine } from "#allocation/engine/engine.ts";
+import type { AllocationEngine } from "#allocation/write/engine.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { type Benchmark, type Figure, median } from "../figure.ts";
 import { bareEngine, bareRequest, bareServer } from "./bare-engine.ts";

@@ -1,5 +1,5 @@
 /** An allocation engine without an API server: its writes succeed at once. */
-import { AllocationEngine } from "#allocation/engine/engine.ts";
+import { AllocationEngine } from "#allocation/write/engine.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";

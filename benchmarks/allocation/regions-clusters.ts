@@ -6,7 +6,7 @@ import type { AddressInfo, Server } from "node:net";
 import { join } from "node:path";
 import { createServer as createTlsServer } from "node:tls";
 import { notUpdated } from "#allocation/allocation-error.ts";
-import { openAllocatorService } from "#allocation/service/allocator-service.ts";
+import { openAllocatorService } from "#allocation/serve/allocator-service.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";

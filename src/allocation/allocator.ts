@@ -7,7 +7,7 @@ import { validateAllocation } from "#api/allocation/validate.ts";
 import { invalidObject } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { nothingAllocated, SHUTTING_DOWN, toAllocationError } from "./allocation-error.ts";
-import type { AllocationEngine } from "./engine/engine.ts";
+import type { AllocationEngine } from "./write/engine.ts";
 
 export interface CallOptions {
   /** Selects a server without allocating it. */

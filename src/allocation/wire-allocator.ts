@@ -15,15 +15,15 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { CacheMetrics } from "#runtime/metrics.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import type { AllocationMetrics } from "./allocation-metrics.ts";
+import { limitRequests, type RequestLimitOptions } from "./admit/request-limits.ts";
 import { type Allocate, fromEngine, validating } from "./allocator.ts";
-import { AllocationEngine, type EngineOptions } from "./engine/engine.ts";
-import type { ApiCheck } from "./multicluster/api-check.ts";
-import type { ClusterOptions } from "./multicluster/cluster-monitor.ts";
-import { multiCluster } from "./multicluster/multi-cluster.ts";
-import { UnknownNames, type UnknownNamesOptions } from "./names/unknown-names.ts";
+import type { AllocationMetrics } from "./report/allocation-metrics.ts";
 import { reportingRequests } from "./report/reporting-requests.ts";
-import { limitRequests, type RequestLimitOptions } from "./request-limits.ts";
+import type { ApiCheck } from "./route/api-check.ts";
+import type { ClusterOptions } from "./route/cluster-monitor.ts";
+import { multiCluster } from "./route/multi-cluster.ts";
+import { UnknownNames, type UnknownNamesOptions } from "./select/unknown-names.ts";
+import { AllocationEngine, type EngineOptions } from "./write/engine.ts";
 
 export interface AllocatorOptions
   extends RequestLimitOptions,

@@ -1,9 +1,9 @@
 /** The allocator service of a Kubernetes cluster: gRPC and REST for matchmakers, with mutual TLS or tokens. */
-import { AccessReport } from "#allocation/access/access-report.ts";
-import { TokenStore } from "#allocation/access/token-store.ts";
-import { mistakeMetric } from "#allocation/request-options.ts";
-import { type AllocatorService, openAllocatorService } from "#allocation/service/allocator-service.ts";
-import { grpcMetrics } from "#allocation/service/grpc-metrics.ts";
+import { AccessReport } from "#allocation/serve/access-report.ts";
+import { type AllocatorService, openAllocatorService } from "#allocation/serve/allocator-service.ts";
+import { grpcMetrics } from "#allocation/serve/grpc-metrics.ts";
+import { mistakeMetric } from "#allocation/serve/request-options.ts";
+import { TokenStore } from "#allocation/serve/token-store.ts";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { loadClientAuthorities } from "#net/tls/client-authorities.ts";
 import { loadCertificate } from "#net/tls/tls-reload.ts";

@@ -1,7 +1,7 @@
 /** Serves the admission webhooks and the allocation API over HTTPS. Any number of replicas can run. */
 
 import { endWaitsOn } from "#allocation/allocator.ts";
-import { mistakeMetric } from "#allocation/request-options.ts";
+import { mistakeMetric } from "#allocation/serve/request-options.ts";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { agonesAdmission } from "#extensions/admission.ts";
 import { allocationGroup } from "#extensions/allocation-group.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { overloadError } from "#allocation/allocation-error.ts";
 import { type Allocate, fromEngine, validating } from "#allocation/allocator.ts";
-import { AllocationEngine } from "#allocation/engine/engine.ts";
+import { AllocationEngine } from "#allocation/write/engine.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";

@@ -1,13 +1,13 @@
 import { AllocationError, isOverload } from "#allocation/allocation-error.ts";
 import type { Allocate } from "#allocation/allocator.ts";
-import { MAX_MISTAKES, type Mistake, misspelled, shown } from "#allocation/messages/mistakes.ts";
+import { MAX_MISTAKES, type Mistake, misspelled, shown } from "#allocation/protocol/mistakes.ts";
 import {
   type CountMistakes,
   dryRunValues,
   fieldValidationOf,
   isDryRun,
   refuseDryRunField,
-} from "#allocation/request-options.ts";
+} from "#allocation/serve/request-options.ts";
 import { findUnknown } from "#api/agones/schema/structural-schema.ts";
 import { typeError } from "#api/agones/schema/type-error.ts";
 import { isRoutine, usesAdditions } from "#api/allocation/additions.ts";

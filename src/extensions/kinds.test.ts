@@ -1,8 +1,8 @@
 /** Runs the contract cases against the embedded API server with Stadion's definitions and admission. */
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
-import type { AllocationEngine } from "#allocation/engine/engine.ts";
 import { allocatorOver } from "#allocation/wire-allocator.ts";
+import type { AllocationEngine } from "#allocation/write/engine.ts";
 import { featureGates, parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { defaultAllocation } from "#api/allocation/defaults.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";

@@ -1,7 +1,7 @@
 /** Real allocators on in-process API servers, for the clients to call. Each ends with its test. */
 import { onTestFinished } from "vitest";
-import { TokenStore } from "#allocation/access/token-store.ts";
-import type { AllocatorServiceOptions } from "#allocation/service/allocator-service.ts";
+import type { AllocatorServiceOptions } from "#allocation/serve/allocator-service.ts";
+import { TokenStore } from "#allocation/serve/token-store.ts";
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { SECRETS } from "#api/core/resources.ts";

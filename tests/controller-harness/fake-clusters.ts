@@ -4,11 +4,11 @@ import { Registry } from "prom-client";
 import { onTestFinished } from "vitest";
 import { AllocationError, overloadError } from "#allocation/allocation-error.ts";
 import { type CallOptions, fromEngine } from "#allocation/allocator.ts";
-import { NO_SERVER } from "#allocation/messages/failure.ts";
-import { createClusterMetrics } from "#allocation/multicluster/cluster-metrics.ts";
-import { multiCluster } from "#allocation/multicluster/multi-cluster.ts";
-import type { Endpoint } from "#allocation/multicluster/remote-endpoint.ts";
-import { TEST_NAMESPACE } from "#allocation/multicluster/test-allocation.ts";
+import { NO_SERVER } from "#allocation/protocol/failure.ts";
+import { TEST_NAMESPACE } from "#allocation/protocol/test-allocation.ts";
+import { createClusterMetrics } from "#allocation/route/cluster-metrics.ts";
+import { multiCluster } from "#allocation/route/multi-cluster.ts";
+import type { Endpoint } from "#allocation/route/remote-endpoint.ts";
 import type { GameServerAllocationSpec, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import {

@@ -1,6 +1,6 @@
 /** Lobbies on the real API server, with several allocator replicas and an SDK server each, over links that lag and fail. */
-import { MERGE_ANNOTATION } from "#allocation/engine/allocation-cache.ts";
-import type { AllocationEngine } from "#allocation/engine/engine.ts";
+import { MERGE_ANNOTATION } from "#allocation/select/allocation-cache.ts";
+import type { AllocationEngine } from "#allocation/write/engine.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";

@@ -1,5 +1,5 @@
 /** An in-memory cluster with the real controllers, whose calls can be counted, disturbed and checked. */
-import { AllocationEngine, type AllocationResult } from "#allocation/engine/engine.ts";
+import { AllocationEngine, type AllocationResult } from "#allocation/write/engine.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

@@ -1,7 +1,7 @@
 /** The gRPC connections from one cluster's allocators to those of another, and what can go wrong with them. */
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
-import { type Connection, NOT_SENT } from "#allocation/multicluster/remote-connection.ts";
-import { allocateCall } from "#allocation/service/allocate-call.ts";
+import { type Connection, NOT_SENT } from "#allocation/route/remote-connection.ts";
+import { allocateCall } from "#allocation/serve/allocate-call.ts";
 import { timeoutMs as parseTimeout } from "#net/grpc/grpc-timeout.ts";
 import { type AllocationRequest, AllocationService } from "#proto/gen/allocation/allocation_pb.ts";
 import { ErrorInfoSchema } from "#proto/gen/google/rpc/error_details_pb.ts";

@@ -1,5 +1,5 @@
 /** Stadion's programs, wired as in `src/bin/`, without their listeners. */
-import { RemoteEndpoint } from "#allocation/multicluster/remote-endpoint.ts";
+import { RemoteEndpoint } from "#allocation/route/remote-endpoint.ts";
 import { type WiredAllocator, wireAllocator } from "#allocation/wire-allocator.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { portRanges } from "#controllers/ports/port-range.ts";

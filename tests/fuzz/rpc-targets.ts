@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { fromBinary, fromJson, type JsonValue, toBinary } from "@bufbuild/protobuf";
-import { fromRequest } from "#allocation/messages/request.ts";
+import { fromRequest } from "#allocation/protocol/request.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { defaultAllocation } from "#api/allocation/defaults.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";

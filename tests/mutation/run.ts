@@ -13,7 +13,7 @@ const FOLDER = "build/mutation";
 
 const SUBJECTS = [
   "src/**/decide-*.ts",
-  "src/allocation/engine/{precedence,select,ranking,candidate-index,bucket,version-weights,tie-breaker}.ts",
+  "src/allocation/select/{precedence,select,ranking,candidate-index,bucket,version-weights,tie-breaker}.ts",
   "src/api/allocation/match.ts",
 ];
 
@@ -21,7 +21,7 @@ const SUBJECTS = [
 const QUICK_TESTS = [
   "src/**/decide-*.test.ts",
   "src/controllers/fleetautoscaler/{adaptive-buffer,evaluate}.test.ts",
-  "src/allocation/engine/{select,select.prop,version-weights,tie-breaker}.test.ts",
+  "src/allocation/select/{select,select.prop,version-weights,tie-breaker}.test.ts",
   "src/api/allocation/match.test.ts",
   "src/sdkserver/writes/{allocation-race,change-journal,change-writer,match-start}.test.ts",
   "src/sdkserver/counts/{counters,lists,players}.test.ts",

@@ -5,7 +5,7 @@ import {
   type AllocatorService,
   type AllocatorServiceOptions,
   openAllocatorService,
-} from "#allocation/service/allocator-service.ts";
+} from "#allocation/serve/allocator-service.ts";
 import { type AllocatorOptions, wireAllocator } from "#allocation/wire-allocator.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";

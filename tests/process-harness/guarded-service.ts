@@ -1,8 +1,8 @@
 import { Registry } from "prom-client";
-import { AccessReport } from "#allocation/access/access-report.ts";
-import { TokenStore } from "#allocation/access/token-store.ts";
 import type { Allocate } from "#allocation/allocator.ts";
-import type { AllocatorServiceOptions } from "#allocation/service/allocator-service.ts";
+import { AccessReport } from "#allocation/serve/access-report.ts";
+import type { AllocatorServiceOptions } from "#allocation/serve/allocator-service.ts";
+import { TokenStore } from "#allocation/serve/token-store.ts";
 import { ALLOCATORTOKENS } from "#api/allocation/token.ts";
 import { createToken } from "#client/tokens.ts";
 import type { Client } from "#kube/client.ts";

@@ -1,10 +1,10 @@
 /** Every metric that `runtime/prometheus.ts` and the controllers can register. */
 
 import { Registry } from "prom-client";
-import { AccessReport } from "#allocation/access/access-report.ts";
-import { createAllocationMetrics } from "#allocation/allocation-metrics.ts";
-import { mistakeMetric } from "#allocation/request-options.ts";
-import { grpcMetrics } from "#allocation/service/grpc-metrics.ts";
+import { createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
+import { AccessReport } from "#allocation/serve/access-report.ts";
+import { grpcMetrics } from "#allocation/serve/grpc-metrics.ts";
+import { mistakeMetric } from "#allocation/serve/request-options.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";

@@ -10,7 +10,7 @@ import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { AllocationError, isOverload, nothingAllocated, toAllocationError, withCodeOf } from "../allocation-error.ts";
 import { type Allocate, type CallOptions, remainingTime } from "../allocator.ts";
-import { toRequest } from "../messages/request.ts";
+import { toRequest } from "../protocol/request.ts";
 import { findLeader, type ProcessorConnection } from "./find-leader.ts";
 import { Outbox, unwrap } from "./protocol.ts";
 

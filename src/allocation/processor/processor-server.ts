@@ -17,7 +17,7 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { refusal, SHUTTING_DOWN, toAllocationError } from "../allocation-error.ts";
 import { type Allocate, endWaitsOn } from "../allocator.ts";
-import { fromRequest } from "../messages/request.ts";
+import { fromRequest } from "../protocol/request.ts";
 import { HEALTH_SERVICE, MAX_BATCH_BYTES, Outbox, wrapError, wrapResult } from "./protocol.ts";
 
 const MAX_BATCH_REQUESTS = 10_000;

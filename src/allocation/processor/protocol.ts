@@ -8,9 +8,9 @@ import {
   ResponseWrapperSchema,
 } from "#proto/gen/allocation/processor_pb.ts";
 import { AllocationError, fromReported } from "../allocation-error.ts";
-import { fromDetails } from "../messages/details.ts";
-import { codeName, failureOfError, failureOfState, INVALID_REQUEST, toStatus } from "../messages/failure.ts";
-import { fromResponse, toResponse } from "../messages/response.ts";
+import { fromDetails } from "../protocol/details.ts";
+import { codeName, failureOfError, failureOfState, INVALID_REQUEST, toStatus } from "../protocol/failure.ts";
+import { fromResponse, toResponse } from "../protocol/response.ts";
 
 /** The gRPC health service name that is SERVING only on the leader. */
 export const HEALTH_SERVICE = "processor";

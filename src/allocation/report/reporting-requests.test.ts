@@ -9,7 +9,7 @@ import type { Runnable } from "#runtime/runnable.ts";
 import { openAllocationWorld, requestOf } from "#tests/controller-harness/allocation.ts";
 import { AllocationError, overloadError, SHUTTING_DOWN, toAllocationError } from "../allocation-error.ts";
 import type { CallOptions } from "../allocator.ts";
-import { TEST_NAMESPACE } from "../multicluster/test-allocation.ts";
+import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
 import { reportingRequests } from "./reporting-requests.ts";
 import { MAX_GROUPS } from "./request-counts.ts";
 import { MAX_UNKNOWN_NAMESPACES } from "./request-reporter.ts";

@@ -7,7 +7,7 @@ import { errorInfoOf, LOCAL_SOURCE } from "#api/allocation/response.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { hasLeft, isOverload, SHUTTING_DOWN, toAllocationError } from "../allocation-error.ts";
 import type { Allocate } from "../allocator.ts";
-import { TEST_NAMESPACE } from "../multicluster/test-allocation.ts";
+import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
 import { type ReporterOptions, RequestReporter } from "./request-reporter.ts";
 
 const MAX_NAME_LENGTH = 63;

@@ -5,9 +5,9 @@ import type { Writer } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
-import { writeDemand } from "../engine/demand-publisher.ts";
-import { newReplicaId } from "../engine/write-marks.ts";
-import { within } from "../multicluster/time-limit.ts";
+import { within } from "../route/time-limit.ts";
+import { newReplicaId } from "../write/write-marks.ts";
+import { writeDemand } from "./demand-publisher.ts";
 import { RequestCounts } from "./request-counts.ts";
 
 /** A write waits this long for the rest of a burst. */

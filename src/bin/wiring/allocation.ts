@@ -1,13 +1,13 @@
 /** Wiring shared by the programs that allocate: allocator, extensions and processor. */
 import { randomUUID } from "node:crypto";
-import { createAllocationMetrics } from "#allocation/allocation-metrics.ts";
+import { limitRequests } from "#allocation/admit/request-limits.ts";
 import { validating } from "#allocation/allocator.ts";
-import { apiCheck } from "#allocation/multicluster/api-check.ts";
-import { DEFAULT_REMOTE_TIMEOUTS } from "#allocation/multicluster/decide-time.ts";
 import { resolveAll } from "#allocation/processor/find-leader.ts";
 import { ProcessorClient } from "#allocation/processor/processor-client.ts";
+import { createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
 import { reportingRequests } from "#allocation/report/reporting-requests.ts";
-import { limitRequests } from "#allocation/request-limits.ts";
+import { apiCheck } from "#allocation/route/api-check.ts";
+import { DEFAULT_REMOTE_TIMEOUTS } from "#allocation/route/decide-time.ts";
 import { type WiredAllocator, wireAllocator } from "#allocation/wire-allocator.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Clock } from "#runtime/clock.ts";

@@ -3,12 +3,12 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { collectDefaultMetrics, Registry } from "prom-client";
-import { TokenStore } from "#allocation/access/token-store.ts";
-import { createAllocationMetrics } from "#allocation/allocation-metrics.ts";
 import { endWaitsOn } from "#allocation/allocator.ts";
-import { AllocationEngine } from "#allocation/engine/engine.ts";
-import { mistakeMetric } from "#allocation/request-options.ts";
+import { createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
+import { mistakeMetric } from "#allocation/serve/request-options.ts";
+import { TokenStore } from "#allocation/serve/token-store.ts";
 import { allocatorOver } from "#allocation/wire-allocator.ts";
+import { AllocationEngine } from "#allocation/write/engine.ts";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
 import { createMissing } from "#client/apply.ts";

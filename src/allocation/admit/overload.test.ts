@@ -1,0 +1,249 @@
+import { describe, expect, test } from "vitest";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { ABANDONED_LABEL, isAbandoned } from "#api/allocation/abandoned.ts";
+import { DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
+import type { Client } from "#kube/client.ts";
+import { withFaults } from "#kube/testing/fault-injection.ts";
+import {
+  failing,
+  nameOf,
+  names,
+  openAllocationWorld,
+  requestOf,
+  serverOf,
+} from "#tests/controller-harness/allocation.ts";
+import { SHUTTING_DOWN } from "../allocation-error.ts";
+import type { EngineOptions } from "../write/engine.ts";
+
+/** An engine whose server updates take `latency.ms`, and callers that disconnect after a timeout. */
+async function slowApi(servers: number, ms: number, options: Partial<EngineOptions> = {}) {
+  const world = await openAllocationWorld();
+  const { clock } = world;
+  await world.make(...names(servers).map((name) => serverOf(name)));
+  const latency = { ms };
+  const counts = { abandoned: 0 };
+  const metrics = { succeeded: () => {}, waiting: () => {}, abandoned: () => void counts.abandoned++ };
+  const engine = await world.engine(
+    (client) =>
+      withFaults(client, ({ verb, resource }) =>
+        verb === "update" && resource === "gameservers" ? { type: "delay", until: clock.sleep(latency.ms) } : undefined,
+      ),
+    undefined,
+    { metrics, ...options },
+  );
+  const call = async (timeoutAfterMs: number, isDeadlineKnown: boolean, spec = {}) => {
+    const caller = new AbortController();
+    const started = clock.monotonic();
+    const cancel = clock.after(timeoutAfterMs, () => caller.abort());
+    const outcome = await engine
+      .allocate("default", requestOf(spec), {
+        signal: caller.signal,
+        timeoutMs: isDeadlineKnown ? timeoutAfterMs : undefined,
+      })
+      .then(
+        ({ state }) => state,
+        ({ status }) => status?.reason,
+      );
+    cancel();
+    return { outcome: caller.signal.aborted ? "left" : outcome, ms: clock.monotonic() - started };
+  };
+  const stored = async () => (await world.api.client.list(GAMESERVERS)).items;
+  const taken = async () => (await stored()).filter(({ status }) => status?.state === "Allocated").length;
+  const abandoned = async () => (await stored()).filter(isAbandoned).length;
+  return { world, engine, latency, counts, call, taken, abandoned };
+}
+
+const count = (results: readonly { outcome: string }[], outcome: string) =>
+  results.filter((result) => result.outcome === outcome).length;
+
+describe("a burst that exceeds the API's write capacity", () => {
+  test("with known deadlines leaks no server, and refuses most of the excess at once with TooManyRequests", async () => {
+    const { world, call, taken } = await slowApi(90, 110);
+    for (const _ of [1, 2]) await world.until(call(1000, true));
+    const results = await world.until(Promise.all(names(300).map(() => call(1000, true))));
+    // Seven rounds start within two thirds of a second: 4, 9, and then 10 writes each.
+    expect([count(results, "Allocated"), count(results, "TooManyRequests")]).toEqual([63, 237]);
+    expect(results.filter(({ ms }) => ms === 0).length).toBeGreaterThan(200);
+    expect(await taken()).toBe(2 + 63);
+  });
+
+  test("with unknown deadlines leaks only the servers whose writes were in flight, and labels them as abandoned", async () => {
+    const { world, call, taken, abandoned, counts } = await slowApi(60, 300);
+    const results = await world.until(Promise.all(names(300).map(() => call(1000, false))));
+    await world.clock.advance(10_000);
+    expect(count(results, "Allocated")).toBe(4 + 2 * DEFAULT_MAX_WRITES);
+    expect([await taken(), await abandoned(), counts.abandoned]).toEqual([34, 10, 10]);
+  });
+
+  test("is served completely if the callers' timeouts are long", async () => {
+    const { world, call } = await slowApi(60, 1000, { maxWrites: 3 });
+    const results = await world.until(Promise.all(names(60).map(() => call(60_000, false))));
+    expect(count(results, "Allocated")).toBe(60);
+  });
+});
+
+test.each([true, false])(
+  "at five times capacity, writes go to callers that are still waiting (deadline known: %s)",
+  async (isDeadlineKnown) => {
+    const { world, call, taken } = await slowApi(110, 100, { maxWrites: 1 });
+    const calls = [];
+    for (let ms = 0; ms < 10_000; ms += 20) {
+      calls.push(call(1010, isDeadlineKnown));
+      await world.clock.advance(20);
+    }
+    const results = await world.until(Promise.all(calls));
+    expect(count(results, "Allocated")).toBeGreaterThan(95);
+    expect(count(results, isDeadlineKnown ? "TooManyRequests" : "left")).toBeGreaterThan(380);
+    // The newest request goes first once the oldest has used a third of its deadline.
+    const latencies = results.slice(100, 400).flatMap(({ outcome, ms }) => (outcome === "Allocated" ? [ms] : []));
+    expect(Math.max(...latencies)).toBeLessThanOrEqual(100 + (isDeadlineKnown ? 1010 / 3 : 20));
+    expect((await taken()) - count(results, "Allocated")).toBeLessThanOrEqual(isDeadlineKnown ? 0 : 2);
+  },
+);
+
+describe("when the API server slows down", () => {
+  test("a request whose deadline is shorter than a write is refused, until a probe write shows recovery", async () => {
+    const { world, call, taken, latency } = await slowApi(5, 500);
+    for (const _ of [1, 2]) await world.until(call(5000, true));
+    expect(await call(400, true)).toEqual({ outcome: "TooManyRequests", ms: 0 });
+    expect(await taken()).toBe(2);
+    latency.ms = 10;
+    await world.clock.advance(2100);
+    const results = await world.until(Promise.all([1, 2, 3].map(() => call(400, true))));
+    expect(results.map(({ ms }) => ms)).toEqual([10, 20, 20]);
+  });
+
+  test("one stall does not cause later requests to be refused", async () => {
+    const { world, call, latency } = await slowApi(15, 10);
+    await world.until(call(1000, true));
+    latency.ms = 3000;
+    await world.until(Promise.all(names(4).map(() => call(5000, true))));
+    latency.ms = 10;
+    expect(await world.until(call(100, true))).toMatchObject({ outcome: "Allocated" });
+  });
+
+  test("a few quick cancellations do not cause other requests to be refused", async () => {
+    const { world, call } = await slowApi(40, 200, { maxWrites: 8 });
+    await world.until(Promise.all(names(8).map(() => call(5, false))));
+    for (const _ of [1, 2]) expect(await world.until(call(60_000, false))).toMatchObject({ outcome: "Allocated" });
+    const results = await world.until(Promise.all(names(30).map(() => call(60_000, false))));
+    expect(count(results, "Allocated")).toBe(30);
+  });
+});
+
+test.each([100, 600])("a burst of %i callers that stalls the first writes still gets every server", async (callers) => {
+  const { world, call, latency } = await slowApi(30, 400);
+  world.clock.after(10, () => Object.assign(latency, { ms: 5 }));
+  const calls = names(callers).map((idempotencyKey) => call(1000, true, { idempotencyKey }));
+  expect(count(await world.until(Promise.all(calls)), "Allocated")).toBe(30);
+});
+
+test("callers that each send their next request at once are served in turn, while they have the time", async () => {
+  const { world, call } = await slowApi(120, 100, { maxWrites: 4 });
+  const worker = async () => [await call(5000, true), await call(5000, true), await call(5000, true)];
+  const results = (await world.until(Promise.all(names(40).map(worker)))).flat();
+  expect(count(results, "Allocated")).toBe(120);
+  expect(Math.max(...results.map(({ ms }) => ms))).toBe(1000);
+});
+
+test("callers that time out do not get later requests refused", async () => {
+  const { world, call } = await slowApi(20, 700);
+  await world.until(Promise.all(names(4).map(() => call(600, false))));
+  const outcomes = [];
+  for (let each = 0; each < 16; each++) {
+    outcomes.push(call(60_000, false));
+    await world.clock.advance(500);
+  }
+  const results = await world.until(Promise.all(outcomes));
+  expect(count(results, "Allocated")).toBe(16);
+});
+
+test("a repeat gets its earlier result although new requests are refused", async () => {
+  const { world, engine, call } = await slowApi(40, 200, { maxWrites: 1 });
+  const send = (idempotencyKey: string) =>
+    engine.allocate("default", requestOf({ idempotencyKey }), { timeoutMs: 1000 });
+  await world.until(send("k"));
+  const burst = Promise.all(names(30).map(() => call(60_000, true)));
+  await expect(world.until(send("new"))).rejects.toThrow("repeat it with the same key");
+  expect(await world.until(send("k"))).toMatchObject({ replayed: true });
+  await world.until(burst);
+});
+
+describe("the abandoned label", () => {
+  test("is removed by a re-allocation of the server, even if that caller also disconnects", async () => {
+    const { world, call, abandoned } = await slowApi(1, 100);
+    await world.until(call(50, false));
+    await world.clock.advance(1000);
+    expect(await abandoned()).toBe(1);
+    await world.until(call(50, false, { selectors: [{ gameServerState: "Allocated" }] }));
+    await world.clock.advance(1000);
+    expect((await world.get("s-000")).metadata.labels).not.toHaveProperty([ABANDONED_LABEL]);
+  });
+
+  test.each([20, 1000])("is removed when another replica replays the key after %i ms", async (ms) => {
+    const { world, call, abandoned, counts } = await slowApi(2, 100);
+    const other = await world.engine();
+    await world.until(call(50, false, { idempotencyKey: "k" }));
+    await world.clock.advance(ms);
+    expect(nameOf(await world.until(other.allocate("default", requestOf({ idempotencyKey: "k" }))))).toBe("s-000");
+    await world.clock.advance(1000);
+    expect([counts.abandoned, await abandoned()]).toEqual([1, 0]);
+  });
+
+  test.each([
+    ["lose-response", true],
+    ["refuse", false],
+  ] as const)(
+    "after a %s fault and a failed read-back, is set only if the watch shows the allocation",
+    async (type, expected) => {
+      const world = await openAllocationWorld();
+      await world.make(serverOf("a"));
+      const caller = new AbortController();
+      const unreachable = (client: Client) =>
+        withFaults(failing({ type })(client), ({ verb }) => {
+          if (verb !== "get" || caller.signal.aborted) return undefined;
+          caller.abort();
+          return { type: "refuse" };
+        });
+      const lagging = (client: Client): Client => ({
+        ...client,
+        watch: async (...request) => {
+          const batches = await client.watch(...request);
+          return (async function* () {
+            for await (const batch of batches) yield await world.clock.sleep(500).then(() => batch);
+          })();
+        },
+      });
+      const engine = await world.engine(unreachable, lagging);
+      await world.until(engine.allocate("default", requestOf(), { signal: caller.signal }).catch(() => {}));
+      await world.clock.advance(1000);
+      expect(isAbandoned(await world.get("a"))).toBe(expected);
+    },
+  );
+
+  test("is not set when a shutdown aborts a request whose caller is still connected", async () => {
+    const { world, engine, abandoned } = await slowApi(1, 100);
+    const stop = new AbortController();
+    world.clock.after(50, () => stop.abort(SHUTTING_DOWN));
+    const result = engine.allocate("default", requestOf({ waitSeconds: 5 }), { signal: stop.signal });
+    expect(nameOf(await world.until(result))).toBe("s-000");
+    await world.clock.advance(1000);
+    expect(await abandoned()).toBe(0);
+  });
+});
+
+test("a write that hung through an outage does not make the engine refuse requests after the recovery", async () => {
+  const world = await openAllocationWorld();
+  await world.make(...names(12).map((name) => serverOf(name)));
+  const hung = [30_000, 40_000];
+  const engine = await world.engine((client) =>
+    withFaults(client, () => ({ type: "delay", until: world.clock.sleep(hung.shift() ?? 10) })),
+  );
+  const allocate = () => engine.allocate("default", requestOf(), { timeoutMs: 2000 });
+  for (const _ of [1, 2]) void allocate().catch(() => {});
+  await world.clock.advance(20_000);
+  await world.until(allocate());
+  await world.clock.advance(10_000);
+  const results = await world.until(Promise.allSettled(names(6).map(allocate)));
+  expect(results.map(({ status }) => status)).toEqual(Array(6).fill("fulfilled"));
+});

@@ -1,0 +1,166 @@
+import { expect, test } from "vitest";
+import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { names, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { AllocationError } from "../allocation-error.ts";
+import { type Allocate, type CallOptions, fromEngine } from "../allocator.ts";
+import { limitRequests } from "./request-limits.ts";
+
+const signal = new AbortController().signal;
+
+/** Sends a request, and resolves to its state or to the delay that its refusal asks for. */
+function sender(allocate: Allocate, holdsSeat: boolean) {
+  return (spec: GameServerAllocationSpec = {}, fleet = "arena", namespace = "default") => {
+    const request = requestOf({ selectors: [{ matchLabels: { "agones.dev/fleet": fleet } }], ...spec });
+    return allocate({ ...request, metadata: { namespace } }, { signal, holdsSeat }).then(
+      ({ status }) => status?.state,
+      ({ status }) => `${status.code} ${status.details.retryAfterSeconds}s`,
+    );
+  };
+}
+
+/** Limits in front of an allocator that holds every request until `release`. */
+function holding(holdsSeat: boolean) {
+  const held: string[] = [];
+  const { promise, resolve: release } = Promise.withResolvers<void>();
+  const next: Allocate = async (request) => {
+    held.push(`${request.metadata.namespace}/${request.spec?.waitSeconds ?? 0}`);
+    await promise;
+    return request;
+  };
+  const allocate = limitRequests(next, { client: {} as never, clock: new FakeClock() });
+  return { held, release, send: sender(allocate, holdsSeat) };
+}
+
+/** Limits in front of a real engine, with room for four waiting requests of one fleet. */
+async function waiting() {
+  const world = await openAllocationWorld();
+  const { clock, api } = world;
+  const engine = fromEngine(await world.engine(), gates);
+  const send = sender(limitRequests(engine, { client: api.client, clock, maxSeatedWaits: 5 }), true);
+  const demand = async () => {
+    await clock.advance(100);
+    const { items } = await api.client.list(ALLOCATIONDEMANDS);
+    return items.flatMap(({ spec }) => spec.requests).reduce((sum, { count }) => sum + count, 0);
+  };
+  const held = names(4).map(() => send({ waitSeconds: 50 }));
+  return { world, send, demand, held };
+}
+
+test.each([
+  [false, 10_000],
+  [true, 80],
+])("one fleet's requests are refused beyond its share, until some end (holding seats: %s)", async (seated, share) => {
+  const { held, release, send } = holding(seated);
+  const calls = names(share).map(() => send());
+  expect(await send()).toBe("429 1s");
+  calls.push(send({}, "other"));
+  expect(held).toHaveLength(share + 1);
+  release();
+  await Promise.all(calls);
+  await send();
+  expect(held).toHaveLength(share + 2);
+});
+
+test.each([
+  [false, 5000],
+  [true, 40],
+])(
+  "waiting requests leave room for other fleets and for those that do not wait (holding seats: %s)",
+  (seated, share) => {
+    const { held, send } = holding(seated);
+    for (const _ of names(share + 1)) void send({ waitSeconds: 5 });
+    void send({ waitSeconds: 5 }, "other");
+    void send();
+    expect(held.slice(share - 1)).toEqual(["default/5", "default/0", "default/5", "default/0"]);
+  },
+);
+
+test("a namespace cannot take all places by naming many fleets, and all together stay within the limit", () => {
+  const { held, send } = holding(true);
+  for (const fleet of names(200)) void send({}, fleet);
+  expect(held).toHaveLength(89);
+  for (const namespace of names(200)) void send({}, "arena", namespace);
+  expect(held).toHaveLength(100);
+});
+
+test("a request without a place to wait gets a server that is available, or its earlier result", async () => {
+  const { world, send } = await waiting();
+  await world.make(serverOf("b", { state: "Allocated" }));
+  const spec = {
+    waitSeconds: 50,
+    idempotencyKey: "k",
+    selectors: [{ matchLabels: { "agones.dev/fleet": "arena" }, gameServerState: "Allocated" }],
+  };
+  expect([await send(spec), await send(spec)]).toEqual(["Allocated", "Allocated"]);
+});
+
+test("a refused caller counts as demand once while it keeps coming back, and until shortly after it is due", async () => {
+  const { world, send, demand } = await waiting();
+  const three = () => Promise.all(names(3).map(() => send({ waitSeconds: 20 })));
+  for (const _ of names(3)) {
+    expect(await three()).toEqual(Array(3).fill("429 2s"));
+    expect(await demand()).toBe(4 + 3);
+    await world.clock.advance(2000);
+  }
+  expect(await demand()).toBe(4 + 3);
+  await world.clock.advance(3000);
+  expect(await demand()).toBe(4);
+});
+
+test("a caller with a key counts once however early it comes back, and not at all once it is served", async () => {
+  const { world, send, demand, held } = await waiting();
+  for (const _ of names(5)) expect(await send({ waitSeconds: 20, idempotencyKey: "k" })).toBe("429 2s");
+  expect(await demand()).toBe(4 + 1);
+  await world.make(...names(5).map((name) => serverOf(name)));
+  expect(await Promise.all(held)).toEqual(Array(4).fill("Allocated"));
+  expect(await demand()).toBe(1);
+  expect(await send({ waitSeconds: 20, idempotencyKey: "k" })).toBe("Allocated");
+  expect(await demand()).toBe(0);
+});
+
+test("the delay grows with the callers of the same fleet, up to ten seconds", async () => {
+  const { send, demand } = await waiting();
+  const delays = [];
+  for (const _ of names(2300)) delays.push(await send({ waitSeconds: 1 }));
+  expect([delays[0], delays[200], delays[201], delays[2299]]).toEqual(["429 1s", "429 1s", "429 2s", "429 10s"]);
+  void send({ waitSeconds: 1 }, "other");
+  expect(await send({ waitSeconds: 1 }, "other")).toBe("429 1s");
+  expect(await demand()).toBe(4 + 2300 + 2);
+});
+
+test("busy fleets leave a place for another in their namespace, however they are selected", () => {
+  const { held, send } = holding(true);
+  const matchLabels = { "agones.dev/fleet": "a" };
+  for (const _ of names(100)) {
+    for (const fleet of ["a", "b", "c"]) void send({}, fleet);
+    void send({ selectors: [{ matchLabels, gameServerState: "Allocated" }, { matchLabels }] });
+  }
+  const before = held.length;
+  void send({}, "healthy");
+  expect(held).toHaveLength(before + 1);
+});
+
+test("callers with different waits each count once", async () => {
+  const { world, send, demand } = await waiting();
+  await send({ waitSeconds: 50 });
+  for (const _ of names(4)) {
+    await send({ waitSeconds: 10 });
+    expect(await demand()).toBe(4 + 2);
+    await world.clock.advance(900);
+  }
+});
+
+test("a request without a place to wait is told to come back if another cluster has no server", async () => {
+  const calls: CallOptions[] = [];
+  const next: Allocate = ({ spec }, call) => {
+    calls.push(call);
+    return spec?.waitSeconds ? new Promise(() => {}) : Promise.reject(new AllocationError("ResourceExhausted", "none"));
+  };
+  const send = sender(limitRequests(next, { client: {} as never, clock: new FakeClock(), maxSeatedWaits: 1 }), true);
+  void send({ waitSeconds: 30 });
+  expect(await send({ waitSeconds: 30 })).toBe("429 3s");
+  expect(calls.map(({ willReturn }) => willReturn)).toEqual([undefined, true]);
+});

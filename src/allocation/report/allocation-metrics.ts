@@ -1,0 +1,83 @@
+import { Counter, Gauge, Histogram, type Registry } from "prom-client";
+import { FLEET_LABEL } from "#api/agones/constants.ts";
+import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
+import { isOverload, toAllocationError } from "../allocation-error.ts";
+import { type ClusterMetrics, createClusterMetrics } from "../route/cluster-metrics.ts";
+import type { EngineMetrics } from "../write/engine.ts";
+
+export interface AllocationMetrics extends EngineMetrics {
+  readonly clusters: ClusterMetrics;
+  /** A request was refused as overloaded before it was read. */
+  overloaded(): void;
+  /** Records the duration and outcome of a whole request, including validation and remote calls. */
+  measure(request: GameServerAllocation, allocate: () => Promise<GameServerAllocation>): Promise<GameServerAllocation>;
+}
+
+const NONE = "none";
+
+export function createAllocationMetrics(registry: Registry): AllocationMetrics {
+  const registers = [registry];
+  const labelNames = ["cluster_name", "fleet_name", "is_multicluster", "scheduling_strategy", "status"] as const;
+  const duration = new Histogram({
+    name: "agones_gameserver_allocations_duration_seconds",
+    help: "Duration of allocation requests, including waiting, retries and remote calls. Dry runs and confirmations are left out",
+    labelNames,
+    buckets: [0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2, 3],
+    registers,
+  });
+  const attempts = new Histogram({
+    name: "agones_gameserver_allocations_retry_total",
+    help: "Attempts that successful allocations needed",
+    labelNames,
+    buckets: [1, 2, 3, 4, 5],
+    registers,
+  }).labels("", "", "", "", "Success");
+  const waiting = new Gauge({
+    name: "stadion_allocations_waiting",
+    help: "Allocation requests that are waiting for a game server",
+    registers,
+  });
+  const replays = new Counter({
+    name: "stadion_allocations_replayed_total",
+    help: "Requests that returned the earlier result of their idempotency key",
+    registers,
+  });
+  const overloaded = new Counter({
+    name: "stadion_allocations_overloaded_total",
+    help: "Requests that were refused because of overload",
+    registers,
+  });
+  const abandoned = new Counter({
+    name: "stadion_allocations_abandoned_total",
+    help: "Game servers that were taken from Ready for a caller that did not get the response",
+    registers,
+  });
+  return {
+    clusters: createClusterMetrics(registry),
+    abandoned: () => abandoned.inc(),
+    overloaded: () => overloaded.inc(),
+    succeeded: (count) => attempts.observe(count),
+    waiting: (count) => waiting.set(count),
+    measure: async ({ spec }, allocate) => {
+      const scheduling = spec?.scheduling || "Packed";
+      const stop = duration.startTimer({
+        cluster_name: NONE,
+        is_multicluster: String(spec?.multiClusterSetting?.enabled === true),
+        // The request is not validated yet, and callers must not be able to create label values.
+        scheduling_strategy: scheduling === "Packed" || scheduling === "Distributed" ? scheduling : NONE,
+      });
+      try {
+        const response = await allocate();
+        const { state = NONE, source, metadata, replayed } = response.status ?? {};
+        stop({ status: state, fleet_name: (source === "local" && metadata?.labels?.[FLEET_LABEL]) || NONE });
+        if (replayed) replays.inc();
+        return response;
+      } catch (cause) {
+        const error = toAllocationError(cause);
+        stop({ status: error.code === "Invalid" ? NONE : "error", fleet_name: NONE });
+        if (isOverload(error)) overloaded.inc();
+        throw error;
+      }
+    },
+  };
+}

@@ -1,0 +1,51 @@
+/** The message that another cluster gets. It may run Agones or an earlier Stadion, which ignore the fields that they do not know. */
+import { randomUUID } from "node:crypto";
+import { INT64_MAX } from "#api/agones/gameserver/counters-and-lists.ts";
+import type {
+  GameServerAllocation,
+  GameServerAllocationSpec,
+  GameServerSelector,
+} from "#api/allocation/gameserverallocation.ts";
+import type { AllocationRequest } from "#proto/gen/allocation/allocation_pb.ts";
+import { toRequest } from "../protocol/request.ts";
+
+/** No server has this label, so a cluster that takes a confirmation for an allocation finds none. */
+const CONFIRMATION_LABEL = "stadion.dev/forwarded-confirmation";
+
+export const isForwardedConfirmation = ({ selectors }: GameServerAllocationSpec): boolean =>
+  selectors?.[0]?.matchLabels?.[CONFIRMATION_LABEL] !== undefined;
+
+/** Without the multi-cluster setting, which prevents loops, and with the deprecated fields, which old Agones versions read. */
+export function forwardedRequest(allocation: GameServerAllocation, namespace: string): AllocationRequest {
+  const { spec = {} } = allocation;
+  const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>
+    toRequest({ ...allocation, spec: { ...spec, selectors, multiClusterSetting: {} } });
+  const guarded = spec.confirm ? [{ matchLabels: { [CONFIRMATION_LABEL]: randomUUID() } }] : withRoomForSeats(spec);
+  const request = messageWith(guarded ?? spec.selectors);
+  return {
+    ...request,
+    namespace,
+    multiClusterSetting: undefined,
+    preferredGameServerSelectors: request.gameServerSelectors.slice(0, -1),
+    requiredGameServerSelector: request.gameServerSelectors.at(-1),
+    metaPatch: request.metadata,
+    originalSelectors: guarded && !spec.confirm ? messageWith(spec.selectors).gameServerSelectors : [],
+  };
+}
+
+/** Selectors that keep a party together without `holdSeconds`. Undefined if the request holds no seats. */
+function withRoomForSeats({ selectors = [], lists }: GameServerAllocationSpec): GameServerSelector[] | undefined {
+  const held = Object.entries(lists ?? {}).filter(([, { holdSeconds, addValues }]) => holdSeconds && addValues?.length);
+  if (held.length === 0) return undefined;
+  return selectors.map((selector) => {
+    const conditions = held.map(([name, { addValues, capacity }]) => {
+      const { minAvailable = 0n, ...condition } = selector.lists?.[name] ?? {};
+      const seats = BigInt(new Set(addValues?.filter((value) => value !== condition.containsValue)).size);
+      // No selector can test for room under a new capacity. A Ready server is taken to be empty.
+      const fitsNew = selector.gameServerState !== "Allocated" && seats <= (capacity ?? 0n);
+      const needed = capacity == null ? seats : fitsNew ? 0n : INT64_MAX;
+      return [name, { ...condition, minAvailable: needed > minAvailable ? needed : minAvailable }];
+    });
+    return { ...selector, lists: { ...selector.lists, ...Object.fromEntries(conditions) } };
+  });
+}

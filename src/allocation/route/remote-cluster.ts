@@ -1,0 +1,155 @@
+import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
+import type { Secret } from "#api/core/resources.ts";
+import type { ConnectionInfo } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { CLUSTER_STATES } from "#api/multicluster/health-report.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
+import { AllocationError, badPolicy } from "../allocation-error.ts";
+import { testAllocation } from "../protocol/test-allocation.ts";
+import { expiryOf, type SecretReader } from "./client-secret.ts";
+import type { Attempt, Cluster, Send } from "./cluster.ts";
+import type { Standing } from "./decide-clusters.ts";
+import { MAX_PROBED_ENDPOINTS_PER_POLICY } from "./decide-probed.ts";
+import { type RemoteTimeouts, slowMsOf } from "./decide-time.ts";
+import { EndpointHealth, type HealthStatus } from "./endpoint-health.ts";
+import { RemoteCall, type Route } from "./remote-call.ts";
+import type { Endpoint } from "./remote-endpoint.ts";
+import { within } from "./time-limit.ts";
+
+/** How old the Secret may be when a request uses it, while the cluster is failing, and otherwise. */
+const SECRET_AGE_MS = { inUse: 1000, failing: 5000, idle: 30_000 };
+const STANDINGS: readonly Standing[] = ["available", "reserve", "down"];
+
+export interface RemoteClusterOptions {
+  readonly readSecret: SecretReader;
+  /** Throws `AllocationError` if the Secret or an address is unusable. */
+  readonly endpointsOf: (connection: ConnectionInfo, secret: Secret) => readonly Endpoint[];
+  readonly timeouts: RemoteTimeouts;
+  readonly clock: Clock;
+}
+
+/** The cluster of a policy with endpoints. It is as healthy as its best endpoint. */
+export class RemoteCluster implements Cluster {
+  readonly #namespace: string;
+  readonly #connection: ConnectionInfo;
+  readonly #options: RemoteClusterOptions;
+  /** Empty until the Secret has been read, and while there is a problem. */
+  #routes: readonly Route[] = [];
+  #secret: Secret | undefined;
+  #problem: Required<Pick<HealthStatus, "state" | "lastError">> | undefined;
+  #reading: Promise<void> | undefined;
+  #readAt = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
+
+  /** `namespace` is that of the policy and its Secret. */
+  constructor(namespace: string, connection: ConnectionInfo, options: RemoteClusterOptions) {
+    this.#namespace = namespace;
+    this.#connection = connection;
+    this.#options = options;
+  }
+
+  get status(): HealthStatus {
+    if (this.#problem) return this.#problem;
+    const all = this.#routes.map(({ health }) => health.status);
+    const [best = { state: "Unknown" as const }] = all.toSorted(
+      (a, b) => CLUSTER_STATES.indexOf(a.state) - CLUSTER_STATES.indexOf(b.state),
+    );
+    const [lastError] = all.flatMap((each) => each.lastError ?? []).sort((a, b) => b.at - a.at);
+    const expiry = best.state === "Down" && this.#secret && expiryOf(this.#secret, this.#options.clock.now());
+    if (!lastError || !expiry) return { ...best, lastError };
+    return { ...best, lastError: { ...lastError, message: `${lastError.message}; ${expiry}` } };
+  }
+
+  standing(): Standing {
+    if (!this.#problem) return this.#bestFirst()[0]?.health.standing ?? "available";
+    void this.#readSecret(SECRET_AGE_MS.inUse);
+    return "down";
+  }
+
+  choose(): Send {
+    const routes = this.#bestFirst();
+    // An endpoint that is down only delays a request, unless they all are.
+    const working = routes.filter(({ health }) => health.standing !== "down");
+    routes[0]?.health.choose();
+    return (allocation, attempt) =>
+      this.#allocate(attempt.isOptional && working.length > 0 ? working : routes, allocation, attempt);
+  }
+
+  probe(): void {
+    const isFailing = this.#problem || this.#routes.some(({ health }) => health.standing === "down");
+    const reading = this.#readSecret(isFailing ? SECRET_AGE_MS.failing : SECRET_AGE_MS.idle);
+    if (this.#routes.length > 0) this.#probeRoutes();
+    else void reading?.then(() => this.#probeRoutes());
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#disconnect();
+  }
+
+  #probeRoutes(): void {
+    if (this.#isClosed) return;
+    for (const { endpoint, health } of this.#routes.slice(0, MAX_PROBED_ENDPOINTS_PER_POLICY))
+      void health.probe(() => endpoint.probe());
+  }
+
+  #disconnect(): void {
+    for (const { endpoint } of this.#routes) endpoint.disconnect();
+  }
+
+  #bestFirst(): Route[] {
+    return this.#routes.toSorted((a, b) => STANDINGS.indexOf(a.health.standing) - STANDINGS.indexOf(b.health.standing));
+  }
+
+  async #allocate(
+    routes: readonly Route[],
+    allocation: GameServerAllocation,
+    attempt: Attempt,
+  ): Promise<GameServerAllocation> {
+    const { timeouts, clock } = this.#options;
+    const call = new RemoteCall(allocation, attempt, timeouts, clock);
+    // A request does not wait for this cluster's API server, which may be the one that failed, unless it has no Secret yet.
+    const reading = this.#readSecret(routes.length > 0 ? SECRET_AGE_MS.inUse : 0);
+    if (routes.length > 0) return call.send(routes, this.#connection.namespace);
+    const limitMs = attempt.isOptional ? call.remainingMs : attempt.timeoutMs;
+    await within(clock, limitMs, undefined, async () => reading).catch(() => {});
+    if (this.#routes.length > 0) return call.send(this.#routes, this.#connection.namespace);
+    const message = this.#problem?.lastError?.message ?? "timed out reading the policy's secret";
+    throw this.#problem?.state === "Misconfigured" ? badPolicy(message) : new AllocationError("Unknown", message);
+  }
+
+  /** Undefined if the last read is recent enough. Never rejects. */
+  #readSecret(maxAgeMs: number): Promise<void> | undefined {
+    const { readSecret, clock } = this.#options;
+    if (this.#reading || clock.monotonic() - this.#readAt < maxAgeMs) return this.#reading;
+    this.#reading = readSecret(this.#namespace, this.#connection.secretName ?? "")
+      .then((secret) => this.#use(secret))
+      .catch((error: unknown) => {
+        const lastError = { message: messageOf(error), at: clock.now() };
+        this.#problem = { state: error instanceof AllocationError ? "Misconfigured" : "Down", lastError };
+        this.#disconnect();
+        this.#routes = [];
+        this.#secret = undefined;
+      })
+      .finally(() => {
+        this.#reading = undefined;
+        this.#readAt = clock.monotonic();
+      });
+    return this.#reading;
+  }
+
+  #use(secret: Secret): void {
+    const { endpointsOf, timeouts, clock } = this.#options;
+    if (this.#secret && JSON.stringify(secret.data) === JSON.stringify(this.#secret.data)) return;
+    const routes = endpointsOf(this.#connection, secret).map((endpoint) => {
+      // A load balancer may lead a new connection to a replica that works.
+      const onDown = (): void => endpoint.disconnect();
+      const test = (timeoutMs: number, signal: AbortSignal) => endpoint.allocate(testAllocation(), timeoutMs, signal);
+      return { endpoint, health: new EndpointHealth({ clock, slowMs: slowMsOf(timeouts), onDown, test }) };
+    });
+    this.#disconnect();
+    this.#routes = routes;
+    this.#secret = secret;
+    this.#problem = undefined;
+  }
+}

@@ -1,0 +1,113 @@
+/** Tells a request that found no server if its namespace or fleet does not exist, or if its seats fit on no server. */
+import { fleetOf } from "#api/agones/fleet/children.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { FLEETS } from "#api/agones/resources.ts";
+import type { ErrorInfo } from "#api/allocation/error-info.ts";
+import type { GameServerAllocation, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
+import { namedFleets } from "#api/allocation/match.ts";
+import { NAMESPACES } from "#api/core/resources.ts";
+import { isDns1123Label } from "#api/meta/names.ts";
+import type { Informer } from "#kube/runtime/informer.ts";
+import type { Runnable } from "#runtime/runnable.ts";
+import { type Allocate, remainingTime } from "../allocator.ts";
+import { misspelled, shown } from "../protocol/mistakes.ts";
+import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
+import { Existence, type ExistenceOptions } from "./existence.ts";
+import { whySeatsNeverFit } from "./seat-capacity.ts";
+
+/** A request that names more is not looked into. */
+const MAX_FLEETS = 10;
+const MAX_COMPARED_FLEETS = 100;
+
+export interface UnknownNamesOptions extends ExistenceOptions {
+  /** Without it, only Fleet objects count, and not servers that merely have a fleet's label. */
+  readonly gameServers?: Pick<Informer<GameServer>, "addHandler">;
+}
+
+export class UnknownNames {
+  readonly runnables: readonly Runnable[];
+  readonly #options: UnknownNamesOptions;
+  readonly #fleets: Existence;
+  readonly #namespaces: Existence;
+  /** By namespace, fleet label and name. A name that has servers needs no lookup, so a full fleet costs nothing. */
+  readonly #servers = new Map<string, Map<string, Map<string | undefined, GameServer>>>();
+
+  constructor(options: UnknownNamesOptions) {
+    this.#options = options;
+    this.#fleets = new Existence(FLEETS, options);
+    this.#namespaces = new Existence(NAMESPACES, options);
+    this.runnables = [this.#fleets, this.#namespaces];
+    options.gameServers?.addHandler({
+      add: (server) => this.#set(server),
+      update: (server, old) => {
+        if (fleetOf(server) !== fleetOf(old)) this.#delete(old);
+        this.#set(server);
+      },
+      delete: (server) => this.#delete(server),
+    });
+  }
+
+  /** A request waits first if it asks to, because its fleet may be about to be created. */
+  naming(next: Allocate): Allocate {
+    return async (allocation, call) => {
+      const remainingMs = remainingTime(call, this.#options.clock);
+      const response = await next(allocation, call);
+      const { status } = response;
+      if (status?.state !== "UnAllocated" || status.errorInfo) return response;
+      const errorInfo = await this.#find(allocation, () => (remainingMs() ?? Number.POSITIVE_INFINITY) / 2);
+      return errorInfo ? { ...response, status: { ...status, errorInfo } } : response;
+    };
+  }
+
+  async #find({ metadata, spec }: GameServerAllocation, limitMs: () => number): Promise<ErrorInfo | undefined> {
+    const { namespace = "" } = metadata;
+    if (namespace === TEST_NAMESPACE) return undefined;
+    if (isDns1123Label(namespace).length > 0) return unknownNamespace(namespace);
+    const fleets = fleetsOf(spec?.selectors ?? []);
+    const hasServers = (): boolean => fleets.some((fleet) => this.#servers.get(namespace)?.has(fleet));
+    if (hasServers()) return whySeatsNeverFit(spec ?? {}, fleets, this.#servers.get(namespace));
+    const missing = await Promise.all(fleets.map((fleet) => this.#fleets.isMissing(namespace, fleet, limitMs())));
+    if (missing.includes(false)) return undefined;
+    if (!this.#servers.has(namespace) && (await this.#namespaces.isMissing("", namespace, limitMs())))
+      return unknownNamespace(namespace);
+    const [fleet] = fleets;
+    if (fleet === undefined || hasServers()) return undefined;
+    const what = `fleet ${shown(fleet)} not found in namespace ${shown(namespace)}`;
+    const { message } = misspelled("UnknownValue", what, fleet, this.#fleets.namesIn(namespace, MAX_COMPARED_FLEETS));
+    return { reason: "UNKNOWN_FLEET", metadata: { namespace, fleet, message } };
+  }
+
+  #set(server: GameServer): void {
+    const { namespace = "", name } = server.metadata;
+    const fleets = this.#servers.getOrInsertComputed(namespace, () => new Map());
+    fleets.getOrInsertComputed(fleetOf(server), () => new Map()).set(name, server);
+  }
+
+  #delete(server: GameServer): void {
+    const { namespace = "", name } = server.metadata;
+    const fleets = this.#servers.get(namespace);
+    const servers = fleets?.get(fleetOf(server));
+    if (servers?.delete(name) && servers.size === 0) fleets?.delete(fleetOf(server));
+    if (fleets?.size === 0) this.#servers.delete(namespace);
+  }
+}
+
+/** Empty unless every selector is limited to fleets that it names. */
+function fleetsOf(selectors: readonly GameServerSelector[]): string[] {
+  const fleets = new Set<string>();
+  for (const selector of selectors) {
+    const named = namedFleets(selector);
+    for (const fleet of named?.slice(0, MAX_FLEETS + 1) ?? []) fleets.add(fleet);
+    if (!named || fleets.size > MAX_FLEETS) return [];
+  }
+  return [...fleets];
+}
+
+/** No other name is suggested, because the caller may have no access to it. */
+const unknownNamespace = (namespace: string): ErrorInfo => ({
+  reason: "UNKNOWN_NAMESPACE",
+  metadata: {
+    namespace: namespace.slice(0, 63).toWellFormed(),
+    message: namespace ? `namespace ${shown(namespace)} not found` : "the request has no namespace",
+  },
+});

@@ -1,0 +1,117 @@
+/** The allocator service: gRPC and REST on one port or two. */
+import type { Code } from "@connectrpc/connect";
+import { MAX_REQUEST_BYTES } from "#api/allocation/limits.ts";
+import type { StatusError } from "#api/meta/status.ts";
+import {
+  type DualProtocolServer,
+  type HttpHandler,
+  type HttpRequest,
+  type HttpResponse,
+  openDualProtocolServer,
+} from "#net/connect/dual-protocol-server.ts";
+import { grpcHandler, isGrpcRequest, refuseGrpc } from "#net/connect/grpc-handler.ts";
+import { GrpcHealth } from "#net/connect/grpc-health.ts";
+import type { Peer } from "#net/connect/peer.ts";
+import { AllocationService } from "#proto/gen/allocation/allocation_pb.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { aborted } from "#runtime/runnable.ts";
+import { Intake } from "../admit/intake.ts";
+import { AllocationError, overloadError } from "../allocation-error.ts";
+import { endWaitsOn } from "../allocator.ts";
+import { failureOfError } from "../protocol/failure.ts";
+import { Access, type AccessOptions, CHALLENGE } from "./access.ts";
+import { type AllocateCallOptions, allocateCall } from "./allocate-call.ts";
+import type { GrpcMetrics } from "./grpc-metrics.ts";
+import { addAllocationService, trailersOf } from "./grpc-route.ts";
+import { restHandler, sendError } from "./rest-handler.ts";
+
+export interface AllocatorServiceOptions extends AllocateCallOptions, AccessOptions {
+  readonly host?: string;
+  /** A protocol without a port is not served. Equal ports share one listener. */
+  readonly httpPort?: number;
+  readonly grpcPort?: number;
+  /** Returns the reason to refuse a request, before its body is read. */
+  readonly guard?: (request: HttpRequest) => StatusError | undefined;
+  /** Once this aborts, gRPC health reports NOT_SERVING. Requests are still served. */
+  readonly draining?: AbortSignal;
+  /** While this rejects, the health check of the allocation service reports NOT_SERVING. */
+  readonly checkApi?: () => Promise<unknown>;
+  readonly metrics?: GrpcMetrics;
+  /** Called for each request that is refused as overloaded before it reaches `allocate`. */
+  readonly onOverload?: (() => void) | undefined;
+  readonly clock: Clock;
+}
+
+export interface AllocatorService {
+  readonly httpPort: number | undefined;
+  readonly grpcPort: number | undefined;
+  /** Ends waiting requests, and gives the others `graceMs` to finish. */
+  close(graceMs?: number): Promise<void>;
+}
+
+const DRAIN_MS = 5000;
+const NOT_READ = overloadError("requests for this replica to read this one in time: send it again, unchanged");
+/** What Agones' allocator and earlier releases would silently ignore. */
+const FEATURES = "idempotency-key, wait, claim, confirm, holds, exclusive-key, latencies, dry-run, strict";
+
+/** Rejects with `PortInUseError` or the system's error. */
+export async function openAllocatorService(options: AllocatorServiceOptions): Promise<AllocatorService> {
+  const { httpPort, grpcPort, guard, draining, clock } = options;
+  const closing = new AbortController();
+  const access = new Access(options);
+  const call = allocateCall({ ...options, allocate: access.authorizing(endWaitsOn(closing.signal, options.allocate)) });
+  const health = new GrpcHealth(AllocationService.typeName, options.checkApi);
+  health.setServing(true);
+  if (draining) void aborted(draining).then(() => health.setServing(false));
+
+  const rest = restHandler(call, clock);
+  const grpc = grpcHandler((router) => {
+    addAllocationService(router, call, options);
+    health.register(router);
+  }, MAX_REQUEST_BYTES);
+  const both: HttpHandler = (request, response) => (isGrpcRequest(request) ? grpc : rest)(request, response);
+  const intake = new Intake((request, response) => {
+    options.onOverload?.();
+    refuseUnread(request, response, NOT_READ);
+  }, clock);
+
+  const servers: DualProtocolServer[] = [];
+  const close = async (graceMs = DRAIN_MS): Promise<void> => {
+    const closed = servers.splice(0).map((server) => server.close(graceMs));
+    health.close();
+    closing.abort();
+    await Promise.all(closed);
+  };
+  const open = async (port: number | undefined, handler: HttpHandler): Promise<number | undefined> => {
+    if (port === undefined) return undefined;
+    const guarded = (request: HttpRequest, response: HttpResponse, peer: Peer): void => {
+      response.setHeader("stadion-features", FEATURES);
+      const refusal = guard?.(request);
+      if (refusal) return void sendError(response, refusal);
+      const admitted = access.admit(request, peer, handler);
+      if (admitted instanceof AllocationError) refuseUnread(request, response, admitted);
+      else intake.accept(request, response, admitted);
+    };
+    const onConnection = (peer: Peer): void => access.connected(peer);
+    const server = await openDualProtocolServer(guarded, { ...options, tls: access.tls, onConnection, port });
+    servers.push(server);
+    return server.port;
+  };
+  try {
+    if (httpPort !== grpcPort)
+      return { httpPort: await open(httpPort, rest), grpcPort: await open(grpcPort, grpc), close };
+    const port = await open(httpPort, both);
+    return { httpPort: port, grpcPort: port, close };
+  } catch (error) {
+    await close(0);
+    throw error;
+  }
+}
+
+function refuseUnread(request: HttpRequest, response: HttpResponse, error: AllocationError): void {
+  if (error.code === "Unauthenticated") response.setHeader("www-authenticate", CHALLENGE);
+  if (isGrpcRequest(request)) {
+    const failure = failureOfError(error);
+    refuseGrpc(response, failure.code as Code, error.message, trailersOf(failure));
+  } else sendError(response, error);
+}

@@ -1,0 +1,50 @@
+/** The options beside a request's body, which the allocator service and the aggregated API read alike. */
+import { Counter, type Registry } from "prom-client";
+import { refusal } from "../allocation-error.ts";
+import { type Mistake, shown } from "../protocol/mistakes.ts";
+
+const VALIDATIONS = ["Strict", "Warn", "Ignore"] as const;
+export type FieldValidation = (typeof VALIDATIONS)[number];
+
+/** Throws `AllocationError`. */
+export function fieldValidationOf(value: string | null | undefined): FieldValidation {
+  if (!value) return "Warn";
+  const validation = VALIDATIONS.find((each) => each.toLowerCase() === value.toLowerCase());
+  if (validation) return validation;
+  throw refusal("BadRequest", `fieldValidation must be Strict, Warn or Ignore, found ${shown(value)}`);
+}
+
+/** A caller that asks for a dry run in any spelling must not get a server. */
+export const isDryRunName = (name: string): boolean => /^dry[-_]?run$/i.test(name);
+
+export const dryRunValues = (query: URLSearchParams): string[] =>
+  [...query].flatMap(([name, value]) => (isDryRunName(name) ? value : []));
+
+/** Throws `AllocationError` for any value but All. */
+export function isDryRun(values: readonly string[]): boolean {
+  const wrong = values.find((value) => value !== "All");
+  if (wrong !== undefined) throw refusal("BadRequest", `dryRun must be All, found ${shown(wrong)}`);
+  return values.length > 0;
+}
+
+/** Throws `AllocationError` if the body, where it would be an unknown field, asks for a dry run. */
+export function refuseDryRunField(...objects: readonly unknown[]): void {
+  const name = objects
+    .flatMap((each) => (each && typeof each === "object" ? Object.keys(each) : []))
+    .find(isDryRunName);
+  if (name) throw refusal("BadRequest", `${name} is not a field; for a dry run, add ?dryRun=All to the URL`);
+}
+
+export type CountMistakes = (mistakes: readonly Mistake[]) => void;
+
+export function mistakeMetric(registry: Registry): CountMistakes {
+  const counter = new Counter({
+    name: "stadion_allocation_mistakes_total",
+    help: "Unknown fields, values and parameters, and malformed deadlines, in allocation requests, by the word that was probably meant",
+    labelNames: ["type", "suggestion"],
+    registers: [registry],
+  });
+  return (mistakes) => {
+    for (const { type, suggestion = "none" } of mistakes) counter.inc({ type, suggestion });
+  };
+}

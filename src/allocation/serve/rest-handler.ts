@@ -1,0 +1,123 @@
+/** `POST /gameserverallocation`, with the JSON and status codes of grpc-gateway. */
+import type { IncomingMessage } from "node:http";
+import { type JsonObject, toJson } from "@bufbuild/protobuf";
+import { isRoutine, usesAdditions } from "#api/allocation/additions.ts";
+import { MAX_REQUEST_BYTES } from "#api/allocation/limits.ts";
+import { StatusError } from "#api/meta/status.ts";
+import type { HttpHandler, HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
+import { timeoutMs } from "#net/grpc/grpc-timeout.ts";
+import { type Json, messageFromJson, parseRequestJson } from "#net/grpc/message-json.ts";
+import { canceled, deadlineExceeded, HTTP_STATUS, RpcError } from "#net/grpc/rpc-error.ts";
+import { readBody } from "#net/http/read-body.ts";
+import {
+  type AllocationRequest,
+  AllocationRequestSchema,
+  AllocationResponseSchema,
+} from "#proto/gen/allocation/allocation_pb.ts";
+import { StatusSchema } from "#proto/gen/google/rpc/status_pb.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { nothingAllocated } from "../allocation-error.ts";
+import { DETAIL_TYPES } from "../protocol/details.ts";
+import {
+  codeName,
+  type Failure,
+  failureHeaders,
+  failureOfError,
+  INVALID_REQUEST,
+  toStatus,
+} from "../protocol/failure.ts";
+import { withProtocolSpelling } from "../protocol/manifest-spelling.ts";
+import { MAX_MISTAKES, type Mistake, misspelled, mistakesInJson, shown } from "../protocol/mistakes.ts";
+import type { AllocateCall, Call } from "./allocate-call.ts";
+import { encodeOnce } from "./encode-once.ts";
+import { dryRunValues, isDryRunName, refuseDryRunField } from "./request-options.ts";
+
+const PARAMETERS = ["fieldValidation", "dryRun"];
+const DEADLINE_RULE = "it takes up to 8 digits and a unit, such as 2S for seconds or 500m for milliseconds";
+
+export function restHandler(call: AllocateCall, clock: Clock): HttpHandler {
+  const serve = async (request: HttpRequest, response: HttpResponse): Promise<void> => {
+    if (request.url?.split("?", 1)[0] !== "/gameserverallocation") throw new RpcError("NotFound", "Not Found");
+    if (request.method !== "POST") throw new RpcError("Unimplemented", "Method Not Allowed");
+    const caller = new AbortController();
+    const leave = (): void => caller.abort(canceled());
+    response.once("close", leave);
+    const read = await readCall(request, caller.signal);
+    const cancelTimer =
+      read.timeoutMs === undefined ? undefined : clock.after(read.timeoutMs, () => caller.abort(deadlineExceeded()));
+    const { error, response: message, headers, isStrict } = await call(read);
+    cancelTimer?.();
+    response.off("close", leave);
+    const isExtended = hasExtendedHead(request) || usesAdditions(read.request);
+    if (error) {
+      // Retry policies repeat a 500, which is what Agones sends.
+      const status = isStrict && error.code === INVALID_REQUEST ? 400 : HTTP_STATUS[codeName(error.code)];
+      return send(response, status, bodyOf(error, isExtended), headers);
+    }
+    const json = toJson(AllocationResponseSchema, message, { alwaysEmitImplicit: true }) as JsonObject;
+    // Strict decoders built from Agones' definitions refuse fields that they do not know.
+    if (message.explanation.length === 0) delete json.explanation;
+    if (message.clusters.length === 0) delete json.clusters;
+    if (!isExtended) delete json.region;
+    send(response, 200, JSON.stringify(json), headers);
+  };
+  return (request, response) => void serve(request, response).catch((error: unknown) => sendError(response, error));
+}
+
+/** Whether the request has a parameter or header that Agones lacks. */
+const hasExtendedHead = ({ url = "", headers }: HttpRequest): boolean =>
+  "idempotency-key" in headers || "field-validation" in headers || /[?&](fieldValidation|dryRun)=/.test(url);
+
+async function readCall(request: HttpRequest, signal: AbortSignal): Promise<Call> {
+  const { url = "", headers } = request;
+  const text = new TextDecoder().decode(await readBody(request as IncomingMessage, MAX_REQUEST_BYTES));
+  const body = text.trim() ? parseRequestJson(text) : {};
+  const query = new URLSearchParams(url.includes("?") ? url.slice(url.indexOf("?")) : "");
+  const message = messageFromJson(AllocationRequestSchema, withProtocolSpelling(body) as Json);
+  const mistakes = mistakesInJson(body);
+  if (mistakes.length > 0) refuseDryRunField(body, (body as JsonObject).spec);
+  return {
+    request: message as AllocationRequest,
+    keyHeader: headers["idempotency-key"]?.toString(),
+    fieldValidation: query.get("fieldValidation") ?? headers["field-validation"]?.toString(),
+    dryRun: dryRunValues(query).concat(headers["dry-run"] ?? []),
+    mistakes: [...mistakesInHead(query, headers["grpc-timeout"]?.toString()), ...mistakes].slice(0, MAX_MISTAKES),
+    timeoutMs: timeoutMs(headers["grpc-timeout"]),
+    signal,
+  };
+}
+
+function mistakesInHead(query: URLSearchParams, deadline: string | undefined): Mistake[] {
+  const mistakes = [...query.keys()]
+    .filter((name) => !PARAMETERS.includes(name) && !isDryRunName(name))
+    .slice(0, MAX_MISTAKES)
+    .map((name) => misspelled("UnknownParameter", `unknown query parameter ${shown(name)}`, name, PARAMETERS));
+  if (deadline === undefined || timeoutMs(deadline) !== undefined) return mistakes;
+  const message = `malformed Grpc-Timeout ${shown(deadline)}: ${DEADLINE_RULE}`;
+  return [{ type: "MalformedDeadline", message }, ...mistakes];
+}
+
+/** For errors of the HTTP request itself. A `StatusError` keeps its HTTP status. */
+export function sendError(response: HttpResponse, error: unknown): void {
+  const failure = failureOfError(nothingAllocated(error));
+  const status = error instanceof StatusError ? error.status.code : HTTP_STATUS[codeName(failure.code)];
+  send(response, status, bodyOf(failure, hasExtendedHead(response.req)), failureHeaders(failure));
+}
+
+const encode = (failure: Parameters<typeof toStatus>[0]): string =>
+  JSON.stringify(toJson(StatusSchema, toStatus(failure), { alwaysEmitImplicit: true, registry: DETAIL_TYPES }));
+const withReason = encodeOnce(encode);
+const withoutReason = encodeOnce((failure) => encode({ ...failure, errorInfo: undefined }));
+
+const bodyOf = (failure: Failure, isExtended: boolean): string =>
+  (isExtended || !isRoutine(failure.errorInfo) ? withReason : withoutReason)(failure);
+
+function send(response: HttpResponse, status: number, text: string, headers: Readonly<Record<string, string>>): void {
+  if (response.headersSent) return;
+  response.writeHead(status, {
+    ...headers,
+    "content-type": "application/json",
+    "content-length": Buffer.byteLength(text),
+  });
+  response.end(text);
+}

@@ -1,0 +1,158 @@
+import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { applyAllocation } from "#api/allocation/apply.ts";
+import { isNewerVersion } from "#api/meta/object-order.ts";
+import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import { isWanted } from "../admit/deadlines.ts";
+import { notUpdated } from "../allocation-error.ts";
+import type { AllocationCache, Entry } from "../select/allocation-cache.ts";
+import { retryDelayMs, type WriteContext, type WriteOutcome, writeServer } from "./guarded-write.ts";
+import { keysToRecord, matchesTicket, type Ticket } from "./ticket.ts";
+import { liveAttempts, withMarks } from "./write-marks.ts";
+
+export interface CommitterOptions extends WriteContext {
+  readonly cache: AllocationCache;
+  readonly gates: FeatureGates;
+  readonly maxListItems?: number | undefined;
+  readonly recorder: EventRecorder;
+  /** Returns a value that no other write has used. */
+  readonly nextMark: () => string;
+}
+
+/** A request, and the server just after its changes. */
+type Step = ReturnType<typeof applyAllocation> & { readonly ticket: Ticket };
+
+/** After this many consecutive failed writes, other servers are preferred for a while. */
+const FAILURES_BEFORE_AVOIDING = 3;
+const AVOID_MS = 1000;
+/** The same, after a write whose outcome stayed unknown. */
+const AVOID_UNKNOWN_MS = 60_000;
+
+/** Commits a batch of requests to one server in one write. */
+export class Committer {
+  readonly #options: CommitterOptions;
+
+  constructor(options: CommitterOptions) {
+    this.#options = options;
+  }
+
+  /** Settles the requests that succeeded or failed for good, and returns those that must select again. */
+  async commit(entry: Entry, tickets: readonly Ticket[]): Promise<Ticket[]> {
+    const { cache, clock, gates, maxListItems } = this.#options;
+    const base = entry.server;
+    const eligibility = cache.eligibilityOf(base);
+    const attempts = await prepare(tickets, base);
+    const isOutdated =
+      entry.server !== base || eligibility.rank === "Never" || cache.eligibilityOf(base) !== eligibility;
+    const retry: Ticket[] = [];
+    const steps: Step[] = [];
+    for (const ticket of tickets) {
+      if (!attempts.has(ticket)) continue;
+      const server = steps.at(-1)?.gameServer ?? base;
+      if (!isWanted(ticket, clock.monotonic()) || isOutdated || !matchesTicket(ticket, server)) retry.push(ticket);
+      else steps.push({ ticket, ...applyAllocation(server, ticket.spec, clock.now(), gates, maxListItems) });
+    }
+    if (entry.server !== base) this.#countFailure(entry);
+    if (steps.length === 0) return retry;
+    const outcome = await this.#write(
+      entry,
+      steps,
+      steps.flatMap(({ ticket }) => attempts.get(ticket) ?? []),
+    );
+    if (outcome.type !== "applied")
+      return retry.concat(
+        await this.#failed(
+          entry,
+          base,
+          steps.map(({ ticket }) => ticket),
+          outcome,
+        ),
+      );
+    entry.failures = 0;
+    for (const step of steps) this.#succeeded(step, step === steps.at(-1) ? outcome.current : step.gameServer);
+    return retry;
+  }
+
+  async #write(entry: Entry, steps: readonly Step[], attempts: readonly string[]): Promise<WriteOutcome> {
+    const { cache, clock, nextMark, recorder } = this.#options;
+    recorder.postpone?.();
+    const base = entry.server;
+    const mark = nextMark();
+    const live = liveAttempts(base, clock.now());
+    entry.recorded &&= entry.recorded.intersection(new Set(live));
+    const kept = live.filter((id) => !entry.recorded?.has(id));
+    const wanted = withMarks(base, steps.at(-1)?.gameServer ?? base, mark, [...kept, ...attempts]);
+    const outcome = await writeServer(
+      {
+        base,
+        wanted,
+        mark,
+        // After repeated conflicts the watch is too far behind to be of use.
+        newer: () => (entry.failures === 0 && entry.server !== base ? entry.server : undefined),
+        needed: () => steps.some(({ ticket }) => isWanted(ticket, clock.monotonic())),
+      },
+      this.#options,
+    );
+    if (outcome.type === "gone") cache.delete(base);
+    else if ("current" in outcome && cache.entryOf(base)) cache.observe(outcome.current);
+    if (base.status?.state === "Ready" && (outcome.type === "applied" || outcome.type === "unknown")) {
+      const taken = { server: wanted, callers: steps.length };
+      for (const { ticket } of steps) ticket.taken = taken;
+    }
+    return outcome;
+  }
+
+  #succeeded({ ticket, errors }: Step, gameServer: GameServer): void {
+    const { recorder } = this.#options;
+    recorder.event(gameServer, "Normal", "Allocated", "Allocated");
+    if (errors.counters.length > 0)
+      recorder.event(gameServer, "Warning", "CounterActionError", errors.counters.join("\n"));
+    if (errors.lists.length > 0) recorder.event(gameServer, "Warning", "ListActionError", errors.lists.join("\n"));
+    ticket.outcome.resolve({ state: "Allocated", gameServer });
+  }
+
+  async #failed(entry: Entry, base: GameServer, tickets: Ticket[], outcome: WriteOutcome): Promise<Ticket[]> {
+    const { clock } = this.#options;
+    if (outcome.type === "unknown" || outcome.type === "denied") {
+      if (outcome.type === "unknown") entry.avoidUntil = clock.monotonic() + AVOID_UNKNOWN_MS;
+      for (const ticket of tickets) ticket.outcome.reject(notUpdated(outcome.error, outcome.type === "unknown"));
+      return [];
+    }
+    for (const ticket of tickets) noteFailure(ticket, base, outcome, tickets.length > 1);
+    if (outcome.type === "unfit" || outcome.type === "gone") return tickets;
+    this.#countFailure(entry);
+    // A conflict that revealed a newer version is progress, and is retried at once.
+    const stuck = entry.failures > FAILURES_BEFORE_AVOIDING && !isNewerVersion(entry.server, base);
+    if (stuck || outcome.type === "transient") await clock.sleep(retryDelayMs(entry.failures));
+    return tickets;
+  }
+
+  #countFailure(entry: Entry): void {
+    if (++entry.failures >= FAILURES_BEFORE_AVOIDING) entry.avoidUntil = this.#options.clock.monotonic() + AVOID_MS;
+  }
+}
+
+function noteFailure(ticket: Ticket, server: GameServer, outcome: WriteOutcome, merged: boolean): void {
+  if ("error" in outcome) ticket.error = outcome.error;
+  else ticket.lostRace = true;
+  if (outcome.type !== "unfit") return;
+  if (merged) ticket.alone = true;
+  else ticket.unfit = (ticket.unfit ?? new Set()).add(server.metadata.uid);
+}
+
+/** Records the requests' keys, and returns their attempt marks. A request for which that fails is rejected and left out. */
+async function prepare(tickets: readonly Ticket[], server: GameServer): Promise<Map<Ticket, string | undefined>> {
+  const attempts = new Map<Ticket, string | undefined>();
+  const record = async (ticket: Ticket): Promise<void> => {
+    const id = await ticket.beforeWrite?.(server);
+    // Last, because an attempt that is never made delays the world's other requests.
+    if (ticket.world?.opens) await ticket.world.beforeOpening?.(server);
+    attempts.set(ticket, id);
+  };
+  const hooks: Promise<void>[] = [];
+  for (const ticket of tickets)
+    if (keysToRecord(ticket) > 0) hooks.push(record(ticket).catch(ticket.outcome.reject));
+    else attempts.set(ticket, undefined);
+  if (hooks.length > 0) await Promise.all(hooks);
+  return attempts;
+}

@@ -1,0 +1,325 @@
+import { fleetKey } from "#api/agones/fleet/children.ts";
+import type { Eligibility } from "#api/agones/gameserver/eligibility.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { applyAllocation } from "#api/allocation/apply.ts";
+import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
+import type { AllocationResult } from "#api/allocation/response.ts";
+import type { NodeCounts } from "#kube/caches/node-counts.ts";
+import { startBy } from "../admit/deadlines.ts";
+import { type Verdict, WriteLimiter } from "../admit/write-limiter.ts";
+import { type AllocationError, notUpdated, overloadError } from "../allocation-error.ts";
+import type { Entry } from "../select/allocation-cache.ts";
+import type { CompiledSelector } from "../select/candidate-index.ts";
+import { explainTicket } from "../select/explain-ticket.ts";
+import { refusalOf } from "../select/join-world.ts";
+import { type Selected, selectServer } from "../select/precedence.ts";
+import type { Matcher } from "../select/ranking.ts";
+import { select } from "../select/select.ts";
+import type { TieBreaker } from "../select/tie-breaker.ts";
+import type { VersionWeights } from "../select/version-weights.ts";
+import { Batch } from "./batch.ts";
+import { Committer, type CommitterOptions } from "./committer.ts";
+import { canOpen, fits, matchesTicket, type Ticket, type World } from "./ticket.ts";
+import { type Need, TicketQueue } from "./ticket-queue.ts";
+
+export interface DispatcherOptions extends CommitterOptions {
+  readonly maxWrites: number;
+  /** A request began to wait for a server. The returned function is called when it stops. */
+  readonly onWait: (ticket: Ticket) => () => void;
+  readonly nodeCounts: NodeCounts;
+  readonly ties: TieBreaker | undefined;
+  readonly weights: VersionWeights;
+  readonly isLiving: Matcher;
+  readonly random: () => number;
+}
+
+const OVERLOAD = "requests for the API server to serve this one in time";
+/** Shared, because a stack trace would be a noticeable part of the cost of a refusal. */
+const TRY_AGAIN = overloadError(`${OVERLOAD}: nothing was allocated, so try again`);
+const REPEAT_KEY = overloadError(`${OVERLOAD}: repeat it with the same key`);
+
+/** An earlier request with the same key may hold a server. */
+const overloaded = ({ spec }: Ticket): AllocationError => (spec.idempotencyKey ? REPEAT_KEY : TRY_AGAIN);
+
+/** Assigns requests to servers, with at most one write in flight for each server. */
+export class Dispatcher {
+  readonly #queue: TicketQueue;
+  /** For each queued request, a function that cancels its expiry. */
+  readonly #cleanUps = new Map<Ticket, () => void>();
+  readonly #options: DispatcherOptions;
+  readonly #limiter: WriteLimiter;
+  readonly #committer: Committer;
+  /** The servers that are being written, each with the requests for its next write. */
+  readonly #busy = new Map<Entry, Batch>();
+
+  constructor(options: DispatcherOptions) {
+    this.#options = options;
+    this.#limiter = new WriteLimiter(options.maxWrites, options.clock, () => this.drain());
+    this.#committer = new Committer(options);
+    this.#queue = new TicketQueue(options.cache.index);
+    options.cache.hosts.subscribe((world) => this.#queue.wakeWorld(world));
+  }
+
+  /** A ticket may be submitted again after it has settled, and keeps its place in the arrival order. */
+  submit(ticket: Ticket): Promise<AllocationResult> {
+    ticket.outcome = Promise.withResolvers();
+    this.#enter(ticket);
+    return ticket.outcome.promise;
+  }
+
+  /** Dispatches the queued requests that can proceed, and refuses those whose turn would come too late. Call it after the cache has changed. */
+  drain(): void {
+    const [queue, limiter] = [this.#queue, this.#limiter];
+    // A request can select a server of another fleet than the one whose turn it got.
+    const blocked = new Set<Ticket>();
+    for (;;) {
+      const [woken] = limiter.ends(queue.woken);
+      const ticket = woken ?? limiter.next(queue.lines, blocked);
+      if (!ticket) break;
+      const need = this.#dispatch(ticket, !woken);
+      if (need && !woken) blocked.add(ticket);
+      if (need === "server" && !ticket.hasWaited) {
+        this.#dequeue(ticket);
+        this.#enqueue(ticket, need);
+      } else {
+        // Similar requests may be able to join the write without a turn of their own.
+        queue.setNeed(ticket, need ?? "dispatch");
+        if (!need) this.#dequeue(ticket);
+      }
+    }
+    for (let ticket = limiter.excess(queue.lines); ticket; ticket = limiter.excess(queue.lines))
+      this.reject(ticket, overloaded(ticket));
+  }
+
+  /** Ends a request that is in the queue. */
+  reject(ticket: Ticket, error: Error): void {
+    this.#dequeue(ticket);
+    ticket.outcome.reject(error);
+  }
+
+  callerLeft(ticket: Ticket): void {
+    this.#limiter.departures.left(ticket, this.#options.clock.monotonic());
+  }
+
+  /** For changes that the cache does not see. */
+  retryAll(): void {
+    this.#queue.wakeAll();
+    this.drain();
+  }
+
+  /** What the request would get now. */
+  preview(ticket: Ticket): AllocationResult {
+    const { clock, gates, maxListItems } = this.#options;
+    const selected = this.#select(ticket);
+    this.#explain(ticket, selected);
+    if (!selected) return this.#unallocated(ticket);
+    return {
+      state: "Allocated",
+      gameServer: applyAllocation(selected.server, ticket.spec, clock.now(), gates, maxListItems).gameServer,
+    };
+  }
+
+  /** Dispatches a request that is not in the queue, and queues it if it is blocked. */
+  #enter(ticket: Ticket): void {
+    const need = this.#dispatch(ticket, false);
+    if (need) this.#enqueue(ticket, need);
+    this.drain();
+  }
+
+  /** The request is dispatched again when its time is up or its signal aborts. */
+  #enqueue(ticket: Ticket, need: Need): void {
+    const { clock, onWait } = this.#options;
+    const { signal } = ticket;
+    if (need === "server") ticket.hasWaited = true;
+    const waits = ticket.waits && ticket.hasWaited;
+    const until = waits ? ticket.waitUntil : startBy(ticket);
+    const expire = (): void => {
+      this.#dequeue(ticket);
+      ticket.waits &&= until !== ticket.waitUntil && clock.monotonic() < ticket.waitUntil;
+      this.#enter(ticket);
+    };
+    this.#queue.add(ticket, need);
+    const cancel = clock.after(Math.max(0, Math.ceil(until - clock.monotonic())), expire);
+    signal?.addEventListener("abort", expire);
+    const endWait = waits ? onWait(ticket) : undefined;
+    this.#cleanUps.set(ticket, () => {
+      cancel();
+      signal?.removeEventListener("abort", expire);
+      endWait?.();
+    });
+  }
+
+  #dequeue(ticket: Ticket): void {
+    this.#queue.remove(ticket);
+    this.#cleanUps.get(ticket)?.();
+    this.#cleanUps.delete(ticket);
+  }
+
+  /** Settles the request or assigns it to a server. Otherwise returns what it needs. */
+  #dispatch(ticket: Ticket, hasTurn: boolean): Need | undefined {
+    const { cache, clock } = this.#options;
+    const { outcome, signal } = ticket;
+    if (signal?.aborted) return void outcome.reject(signal.reason);
+    const selected = this.#select(ticket);
+    if (!selected && ticket.waits) return "server";
+    if (!selected && !this.#mayBeReleased(ticket)) return void this.#refuse(ticket);
+    const isBusy = !selected || selected.busy;
+    if (clock.monotonic() >= startBy(ticket)) return void this.#giveUp(ticket, isBusy);
+    if (isBusy) return "write";
+    const entry = cache.entryOf(selected.server) as Entry;
+    ticket.fleet = fleetKey(entry.server);
+    const verdict = this.#busy.has(entry) ? "start" : this.#askForSlot(ticket, ticket.fleet, hasTurn);
+    if (verdict === "wait") return "turn";
+    if (verdict === "refuse") return void outcome.reject(overloaded(ticket));
+    if (ticket.spec.explain) this.#explain(ticket, selected);
+    this.#assign(ticket, entry, selected.server);
+    return undefined;
+  }
+
+  /** While any request is queued for a slot, the limiter chooses who gets the next one. */
+  #askForSlot(ticket: Ticket, fleet: string, hasTurn: boolean): Verdict {
+    const verdict = hasTurn || this.#queue.lines.size === 0 ? this.#limiter.verdict(ticket, fleet) : "wait";
+    if (verdict === "refuse") this.#limiter.refused(fleet);
+    return verdict;
+  }
+
+  /** No matching server is left. */
+  #refuse(ticket: Ticket): void {
+    if (ticket.spec.explain) this.#explain(ticket);
+    const result = this.#unallocated(ticket);
+    if (ticket.unfit && !result.errorInfo) ticket.outcome.reject(notUpdated(ticket.error));
+    else ticket.outcome.resolve(result);
+  }
+
+  #unallocated({ world }: Ticket): AllocationResult & { readonly state: "UnAllocated" } {
+    const host = world && this.#options.cache.hosts.of(world.id);
+    const errorInfo = host && refusalOf(world, host, this.#options);
+    return { state: "UnAllocated", ...(errorInfo && { errorInfo }) };
+  }
+
+  /** A server matches, but the request has run out of time. */
+  #giveUp(ticket: Ticket, isBusy: boolean): void {
+    const { outcome, error, lostRace, deadline } = ticket;
+    const retriesEnded = this.#options.clock.monotonic() >= deadline;
+    if (retriesEnded && error) outcome.reject(notUpdated(error));
+    else if (retriesEnded && (isBusy || lostRace)) outcome.resolve({ state: "Contention" });
+    else outcome.reject(overloaded(ticket));
+  }
+
+  #select(ticket: Ticket): Selected | undefined {
+    const { cache, weights } = this.#options;
+    if (ticket.world) {
+      const host = cache.hosts.of(ticket.world.id);
+      ticket.world.opens = !host;
+      if (host) return this.#join(ticket, ticket.world, host);
+    }
+    return selectServer(ticket, cache.index, weights, (selector, eligibility) => {
+      const available = this.#available(ticket, selector, eligibility);
+      const server = available ?? this.#busyMatch(ticket, selector, eligibility);
+      return server && { server, busy: !available };
+    });
+  }
+
+  #join(ticket: Ticket, world: World, host: Entry): Selected | undefined {
+    const server = host.projected ?? host.server;
+    if (refusalOf(world, host, this.#options) || !fits(ticket, server)) return undefined;
+    return { server, busy: !host.indexed || this.#busy.get(host)?.accepts(ticket) === false };
+  }
+
+  /** A server that will match the selector once its write has ended. */
+  #busyMatch(
+    ticket: Ticket,
+    selector: CompiledSelector,
+    eligibility: Eligibility,
+    also: Matcher = () => true,
+  ): GameServer | undefined {
+    if (selector.state !== "Allocated") return undefined;
+    for (const { server, projected } of this.#busy.keys()) {
+      if (projected?.metadata.namespace !== ticket.namespace || !selector.matches(projected)) continue;
+      if (!canOpen(ticket, projected)) continue;
+      if (this.#options.cache.eligibilityOf(server) === eligibility && fits(ticket, projected) && also(projected))
+        return projected;
+    }
+    return undefined;
+  }
+
+  #available(ticket: Ticket, selector: CompiledSelector, eligibility: Eligibility): GameServer | undefined {
+    const { cache, clock, isLiving, random, ties } = this.#options;
+    // Queueing behind a write of this replica is cheaper than a conflict with a write of another.
+    const staysInShare =
+      ties?.hasCompetition(clock.monotonic()) &&
+      this.#busyMatch(ticket, selector, eligibility, (server) => ties.isOwn(server));
+    // The next servers in the shares of busy replicas may be taken already.
+    const canSkip = selector.state === "Ready" && selector.preference.priorities.length === 0;
+    let contested = (canSkip && ties?.contested(clock.monotonic(), this.#limiter.running)) || 0;
+    let avoided: GameServer | undefined;
+    const usable: Matcher = (server) => {
+      const entry = cache.entryOf(server);
+      if (!entry || !isLiving(server) || !fits(ticket, server) || this.#busy.get(entry)?.accepts(ticket) === false)
+        return false;
+      if (!canOpen(ticket, server)) return false;
+      if (staysInShare && !this.#busy.has(entry) && !ties?.isOwn(server)) return false;
+      if (contested > 0 && !ties?.isOwn(server)) contested--;
+      else if (entry.avoidUntil === 0 || entry.avoidUntil <= clock.monotonic()) return true;
+      avoided ??= server;
+      return false;
+    };
+    return select(selector, cache.index, usable, random, eligibility) ?? avoided;
+  }
+
+  /** True if a server matches whose write may still fail. Refusing the request now could be wrong. */
+  #mayBeReleased(ticket: Ticket): boolean {
+    const { cache } = this.#options;
+    const host = ticket.world && cache.hosts.of(ticket.world.id);
+    // The write that opens the world may fail too.
+    if (host && this.#busy.has(host) && exclusiveKeyOf(host.server) === undefined) return true;
+    return this.#busy
+      .keys()
+      .some(
+        ({ server }) =>
+          matchesTicket(ticket, server) && fits(ticket, server) && cache.eligibilityOf(server).rank !== "Never",
+      );
+  }
+
+  #assign(ticket: Ticket, entry: Entry, server: GameServer): void {
+    const { cache, clock, gates, maxListItems, nodeCounts } = this.#options;
+    const { gameServer } = applyAllocation(server, ticket.spec, clock.now(), gates, maxListItems);
+    cache.project(entry, gameServer);
+    nodeCounts.anticipate(gameServer);
+    ticket.attempts++;
+    if (!this.#busy.has(entry)) {
+      this.#busy.set(entry, new Batch());
+      const endTurn = this.#limiter.start(ticket, fleetKey(server));
+      // Requests that are dispatched in the same pass can still join this write.
+      queueMicrotask(() => void this.#write(entry, endTurn));
+    }
+    this.#busy.get(entry)?.add(ticket);
+  }
+
+  async #write(entry: Entry, endTurn: () => void): Promise<void> {
+    const { cache, nodeCounts } = this.#options;
+    const tickets = this.#busy.get(entry)?.tickets ?? [];
+    const next = new Batch();
+    this.#busy.set(entry, next);
+    const retry = await this.#committer.commit(entry, tickets).catch((error: unknown) => {
+      for (const { outcome } of tickets) outcome.reject(error);
+      return [];
+    });
+    endTurn();
+    this.#busy.delete(entry);
+    cache.project(entry, undefined);
+    nodeCounts.anticipate(entry.server);
+    // These requests matched a projection, which may be out of date, so they select again too.
+    for (const ticket of next.tickets) ticket.attempts--;
+    for (const ticket of [...retry, ...next.tickets]) {
+      if (ticket.signal?.aborted) ticket.outcome.reject(ticket.signal.reason);
+      else this.#enqueue(ticket, "dispatch");
+    }
+    this.#queue.writeEnded();
+    this.drain();
+  }
+
+  #explain(ticket: Ticket, selected?: Selected): void {
+    ticket.explanation = explainTicket(ticket, selected, this.#options);
+  }
+}

@@ -1,0 +1,147 @@
+import type { CandidateIndex } from "../select/candidate-index.ts";
+import { keyOf } from "../select/select.ts";
+import { deleteFrom } from "../select/selector-watches.ts";
+import { SortedList } from "../select/sorted-list.ts";
+import type { Ticket } from "./ticket.ts";
+
+/**
+ * What a queued request needs. `server`: no server matches. `write`: the servers that it could get are being written.
+ * `turn`: its fleet must get a write slot. `dispatch`: nothing, because something has changed.
+ */
+export type Need = "server" | "write" | "turn" | "dispatch";
+
+/** Requests that need the same thing, in arrival order, except that those that waited for a server come first. */
+export interface Line {
+  /** Holds only the first and last request of each group. */
+  readonly ends: SortedList<Ticket>;
+  /** Requests that waited for a server are left out, because one server wakes them all. */
+  length: number;
+}
+
+/** Requests that match the same servers. If one is blocked, so are the others. */
+interface Group {
+  readonly key: string;
+  readonly selectors: Ticket["selectors"];
+  readonly tickets: SortedList<Ticket>;
+  readonly wake: () => void;
+  need: Need;
+  /** The fleet whose turn it needs. */
+  fleet: string;
+}
+
+const inOrder = (a: Ticket, b: Ticket): number =>
+  Number(b.hasWaited ?? false) - Number(a.hasWaited ?? false) || a.sequence - b.sequence;
+
+/** Requests for a world are alike if they need the same room. */
+function worldKey({ world, spec: { counters, lists } }: Ticket): string {
+  if (!world) return "";
+  const seats = Object.entries(lists ?? {}).map(([name, { addValues, capacity }]) => [
+    name,
+    addValues?.length,
+    capacity,
+  ]);
+  return keyOf({ world: world.key, counters, seats });
+}
+
+const newLine = (): Line => ({ ends: new SortedList(inOrder), length: 0 });
+
+/** Holds blocked requests. A change costs one attempt for each group that it can help. */
+export class TicketQueue {
+  readonly #index: CandidateIndex;
+  readonly #groups = new Map<string, Group>();
+  readonly #queued = new Map<Ticket, Group>();
+  readonly #byWorld = new Map<string, Set<Group>>();
+  readonly #woken = newLine();
+  readonly #lines = new Map<string, Line>();
+  readonly #behindWrites = new Set<Group>();
+
+  constructor(index: CandidateIndex) {
+    this.#index = index;
+  }
+
+  /** The requests that need only to be dispatched. */
+  get woken(): Line {
+    return this.#woken;
+  }
+
+  /** The requests that need a turn, by fleet. */
+  get lines(): ReadonlyMap<string, Line> {
+    return this.#lines;
+  }
+
+  /** `ticket.hasWaited` must not change until the request is removed. */
+  add(ticket: Ticket, need: Need): void {
+    const group = this.#groupOf(ticket);
+    this.#queued.set(ticket, group);
+    if (ticket.world) this.#byWorld.getOrInsertComputed(ticket.world.id, () => new Set()).add(group);
+    this.#update(group, () => group.tickets.add(ticket));
+    if (group.tickets.size === 1 || (group.need !== "dispatch" && need !== "server")) this.setNeed(ticket, need);
+  }
+
+  /** Records what a queued request, and so its group, needs now. */
+  setNeed(ticket: Ticket, need: Need): void {
+    const group = this.#queued.get(ticket);
+    if (!group) return;
+    this.#update(group, () => Object.assign(group, { need, fleet: ticket.fleet ?? "" }));
+    if (need === "server" || need === "write")
+      for (const selector of group.selectors) this.#index.watch(selector, group.wake, need === "server");
+  }
+
+  remove(ticket: Ticket): void {
+    const group = this.#queued.get(ticket);
+    if (!group) return;
+    this.#queued.delete(ticket);
+    this.#update(group, () => group.tickets.delete(ticket));
+    if (group.tickets.size === 0) {
+      this.#groups.delete(group.key);
+      if (ticket.world) deleteFrom(this.#byWorld, ticket.world.id, group);
+      for (const selector of group.selectors) this.#index.unwatch(selector, group.wake);
+    }
+  }
+
+  writeEnded(): void {
+    for (const group of this.#behindWrites) group.wake();
+  }
+
+  /** Call when the server of a world has changed, appeared or gone. */
+  wakeWorld(world: string): void {
+    for (const group of this.#byWorld.get(world) ?? []) group.wake();
+  }
+
+  wakeAll(): void {
+    for (const group of this.#groups.values()) group.wake();
+  }
+
+  #groupOf(ticket: Ticket): Group {
+    const { namespace, selectors, waits, hasWaited = false, unfit, sequence } = ticket;
+    const key = unfit
+      ? `${sequence}`
+      : `${namespace}/${waits}/${hasWaited}/${selectors.map((each) => each.selectorKey)}${worldKey(ticket)}`;
+    return this.#groups.getOrInsertComputed(key, () => {
+      const wake = (): void => {
+        if (group.need !== "dispatch") this.#update(group, () => Object.assign(group, { need: "dispatch" }));
+      };
+      const group: Group = { key, selectors, tickets: new SortedList(inOrder), wake, need: "server", fleet: "" };
+      return group;
+    });
+  }
+
+  /** Changes a group, and keeps the collections that are derived from groups consistent with it. */
+  #update(group: Group, change: () => void): void {
+    this.#list(group, "delete");
+    change();
+    this.#list(group, "add");
+  }
+
+  #list(group: Group, action: "add" | "delete"): void {
+    const { need, fleet, tickets } = group;
+    const { first, last } = tickets;
+    if (!first || !last || need === "server") return;
+    if (need === "write") return void this.#behindWrites[action](group);
+    const line = need === "turn" ? this.#lines.getOrInsertComputed(fleet, newLine) : this.#woken;
+    line.ends[action](first);
+    if (last !== first) line.ends[action](last);
+    if (!first.hasWaited) line.length += action === "add" ? tickets.size : -tickets.size;
+    if (need === "turn" && line.ends.size === 0) this.#lines.delete(fleet);
+  }
+}

@@ -1,0 +1,85 @@
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { takesAll } from "#api/allocation/decide-world.ts";
+import type { GameServerAllocationSpec, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
+import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
+import type { AllocationResult } from "#api/allocation/response.ts";
+import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
+import type { CompiledSelector } from "../select/candidate-index.ts";
+
+/** The world that a request names with its exclusive key. */
+export interface World {
+  /** From `worldId`. */
+  readonly id: string;
+  readonly key: string;
+  /** Whether the world's server can take the request. */
+  readonly hasRoom: (server: GameServer) => boolean;
+  /** The world had no server when the request last selected one. */
+  opens?: boolean;
+  /** Runs before a write that opens the world, with the version to be replaced. A rejection fails the request. */
+  beforeOpening?: (server: GameServer) => Promise<void>;
+}
+
+/** An allocation request in progress. Times are monotonic milliseconds. */
+export interface Ticket {
+  /** The arrival order. */
+  readonly sequence: number;
+  readonly namespace: string;
+  readonly spec: GameServerAllocationSpec;
+  readonly selectors: readonly CompiledSelector[];
+  readonly world?: World | undefined;
+  readonly signal: AbortSignal | undefined;
+  readonly arrived: number;
+  /** How long the caller said that it waits, or infinity. */
+  readonly timeoutMs: number;
+  readonly waitUntil: number;
+  /** When the request stops retrying. */
+  readonly deadline: number;
+  /** Whether the request waits if no server matches. */
+  waits: boolean;
+  /** No server matched at some time. Until then, a request with `waitSeconds` is limited like any other. */
+  hasWaited?: boolean;
+  /** The namespace and fleet of the server that was selected last. */
+  fleet?: string;
+  outcome: PromiseWithResolvers<AllocationResult>;
+  /** How often a server was selected. */
+  attempts: number;
+  /** Runs before each write with the version to be replaced, and returns an attempt mark. A rejection fails the request. */
+  beforeWrite?: (server: GameServer) => Promise<string>;
+  /** Another writer changed a selected server first. */
+  lostRace?: boolean;
+  /** The UIDs of servers that cannot accept this request, for example because their annotations are full. */
+  unfit?: Set<string | undefined>;
+  /** The last error from the API, other than a conflict. */
+  error?: unknown;
+  /** A merged write was rejected, so this request needs a write of its own. */
+  alone?: boolean;
+  /** From 0 to 1. It chooses the version during a canary release, and is kept for retries. */
+  draw?: number;
+  /** The Ready server that a write took, or may have taken. Merged requests share this, and count their remaining callers. */
+  taken?: { readonly server: GameServer; callers: number };
+  explanation?: readonly SelectorExplanation[];
+}
+
+/** The records that the request writes before the server. */
+export const keysToRecord = ({ beforeWrite, world }: Ticket): number => (beforeWrite ? 1 : 0) + (world?.opens ? 1 : 0);
+
+/** The selectors of a request for a world choose only the server that opens it. */
+export function matchesTicket(ticket: Ticket, server: GameServer): boolean {
+  const { namespace, selectors, world } = ticket;
+  if (server.metadata.namespace !== namespace) return false;
+  if (world && !world.opens) return exclusiveKeyOf(server) === world.key && world.hasRoom(server);
+  return selectors.some(({ matches }) => matches(server)) && canOpen(ticket, server);
+}
+
+/** A server hosts at most one world, and must have room for its first request. */
+export const canOpen = ({ world, spec }: Ticket, server: GameServer): boolean =>
+  !world || (exclusiveKeyOf(server) === undefined && takesAll(server, spec));
+
+/** Once a server has rejected a request, sizes are checked in advance so that a full fleet does not cost a write for each server. */
+export function fits({ unfit, spec }: Ticket, { metadata }: GameServer): boolean {
+  if (!unfit) return true;
+  return (
+    !unfit.has(metadata.uid) &&
+    entriesBytes({ ...metadata.annotations, ...spec.metadata?.annotations }) <= ANNOTATIONS_MAX_BYTES
+  );
+}

@@ -1,0 +1,62 @@
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isInMatch } from "#api/allocation/match-marks.ts";
+import type { DemandPublisher } from "../report/demand-publisher.ts";
+import type { AllocationCache } from "../select/allocation-cache.ts";
+import { deleteFrom } from "../select/selector-watches.ts";
+import type { Ticket } from "./ticket.ts";
+import { keyTag, newKeyTags } from "./write-marks.ts";
+
+/** False while the request's world is running, because no new server can help it. */
+export function needsServer({ world }: Ticket, cache: AllocationCache): boolean {
+  const host = world && cache.hosts.of(world.id);
+  return !host || !isInMatch(host.server);
+}
+
+const tagOf = ({ namespace, spec }: Ticket): string => keyTag(namespace, spec.idempotencyKey);
+
+/** Counts the requests that wait, and reports those that need a server as demand. */
+export class WaitingTickets {
+  count = 0;
+  readonly #cache: AllocationCache;
+  readonly #demand: DemandPublisher;
+  /** For each request that is reported, the function that withdraws it. */
+  readonly #reported = new Map<Ticket, () => void>();
+  readonly #byWorld = new Map<string, Set<Ticket>>();
+  readonly #byKeyTag = new Map<string, Set<Ticket>>();
+
+  constructor(cache: AllocationCache, demand: DemandPublisher) {
+    this.#cache = cache;
+    this.#demand = demand;
+    cache.hosts.subscribe((world) => {
+      for (const ticket of this.#byWorld.get(world) ?? []) this.#report(ticket, needsServer(ticket, cache));
+    });
+  }
+
+  add(ticket: Ticket): void {
+    this.count++;
+    if (ticket.world) this.#byWorld.getOrInsertComputed(ticket.world.id, () => new Set()).add(ticket);
+    if (ticket.spec.idempotencyKey) this.#byKeyTag.getOrInsertComputed(tagOf(ticket), () => new Set()).add(ticket);
+    this.#report(ticket, needsServer(ticket, this.#cache));
+  }
+
+  delete(ticket: Ticket): void {
+    this.count--;
+    if (ticket.world) deleteFrom(this.#byWorld, ticket.world.id, ticket);
+    if (ticket.spec.idempotencyKey) deleteFrom(this.#byKeyTag, tagOf(ticket), ticket);
+    this.#report(ticket, false);
+  }
+
+  /** The requests whose idempotency key another request has just used for this server. */
+  servedBy(server: GameServer, old: GameServer | undefined): Ticket[] {
+    if (this.#byKeyTag.size === 0) return [];
+    return newKeyTags(server, old).flatMap((tag) => [...(this.#byKeyTag.get(tag) ?? [])]);
+  }
+
+  #report(ticket: Ticket, isDemand: boolean): void {
+    if (isDemand) this.#reported.getOrInsertComputed(ticket, () => this.#demand.add(ticket.namespace, ticket.spec));
+    else {
+      this.#reported.get(ticket)?.();
+      this.#reported.delete(ticket);
+    }
+  }
+}
