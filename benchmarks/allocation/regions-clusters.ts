@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import type { AddressInfo, Server } from "node:net";
 import { join } from "node:path";
 import { createServer as createTlsServer } from "node:tls";
-import { notUpdated } from "#allocation/allocation-error.ts";
+import { notUpdated } from "#allocation/failure.ts";
 import { openAllocatorService } from "#allocation/serve/allocator-service.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";

@@ -1,6 +1,5 @@
 /** Serves the admission webhooks and the allocation API over HTTPS. Any number of replicas can run. */
 
-import { endWaitsOn } from "#allocation/allocator.ts";
 import { mistakeMetric } from "#allocation/serve/request-options.ts";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { agonesAdmission } from "#extensions/admission.ts";
@@ -48,7 +47,7 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
           clearManagedFields: config.clearManagedFields,
         }),
       ],
-      groups: [allocationGroup({ allocate: endWaitsOn(lifecycle.stopping, allocate), countMistakes, clock })],
+      groups: [allocationGroup({ allocate, gates, stopping: lifecycle.stopping, countMistakes, clock })],
       log,
     }),
     certificate,

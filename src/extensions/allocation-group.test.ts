@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { overloadError } from "#allocation/allocation-error.ts";
-import { type Allocate, fromEngine, validating } from "#allocation/allocator.ts";
+import { type Allocate, fromEngine, validating } from "#allocation/call.ts";
+import { overloadError } from "#allocation/failure.ts";
 import { AllocationEngine } from "#allocation/write/engine.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";

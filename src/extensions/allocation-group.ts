@@ -1,6 +1,8 @@
-import { AllocationError, isOverload } from "#allocation/allocation-error.ts";
-import type { Allocate } from "#allocation/allocator.ts";
+import { arrivingNow, endOfWaits, newCall } from "#allocation/call.ts";
+import { type Failure, isOverload } from "#allocation/failure.ts";
+import { type Allocate, type Failed, reportedInfo, retryAfterSeconds } from "#allocation/outcome.ts";
 import { MAX_MISTAKES, type Mistake, misspelled, shown } from "#allocation/protocol/mistakes.ts";
+import { unallocatedStatus } from "#allocation/protocol/rpc-failure.ts";
 import {
   type CountMistakes,
   dryRunValues,
@@ -8,10 +10,11 @@ import {
   isDryRun,
   refuseDryRunField,
 } from "#allocation/serve/request-options.ts";
+import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { findUnknown } from "#api/agones/schema/structural-schema.ts";
 import { typeError } from "#api/agones/schema/type-error.ts";
 import { isRoutine, usesAdditions } from "#api/allocation/additions.ts";
-import { withIdempotencyKey } from "#api/allocation/defaults.ts";
+import { convertSelectors, defaultAllocation, withIdempotencyKey } from "#api/allocation/defaults.ts";
 import {
   type GameServerAllocation,
   GameServerAllocationSpec,
@@ -20,7 +23,6 @@ import {
 } from "#api/allocation/gameserverallocation.ts";
 import { describeCluster } from "#api/allocation/placement.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
-import { errorInfoOf } from "#api/allocation/response.ts";
 import { INCLUDE_REASON, toCause } from "#api/allocation/status-causes.ts";
 import type { ApiGroup } from "#api/meta/admission.ts";
 import { parseDuration } from "#api/meta/duration.ts";
@@ -39,12 +41,16 @@ const path = new RegExp(`^/apis/${GROUP}/${VERSION}/namespaces/([^/]+)/${PLURAL}
 
 interface Options {
   readonly allocate: Allocate;
+  readonly gates: FeatureGates;
+  /** Waiting requests end when this aborts. */
+  readonly stopping?: AbortSignal;
   readonly countMistakes?: CountMistakes | undefined;
   readonly clock: Clock;
 }
 
 /** The group `allocation.agones.dev`: one resource that can be created and is never stored. */
 export function allocationGroup(options: Options): ApiGroup {
+  const waitsEnd = options.stopping && endOfWaits(options.stopping);
   return {
     group: GROUP,
     version: VERSION,
@@ -59,66 +65,64 @@ export function allocationGroup(options: Options): ApiGroup {
       },
     ],
     openApi: allocationOpenApi,
-    handle: (request) => serve(request, options),
+    handle: (request) => serve(request, options, waitsEnd),
   };
 }
 
-async function serve(request: ApiRequest, { allocate, countMistakes, clock }: Options): Promise<ApiResponse> {
+async function serve(request: ApiRequest, options: Options, waitsEnd?: AbortSignal): Promise<ApiResponse> {
+  const { allocate, gates, countMistakes, clock } = options;
   const namespace = decodeURIComponent(path.exec(request.path)?.[1] ?? "");
   if (!namespace) return pageNotFound;
   if (request.method !== "POST") throw statusError("MethodNotAllowed", "Method not supported");
 
   const allocation = withIdempotencyKey(readAllocation(request, namespace, clock), request.headers["idempotency-key"]);
   const { query, signal } = request;
+  const dryRun = isDryRun(dryRunValues(query));
+  const warnings = checkFields(request, countMistakes);
+  // API Priority and Fairness always exempts this group.
+  const caller = { viaApiServer: true, holdsSeat: !request.user.groups.includes("system:masters") };
+  const timing = arrivingNow(clock, timeoutOf(query) || undefined);
+  const outcome = await allocate(allocation, newCall(allocation, { timing, signal, waitsEnd, dryRun, caller }, clock));
+  if (outcome.type === "allocated") return created(outcome.response, warningHeaders(warnings));
+
   const wantsReason = usesAdditions(allocation.spec ?? {}) || query.get(INCLUDE_REASON) === "true";
-  try {
-    const dryRun = isDryRun(dryRunValues(query));
-    const warnings = checkFields(request, countMistakes);
-    // API Priority and Fairness always exempts this group.
-    const holdsSeat = !request.user.groups.includes("system:masters");
-    const response = await allocate(allocation, {
-      dryRun,
-      holdsSeat,
-      signal,
-      timeoutMs: timeoutOf(query) || undefined,
-    });
-    const errorInfo = response.status?.state === "Allocated" ? undefined : errorInfoOf(response.status);
-    if (errorInfo && !isRoutine(errorInfo)) warnings.add(errorInfo.metadata?.message ?? errorInfo.reason);
-    const { errorInfo: _, ...status } = response.status ?? {};
-    const value = { ...response, status: { ...status, ...(wantsReason && errorInfo && { errorInfo }) } };
-    const headers = { ...warningHeaders(warnings), ...(errorInfo && { "stadion-reason": errorInfo.reason }) };
-    return { type: "json", status: 201, value: value as unknown as JsonObject, headers };
-  } catch (error) {
-    if (!(error instanceof AllocationError)) throw error;
-    throw new StatusError(withDetails(statusOf(error, signal), error, wantsReason));
-  }
+  if (!outcome.failure.state) throw new StatusError(withDetails(statusOf(outcome, signal), outcome, wantsReason));
+  const errorInfo = reportedInfo(outcome);
+  if (!isRoutine(errorInfo)) warnings.add(errorInfo.metadata?.message ?? errorInfo.reason);
+  const status = { ...unallocatedStatus(outcome), ...(wantsReason && { errorInfo }) };
+  const headers = { ...warningHeaders(warnings), "stadion-reason": errorInfo.reason };
+  return created({ ...convertSelectors(defaultAllocation(allocation, gates)), status }, headers);
 }
 
-function statusOf(error: AllocationError, caller: AbortSignal): Status {
-  if (error.status) return { ...error.status, message: error.message };
-  if (isOverload(error) && !error.outcomeUnknown) return statusError("TooManyRequests", error.message).status;
+function created(response: GameServerAllocation, headers: Readonly<Record<string, string>> = {}): ApiResponse {
+  return { type: "json", status: 201, value: response as unknown as JsonObject, headers };
+}
+
+function statusOf({ type, failure }: Failed, caller: AbortSignal): Status {
+  if (failure.status) return { ...failure.status, message: failure.message };
+  if (isOverload(failure) && type === "refused") return statusError("TooManyRequests", failure.message).status;
   if (caller.aborted) return statusError("Timeout", "the client disconnected").status;
-  return statusError("InternalError", goErrorText(error)).status;
+  return statusError("InternalError", goErrorText(failure)).status;
 }
 
 /** Adds a cause for the reason, and one for each explained cluster. */
-function withDetails(status: Status, error: AllocationError, wantsReason: boolean): Status {
-  const { reported, routing } = error;
+function withDetails(status: Status, outcome: Failed, wantsReason: boolean): Status {
+  const reported = reportedInfo(outcome);
   // kubectl prints each cause of an invalid request as a field's.
   const hasReason = (wantsReason || !isRoutine(reported)) && reported.reason !== "INVALID_REQUEST";
   const causes: StatusCause[] = [
     ...(status.details?.causes ?? []),
     ...(hasReason ? [toCause(reported)] : []),
-    ...(routing.clusters ?? []).map((each) => ({
+    ...(outcome.failure.clusters ?? []).map((each) => ({
       reason: each.result,
       message: describeCluster(each),
       field: "status.clusters",
     })),
   ];
   // client-go repeats any error with Retry-After ten times, which suits only an allocator that is busy or stopping.
-  const retryAfterSeconds = status.code === 429 || status.code === 503 ? error.retryAfterSeconds : undefined;
+  const seconds = status.code === 429 || status.code === 503 ? retryAfterSeconds(outcome) : undefined;
   const { retryAfterSeconds: _, ...rest } = status.details ?? {};
-  const details = { ...rest, ...(causes.length > 0 && { causes }), ...(retryAfterSeconds && { retryAfterSeconds }) };
+  const details = { ...rest, ...(causes.length > 0 && { causes }), ...(seconds && { retryAfterSeconds: seconds }) };
   return { ...status, details: Object.keys(details).length > 0 ? details : undefined };
 }
 
@@ -132,7 +136,7 @@ function timeoutOf(query: URLSearchParams): number | undefined {
 }
 
 /** Clients match on the text that Agones returns for the errors of other clusters. */
-const goErrorText = ({ code, message }: AllocationError): string =>
+const goErrorText = ({ code, message }: Failure): string =>
   code === "Unknown" ? message : `rpc error: code = ${code} desc = ${message}`;
 
 const MANIFEST = { properties: { apiVersion: {}, kind: {}, metadata: {}, spec: {}, status: {} } };

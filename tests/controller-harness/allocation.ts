@@ -14,6 +14,7 @@ import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { type TestEngine, testEngine } from "./calls.ts";
 import { type EmbeddedTestApi, gates, openTestApi } from "./embedded-api.ts";
 import { seededRandom } from "./random.ts";
 
@@ -35,7 +36,7 @@ export class AllocationWorld {
     wrapClient: (client: Client) => Client = (client) => client,
     watching: (client: Client) => Client = (client) => client,
     options: Partial<EngineOptions> = {},
-  ): Promise<AllocationEngine> {
+  ): Promise<TestEngine> {
     const { clock, recorder, random } = this;
     const cache = { clock, log: silentLogger, freeze: true };
     const gameServers = createInformer(watching(this.api.client), GAMESERVERS, cache);
@@ -56,7 +57,7 @@ export class AllocationWorld {
     void gameServers.run(this.#stop.signal);
     void nodes.run(this.#stop.signal);
     await gameServers.ready();
-    return engine;
+    return testEngine(engine, clock);
   }
 
   async make(...servers: readonly GameServer[]): Promise<void> {

@@ -2,9 +2,8 @@
 import { create } from "@bufbuild/protobuf";
 import { Registry } from "prom-client";
 import { onTestFinished } from "vitest";
-import { AllocationError, overloadError } from "#allocation/allocation-error.ts";
-import { type CallOptions, fromEngine } from "#allocation/allocator.ts";
-import { NO_SERVER } from "#allocation/protocol/failure.ts";
+import { failure, NO_SERVER, overloaded, Refusal } from "#allocation/failure.ts";
+import { allocated, chain, failed, type Outcome, refused } from "#allocation/outcome.ts";
 import { TEST_NAMESPACE } from "#allocation/protocol/test-allocation.ts";
 import { createClusterMetrics } from "#allocation/route/cluster-metrics.ts";
 import { multiCluster } from "#allocation/route/multi-cluster.ts";
@@ -17,11 +16,15 @@ import {
   REGION_LABEL,
 } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Client } from "#kube/client.ts";
-import { type AllocationRequest, AllocationResponseSchema } from "#proto/gen/allocation/allocation_pb.ts";
+import {
+  type AllocationRequest,
+  type AllocationResponse,
+  AllocationResponseSchema,
+} from "#proto/gen/allocation/allocation_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { openAllocationWorld, requestOf } from "./allocation.ts";
-import { gates } from "./embedded-api.ts";
+import { type CallError, type CallOptions, sender } from "./calls.ts";
 
 /**
  * `hanging` and `failing` pass their probes, and `unwritable` hangs only when a server matches.
@@ -62,10 +65,14 @@ export class FakeEndpoint implements Endpoint {
   async connect(timeoutMs: number): Promise<void> {
     if (this.behavior === "silent") await this.#clock.sleep(Math.min(timeoutMs, 5000));
     else if (this.behavior !== "refusing") return;
-    throw new AllocationError("Unavailable", `cannot connect to ${this.address}`);
+    throw new Refusal(failure("Unavailable", `cannot connect to ${this.address}`));
   }
 
-  async allocate(request: AllocationRequest, timeoutMs: number, signal: AbortSignal) {
+  async allocate(
+    request: AllocationRequest,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<Outcome<AllocationResponse>> {
     const isTest = request.namespace === TEST_NAMESPACE;
     const unmatched = this.behavior === "working" || this.behavior === "unwritable";
     const behavior = isTest && unmatched ? "empty" : this.behavior === "unwritable" ? "hanging" : this.behavior;
@@ -74,11 +81,11 @@ export class FakeEndpoint implements Endpoint {
     const times = { hanging: 1e9, overloaded: (timeoutMs * 2) / 3, empty: waitMs, working: this.delayMs };
     const ms = times[behavior as keyof typeof times];
     if (ms) await this.#clock.sleep(ms, signal);
-    if (behavior === "empty") throw new AllocationError("ResourceExhausted", NO_SERVER);
-    if (behavior === "overloaded") throw overloadError("requests");
-    if (behavior === "invalid") throw new AllocationError("Invalid", "invalid", { status: overloadError("").status });
-    if (behavior === "failing") throw new AllocationError("Internal", "write lost", { outcomeUnknown: true });
-    return create(AllocationResponseSchema, { gameServerName: "server", source: this.address });
+    if (behavior === "empty") return refused(failure("ResourceExhausted", NO_SERVER));
+    if (behavior === "overloaded") return refused(overloaded("requests"));
+    if (behavior === "invalid") return refused(failure("Invalid", "invalid", { status: overloaded("").status }));
+    if (behavior === "failing") return failed(failure("Internal", "write lost"), true);
+    return allocated(create(AllocationResponseSchema, { gameServerName: "server", source: this.address }));
   }
 
   disconnect(): void {}
@@ -100,7 +107,7 @@ export interface Result {
   readonly outcome: string;
   readonly ms: number;
   readonly status?: GameServerAllocationStatus | undefined;
-  readonly error?: AllocationError;
+  readonly error?: CallError;
 }
 
 /** Policies for these clusters, in order of priority, and one replica. */
@@ -120,7 +127,8 @@ export async function openFakeClusters(names: readonly string[], wrap = (client:
 
   const startReplica = async (replicaName: string) => {
     const registry = new Registry();
-    const { allocate, monitor } = multiCluster(fromEngine(await world.engine(wrap), gates), {
+    const { engine } = await world.engine(wrap);
+    const { route, monitor } = multiCluster(engine.keys, {
       client: wrap(client),
       endpointsOf: ({ allocationEndpoints = [] }) => allocationEndpoints.map(endpoint),
       metrics: { clusters: createClusterMetrics(registry) },
@@ -129,18 +137,19 @@ export async function openFakeClusters(names: readonly string[], wrap = (client:
       clock,
       log,
     });
+    const allocate = chain([route], engine.allocate);
     const stopping = new AbortController();
     const running = monitor.run(stopping.signal);
     onTestFinished(() => stopping.abort());
     await clock.advance(1000);
     /** Does not advance the clock. The deadline is three seconds by default. */
-    const start = async (spec: GameServerAllocationSpec = {}, call: Partial<CallOptions> = {}): Promise<Result> => {
+    const start = async (spec: GameServerAllocationSpec = {}, call: CallOptions = {}): Promise<Result> => {
       const started = clock.monotonic();
       const multiClusterSetting = { enabled: true, ...spec.multiClusterSetting };
       const request = { ...requestOf({ ...spec, multiClusterSetting }), metadata: { namespace: "default" } };
-      const result = await allocate(request, { signal: new AbortController().signal, timeoutMs: 3000, ...call }).then(
+      const result = await sender(allocate, clock)(request, { timeoutMs: 3000, ...call }).then(
         ({ status }) => ({ outcome: status?.source || (status?.state ?? ""), status }),
-        (error: AllocationError) => ({ outcome: error.code, error }),
+        (error: CallError) => ({ outcome: error.code, error }),
       );
       return { ...result, ms: clock.monotonic() - started };
     };

@@ -1,5 +1,5 @@
 /** Matchmakers: they send requests to the allocator replicas, leave, repeat keys, and check each response. */
-import { AllocationError, overloadError } from "#allocation/allocation-error.ts";
+import { AllocationError, overloadError } from "#allocation/failure.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import type { LatencySetting } from "#api/allocation/placement.ts";
 import type { Allocator } from "./programs.ts";

@@ -1,5 +1,5 @@
 /** Multi-cluster allocation: the home cluster forwards to two others, which fail in every way and recover. */
-import { AllocationError } from "#allocation/allocation-error.ts";
+import { AllocationError } from "#allocation/failure.ts";
 import type { LatencySetting } from "#api/allocation/placement.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";

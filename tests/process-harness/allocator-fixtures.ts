@@ -1,6 +1,6 @@
 /** In-process clusters and allocator services. Each ends with its test. */
 import { onTestFinished } from "vitest";
-import type { Allocate, CallOptions } from "#allocation/allocator.ts";
+import type { Allocate, CallOptions } from "#allocation/call.ts";
 import {
   type AllocatorService,
   type AllocatorServiceOptions,

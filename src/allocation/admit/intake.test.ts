@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { unallocated } from "#api/allocation/response.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
-import type { Allocate } from "../allocator.ts";
+import type { Allocate } from "../call.ts";
 
 const PROTOCOLS = {
   REST: { headers: { ":path": "/gameserverallocation" }, body: "{}" },

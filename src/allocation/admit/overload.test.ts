@@ -12,7 +12,7 @@ import {
   requestOf,
   serverOf,
 } from "#tests/controller-harness/allocation.ts";
-import { SHUTTING_DOWN } from "../allocation-error.ts";
+import { SHUTTING_DOWN } from "../failure.ts";
 import type { EngineOptions } from "../write/engine.ts";
 
 /** An engine whose server updates take `latency.ms`, and callers that disconnect after a timeout. */

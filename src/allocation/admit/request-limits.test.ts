@@ -4,8 +4,8 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { names, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
-import { AllocationError } from "../allocation-error.ts";
-import { type Allocate, type CallOptions, fromEngine } from "../allocator.ts";
+import { type Allocate, type CallOptions, fromEngine } from "../call.ts";
+import { AllocationError } from "../failure.ts";
 import { limitRequests } from "./request-limits.ts";
 
 const signal = new AbortController().signal;

@@ -1,14 +1,12 @@
 /** Bounds the allocation requests that a process holds, so that no fleet or namespace can take all of the room. */
-import { FLEET_LABEL } from "#api/agones/constants.ts";
-import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import { DEFAULT_MAX_SEATED_WAITS, MAX_PENDING_REQUESTS, MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
 import type { Writer } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { overloadError, toAllocationError } from "../allocation-error.ts";
-import type { Allocate } from "../allocator.ts";
-import { keyOf } from "../select/select.ts";
+import { overloaded } from "../failure.ts";
+import { type Failed, refused, type Step } from "../outcome.ts";
 import { newReplicaId } from "../write/write-marks.ts";
+import { fleetsOf } from "./job.ts";
 import { ReturningCallers } from "./returning-callers.ts";
 import { Tally } from "./tally.ts";
 
@@ -46,50 +44,40 @@ class SharedLimit {
   }
 }
 
-/** Identifies the fleets that a request selects: by name if its selectors have one, and otherwise by their labels. */
-function fleetsOf({ metadata, spec }: GameServerAllocation): string {
-  const fleets = (spec?.selectors ?? []).map(({ matchLabels }) => matchLabels?.[FLEET_LABEL] ?? matchLabels ?? {});
-  return keyOf([metadata.namespace ?? "", ...new Set(fleets)]);
-}
-
-/** Another cluster reports that it has no server as an error. */
-function unlessNoServer(error: unknown): undefined {
-  if (toAllocationError(error).code !== "ResourceExhausted") throw error;
-}
-
 /**
  * Takes valid requests. One that finds no place to wait still gets a server that is available now. If there is none, it is refused
  * as overloaded, and counts as demand until its caller is due back.
  */
-export function limitRequests(next: Allocate, options: RequestLimitOptions): Allocate {
+export function limitRequests(options: RequestLimitOptions): Step {
   const { maxSeatedWaits = DEFAULT_MAX_SEATED_WAITS, random = Math.random } = options;
   const limitsOf = (all: number, waiting: number) => ({ all: new SharedLimit(all), waiting: new SharedLimit(waiting) });
   const unseated = limitsOf(MAX_PENDING_REQUESTS, MAX_WAITING_REQUESTS);
   const seated = limitsOf(2 * maxSeatedWaits, maxSeatedWaits);
   const returning = new ReturningCallers({ ...options, replica: `${newReplicaId(random)}-returning` });
 
-  return async (allocation, call) => {
-    const { all, waiting } = call.holdsSeat ? seated : unseated;
+  return async (allocation, call, next) => {
+    const { all, waiting } = call.caller.holdsSeat ? seated : unseated;
     const { spec = {}, metadata } = allocation;
     const { namespace = "" } = metadata;
-    const fleet = fleetsOf(allocation);
-    const waits = Boolean(spec.waitSeconds) && !call.dryRun;
-    const refusal = (what: string, { max }: SharedLimit): Error =>
-      overloadError(
-        `${what} for this fleet or namespace: this replica holds at most ${max}, and one fleet four fifths of that`,
-        waits ? returning.expect(namespace, fleet, spec) : undefined,
+    const fleet = fleetsOf(namespace, spec);
+    const waits = !call.waitUntil.hasPassed;
+    const refusal = (what: string, { max }: SharedLimit): Failed =>
+      refused(
+        overloaded(
+          `${what} for this fleet or namespace: this replica holds at most ${max}, and one fleet four fifths of that`,
+          waits ? returning.expect(namespace, fleet, spec) : undefined,
+        ),
       );
 
     if (waits) returning.arrived(fleet, spec);
     const release = all.take(namespace, fleet);
-    if (!release) throw refusal("concurrent requests", all);
+    if (!release) return refusal("concurrent requests", all);
     const stopWaiting = waits ? waiting.take(namespace, fleet) : undefined;
     try {
       if (!waits || stopWaiting) return await next(allocation, call);
-      const withoutWait = { ...allocation, spec: { ...spec, waitSeconds: 0 } };
-      const response = await next(withoutWait, { ...call, willReturn: true }).catch(unlessNoServer);
-      if (!response || response.status?.state === "UnAllocated") throw refusal("waiting requests", waiting);
-      return { ...response, spec };
+      const outcome = await next(allocation, { ...call, waitUntil: call.waitUntil.atMost(0), willReturn: true });
+      const isEmpty = outcome.type === "refused" && outcome.failure.code === "ResourceExhausted";
+      return isEmpty ? refusal("waiting requests", waiting) : outcome;
     } finally {
       release();
       stopWaiting?.();

@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
-import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import { isRejected } from "#api/meta/status.ts";
-import { type KeyContext, KeyRecord, StaleRecord } from "./key-record.ts";
+import { Deadline } from "#runtime/deadline.ts";
+import type { CallKind, Requester } from "../admit/admission.ts";
+import { type KeyContext, KeyRecord, retrying, StaleRecord } from "./key-record.ts";
 
 const RETRY_MS = 10_000;
 /** How long to wait for concurrent repeats to leave a cluster that this request has already tried. */
@@ -22,10 +23,12 @@ export class ClusterPin {
   #inDoubt = false;
   /** This request has withdrawn, and the record does not say so yet. */
   #isLeaving = false;
+  /** A request is admitted once. */
+  #kind: CallKind = "pin";
 
-  constructor(context: KeyContext, { metadata, spec = {} }: GameServerAllocation) {
+  constructor(context: KeyContext, requester: Requester) {
     this.#context = context;
-    this.#record = new KeyRecord(context, "cluster", metadata.namespace ?? "", spec);
+    this.#record = new KeyRecord(context, "cluster", requester);
   }
 
   /** The cluster that the key was pinned to when its record was last read or written. Undefined once its only sender has left. */
@@ -42,20 +45,19 @@ export class ClusterPin {
     isAllowed: (cluster: string) => boolean,
     signal: AbortSignal,
   ): Promise<string | undefined> {
-    const { clock } = this.#context;
-    const started = clock.monotonic();
+    const released = Deadline.after(this.#context.clock, RELEASE_WAIT_MS);
     try {
       const acquired = await this.#retrying(signal, async () => {
-        if (preferred === undefined) await this.#record.read();
+        if (preferred === undefined) await this.#record.read(this.#kind);
         if (this.#isLeaving && preferred !== undefined && this.#isOnlySender) return this.#move(preferred);
         if (this.#isLeaving) await this.#withdraw();
         const { cluster = preferred, senders = [] } = this.#record.state ?? {};
         if (cluster === undefined) return undefined;
         if (isAllowed(cluster)) return this.#register(cluster, senders);
-        if (clock.monotonic() < started + RELEASE_WAIT_MS)
-          throw new StaleRecord("the key is pinned to another cluster");
+        if (!released.hasPassed) throw this.#record.stale("the key is pinned to another cluster");
         return undefined;
       });
+      this.#kind = "record";
       signal.throwIfAborted();
       return acquired;
     } catch (error) {
@@ -65,8 +67,8 @@ export class ClusterPin {
   }
 
   /** Reads the cluster that the key is pinned to, without registering for it. */
-  async read(signal: AbortSignal): Promise<string | undefined> {
-    return (await this.#retrying(signal, () => this.#record.read()))?.cluster;
+  async read(kind: CallKind, signal: AbortSignal): Promise<string | undefined> {
+    return (await this.#retrying(signal, () => this.#record.read(kind), false))?.cluster;
   }
 
   /** The cluster certainly allocated nothing. The next `acquire` or `flush` records that, so that a move takes one write. */
@@ -89,7 +91,7 @@ export class ClusterPin {
   }
 
   async #withdraw(): Promise<void> {
-    if (this.#inDoubt) await this.#record.read();
+    if (this.#inDoubt) await this.#record.read("record");
     this.#inDoubt = false;
     const { cluster, senders = [] } = this.#record.state ?? {};
     const others = senders.filter((sender) => sender !== this.#sender);
@@ -108,7 +110,7 @@ export class ClusterPin {
   async #register(cluster: string, senders: readonly string[]): Promise<string> {
     if (!senders.includes(PERMANENT) && !senders.includes(this.#sender)) {
       const sender = senders.length < MAX_SENDERS ? this.#sender : PERMANENT;
-      await this.#record.write({ cluster, senders: [...senders, sender] }).catch((error: unknown) => {
+      await this.#record.write({ cluster, senders: [...senders, sender] }, this.#kind).catch((error: unknown) => {
         this.#inDoubt ||= error instanceof StaleRecord && !isRejected(error.cause);
         throw error;
       });
@@ -117,8 +119,11 @@ export class ClusterPin {
     return cluster;
   }
 
-  #retrying<T>(signal: AbortSignal | undefined, step: () => Promise<T>): Promise<T> {
-    const { clock, sideCalls } = this.#context;
-    return this.#record.retrying(clock.monotonic() + RETRY_MS, signal, () => sideCalls.run(step, signal));
+  #retrying<T>(signal: AbortSignal | undefined, step: () => Promise<T>, readsAgain = true): Promise<T> {
+    const { clock } = this.#context;
+    return retrying(clock, Deadline.after(clock, RETRY_MS), signal, async (isRetry) => {
+      if (isRetry && readsAgain) await this.#record.read("record");
+      return step();
+    });
   }
 }

@@ -8,8 +8,9 @@ import { Processor, type ResponseWrapper } from "#proto/gen/allocation/processor
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import { AllocationError, isOverload, nothingAllocated, toAllocationError, withCodeOf } from "../allocation-error.ts";
-import { type Allocate, type CallOptions, remainingTime } from "../allocator.ts";
+import { type Call, waitSecondsOf } from "../call.ts";
+import { failure, failureOf, isOverload } from "../failure.ts";
+import { type Allocate, cancelled, failed, type Outcome, outcomeOfError, refused } from "../outcome.ts";
 import { toRequest } from "../protocol/request.ts";
 import { findLeader, type ProcessorConnection } from "./find-leader.ts";
 import { Outbox, unwrap } from "./protocol.ts";
@@ -23,22 +24,19 @@ export interface ProcessorClientOptions {
   readonly log: Logger;
 }
 
-interface Pending extends CallOptions {
+interface Pending {
+  readonly allocation: GameServerAllocation;
+  readonly call: Call;
   readonly request: AllocationRequest;
   readonly bytes: number;
-  readonly waitEnds: number;
-  readonly callerMs: () => number | undefined;
-  readonly result: PromiseWithResolvers<ResponseWrapper>;
+  readonly settle: (outcome: Outcome) => void;
   /** A processor that was lost may have allocated for its key. */
   inDoubt?: boolean;
 }
 
-const LOST = new AllocationError(
-  "Unavailable",
-  "lost the connection to the processor; a server may have been allocated",
-  {
-    outcomeUnknown: true,
-  },
+const LOST = failed(
+  failure("Unavailable", "lost the connection to the processor; a server may have been allocated"),
+  true,
 );
 
 /** A request's own wait is added to this. */
@@ -52,7 +50,7 @@ const MAX_TIMEOUT_MS = 2 ** 32 - 1;
 export class ProcessorClient implements Runnable {
   readonly name = "processor client";
   /** Takes valid requests. While there is no leader they are queued. */
-  readonly allocate: Allocate = (allocation, options) => this.#allocate(allocation, options);
+  readonly allocate: Allocate = (allocation, call) => this.#allocate(allocation, call).catch(outcomeOfError);
   readonly #options: ProcessorClientOptions;
   /** Both by request ID, in arrival order. */
   #queued = new Map<string, Pending>();
@@ -81,56 +79,38 @@ export class ProcessorClient implements Runnable {
     }
   }
 
-  async #allocate(allocation: GameServerAllocation, options: CallOptions): Promise<GameServerAllocation> {
-    const { dryRun, namespaces, signal } = options;
-    if (signal.aborted) throw nothingAllocated(signal.reason);
-    const { clock } = this.#options;
+  async #allocate(allocation: GameServerAllocation, call: Call): Promise<Outcome> {
+    const { signal } = call;
+    if (signal.aborted) return refused(failureOf(signal.reason));
     const id = randomUUID();
     const request = toRequest(allocation);
     // Encoding here also keeps a request that cannot be encoded from breaking the shared stream.
     const bytes = toBinary(AllocationRequestSchema, request).length;
-    const result = Promise.withResolvers<ResponseWrapper>();
+    const { promise, resolve: settle } = Promise.withResolvers<Outcome>();
     // A request that was sent stays pending: only the processor knows whether the cancellation came in time.
     const cancel = (): void => {
-      if (this.#queued.delete(id)) result.reject(nothingAllocated(signal.reason));
+      if (this.#queued.delete(id)) settle(refused(failureOf(signal.reason)));
       else this.#outbox?.send({ case: "cancelRequestId", value: id });
     };
-    const seconds = TIMEOUT_SECONDS + request.waitSeconds;
-    const cancelTimer = clock.after(seconds * 1000, () => {
-      result.reject(
-        new AllocationError("DeadlineExceeded", `allocation timeout after ${seconds}s`, {
-          outcomeUnknown: this.#sent.has(id),
-        }),
-      );
+    const seconds = TIMEOUT_SECONDS + waitSecondsOf(call);
+    const cancelTimer = this.#options.clock.after(seconds * 1000, () => {
+      settle(failed(failure("DeadlineExceeded", `allocation timeout after ${seconds}s`), this.#sent.has(id)));
       cancel();
     });
     signal.addEventListener("abort", cancel);
-    const waitEnds = clock.monotonic() + request.waitSeconds * 1000;
-    const pending: Pending = {
-      request,
-      bytes,
-      waitEnds,
-      callerMs: remainingTime(options, clock),
-      dryRun,
-      namespaces,
-      signal,
-      result,
-    };
+    const pending: Pending = { allocation, call, request, bytes, settle };
     this.#queued.set(id, pending);
     this.#sendBatch();
-    try {
-      return unwrap(allocation, await result.promise);
-    } catch (cause) {
-      let error = toAllocationError(cause);
-      if (error.code === "Canceled" && signal.aborted) error = withCodeOf(signal.reason, error);
-      if (!pending.inDoubt) throw error;
-      // The message of an overload says that nothing was allocated.
-      throw isOverload(error) ? LOST : error.with({ outcomeUnknown: true });
-    } finally {
-      cancelTimer();
-      signal.removeEventListener("abort", cancel);
-      this.#sent.delete(id);
-    }
+
+    const outcome = await promise;
+    cancelTimer();
+    signal.removeEventListener("abort", cancel);
+    this.#sent.delete(id);
+    if (outcome.type === "allocated") return outcome;
+    const ended = outcome.failure.code === "Canceled" && signal.aborted ? cancelled(outcome, signal.reason) : outcome;
+    if (!pending.inDoubt) return ended;
+    // The message of an overload says that nothing was allocated.
+    return isOverload(ended.failure) ? LOST : failed(ended.failure, true);
   }
 
   async #stream(leader: ProcessorConnection, signal: AbortSignal): Promise<void> {
@@ -159,21 +139,21 @@ export class ProcessorClient implements Runnable {
   #sendBatch(): void {
     if (!this.#isPulled || this.#queued.size === 0) return;
     this.#isPulled = false;
-    const { maxBatchSize, clock } = this.#options;
+    const { maxBatchSize } = this.#options;
     const requests = [];
     let bytes = 0;
     for (const [requestId, pending] of this.#queued) {
       this.#queued.delete(requestId);
       this.#sent.set(requestId, pending);
-      const waitSeconds = Math.max(0, Math.ceil((pending.waitEnds - clock.monotonic()) / 1000));
-      const callerMs = pending.callerMs();
-      const timeoutMs = callerMs === undefined ? 0 : Math.min(Math.max(1, Math.floor(callerMs)), MAX_TIMEOUT_MS);
+      const { caller, deadline, dryRun } = pending.call;
+      const { remainingMs } = deadline;
       requests.push({
-        namespaces: pending.namespaces?.slice(),
+        namespaces: caller.namespaces?.slice(),
+        viaApiServer: caller.viaApiServer,
         requestId,
-        request: { ...pending.request, waitSeconds },
-        dryRun: pending.dryRun,
-        timeoutMs,
+        request: { ...pending.request, waitSeconds: waitSecondsOf(pending.call) },
+        dryRun,
+        timeoutMs: Number.isFinite(remainingMs) ? Math.min(Math.max(1, Math.floor(remainingMs)), MAX_TIMEOUT_MS) : 0,
       });
       bytes += pending.bytes;
       if (requests.length >= maxBatchSize || bytes > FULL_BATCH_BYTES) break;
@@ -183,7 +163,8 @@ export class ProcessorClient implements Runnable {
 
   #receive(responses: readonly ResponseWrapper[]): void {
     for (const response of responses) {
-      this.#sent.get(response.requestId)?.result.resolve(response);
+      const pending = this.#sent.get(response.requestId);
+      pending?.settle(unwrap(pending.allocation, response));
       this.#sent.delete(response.requestId);
     }
   }
@@ -192,10 +173,10 @@ export class ProcessorClient implements Runnable {
   #requeue(isDrained: boolean): void {
     const again = new Map<string, Pending>();
     for (const [id, pending] of this.#sent) {
-      const isSafe = isDrained || pending.dryRun || pending.request.idempotencyKey !== "";
-      pending.inDoubt ||= !isDrained && !pending.dryRun;
-      if (isSafe && !pending.signal.aborted) again.set(id, pending);
-      else pending.result.reject(LOST);
+      const isSafe = isDrained || pending.call.dryRun || pending.request.idempotencyKey !== "";
+      pending.inDoubt ||= !isDrained && !pending.call.dryRun;
+      if (isSafe && !pending.call.signal.aborted) again.set(id, pending);
+      else pending.settle(LOST);
     }
     this.#sent.clear();
     this.#queued = new Map([...again, ...this.#queued]);

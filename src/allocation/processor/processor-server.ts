@@ -2,6 +2,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { MAX_MESSAGE_VALUES } from "#api/meta/input-limits.ts";
+import { badRequest } from "#api/meta/status.ts";
 import { openDualProtocolServer } from "#net/connect/dual-protocol-server.ts";
 import { grpcHandler } from "#net/connect/grpc-handler.ts";
 import { GrpcHealth } from "#net/connect/grpc-health.ts";
@@ -15,10 +16,11 @@ import {
 } from "#proto/gen/allocation/processor_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { refusal, SHUTTING_DOWN, toAllocationError } from "../allocation-error.ts";
-import { type Allocate, endWaitsOn } from "../allocator.ts";
+import { arrivingNow, endOfWaits, newCall } from "../call.ts";
+import { SHUTTING_DOWN } from "../failure.ts";
+import { type Allocate, outcomeOfError } from "../outcome.ts";
 import { fromRequest } from "../protocol/request.ts";
-import { HEALTH_SERVICE, MAX_BATCH_BYTES, Outbox, wrapError, wrapResult } from "./protocol.ts";
+import { HEALTH_SERVICE, MAX_BATCH_BYTES, Outbox, wrap } from "./protocol.ts";
 
 const MAX_BATCH_REQUESTS = 10_000;
 export interface ProcessorOptions {
@@ -47,7 +49,7 @@ const INPUT_ERRORS: readonly Code[] = [Code.InvalidArgument, Code.ResourceExhaus
 
 export async function openProcessorServer(options: ProcessorOptions): Promise<ProcessorServer> {
   const closing = new AbortController();
-  const allocate = endWaitsOn(closing.signal, options.allocate);
+  const waitsEnd = endOfWaits(closing.signal);
   const health = new GrpcHealth(HEALTH_SERVICE);
   const streams = new Set<ClientStream>();
   let isLeader = false;
@@ -57,7 +59,7 @@ export async function openProcessorServer(options: ProcessorOptions): Promise<Pr
       router.service(Processor, {
         streamBatches: (incoming) => {
           if (!isLeader) throw new ConnectError("this processor is not the leader", Code.Unavailable);
-          const stream = new ClientStream({ ...options, allocate });
+          const stream = new ClientStream(options, waitsEnd);
           streams.add(stream);
           void stream.serve(incoming).then(() => streams.delete(stream));
           return stream.responses();
@@ -88,6 +90,7 @@ export async function openProcessorServer(options: ProcessorOptions): Promise<Pr
 class ClientStream {
   readonly #outbox = new Outbox();
   readonly #options: ProcessorOptions;
+  readonly #waitsEnd: AbortSignal;
   readonly #running = new Map<string, AbortController>();
   /** By batch ID: results that are sent at the end of this turn of the event loop. */
   readonly #results = new Map<string, ResponseWrapper[]>();
@@ -96,7 +99,8 @@ class ClientStream {
   #refusal: ConnectError | undefined;
   #cancelPull = (): void => {};
 
-  constructor(options: ProcessorOptions) {
+  constructor(options: ProcessorOptions, waitsEnd: AbortSignal) {
+    this.#waitsEnd = waitsEnd;
     this.#options = options;
   }
 
@@ -156,21 +160,21 @@ class ClientStream {
 
   /** Resolves with `undefined` for a request that is left to the next leader. */
   async #allocate(
-    { requestId, request, dryRun, timeoutMs, namespaces }: RequestWrapper,
+    { requestId, request, dryRun, timeoutMs, namespaces, viaApiServer }: RequestWrapper,
     signal: AbortSignal,
   ): Promise<ResponseWrapper | undefined> {
-    const { allocate, gates } = this.#options;
+    const { allocate, gates, clock } = this.#options;
     try {
-      if (!request) throw refusal("BadRequest", "request is required");
-      const options = {
-        dryRun,
-        signal,
-        timeoutMs: timeoutMs || undefined,
-        namespaces: namespaces.length > 0 ? namespaces : undefined,
-      };
-      return wrapResult(requestId, await allocate(fromRequest(request, gates), options));
+      if (!request) throw badRequest("request is required");
+      const allocation = fromRequest(request, gates);
+      const timing = arrivingNow(clock, timeoutMs || undefined);
+      const caller = { namespaces: namespaces.length > 0 ? namespaces : undefined, viaApiServer };
+      const call = newCall(allocation, { timing, signal, waitsEnd: this.#waitsEnd, dryRun, caller }, clock);
+      const outcome = await allocate(allocation, call);
+      const isHandedOver = this.#isDraining && outcome.type === "refused" && outcome.failure === SHUTTING_DOWN.failure;
+      return isHandedOver ? undefined : wrap(requestId, outcome);
     } catch (error) {
-      return this.#isDraining && error === SHUTTING_DOWN ? undefined : wrapError(requestId, toAllocationError(error));
+      return wrap(requestId, outcomeOfError(error));
     }
   }
 

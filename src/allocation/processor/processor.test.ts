@@ -13,8 +13,8 @@ import { requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { HeldAllocator, openTestCluster, runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
 import { resultOf, startCall } from "#tests/process-harness/raw-grpc.ts";
-import { overloadError } from "../allocation-error.ts";
-import type { Allocate, CallOptions } from "../allocator.ts";
+import type { Allocate, CallOptions } from "../call.ts";
+import { overloadError } from "../failure.ts";
 import { ProcessorClient } from "./processor-client.ts";
 import { openProcessorServer, type ProcessorServer } from "./processor-server.ts";
 

@@ -1,16 +1,16 @@
 /** What the processor and its clients share: limits, and the encoding of results. */
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
-import { errorInfoOf, unallocated } from "#api/allocation/response.ts";
+import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import {
   type ProcessorMessageSchema,
   type ResponseWrapper,
   ResponseWrapperSchema,
 } from "#proto/gen/allocation/processor_pb.ts";
-import { AllocationError, fromReported } from "../allocation-error.ts";
+import { failure, noServer } from "../failure.ts";
+import { allocated, failed, type Outcome, refused, withReportedInfo } from "../outcome.ts";
 import { fromDetails } from "../protocol/details.ts";
-import { codeName, failureOfError, failureOfState, INVALID_REQUEST, toStatus } from "../protocol/failure.ts";
 import { fromResponse, toResponse } from "../protocol/response.ts";
+import { codeName, INVALID_REQUEST, toRpcFailure, toStatus } from "../protocol/rpc-failure.ts";
 
 /** The gRPC health service name that is SERVING only on the leader. */
 export const HEALTH_SERVICE = "processor";
@@ -18,43 +18,34 @@ export const MAX_BATCH_BYTES = 16 * 1024 * 1024;
 
 export type Payload = MessageInitShape<typeof ProcessorMessageSchema>["payload"];
 
-export function wrapResult(requestId: string, { status }: GameServerAllocation): ResponseWrapper {
-  return create(
-    ResponseWrapperSchema,
-    status?.state === "Allocated"
-      ? { requestId, result: { case: "response", value: toResponse(status) } }
-      : { requestId, result: { case: "error", value: toStatus(failureOfState(status)) }, state: status?.state },
-  );
-}
-
-export function wrapError(requestId: string, error: AllocationError): ResponseWrapper {
+export function wrap(requestId: string, outcome: Outcome): ResponseWrapper {
+  if (outcome.type === "allocated") {
+    const value = toResponse(outcome.response.status as GameServerAllocationStatus);
+    return create(ResponseWrapperSchema, { requestId, result: { case: "response", value } });
+  }
+  const { state, status } = outcome.failure;
   return create(ResponseWrapperSchema, {
     requestId,
-    result: { case: "error", value: toStatus(failureOfError(error)) },
-    kubernetesStatus: error.status ? JSON.stringify(error.status) : "",
+    result: { case: "error", value: toStatus(toRpcFailure(outcome)) },
+    state,
+    kubernetesStatus: status ? JSON.stringify(status) : "",
   });
 }
 
-/** Returns or throws what the processor's allocator did, so that callers see the same with and without a processor. */
-export function unwrap(request: GameServerAllocation, wrapper: ResponseWrapper): GameServerAllocation {
-  const { result, state, kubernetesStatus } = wrapper;
-  if (result.case === "response") return fromResponse(request, result.value);
-  if (result.case === undefined) throw new AllocationError("Internal", "empty response from processor");
+/** The outcome in the processor, so that callers see the same with and without one. */
+export function unwrap(request: GameServerAllocation, { result, state, kubernetesStatus }: ResponseWrapper): Outcome {
+  if (result.case === "response") return allocated(fromResponse(request, result.value));
+  if (result.case === undefined) return refused(failure("Internal", "empty response from processor"));
   const { code, message } = result.value;
   const { errorInfo, ...details } = fromDetails(result.value.details);
   const pinnedCluster = errorInfo?.reason === "OUTCOME_UNKNOWN" ? errorInfo.metadata?.cluster : undefined;
-  const routing = { ...details, ...(pinnedCluster !== undefined && { pinnedCluster }) };
-  if (state === "UnAllocated" || state === "Contention") {
-    const isImplied = !errorInfo?.metadata && errorInfo?.reason === errorInfoOf({ state }).reason;
-    const { status } = unallocated(request, state, isImplied ? undefined : errorInfo);
-    return { ...request, status: { ...status, ...routing } };
-  }
-  throw new AllocationError(code === INVALID_REQUEST ? "Invalid" : codeName(code), message, {
-    // Without a reason, only a refusal is known to have allocated nothing.
-    ...(kubernetesStatus ? { status: JSON.parse(kubernetesStatus) } : { outcomeUnknown: true }),
-    ...fromReported(errorInfo),
-    routing,
-  });
+  const status = kubernetesStatus ? JSON.parse(kubernetesStatus) : undefined;
+  const cause =
+    state === "UnAllocated" || state === "Contention"
+      ? noServer(state)
+      : failure(code === INVALID_REQUEST ? "Invalid" : codeName(code), message, { status });
+  // Without a reason, only these are known to have allocated nothing.
+  return withReportedInfo(failed({ ...cause, ...details, pinnedCluster }, !cause.state && !status), errorInfo);
 }
 
 /** The outgoing half of a stream. */

@@ -1,7 +1,8 @@
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
-import { isOverload, toAllocationError } from "../allocation-error.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { isOverload } from "../failure.ts";
+import type { Outcome } from "../outcome.ts";
 import { type ClusterMetrics, createClusterMetrics } from "../route/cluster-metrics.ts";
 import type { EngineMetrics } from "../write/engine.ts";
 
@@ -9,8 +10,8 @@ export interface AllocationMetrics extends EngineMetrics {
   readonly clusters: ClusterMetrics;
   /** A request was refused as overloaded before it was read. */
   overloaded(): void;
-  /** Records the duration and outcome of a whole request, including validation and remote calls. */
-  measure(request: GameServerAllocation, allocate: () => Promise<GameServerAllocation>): Promise<GameServerAllocation>;
+  /** Times a whole request, including validation and remote calls. Call the result at its end. */
+  started(spec: GameServerAllocationSpec): (outcome: Outcome) => void;
 }
 
 const NONE = "none";
@@ -58,26 +59,25 @@ export function createAllocationMetrics(registry: Registry): AllocationMetrics {
     overloaded: () => overloaded.inc(),
     succeeded: (count) => attempts.observe(count),
     waiting: (count) => waiting.set(count),
-    measure: async ({ spec }, allocate) => {
-      const scheduling = spec?.scheduling || "Packed";
+    started: (spec) => {
+      const scheduling = spec.scheduling || "Packed";
       const stop = duration.startTimer({
         cluster_name: NONE,
-        is_multicluster: String(spec?.multiClusterSetting?.enabled === true),
+        is_multicluster: String(spec.multiClusterSetting?.enabled === true),
         // The request is not validated yet, and callers must not be able to create label values.
         scheduling_strategy: scheduling === "Packed" || scheduling === "Distributed" ? scheduling : NONE,
       });
-      try {
-        const response = await allocate();
-        const { state = NONE, source, metadata, replayed } = response.status ?? {};
-        stop({ status: state, fleet_name: (source === "local" && metadata?.labels?.[FLEET_LABEL]) || NONE });
-        if (replayed) replays.inc();
-        return response;
-      } catch (cause) {
-        const error = toAllocationError(cause);
-        stop({ status: error.code === "Invalid" ? NONE : "error", fleet_name: NONE });
-        if (isOverload(error)) overloaded.inc();
-        throw error;
-      }
+      return (outcome) => {
+        if (outcome.type === "allocated") {
+          const { source, metadata, replayed } = outcome.response.status ?? {};
+          stop({ status: "Allocated", fleet_name: (source === "local" && metadata?.labels?.[FLEET_LABEL]) || NONE });
+          if (replayed) replays.inc();
+          return;
+        }
+        const { failure } = outcome;
+        stop({ status: failure.state ?? (failure.code === "Invalid" ? NONE : "error"), fleet_name: NONE });
+        if (isOverload(failure)) overloaded.inc();
+      };
     },
   };
 }

@@ -5,10 +5,10 @@ import { timeText } from "#api/meta/time.ts";
 import { CLUSTERHEALTHREPORTS, type ClusterHealth, type ClusterHealthReport } from "#api/multicluster/health-report.ts";
 import type { Client } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
 import type { ProbedPolicy } from "../route/cluster.ts";
-import { within } from "../route/time-limit.ts";
 import { newReplicaId } from "../write/write-marks.ts";
 
 /** A report is renewed while its process runs, so that the report of a dead one expires. */
@@ -50,7 +50,9 @@ export class HealthReporter implements Runnable {
   async run(signal: AbortSignal): Promise<void> {
     await aborted(signal);
     const removeAll = () => Promise.all([...this.#namespaces.keys()].map((namespace) => this.#remove(namespace)));
-    await within(this.#options.clock, SHUTDOWN_MS, undefined, removeAll).catch(() => {});
+    await Deadline.after(this.#options.clock, SHUTDOWN_MS)
+      .run(undefined, removeAll)
+      .catch(() => {});
   }
 
   update(probed: readonly ProbedPolicy[]): void {

@@ -3,9 +3,9 @@ import { isDns1123Label } from "#api/meta/names.ts";
 import { isForbidden, isNamespaceTerminating, isObjectNotFound } from "#api/meta/status.ts";
 import type { Writer } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
-import { within } from "../route/time-limit.ts";
 import { newReplicaId } from "../write/write-marks.ts";
 import { writeDemand } from "./demand-publisher.ts";
 import { RequestCounts } from "./request-counts.ts";
@@ -67,11 +67,13 @@ export class RequestReporter implements Runnable {
     await aborted(signal);
     this.#isRunning = false;
     this.#timer?.cancel();
-    await within(this.#options.clock, SHUTDOWN_MS, undefined, async (late) => {
-      await this.#writing;
-      for (const [namespace, report] of this.#reports)
-        if (Number.isFinite(report.dueAt) && !late.aborted) await this.#write(namespace, report);
-    }).catch(() => {});
+    await Deadline.after(this.#options.clock, SHUTDOWN_MS)
+      .run(undefined, async (late) => {
+        await this.#writing;
+        for (const [namespace, report] of this.#reports)
+          if (Number.isFinite(report.dueAt) && !late.aborted) await this.#write(namespace, report);
+      })
+      .catch(() => {});
   }
 
   count(namespace: string, kind: RequestKind): void {

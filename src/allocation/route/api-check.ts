@@ -2,8 +2,8 @@ import { isRejected } from "#api/meta/status.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Reader } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { Deadline, TIMED_OUT } from "#runtime/deadline.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { TIMED_OUT, within } from "./time-limit.ts";
 
 /** Shorter than a probe's timeout, so that the prober learns the cause. */
 const TIMEOUT_MS = 800;
@@ -21,7 +21,7 @@ export function apiCheck(client: Reader, clock: Clock): ApiCheck {
   const read = async (): Promise<number> => {
     const started = clock.monotonic();
     try {
-      await within(clock, TIMEOUT_MS, undefined, (signal) =>
+      await Deadline.after(clock, TIMEOUT_MS).run(undefined, (signal) =>
         client.list(GAMESERVERALLOCATIONPOLICIES, { ...EMPTY_LIST, signal }),
       );
     } catch (error) {

@@ -8,13 +8,13 @@ import type { Reader } from "#kube/client.ts";
 import { parseCertificates } from "#net/tls/pem.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { badPolicy } from "../allocation-error.ts";
+import { badPolicy } from "../failure.ts";
 import { cachedList } from "./cached-list.ts";
 
 const SECRET_ACCESS_HINT =
   "; add the namespace to the Helm value gameservers.namespaces, or set stadion.allocator.clusterWideSecrets";
 
-/** Rejects with `AllocationError` if the policy is wrong, and with another error if the API server fails. */
+/** Rejects with `Refusal` if the policy is wrong, and with another error if the API server fails. */
 export type SecretReader = (namespace: string, name: string) => Promise<Secret>;
 
 /** `reserved` has the `namespace/name` of Secrets that policies may not use. */
@@ -44,7 +44,7 @@ export function clientToken({ data = {} }: Secret): string | undefined {
   return isToken(token) ? token : undefined;
 }
 
-/** Trusts `serverCa` and the Secret's `ca.crt`, or the system's roots without either. Throws `AllocationError`. */
+/** Trusts `serverCa` and the Secret's `ca.crt`, or the system's roots without either. Throws `Refusal`. */
 export function clientContext(secret: Secret, serverCa = ""): SecureContext {
   const {
     metadata: { name },

@@ -12,7 +12,6 @@ import { createInformer } from "#kube/runtime/shared-informer.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import type { Allocate } from "../allocator.ts";
 import { HealthReporter } from "../report/health-reporter.ts";
 import type { ApiCheck } from "./api-check.ts";
 import { type CachedList, cachedList } from "./cached-list.ts";
@@ -59,7 +58,7 @@ export class ClusterMonitor implements Runnable {
   readonly #reporter: HealthReporter;
   #cancelTick: (() => void) | undefined;
 
-  constructor(local: Allocate, checkApi: ApiCheck, options: ClusterOptions) {
+  constructor(checkApi: ApiCheck, options: ClusterOptions) {
     const { client, clock, log, random, remoteTimeouts: timeouts = DEFAULT_REMOTE_TIMEOUTS } = options;
     const overNetwork = ({ allocationEndpoints = [], serverCa }: ConnectionInfo, secret: Secret): Endpoint[] => {
       const context = clientContext(secret, serverCa);
@@ -68,7 +67,6 @@ export class ClusterMonitor implements Runnable {
     };
     this.#options = options;
     this.#clusterOptions = {
-      local,
       checkApi,
       timeouts,
       slowMs: slowMsOf(timeouts),
@@ -98,6 +96,10 @@ export class ClusterMonitor implements Runnable {
   async policiesIn(namespace: string): Promise<readonly Policy[]> {
     const cached = this.#policies.lister.byIndex("namespace", namespace);
     return cached.length > 0 ? cached : this.#listPolicies(namespace);
+  }
+
+  hasPolicies(namespace: string): boolean {
+    return this.#policies.lister.byIndex("namespace", namespace).length > 0;
   }
 
   /** The same until the policy's connection changes. */

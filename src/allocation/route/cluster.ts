@@ -1,13 +1,15 @@
 /** What requests and the monitor need of the cluster that a policy names. */
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import type { GameServerAllocationPolicy } from "#api/multicluster/gameserverallocationpolicy.ts";
-import type { CallOptions } from "../allocator.ts";
+import type { Call } from "../call.ts";
+import type { Allocate, Outcome } from "../outcome.ts";
 import type { Standing } from "./decide-clusters.ts";
 import type { HealthStatus } from "./endpoint-health.ts";
 
-export interface Attempt extends CallOptions {
-  /** What is left of the caller's deadline. Infinite without one. */
-  readonly timeoutMs: number;
+/** A call, narrowed to one cluster's turn. */
+export interface Attempt extends Call {
+  /** The remaining steps, which allocate in this cluster. */
+  readonly local: Allocate;
   /**
    * The request has somewhere else to go, so the cluster gets only a share of the time. A request with an idempotency key
    * cannot leave once it was sent, and waits beyond the share for the outcome.
@@ -19,8 +21,8 @@ export interface Attempt extends CallOptions {
   readonly fallbackKey: string;
 }
 
-/** Rejects with `AllocationError`. Another cluster reports that it has no server as an error. */
-export type Send = (allocation: GameServerAllocation, attempt: Attempt) => Promise<GameServerAllocation>;
+/** Never rejects. */
+export type Send = (allocation: GameServerAllocation, attempt: Attempt) => Promise<Outcome>;
 
 export interface Cluster {
   readonly status: HealthStatus;

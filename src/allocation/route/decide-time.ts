@@ -21,7 +21,7 @@ const FIRST_TURN_SECONDS = 2;
 export const MAX_WAIT_ROUNDS = 6;
 
 /** The request ends before its caller leaves, so that the caller learns what became of its key. */
-export const usableMs = (timeoutMs: number): number => timeoutMs - Math.min(timeoutMs / 10, MARGIN_MS);
+export const responseMs = (remainingMs: number): number => Math.min(remainingMs / 10, MARGIN_MS);
 
 /** The time for a cluster or endpoint that another one follows: its wait, and half of the rest, from a second to three slow calls. */
 export const decideShare = (remainingMs: number, waitMs: number, slowMs: number): number =>

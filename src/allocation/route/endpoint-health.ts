@@ -1,15 +1,21 @@
 /** A circuit breaker for one allocator. Probes and the outcomes of real calls both feed it. */
 import type { ClusterState } from "#api/multicluster/health-report.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { Deadline, TIMED_OUT } from "#runtime/deadline.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { type AllocationError, isOverload, refusesKeys, toAllocationError } from "../allocation-error.ts";
+import { type Failure, isOverload, refusesKeys } from "../failure.ts";
+import { type Outcome, outcomeOfError } from "../outcome.ts";
 import type { Standing } from "./decide-clusters.ts";
-import { TIMED_OUT, within } from "./time-limit.ts";
 
 /** Failures that are further apart are unrelated. */
 const RELATED_MS = 10_000;
-/** Calls must fail for this long, without an allocation in between. */
+/** A run of failures must last this long. */
 const FAILING_MS = 1000;
+/** It takes this many allocations to make up for each failure of a run, so a run ends only if fewer than a third of calls fail. */
+const FAILURE_WEIGHT = 2;
+const MAX_DEBT = 30;
+/** After an outage in which some calls worked, one trial would prove nothing. */
+const PARTIAL_OUTAGE_TRIALS = 8;
 /** A call that is cancelled or refused earlier says nothing about the endpoint. */
 const MIN_PATIENCE_MS = 400;
 /** The time without a failure that ends an outage. It doubles with each relapse. */
@@ -35,7 +41,7 @@ export interface HealthOptions {
   readonly slowMs: number;
   readonly onDown?: () => void;
   /** Sends an allocation that cannot succeed. While it fails like the calls did, no request is risked on a trial. */
-  readonly test?: (timeoutMs: number, signal: AbortSignal) => Promise<unknown>;
+  readonly test?: (timeoutMs: number, signal: AbortSignal) => Promise<Outcome<unknown>>;
 }
 
 export class EndpointHealth {
@@ -52,6 +58,11 @@ export class EndpointHealth {
   #isOnlySlow = false;
   /** A caller left too early to show whether the endpoint hangs, so the next probe tests that. */
   #isInDoubt = false;
+  /** The allocations that are needed to end the current run of failures. */
+  #debt = 0;
+  /** Some calls worked during that run. */
+  #isPartial = false;
+  #passedTrials = 0;
   #holdMs = FIRST_HOLD_MS;
   /** The rest are monotonic times. */
   #probeFailedAt = NEVER;
@@ -117,9 +128,9 @@ export class EndpointHealth {
   /** Runs a call that may wait for a server for `waitMs`, and learns from its duration and outcome. */
   async observe<T>(
     { waitMs, signal }: { readonly waitMs: number; readonly signal: AbortSignal },
-    call: () => Promise<T>,
-    isNewAllocation: (result: T) => boolean,
-  ): Promise<T> {
+    call: () => Promise<Outcome<T>>,
+    isNewAllocation: (response: T) => boolean,
+  ): Promise<Outcome<T>> {
     const { clock, slowMs } = this.#options;
     const started = this.#now;
     const expectedMs = waitMs + this.#roundTripMs;
@@ -131,12 +142,12 @@ export class EndpointHealth {
         this.#callFailed(started, waitMs, `an allocation took more than ${ms} ms`);
       }),
     );
-    try {
-      const result = await call();
-      if (isNewAllocation(result)) this.#allocated(isSlow);
-      return result;
-    } catch (cause) {
-      const error = toAllocationError(cause);
+    const outcome = await call().catch(outcomeOfError);
+    for (const cancel of timers) cancel();
+    if (outcome.type === "allocated") {
+      if (isNewAllocation(outcome.response)) this.#allocated(isSlow);
+    } else if (!outcome.failure.state) {
+      const error = outcome.failure;
       const isCutShort = signal.aborted || error.code === "DeadlineExceeded";
       // A cluster with slow writes queues each request and then refuses it, which delays every caller.
       const isFault =
@@ -145,11 +156,9 @@ export class EndpointHealth {
       if (isFault && !isOverload(error)) this.#isOnlySlow = false;
       if (isFault && !isSlow)
         this.#callFailed(started, isCutShort ? waitMs : 0, isCutShort ? "an allocation timed out" : error.message);
-      throw error;
-    } finally {
-      for (const cancel of timers) cancel();
-      if (started + 2 * slowMs >= this.#trialEndsAt) this.#trialEndsAt = NEVER;
     }
+    if (started + 2 * slowMs >= this.#trialEndsAt) this.#trialEndsAt = NEVER;
+    return outcome;
   }
 
   /** A request could not connect. */
@@ -165,16 +174,19 @@ export class EndpointHealth {
     const timeoutMs = slowMs + this.#roundTripMs;
     this.#isTesting = true;
     this.#isInDoubt = false;
-    await within(clock, timeoutMs, undefined, (signal) => test(timeoutMs, signal)).catch((cause: unknown) => {
-      const error = toAllocationError(cause);
-      if (isRefusal(error)) return;
+    const outcome = await Deadline.after(clock, timeoutMs)
+      .run(undefined, (signal) => test(timeoutMs, signal))
+      .catch(outcomeOfError);
+    if (outcome.type !== "allocated" && !isRefusal(outcome.failure)) {
+      const { code, message } = outcome.failure;
       this.#testFailedAt = this.#now;
-      this.#note(error === TIMED_OUT ? `a test allocation took more than ${slowMs} ms` : error.message);
-      if (error.code !== "DeadlineExceeded" || this.#state === "Down") return;
-      this.#callFailedAt = this.#now;
-      this.#needsTrial = true;
-      this.#goDown();
-    });
+      this.#note(message === TIMED_OUT.message ? `a test allocation took more than ${slowMs} ms` : message);
+      if (code === "DeadlineExceeded" && this.#state !== "Down") {
+        this.#callFailedAt = this.#now;
+        this.#needsTrial = true;
+        this.#goDown();
+      }
+    }
     this.#isTesting = false;
   }
 
@@ -183,8 +195,13 @@ export class EndpointHealth {
     this.#isInDoubt = false;
     if (isSlow) return;
     this.#allocatedAt = this.#now;
-    this.#failingSince = undefined;
-    if (this.#advance() !== "Down") this.#state = "Healthy";
+    const state = this.#advance();
+    if (state === "Down") return;
+    if (state === "Recovering" && this.#isPartial && ++this.#passedTrials < PARTIAL_OUTAGE_TRIALS) return;
+    this.#state = "Healthy";
+    this.#debt = Math.max(0, this.#debt - 1);
+    this.#isPartial = this.#debt > 0;
+    if (this.#debt === 0) this.#failingSince = undefined;
   }
 
   #callFailed(started: number, waitMs: number, message: string): void {
@@ -192,6 +209,9 @@ export class EndpointHealth {
     if (this.#probeFails || started <= this.#probeFailedAt) return;
     const state = this.#advance();
     const since = this.#now - this.#callFailedAt < RELATED_MS ? this.#failingSince : undefined;
+    this.#debt = Math.min(MAX_DEBT, (since === undefined ? 0 : this.#debt) + FAILURE_WEIGHT);
+    if (since === undefined && state !== "Down" && state !== "Recovering")
+      this.#isPartial = started < this.#allocatedAt;
     this.#failingSince = since ?? Math.max(started + waitMs, this.#allocatedAt);
     this.#callFailedAt = this.#now;
     this.#note(message);
@@ -215,6 +235,8 @@ export class EndpointHealth {
     if (this.#state === "Down" && !this.#probeFails && !this.#isTesting && this.#now >= holdEnds) {
       this.#state = this.#needsTrial ? "Recovering" : "Healthy";
       this.#outageEndedAt = holdEnds;
+      this.#debt = 0;
+      this.#passedTrials = 0;
       this.#failingSince = undefined;
     }
     if (this.#state === "Recovering" && this.#now >= this.#outageEndedAt + RELAPSE_MS) this.#state = "Healthy";
@@ -231,7 +253,7 @@ export class EndpointHealth {
 }
 
 /** The allocator works, but has no server, no time or no use for the request. */
-const isRefusal = (error: AllocationError): boolean =>
+const isRefusal = (error: Failure): boolean =>
   error.status !== undefined ||
   ["ResourceExhausted", "Aborted"].includes(error.code) ||
   isOverload(error) ||

@@ -1,4 +1,5 @@
 /** The message that another cluster gets. It may run Agones or an earlier Stadion, which ignore the fields that they do not know. */
+
 import { randomUUID } from "node:crypto";
 import { INT64_MAX } from "#api/agones/gameserver/counters-and-lists.ts";
 import type {
@@ -7,25 +8,36 @@ import type {
   GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
 import type { AllocationRequest } from "#proto/gen/allocation/allocation_pb.ts";
+import { FORWARDED_KEY_PREFIX } from "../keys/key-record.ts";
 import { toRequest } from "../protocol/request.ts";
 
 /** No server has this label, so a cluster that takes a confirmation for an allocation finds none. */
 const CONFIRMATION_LABEL = "stadion.dev/forwarded-confirmation";
 
-export const isForwardedConfirmation = ({ selectors }: GameServerAllocationSpec): boolean =>
-  selectors?.[0]?.matchLabels?.[CONFIRMATION_LABEL] !== undefined;
+/** In the policy selector of a setting that is not enabled, which every version ignores. */
+const FORWARDED_LABEL = "stadion.dev/forwarded";
+const FORWARDED: GameServerAllocationSpec["multiClusterSetting"] = {
+  enabled: false,
+  policySelector: { matchLabels: { [FORWARDED_LABEL]: "true" } },
+};
 
-/** Without the multi-cluster setting, which prevents loops, and with the deprecated fields, which old Agones versions read. */
+/** Such a request follows no pin, because two clusters can each pin one key to the other. Earlier releases mark only confirmations. */
+export const isForwarded = ({ selectors, multiClusterSetting, idempotencyKey }: GameServerAllocationSpec): boolean =>
+  selectors?.[0]?.matchLabels?.[CONFIRMATION_LABEL] !== undefined ||
+  multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL] !== undefined ||
+  idempotencyKey?.startsWith(FORWARDED_KEY_PREFIX) === true;
+
+/** With multi-cluster allocation off, which prevents loops, and with the deprecated fields, which old Agones versions read. */
 export function forwardedRequest(allocation: GameServerAllocation, namespace: string): AllocationRequest {
   const { spec = {} } = allocation;
   const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>
-    toRequest({ ...allocation, spec: { ...spec, selectors, multiClusterSetting: {} } });
+    toRequest({ ...allocation, spec: { ...spec, selectors, multiClusterSetting: FORWARDED } });
   const guarded = spec.confirm ? [{ matchLabels: { [CONFIRMATION_LABEL]: randomUUID() } }] : withRoomForSeats(spec);
   const request = messageWith(guarded ?? spec.selectors);
   return {
     ...request,
     namespace,
-    multiClusterSetting: undefined,
+    multiClusterSetting: spec.idempotencyKey ? request.multiClusterSetting : undefined,
     preferredGameServerSelectors: request.gameServerSelectors.slice(0, -1),
     requiredGameServerSelector: request.gameServerSelectors.at(-1),
     metaPatch: request.metadata,

@@ -1,16 +1,14 @@
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { type AllocationError, toAllocationError } from "../allocation-error.ts";
-import type { Allocate } from "../allocator.ts";
+import type { Deadline } from "#runtime/deadline.ts";
+import { failed, type Outcome } from "../outcome.ts";
 import type { ApiCheck } from "./api-check.ts";
 import type { Attempt, Cluster, Send } from "./cluster.ts";
 import type { Standing } from "./decide-clusters.ts";
 import { decideShare } from "./decide-time.ts";
 import { EndpointHealth, type HealthStatus } from "./endpoint-health.ts";
-import { within } from "./time-limit.ts";
 
 export interface LocalClusterOptions {
-  readonly local: Allocate;
   readonly checkApi: ApiCheck;
   readonly slowMs: number;
   readonly clock: Clock;
@@ -48,39 +46,27 @@ export class LocalCluster implements Cluster {
 
   close(): void {}
 
-  async #allocate(allocation: GameServerAllocation, attempt: Attempt): Promise<GameServerAllocation> {
+  async #allocate(allocation: GameServerAllocation, attempt: Attempt): Promise<Outcome> {
     const { clock, slowMs } = this.#options;
-    const { timeoutMs, hasFallback, signal } = attempt;
-    const { idempotencyKey, waitSeconds = 0 } = allocation.spec ?? {};
-    const ends = clock.monotonic() + timeoutMs;
-    const shareMs = hasFallback ? decideShare(timeoutMs, waitSeconds * 1000, slowMs) : timeoutMs;
-    try {
-      return await this.#call(allocation, attempt, shareMs, idempotencyKey ? timeoutMs : shareMs);
-    } catch (cause) {
-      const leftMs = ends - clock.monotonic();
-      const isStuck = idempotencyKey && toAllocationError(cause).outcomeUnknown;
-      if (!isStuck || !hasFallback || signal.aborted || leftMs < 1) throw cause;
-      // The key cannot move on, so the rest of the time goes to learning the outcome.
-      const repeat = { ...allocation, spec: { ...allocation.spec, waitSeconds: 0 } };
-      return this.#call(repeat, attempt, leftMs, leftMs).catch((error: AllocationError) => {
-        throw error.with({ outcomeUnknown: true });
-      });
-    }
+    const { deadline, waitUntil, hasFallback, signal } = attempt;
+    const hasKey = Boolean(allocation.spec?.idempotencyKey);
+    const share = hasFallback
+      ? deadline.atMost(decideShare(deadline.remainingMs, waitUntil.remainingMs, slowMs))
+      : deadline;
+    const first = await this.#call(allocation, { ...attempt, deadline: share }, hasKey ? deadline : share);
+    if (first.type !== "unknown" || !hasKey || !hasFallback || signal.aborted || deadline.remainingMs < 1) return first;
+    // The key cannot move on, so the rest of the time goes to learning the outcome.
+    const repeat = { ...attempt, arrived: clock.monotonic(), waitUntil: waitUntil.atMost(0) };
+    const second = await this.#call(allocation, repeat, deadline);
+    return second.type === "allocated" ? second : failed(second.failure, true);
   }
 
-  /** The engine plans for `statedMs`, and is given up on after `limitMs`. */
-  #call(
-    allocation: GameServerAllocation,
-    attempt: Attempt,
-    statedMs: number,
-    limitMs: number,
-  ): Promise<GameServerAllocation> {
-    const { local, clock } = this.#options;
-    const timeoutMs = Number.isFinite(statedMs) ? statedMs : undefined;
+  /** The engine plans for the attempt's deadline, and is given up on at `limit`. */
+  #call(allocation: GameServerAllocation, attempt: Attempt, limit: Deadline): Promise<Outcome> {
     return this.#health.observe(
-      { waitMs: (allocation.spec?.waitSeconds ?? 0) * 1000, signal: attempt.signal },
-      () => within(clock, limitMs, attempt.signal, (signal) => local(allocation, { ...attempt, timeoutMs, signal })),
-      ({ status }) => status?.state === "Allocated" && !status.replayed && !attempt.dryRun,
+      { waitMs: attempt.waitUntil.remainingMs, signal: attempt.signal },
+      () => limit.run(attempt.signal, (signal) => attempt.local(allocation, { ...attempt, signal })),
+      ({ status }) => !status?.replayed && !attempt.dryRun,
     );
   }
 }

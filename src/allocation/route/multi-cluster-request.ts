@@ -1,27 +1,31 @@
 /** Tries one request's clusters, one at a time, until one allocates. */
 import { randomUUID } from "node:crypto";
-import { type ErrorInfo, outcomeUnknown } from "#api/allocation/error-info.ts";
+import type { ErrorInfo } from "#api/allocation/error-info.ts";
 import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
-import type { ClusterExplanation, Routing } from "#api/allocation/placement.ts";
-import { errorInfoOf, unallocated } from "#api/allocation/response.ts";
+import type { ClusterExplanation } from "#api/allocation/placement.ts";
 import { quoted } from "#api/meta/quote.ts";
 import { statusError } from "#api/meta/status.ts";
-import type { GameServerAllocationPolicy } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { endpointsOf, type GameServerAllocationPolicy } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { Deadline, TIMED_OUT } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { AllocationError, badPolicy, isOverload, toAllocationError } from "../allocation-error.ts";
-import type { CallOptions } from "../allocator.ts";
+import type { Call } from "../call.ts";
+import { badPolicy, type Failure, failure, failureOf, isOverload, noServer, Refusal } from "../failure.ts";
 import type { ClusterPin } from "../keys/cluster-pin.ts";
 import { FORWARDED_KEY_PREFIX } from "../keys/key-record.ts";
+import { ELSEWHERE } from "../keys/one-place.ts";
+import { type Allocate, allocated, failed, type Outcome, refused } from "../outcome.ts";
 import type { Attempt, Cluster, Send } from "./cluster.ts";
 import type { ClusterMetrics } from "./cluster-metrics.ts";
 import { decideCandidates, type Standing } from "./decide-clusters.ts";
-import { decideWait, MAX_WAIT_ROUNDS, usableMs } from "./decide-time.ts";
+import { decideWait, MAX_WAIT_ROUNDS, responseMs } from "./decide-time.ts";
 import { failureReason } from "./failure-reason.ts";
-import { TIMED_OUT, within } from "./time-limit.ts";
 
 interface Context {
-  readonly pin: ClusterPin | undefined;
+  /** The steps that allocate in this cluster. */
+  readonly local: Allocate;
+  /** Absent without an idempotency key. */
+  readonly key: { readonly pin: ClusterPin; readonly isUsedLocally: () => Promise<boolean> } | undefined;
   readonly metrics: ClusterMetrics | undefined;
   readonly clock: Clock;
   readonly log: Logger;
@@ -36,21 +40,21 @@ interface Target {
 }
 
 type Alternatives = Pick<Attempt, "hasFallback" | "isOptional">;
-type Outcome = GameServerAllocation | AllocationError;
 
 const NOT_SELECTED = "the idempotency key was used in a cluster that no selected policy names";
-const NOT_RECORDED = new AllocationError("DeadlineExceeded", "could not record the idempotency key: timed out");
+const NOT_RECORDED = refused(failure("DeadlineExceeded", "could not record the idempotency key: timed out"));
 
 export class MultiClusterRequest {
   readonly #context: Context;
   readonly #allocation: GameServerAllocation;
-  readonly #options: CallOptions;
+  readonly #call: Call;
   /** Includes the clusters that are left out, because the key may be pinned to one. */
   readonly #all: readonly Target[];
   readonly #choices: readonly Target[];
-  /** Monotonic times. */
-  #ends: number;
-  readonly #waitEnds: number;
+  readonly #deadline: Deadline;
+  /** A step on the pin outlasted the deadline. It goes on in the background, so the request must not use the pin again. */
+  #hasLostPin = false;
+  #hasLookedLocally = false;
   /** The same for every call, in case two of them reach the same cluster. */
   readonly #fallbackKey = FORWARDED_KEY_PREFIX + randomUUID();
   #outcome: Outcome | undefined;
@@ -58,24 +62,25 @@ export class MultiClusterRequest {
   #isInDoubt = false;
 
   /** `targets` are in order of preference. */
-  constructor(context: Context, allocation: GameServerAllocation, options: CallOptions, targets: readonly Target[]) {
-    const now = context.clock.monotonic();
+  constructor(context: Context, allocation: GameServerAllocation, call: Call, targets: readonly Target[]) {
     this.#context = context;
     this.#allocation = allocation;
-    this.#options = options;
+    this.#call = call;
     this.#all = targets;
-    this.#choices = targets.filter(({ explanation }) => explanation.result === "NotTried");
-    this.#ends = now + usableMs(options.timeoutMs ?? Infinity);
-    this.#waitEnds = now + (options.dryRun ? 0 : (allocation.spec?.waitSeconds ?? 0) * 1000);
+    // Without the setting, the request only follows its key.
+    this.#choices = targets.filter(({ explanation }) => this.#isEnabled && explanation.result === "NotTried");
+    this.#deadline = call.deadline.minus(responseMs(call.deadline.remainingMs));
   }
 
-  async run(): Promise<GameServerAllocation> {
+  /** Refuses with `ELSEWHERE` if the request must continue as a local one. */
+  async run(): Promise<Outcome> {
+    const pin = this.#context.key?.pin;
     try {
-      const { pin } = this.#context;
       await this.#tryAll();
       if (pin && !this.#hasLostPin) await this.#inTime(() => pin.flush());
     } catch (error) {
-      this.#outcome = toAllocationError(error);
+      // Only steps on the pin throw, and they take no server.
+      this.#outcome = refused(failureOf(error));
     }
     for (const { policy, explanation } of this.#all) this.#context.metrics?.count(policy, explanation.result);
     return this.#respond();
@@ -83,7 +88,7 @@ export class MultiClusterRequest {
 
   /** Round 0 does not wait, because a server that is free anywhere is better. Later rounds wait in the clusters that were empty. */
   async #tryAll(): Promise<void> {
-    if (await this.#round(0, this.#choices)) return;
+    if ((await this.#round(0, this.#choices)) || !this.#isEnabled) return;
     for (let round = 1; round <= MAX_WAIT_ROUNDS && this.#waitMs > 0; round++) {
       const empty = this.#all.filter(hasResponded);
       // A cluster that was skipped may have recovered.
@@ -110,6 +115,7 @@ export class MultiClusterRequest {
       const chosen = await this.#choose(candidates[0], tried);
       if (!chosen) return false;
       const { target, send } = chosen;
+      if (await this.#mustStayLocal(target)) return true;
       tried.add(target);
       const others = candidates.filter((each) => each !== target);
       if (await this.#try(target, send, waitSeconds, this.#alternatives(target, others, chosen.standing))) return true;
@@ -146,7 +152,7 @@ export class MultiClusterRequest {
     preferred: Target | undefined,
     tried: ReadonlySet<Target>,
   ): Promise<{ target: Target; send: Send; standing: Standing } | undefined> {
-    const { pin } = this.#context;
+    const pin = this.#context.key?.pin;
     const choose = (target: Target | undefined) =>
       target && { target, standing: target.cluster.standing(), send: target.cluster.choose() };
     const first = choose(preferred);
@@ -156,43 +162,72 @@ export class MultiClusterRequest {
     const name = await this.#inTime((signal) =>
       pin.acquire(preferred?.explanation.cluster, (cluster) => named(cluster) !== undefined, signal),
     );
-    if (name === undefined && pin.cluster !== undefined) this.#outcome ??= badPolicy(NOT_SELECTED);
+    if (name === undefined && pin.cluster !== undefined) this.#outcome ??= refused(badPolicy(NOT_SELECTED).failure);
     const target = named(name);
     if (preferred && target !== preferred && preferred.explanation.result === "NotTried")
       this.#explain(preferred, "NotTried", "the idempotency key is pinned to another cluster");
     return target === preferred ? first : choose(target);
   }
 
+  /** True if a local request has used the key, or if there is no time to find out. */
+  async #mustStayLocal({ policy }: Target): Promise<boolean> {
+    const { key } = this.#context;
+    const isHere =
+      endpointsOf(policy).length === 0 &&
+      policy.spec?.connectionInfo?.namespace === this.#allocation.metadata.namespace;
+    if (!key || isHere || this.#hasLookedLocally) return false;
+    this.#hasLookedLocally = true;
+    const found = await this.#deadline.run(this.#call.signal, key.isUsedLocally).then(
+      (isUsed) => isUsed && refused(ELSEWHERE.failure),
+      (error: unknown) => (error === TIMED_OUT ? NOT_RECORDED : refused(failureOf(error))),
+    );
+    if (!found) return false;
+    this.#outcome = found;
+    key.pin.leave();
+    return true;
+  }
+
   /** Resolves with true if the request must not move on. Releases the pin if the cluster certainly allocated nothing. */
   async #try(target: Target, send: Send, waitSeconds: number, alternatives: Alternatives): Promise<boolean> {
-    const { pin, log } = this.#context;
-    const { signal } = this.#options;
-    const request = { ...this.#allocation, spec: { ...this.#allocation.spec, waitSeconds } };
-    const attempt = { ...this.#options, ...alternatives, timeoutMs: this.#remainingMs, fallbackKey: this.#fallbackKey };
+    const { key, local, clock, log } = this.#context;
+    const { signal, dryRun } = this.#call;
     const isOutOfTurn = this.#all.slice(this.#all.indexOf(target) + 1).some(hasResponded);
-    const outcome = await send(request, attempt).catch(toAllocationError);
-    const result = resultOf(outcome);
-    const error = outcome instanceof AllocationError ? outcome : undefined;
-    const mayHoldKey = pin !== undefined && (error?.outcomeUnknown || error?.code === "AlreadyExists");
-    this.#isInDoubt ||= error?.outcomeUnknown === true && !this.#options.dryRun;
-    if (result !== "Allocated") target.info = infoOf(outcome);
-    this.#explain(target, result, result === "Failed" ? error?.message : undefined);
+    const outcome = await send(this.#allocation, {
+      ...this.#call,
+      ...alternatives,
+      arrived: clock.monotonic(),
+      deadline: this.#deadline,
+      waitUntil: Deadline.after(clock, waitSeconds * 1000),
+      fallbackKey: this.#fallbackKey,
+      local,
+    });
+    if (outcome.type === "allocated") {
+      this.#explain(target, "Allocated");
+      this.#outcome = outcome;
+      return true;
+    }
+    const { failure } = outcome;
+    const result = resultOf(failure);
+    const mayHoldKey = key !== undefined && (outcome.type === "unknown" || failure.code === "AlreadyExists");
+    this.#isInDoubt ||= outcome.type === "unknown" && !dryRun;
+    target.info = failure.info;
+    this.#explain(target, result, result === "Failed" ? failure.message : undefined);
     // The caller gets the outcome of the last cluster in order, even if one that was down is tried after it.
     if (result !== "Failed" || mayHoldKey || !isOutOfTurn || waitSeconds > 0) this.#outcome = outcome;
-    if (result === "Allocated" || mayHoldKey) return true;
-    pin?.leave();
+    if (mayHoldKey) return true;
+    key?.pin.leave();
     if (result === "Failed" && !signal.aborted)
-      log.warn({ error, cluster: target.explanation.cluster }, "allocation in cluster failed");
+      log.warn({ error: new Refusal(failure), cluster: target.explanation.cluster }, "allocation in cluster failed");
     return signal.aborted;
   }
 
-  /** Runs a step on the pin. One that outlasts the deadline goes on in the background, so the request must not use the pin again. */
+  /** Runs a step on the pin. */
   async #inTime<T>(step: (signal: AbortSignal) => Promise<T>): Promise<T | undefined> {
     try {
-      return await within(this.#context.clock, this.#remainingMs, this.#options.signal, step);
+      return await this.#deadline.run(this.#call.signal, step);
     } catch (error) {
       if (error !== TIMED_OUT) throw error;
-      this.#ends = Number.NEGATIVE_INFINITY;
+      this.#hasLostPin = true;
       this.#outcome ??= NOT_RECORDED;
       return undefined;
     }
@@ -204,58 +239,57 @@ export class MultiClusterRequest {
     target.explanation = { ...rest, result, ...(kept && { message: kept }) };
   }
 
-  #respond(): GameServerAllocation {
-    const outcome = this.#outcome ?? unallocated(this.#allocation, "UnAllocated");
-    const winner = this.#all.find(({ explanation }) => explanation.result === "Allocated");
+  #respond(): Outcome {
+    const outcome = this.#outcome ?? refused(noServer("UnAllocated"));
+    const clusters = this.#explains ? this.#all.map(({ explanation }) => explanation) : undefined;
+    if (outcome.type === "allocated") {
+      const { response } = outcome;
+      const region = this.#all.find(({ explanation }) => explanation.result === "Allocated")?.explanation.region;
+      const status = { ...(response.status as GameServerAllocationStatus), ...(region && { region }) };
+      return allocated({ ...response, status: clusters ? { ...status, clusters } : status });
+    }
+    const last = outcome.failure;
     // A key that belongs to another request is not this request's to resolve.
-    const isReused = outcome instanceof AllocationError && outcome.code === "AlreadyExists";
-    const pinnedCluster = winner || isReused ? undefined : this.#context.pin?.cluster;
-    const routing: Routing = {
-      ...(this.#explains && { clusters: this.#all.map(({ explanation }) => explanation) }),
-      ...(pinnedCluster !== undefined && { pinnedCluster }),
-    };
-    const info = winner
-      ? undefined
-      : failureReason(infoOf(outcome), this.#all, this.#allocation.spec?.multiClusterSetting ?? {}, this.#waitMs > 0);
-    if (outcome instanceof AllocationError)
-      throw this.#failure(outcome.with({ info, outcomeUnknown: this.#isInDoubt }), routing);
-    const region = winner?.explanation.region;
-    const errorInfo = info && (this.#isInDoubt ? outcomeUnknown() : info);
-    const status = {
-      ...(outcome.status as GameServerAllocationStatus),
-      ...(region && { region }),
-      ...(errorInfo && { errorInfo }),
-      ...routing,
-    };
-    return { ...outcome, spec: this.#allocation.spec, status };
+    const pinnedCluster = last.code === "AlreadyExists" ? undefined : this.#context.key?.pin.cluster;
+    const isFree = !this.#isInDoubt && pinnedCluster === undefined;
+    const hasLostKey = !this.#isEnabled && isFree && last.code === "ResourceExhausted";
+    if (last === ELSEWHERE.failure || hasLostKey) return refused(ELSEWHERE.failure);
+    const info = failureReason(
+      last.info,
+      this.#all,
+      this.#allocation.spec?.multiClusterSetting ?? {},
+      this.#waitMs > 0,
+    );
+    return failed({ ...last, ...this.#wording(last, pinnedCluster), info, clusters, pinnedCluster }, !isFree);
   }
 
-  #failure(error: AllocationError, routing: Routing): AllocationError {
+  #wording(last: Failure, pinnedCluster: string | undefined): Pick<Failure, "message" | "status"> {
+    // Clients match these texts.
+    if (last.state || last.code === "ResourceExhausted") return last;
     const note =
-      routing.pinnedCluster !== undefined
-        ? `; the idempotency key may hold a server in cluster ${quoted(routing.pinnedCluster)}: repeat the request to get it, or use a new key to allocate elsewhere`
-        : outageNote(this.#all.findLast(hasFailed), error);
-    // Clients match the text for "no server".
-    const message = error.message + (error.code === "ResourceExhausted" ? "" : note);
+      pinnedCluster !== undefined
+        ? `; the idempotency key may hold a server in cluster ${quoted(pinnedCluster)}: repeat the request to get it, or use a new key to allocate elsewhere`
+        : outageNote(this.#all.findLast(hasFailed), last);
+    const message = last.message + note;
     // The aggregated API responds as if the caller's deadline had passed.
-    const isLate = error.code === "DeadlineExceeded" && this.#remainingMs < 5;
-    return error.with({ message, routing, ...(isLate && { status: statusError("Timeout", message).status }) });
+    const isLate = last.code === "DeadlineExceeded" && this.#remainingMs < 5;
+    return { message, status: isLate ? statusError("Timeout", message).status : last.status };
   }
 
-  get #hasLostPin(): boolean {
-    return this.#ends === Number.NEGATIVE_INFINITY;
+  get #isEnabled(): boolean {
+    return this.#allocation.spec?.multiClusterSetting?.enabled === true;
   }
 
   get #explains(): boolean {
-    return Boolean(this.#allocation.spec?.explain || this.#options.dryRun);
+    return Boolean(this.#allocation.spec?.explain || this.#call.dryRun);
   }
 
   get #remainingMs(): number {
-    return this.#ends - this.#context.clock.monotonic();
+    return this.#hasLostPin ? 0 : this.#deadline.remainingMs;
   }
 
   get #waitMs(): number {
-    return this.#waitEnds - this.#context.clock.monotonic();
+    return this.#call.waitUntil.remainingMs;
   }
 }
 
@@ -264,19 +298,14 @@ const hasResponded = ({ explanation }: Target): boolean => ["NoServer", "Overloa
 const hasFailed = ({ explanation }: Target): boolean => explanation.result === "Failed";
 
 /** A caller would otherwise blame the allocator that it called. */
-function outageNote(target: Target | undefined, error: AllocationError): string {
+function outageNote(target: Target | undefined, error: Failure): string {
   if (target?.cluster.status.state !== "Down") return "";
   const cause = target.cluster.status.lastError?.message;
   const note = `; cluster ${quoted(target.explanation.cluster)} is down`;
   return cause && !error.message.includes(cause) ? `${note}: ${cause}` : note;
 }
 
-const infoOf = (outcome: Outcome): ErrorInfo =>
-  outcome instanceof AllocationError ? outcome.info : errorInfoOf(outcome.status);
-
-function resultOf(outcome: Outcome): ClusterExplanation["result"] {
-  if (outcome instanceof AllocationError)
-    return outcome.code === "ResourceExhausted" ? "NoServer" : isOverload(outcome) ? "Overloaded" : "Failed";
-  const state = outcome.status?.state;
-  return state === "Allocated" ? state : state === "Contention" ? "Overloaded" : "NoServer";
+function resultOf(failure: Failure): ClusterExplanation["result"] {
+  if (failure.code === "ResourceExhausted") return "NoServer";
+  return isOverload(failure) || failure.state === "Contention" ? "Overloaded" : "Failed";
 }

@@ -22,8 +22,8 @@ import {
   openTestService,
 } from "#tests/process-harness/allocator-fixtures.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
-import { overloadError } from "../allocation-error.ts";
-import type { Allocate, CallOptions } from "../allocator.ts";
+import type { Allocate, CallOptions } from "../call.ts";
+import { overloadError } from "../failure.ts";
 import { fromRequest } from "../protocol/request.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
 import type { RemoteTimeouts } from "./decide-time.ts";

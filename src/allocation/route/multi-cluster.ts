@@ -2,62 +2,62 @@
 import { type GameServerAllocation, GROUP } from "#api/allocation/gameserverallocation.ts";
 import { invalid } from "#api/meta/field.ts";
 import { labelSelectorMatcher, SelectorError } from "#api/meta/label-selector.ts";
-import { invalidObject } from "#api/meta/status.ts";
+import { badRequest, invalidObject } from "#api/meta/status.ts";
 import { endpointsOf } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import { badPolicy, nothingAllocated, refusal } from "../allocation-error.ts";
-import { type Allocate, type CallOptions, remainingTime } from "../allocator.ts";
+import { requesterOf } from "../admit/admission.ts";
+import type { Call } from "../call.ts";
+import { badPolicy, failureOf, Refusal } from "../failure.ts";
 import { ClusterPin } from "../keys/cluster-pin.ts";
-import { keyContext } from "../keys/key-record.ts";
+import type { KeyContext } from "../keys/key-record.ts";
+import { ELSEWHERE, isUsedLocally } from "../keys/one-place.ts";
+import type { Allocate, Outcome, Step } from "../outcome.ts";
 import { shown } from "../protocol/mistakes.ts";
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
 import { decideClusters } from "./decide-clusters.ts";
+import { isForwarded } from "./forwarded-request.ts";
 import { MultiClusterRequest } from "./multi-cluster-request.ts";
 import { policyScope } from "./policy-scope.ts";
 import { routeConfirmation } from "./route-confirmation.ts";
 
 const NO_REMOTE_DRY_RUN = "a dry run cannot be sent to another cluster";
+/** How often a request follows its key between this cluster and its pin. */
+const MAX_MOVES = 3;
 
 export interface MultiCluster {
   /** Other requests go straight to the local cluster. */
-  readonly allocate: Allocate;
+  readonly route: Step;
   /** For the health checks of other clusters. */
   readonly checkApi: ApiCheck;
   readonly monitor: Runnable;
 }
 
-export function multiCluster(local: Allocate, options: ClusterOptions): MultiCluster {
+export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCluster {
   const { client, clock, log, random = Math.random } = options;
   const checkApi = apiCheck(client, clock);
-  const monitor = new ClusterMonitor(local, checkApi, options);
-  const keys = keyContext(client, clock);
+  const monitor = new ClusterMonitor(checkApi, options);
   const inScope = policyScope(log);
 
-  const policiesOf = async (allocation: GameServerAllocation, call: CallOptions) => {
+  const policiesOf = async (allocation: GameServerAllocation, call: Call) => {
     const matches = policyMatcher(allocation);
     const all = await monitor
       .policiesIn(allocation.metadata.namespace ?? "")
-      .catch((error: unknown) => Promise.reject(nothingAllocated(error)));
+      .catch((error: unknown) => Promise.reject(new Refusal(failureOf(error))));
     return inScope(
       all.filter(({ metadata }) => matches(metadata.labels)),
-      call.namespaces,
+      call.caller.namespaces,
     );
   };
 
-  const confirm = routeConfirmation({
-    local,
-    keys,
-    find: async (allocation, call, name) => {
-      const choices = decideClusters(await policiesOf(allocation, call), {}, random);
-      const policy = choices.find(({ explanation }) => explanation.cluster === name)?.policy;
-      if (policy && call.dryRun && endpointsOf(policy).length > 0) throw refusal("BadRequest", NO_REMOTE_DRY_RUN);
-      return policy && monitor.clusterOf(policy);
-    },
+  const confirm = routeConfirmation(keys, async (allocation, call, name) => {
+    const choices = decideClusters(await policiesOf(allocation, call), {}, random);
+    const policy = choices.find(({ explanation }) => explanation.cluster === name)?.policy;
+    if (policy && call.dryRun && endpointsOf(policy).length > 0) throw badRequest(NO_REMOTE_DRY_RUN);
+    return policy && monitor.clusterOf(policy);
   });
 
-  const acrossClusters: Allocate = async (allocation, call) => {
-    const timeoutMs = remainingTime(call, clock);
+  const acrossClusters = async (allocation: GameServerAllocation, call: Call, local: Allocate): Promise<Outcome> => {
     const policies = await policiesOf(allocation, call);
     if (policies.length === 0) {
       const message = `no GameServerAllocationPolicy matches in namespace ${shown(allocation.metadata.namespace ?? "")}`;
@@ -65,22 +65,38 @@ export function multiCluster(local: Allocate, options: ClusterOptions): MultiClu
     }
     const choices = decideClusters(policies, allocation.spec?.multiClusterSetting ?? {}, random);
     const isRemote = choices.some((each) => each.explanation.result === "NotTried" && endpointsOf(each.policy).length);
-    if (call.dryRun && isRemote) throw refusal("BadRequest", NO_REMOTE_DRY_RUN);
+    if (call.dryRun && isRemote) throw badRequest(NO_REMOTE_DRY_RUN);
+    const requester = allocation.spec?.idempotencyKey && !call.dryRun ? requesterOf(allocation, call) : undefined;
     const context = {
-      pin: allocation.spec?.idempotencyKey && !call.dryRun ? new ClusterPin(keys, allocation) : undefined,
+      local,
+      key: requester && { pin: new ClusterPin(keys, requester), isUsedLocally: () => isUsedLocally(keys, requester) },
       metrics: options.metrics?.clusters,
       clock,
       log,
     };
     const targets = choices.map((choice) => ({ ...choice, cluster: monitor.clusterOf(choice.policy) }));
-    return new MultiClusterRequest(context, allocation, { ...call, timeoutMs: timeoutMs() }, targets).run();
+    return new MultiClusterRequest(context, allocation, call, targets).run();
   };
 
-  const allocate: Allocate = (allocation, call) => {
-    if (allocation.spec?.confirm) return confirm(allocation, call);
-    return (allocation.spec?.multiClusterSetting?.enabled ? acrossClusters : local)(allocation, call);
+  const route: Step = async (request, call, local) => {
+    const { spec = {}, metadata } = request;
+    if (spec.confirm) return confirm(request, call, local);
+    const { enabled = false } = spec.multiClusterSetting ?? {};
+    const mayBePinned =
+      Boolean(spec.idempotencyKey) &&
+      !call.dryRun &&
+      !isForwarded(spec) &&
+      monitor.hasPolicies(metadata.namespace ?? "");
+    // A key stays where it went first, whatever a repeat asks for.
+    for (let moves = 0; ; moves++) {
+      const isLocal = enabled === (moves % 2 === 1);
+      const outcome = await (isLocal
+        ? local(request, mayBePinned ? { ...call, mayBePinned } : call)
+        : acrossClusters(request, call, local));
+      if (outcome.type !== "refused" || outcome.failure !== ELSEWHERE.failure || moves === MAX_MOVES) return outcome;
+    }
   };
-  return { allocate, checkApi, monitor };
+  return { route, checkApi, monitor };
 }
 
 function policyMatcher({ metadata, spec }: GameServerAllocation): ReturnType<typeof labelSelectorMatcher> {

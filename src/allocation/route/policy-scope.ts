@@ -1,9 +1,9 @@
 import { objectKey } from "#api/meta/object.ts";
+import { statusError } from "#api/meta/status.ts";
 import type { GameServerAllocationPolicy as Policy } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { refusal } from "../allocation-error.ts";
 
-/** Throws `AllocationError` if none of the policies is left. */
+/** Throws Forbidden if none of the policies is left. */
 export type PolicyScope = (policies: readonly Policy[], namespaces: readonly string[] | undefined) => readonly Policy[];
 
 const targetOf = ({ spec }: Policy): string => spec?.connectionInfo?.namespace ?? "";
@@ -25,6 +25,9 @@ export function policyScope(log: Logger): PolicyScope {
     if (skipped.length === 0 || skipped.length < policies.length)
       return policies.filter((policy) => !skipped.includes(policy));
     const targets = [...new Set(skipped.map(targetOf))].join(", ");
-    throw refusal("Forbidden", `the token may not allocate in the namespaces that the policies lead to: ${targets}`);
+    throw statusError(
+      "Forbidden",
+      `the token may not allocate in the namespaces that the policies lead to: ${targets}`,
+    );
   };
 }

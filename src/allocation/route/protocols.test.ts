@@ -12,8 +12,8 @@ import { gates, openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
-import { type AllocationError, toAllocationError } from "../allocation-error.ts";
-import { type Allocate, validating } from "../allocator.ts";
+import { type Allocate, validating } from "../call.ts";
+import { type AllocationError, toAllocationError } from "../failure.ts";
 import { unwrap, wrapError, wrapResult } from "../processor/protocol.ts";
 import { fromRequest, toRequest } from "../protocol/request.ts";
 

@@ -2,21 +2,23 @@
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import type { AllocationRequest, AllocationResponse } from "#proto/gen/allocation/allocation_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { AllocationError, isOverload, refusesKeys, toAllocationError } from "../allocation-error.ts";
+import type { Deadline } from "#runtime/deadline.ts";
+import { waitSecondsOf } from "../call.ts";
+import { type Failure, failure, failureOf, isOverload, refusesKeys } from "../failure.ts";
+import { allocated, type Failed, failed, type Outcome, refused } from "../outcome.ts";
 import { fromResponse } from "../protocol/response.ts";
 import type { Attempt } from "./cluster.ts";
 import { decideShare, type RemoteTimeouts, slowMsOf } from "./decide-time.ts";
 import type { EndpointHealth } from "./endpoint-health.ts";
 import { forwardedRequest } from "./forwarded-request.ts";
 import type { Endpoint } from "./remote-endpoint.ts";
-import { within } from "./time-limit.ts";
 
 /** The pause before each round over a cluster's endpoints. */
 const BACKOFF_MS = [0, 100, 200, 400, 800, 1600, 3200];
 /** The time to connect to an endpoint that is down, for a request that has somewhere else to go. */
 const BRIEF_CONNECT_MS = 300;
-const TOTAL_TIMEOUT = new AllocationError("DeadlineExceeded", "remote allocation total timeout exceeded");
-const INTERRUPTED = new AllocationError("Unavailable", "the remote allocation was interrupted");
+const TOTAL_TIMEOUT = failure("DeadlineExceeded", "remote allocation total timeout exceeded");
+const INTERRUPTED = failure("Unavailable", "the remote allocation was interrupted");
 
 export interface Route {
   readonly endpoint: Endpoint;
@@ -28,39 +30,39 @@ export class RemoteCall {
   readonly #attempt: Attempt;
   readonly #timeouts: RemoteTimeouts;
   readonly #clock: Clock;
-  /** Monotonic times. */
-  readonly #waitEnds: number;
-  readonly #shareEnds: number;
-  readonly #ends: number;
-  #outcomeUnknown = false;
+  readonly #share: Deadline;
+  readonly #total: Deadline;
+  #isInDoubt = false;
 
   constructor(allocation: GameServerAllocation, attempt: Attempt, timeouts: RemoteTimeouts, clock: Clock) {
-    const now = clock.monotonic();
-    const waitMs = (allocation.spec?.waitSeconds ?? 0) * 1000;
-    const shareMs = attempt.hasFallback ? decideShare(attempt.timeoutMs, waitMs, slowMsOf(timeouts)) : Infinity;
+    const { deadline, waitUntil, hasFallback } = attempt;
+    const waitMs = waitUntil.remainingMs;
     this.#allocation = allocation;
     this.#attempt = attempt;
     this.#timeouts = timeouts;
     this.#clock = clock;
-    this.#waitEnds = now + waitMs;
-    this.#ends = now + Math.min(waitMs + timeouts.totalMs, attempt.timeoutMs);
-    this.#shareEnds = Math.min(this.#ends, now + shareMs);
-  }
-
-  /** The time until the request should move on. A key cannot move on after an unknown outcome. */
-  get remainingMs(): number {
-    return (this.#isStuck ? this.#ends : this.#shareEnds) - this.#clock.monotonic();
-  }
-
-  /** Resolves only with an Allocated result, and rejects with `AllocationError`. */
-  async send(routes: readonly Route[], namespace: string): Promise<GameServerAllocation> {
-    const request = forwardedRequest(this.#allocation, namespace);
-    if (request.idempotencyKey) return fromResponse(this.#allocation, await this.#retry(routes, request));
-    const response = await this.#retry(routes, { ...request, idempotencyKey: this.#attempt.fallbackKey }).catch(
-      (error: AllocationError) =>
-        refusesKeys(error) && !error.outcomeUnknown ? this.#retry(routes, request) : Promise.reject(error),
+    this.#total = deadline.atMost(waitMs + timeouts.totalMs);
+    this.#share = this.#total.atMost(
+      hasFallback ? decideShare(deadline.remainingMs, waitMs, slowMsOf(timeouts)) : Infinity,
     );
-    return fromResponse(this.#allocation, { ...response, replayed: undefined, ended: undefined });
+  }
+
+  /** When the request should move on. A key cannot move on after an unknown outcome. */
+  get turn(): Deadline {
+    return this.#isStuck ? this.#total : this.#share;
+  }
+
+  async send(routes: readonly Route[], namespace: string): Promise<Outcome> {
+    const request = forwardedRequest(this.#allocation, namespace);
+    let outcome = await this.#retry(
+      routes,
+      this.#hasKey ? request : { ...request, idempotencyKey: this.#attempt.fallbackKey },
+    );
+    if (!this.#hasKey && outcome.type === "refused" && refusesKeys(outcome.failure))
+      outcome = await this.#retry(routes, request);
+    if (outcome.type !== "allocated") return outcome;
+    const response = this.#hasKey ? outcome.response : { ...outcome.response, replayed: undefined, ended: undefined };
+    return allocated(fromResponse(this.#allocation, response));
   }
 
   get #hasKey(): boolean {
@@ -68,37 +70,35 @@ export class RemoteCall {
   }
 
   get #isStuck(): boolean {
-    return this.#hasKey && this.#outcomeUnknown;
+    return this.#hasKey && this.#isInDoubt;
   }
 
-  async #retry(routes: readonly Route[], request: AllocationRequest): Promise<AllocationResponse> {
+  async #retry(routes: readonly Route[], request: AllocationRequest): Promise<Outcome<AllocationResponse>> {
     const { signal } = this.#attempt;
-    let failure = TOTAL_TIMEOUT;
-    const failed = (error = failure): AllocationError => error.with({ outcomeUnknown: this.#outcomeUnknown });
+    let last = TOTAL_TIMEOUT;
+    const end = (why: Failure): Failed => failed(why, this.#isInDoubt);
     for (const [round, pauseMs] of BACKOFF_MS.entries()) {
-      if (round > 0 && !this.#deservesRound(round, failure)) break;
-      if (round > 0) await this.#clock.sleep(Math.max(0, Math.min(pauseMs, this.remainingMs)), signal).catch(() => {});
+      if (round > 0 && !this.#deservesRound(round, last)) break;
+      if (round > 0) await this.#clock.sleep(Math.min(pauseMs, this.turn.remainingMs), signal).catch(() => {});
       for (const route of routes) {
-        if (signal.aborted) throw failed(INTERRUPTED);
-        if (this.remainingMs < 1) throw failed(TOTAL_TIMEOUT);
-        try {
-          return await this.#call(route, request, route !== routes.at(-1));
-        } catch (cause) {
-          failure = toAllocationError(cause);
-          if (failure.status || refusesKeys(failure)) throw failed();
-          this.#outcomeUnknown ||= failure.outcomeUnknown;
-          if (failure.outcomeUnknown && !signal.aborted && !this.#mayRepeat(route, request)) throw failed();
-        }
+        if (signal.aborted) return end(INTERRUPTED);
+        if (this.turn.remainingMs < 1) return end(TOTAL_TIMEOUT);
+        const outcome = await this.#call(route, request, route !== routes.at(-1));
+        if (outcome.type === "allocated") return outcome;
+        last = outcome.failure;
+        this.#isInDoubt ||= outcome.type === "unknown";
+        if (last.status || refusesKeys(last)) return end(last);
+        if (outcome.type === "unknown" && !signal.aborted && !this.#mayRepeat(route, request)) return end(last);
       }
     }
-    throw failed(signal.aborted ? INTERRUPTED : failure);
+    return end(signal.aborted ? INTERRUPTED : last);
   }
 
-  #deservesRound(round: number, failure: AllocationError): boolean {
+  #deservesRound(round: number, failure: Failure): boolean {
     // A retry would only add to the load. After an unknown outcome, though, the cluster may hold a server for the key.
-    if (failure.code === "ResourceExhausted" || (isOverload(failure) && !this.#outcomeUnknown)) return false;
+    if (failure.code === "ResourceExhausted" || (isOverload(failure) && !this.#isInDoubt)) return false;
     // One repeat fetches a server whose response was lost, which moving on would leak.
-    return !this.#attempt.isOptional || this.#isStuck || (this.#outcomeUnknown && round === 1);
+    return !this.#attempt.isOptional || this.#isStuck || (this.#isInDoubt && round === 1);
   }
 
   /** After an unknown outcome. Where the key is ignored, only a request that would otherwise fail risks a second server. */
@@ -106,34 +106,41 @@ export class RemoteCall {
     return idempotencyKey !== "" && (endpoint.honorsKeys || !(this.#hasKey || this.#attempt.isOptional));
   }
 
-  async #call({ endpoint, health }: Route, request: AllocationRequest, hasNext: boolean): Promise<AllocationResponse> {
-    const { signal, isOptional, timeoutMs } = this.#attempt;
-    const clock = this.#clock;
-    const waitSeconds = Math.max(0, Math.ceil((this.#waitEnds - clock.monotonic()) / 1000));
+  async #call(
+    { endpoint, health }: Route,
+    request: AllocationRequest,
+    hasNext: boolean,
+  ): Promise<Outcome<AllocationResponse>> {
+    const { signal, isOptional, deadline, arrived } = this.#attempt;
+    const waitSeconds = waitSecondsOf(this.#attempt);
     const waitMs = waitSeconds * 1000;
     const callMs = this.#timeouts.callMs + waitMs;
     const shareOf = (ms: number): number =>
-      Math.min(callMs, hasNext ? decideShare(this.remainingMs, ms, slowMsOf(this.#timeouts)) : this.remainingMs);
+      Math.min(
+        callMs,
+        hasNext ? decideShare(this.turn.remainingMs, ms, slowMsOf(this.#timeouts)) : this.turn.remainingMs,
+      );
 
     const isDown = health.standing === "down" && health.status.state !== "Recovering";
     // Giving up before anything is sent leaves no server behind, so a short deadline is divided too.
-    const patienceMs = isDown ? BRIEF_CONNECT_MS : timeoutMs / 2;
+    const patienceMs = isDown ? BRIEF_CONNECT_MS : (deadline.at - arrived) / 2;
     const connectMs = Math.min(shareOf(0), isOptional || hasNext ? patienceMs : Infinity);
-    await endpoint.connect(connectMs, signal).catch((error: AllocationError) => {
-      if (connectMs > BRIEF_CONNECT_MS) health.unreachable(error.message);
-      throw error;
-    });
-    if (signal.aborted) throw INTERRUPTED;
-    if (this.remainingMs < 1) throw TOTAL_TIMEOUT;
+    try {
+      await endpoint.connect(connectMs, signal);
+    } catch (error) {
+      if (connectMs > BRIEF_CONNECT_MS) health.unreachable(failureOf(error).message);
+      return refused(failureOf(error));
+    }
+    if (signal.aborted) return refused(INTERRUPTED);
+    if (this.turn.remainingMs < 1) return refused(TOTAL_TIMEOUT);
 
     // An overloaded cluster refuses in time for the share that it is told. Giving up on a key's call would only lose its outcome.
     const waitsForOutcome = this.#hasKey && !(hasNext && endpoint.honorsKeys);
-    const limitMs = waitsForOutcome ? Math.min(callMs, this.#ends - clock.monotonic()) : shareOf(waitMs);
-    const statedMs = endpoint.honorsKeys ? shareOf(waitMs) : limitMs;
+    const limit = this.#total.atMost(waitsForOutcome ? callMs : shareOf(waitMs));
+    const statedMs = endpoint.honorsKeys ? shareOf(waitMs) : limit.remainingMs;
     return health.observe(
       { waitMs, signal },
-      () =>
-        within(clock, limitMs, signal, (limited) => endpoint.allocate({ ...request, waitSeconds }, statedMs, limited)),
+      () => limit.run(signal, (limited) => endpoint.allocate({ ...request, waitSeconds }, statedMs, limited)),
       ({ replayed }) => !replayed,
     );
   }

@@ -4,7 +4,8 @@ import type { ConnectionInfo } from "#api/multicluster/gameserverallocationpolic
 import { CLUSTER_STATES } from "#api/multicluster/health-report.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { AllocationError, badPolicy } from "../allocation-error.ts";
+import { badPolicy, failure, Refusal } from "../failure.ts";
+import { type Outcome, refused } from "../outcome.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
 import { expiryOf, type SecretReader } from "./client-secret.ts";
 import type { Attempt, Cluster, Send } from "./cluster.ts";
@@ -14,7 +15,6 @@ import { type RemoteTimeouts, slowMsOf } from "./decide-time.ts";
 import { EndpointHealth, type HealthStatus } from "./endpoint-health.ts";
 import { RemoteCall, type Route } from "./remote-call.ts";
 import type { Endpoint } from "./remote-endpoint.ts";
-import { within } from "./time-limit.ts";
 
 /** How old the Secret may be when a request uses it, while the cluster is failing, and otherwise. */
 const SECRET_AGE_MS = { inUse: 1000, failing: 5000, idle: 30_000 };
@@ -22,7 +22,7 @@ const STANDINGS: readonly Standing[] = ["available", "reserve", "down"];
 
 export interface RemoteClusterOptions {
   readonly readSecret: SecretReader;
-  /** Throws `AllocationError` if the Secret or an address is unusable. */
+  /** Throws `Refusal` if the Secret or an address is unusable. */
   readonly endpointsOf: (connection: ConnectionInfo, secret: Secret) => readonly Endpoint[];
   readonly timeouts: RemoteTimeouts;
   readonly clock: Clock;
@@ -101,21 +101,16 @@ export class RemoteCluster implements Cluster {
     return this.#routes.toSorted((a, b) => STANDINGS.indexOf(a.health.standing) - STANDINGS.indexOf(b.health.standing));
   }
 
-  async #allocate(
-    routes: readonly Route[],
-    allocation: GameServerAllocation,
-    attempt: Attempt,
-  ): Promise<GameServerAllocation> {
+  async #allocate(routes: readonly Route[], allocation: GameServerAllocation, attempt: Attempt): Promise<Outcome> {
     const { timeouts, clock } = this.#options;
     const call = new RemoteCall(allocation, attempt, timeouts, clock);
     // A request does not wait for this cluster's API server, which may be the one that failed, unless it has no Secret yet.
     const reading = this.#readSecret(routes.length > 0 ? SECRET_AGE_MS.inUse : 0);
     if (routes.length > 0) return call.send(routes, this.#connection.namespace);
-    const limitMs = attempt.isOptional ? call.remainingMs : attempt.timeoutMs;
-    await within(clock, limitMs, undefined, async () => reading).catch(() => {});
+    await (attempt.isOptional ? call.turn : attempt.deadline).run(undefined, async () => reading).catch(() => {});
     if (this.#routes.length > 0) return call.send(this.#routes, this.#connection.namespace);
     const message = this.#problem?.lastError?.message ?? "timed out reading the policy's secret";
-    throw this.#problem?.state === "Misconfigured" ? badPolicy(message) : new AllocationError("Unknown", message);
+    return refused(this.#problem?.state === "Misconfigured" ? badPolicy(message).failure : failure("Unknown", message));
   }
 
   /** Undefined if the last read is recent enough. Never rejects. */
@@ -126,7 +121,7 @@ export class RemoteCluster implements Cluster {
       .then((secret) => this.#use(secret))
       .catch((error: unknown) => {
         const lastError = { message: messageOf(error), at: clock.now() };
-        this.#problem = { state: error instanceof AllocationError ? "Misconfigured" : "Down", lastError };
+        this.#problem = { state: error instanceof Refusal ? "Misconfigured" : "Down", lastError };
         this.#disconnect();
         this.#routes = [];
         this.#secret = undefined;

@@ -19,7 +19,7 @@ import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { NO_SERVER } from "../protocol/failure.ts";
+import { NO_SERVER } from "../protocol/rpc-failure.ts";
 import { apiCheck } from "./api-check.ts";
 import { clientContext, expiryOf } from "./client-secret.ts";
 import { RemoteConnection } from "./remote-connection.ts";

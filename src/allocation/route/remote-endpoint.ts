@@ -9,27 +9,23 @@ import {
 import { ErrorInfoSchema } from "#proto/gen/google/rpc/error_details_pb.ts";
 import { Health, HealthCheckResponse_ServingStatus as Serving } from "#proto/gen/grpc/health/v1/health_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { Deadline, TIMED_OUT } from "#runtime/deadline.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { aborted } from "#runtime/runnable.ts";
-import {
-  AllocationError,
-  badPolicy,
-  fromReported,
-  isOverload,
-  refusal,
-  toAllocationError,
-} from "../allocation-error.ts";
+import { badPolicy, CONTENTION, failure, isOverload, NO_SERVER, Refusal, statusFailure } from "../failure.ts";
+import { allocated, type Failed, failed, type Outcome, refused, withReportedInfo } from "../outcome.ts";
 import { fromErrorInfos } from "../protocol/details.ts";
-import { CONTENTION, codeName, INVALID_REQUEST, NO_SERVER } from "../protocol/failure.ts";
+import { codeName, INVALID_REQUEST } from "../protocol/rpc-failure.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
 import { type Connection, NOT_SENT } from "./remote-connection.ts";
-import { TIMED_OUT, within } from "./time-limit.ts";
 
 const PROBE_TIMEOUT_MS = 1000;
 /** A new connection takes three round trips. */
 const PROBE_CONNECT_MS = 2000;
 /** A proxy or server sends these without running the method. */
 const NOT_HANDLED: readonly Code[] = [Code.Unimplemented, Code.Unauthenticated, Code.PermissionDenied];
+
+const EMPTY = refused(failure("ResourceExhausted", NO_SERVER));
 
 export interface Endpoint {
   /** `host:port`. */
@@ -41,10 +37,10 @@ export interface Endpoint {
   /** Sends no request, so a failure proves that nothing was allocated. */
   connect(timeoutMs: number, signal: AbortSignal): Promise<void>;
   /**
-   * Tells the allocator that it has `timeoutMs`, but waits until `signal` aborts. Rejects with `AllocationError`, which has a
+   * Tells the allocator that it has `timeoutMs`, but waits until `signal` aborts. Never rejects. A failure has a
    * `status` if the request itself is wrong.
    */
-  allocate(request: AllocationRequest, timeoutMs: number, signal: AbortSignal): Promise<AllocationResponse>;
+  allocate(request: AllocationRequest, timeoutMs: number, signal: AbortSignal): Promise<Outcome<AllocationResponse>>;
   /** Running calls finish. Later ones use a new connection. */
   disconnect(): void;
 }
@@ -73,10 +69,10 @@ export class RemoteEndpoint implements Endpoint {
     try {
       if (!this.#connection?.isUsable) this.#connection = this.#open();
       const { ready } = this.#connection;
-      await within(this.#clock, timeoutMs, caller, (signal) => Promise.race([ready, aborted(signal)]));
+      await Deadline.after(this.#clock, timeoutMs).run(caller, (signal) => Promise.race([ready, aborted(signal)]));
     } catch (error) {
       const reason = error === TIMED_OUT ? "timed out" : reasonOf(error);
-      throw new AllocationError("Unavailable", `cannot connect to ${this.address}: ${reason}`);
+      throw new Refusal(failure("Unavailable", `cannot connect to ${this.address}: ${reason}`));
     }
   }
 
@@ -85,7 +81,7 @@ export class RemoteEndpoint implements Endpoint {
     const connection = this.#connection as Connection;
     const service = connection === this.#proven && !this.honorsKeys ? "" : AllocationService.typeName;
     try {
-      const roundTripMs = await within(this.#clock, PROBE_TIMEOUT_MS, undefined, (signal) =>
+      const roundTripMs = await Deadline.after(this.#clock, PROBE_TIMEOUT_MS).run(undefined, (signal) =>
         this.#check(connection, service, signal),
       );
       this.#proven = connection;
@@ -113,9 +109,9 @@ export class RemoteEndpoint implements Endpoint {
       this.#unrouted = undefined;
       if (status !== Serving.SERVING) throw new Error("it is shutting down, or cannot reach its API server");
     } else if (status.code === Code.NotFound && service) return this.#check(connection, "", signal);
-    else if (refusesCredentials(status)) throw classify(status);
+    else if (refusesCredentials(status)) throw new Refusal(classify(status).failure);
     else if (status.code === Code.NotFound || NOT_HANDLED.includes(status.code)) this.honorsKeys = false;
-    else if (!isOverload(classify(status))) {
+    else if (!isOverload(classify(status).failure)) {
       if (!(await this.#isUnrouted(connection, status, signal))) throw status;
       this.honorsKeys = false;
     }
@@ -126,23 +122,26 @@ export class RemoteEndpoint implements Endpoint {
   async #isUnrouted(connection: Connection, { metadata }: ConnectError, signal: AbortSignal): Promise<boolean> {
     if (!connection.isUsable || metadata.has("grpc-status")) return false;
     if (connection !== this.#unrouted) {
-      const outcome = await this.allocate(testAllocation(), PROBE_TIMEOUT_MS, signal).catch(toAllocationError);
-      if (outcome instanceof AllocationError && outcome.message === NO_SERVER) this.#unrouted = connection;
+      const outcome = await this.allocate(testAllocation(), PROBE_TIMEOUT_MS, signal);
+      if (outcome.type !== "allocated" && outcome.failure.message === NO_SERVER) this.#unrouted = connection;
     }
     return connection === this.#unrouted;
   }
 
-  async allocate(request: AllocationRequest, timeoutMs: number, signal: AbortSignal): Promise<AllocationResponse> {
-    if (!this.#connection || signal.aborted) throw new AllocationError("Unavailable", NOT_SENT);
+  async allocate(
+    request: AllocationRequest,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<Outcome<AllocationResponse>> {
+    if (!this.#connection || signal.aborted) return refused(failure("Unavailable", NOT_SENT));
     const headers = { "grpc-timeout": `${Math.min(Math.ceil(timeoutMs), 99_999_999)}m` };
-    const response = await createClient(AllocationService, this.#connection.transport)
+    return createClient(AllocationService, this.#connection.transport)
       .allocate(request, { signal, headers })
-      .catch((error: unknown) => {
-        throw classify(ConnectError.from(error));
-      });
-    // With --http-unallocated-status-code=200, "no server" is an empty response.
-    if (!response.gameServerName) throw new AllocationError("ResourceExhausted", NO_SERVER);
-    return { ...response, source: this.address };
+      .then(
+        // With --http-unallocated-status-code=200, "no server" is an empty response.
+        (response) => (response.gameServerName ? allocated({ ...response, source: this.address }) : EMPTY),
+        (error: unknown) => classify(ConnectError.from(error)),
+      );
   }
 
   disconnect(): void {
@@ -163,25 +162,26 @@ function refusesCredentials(error: ConnectError): boolean {
   return reason === "UNAUTHENTICATED" || reason === "PERMISSION_DENIED";
 }
 
-function classify(error: ConnectError): AllocationError {
+function classify(error: ConnectError): Failed {
   // With the same code, the caller would take this for a refusal of its own token.
-  if (refusesCredentials(error)) return badPolicy(`the policy's credentials were refused: ${error.rawMessage}`);
-  const classified = byCodeAndText(error).with(fromReported(fromErrorInfos(error.findDetails(ErrorInfoSchema))));
+  if (refusesCredentials(error))
+    return refused(badPolicy(`the policy's credentials were refused: ${error.rawMessage}`).failure);
+  const outcome = withReportedInfo(byCodeAndText(error), fromErrorInfos(error.findDetails(ErrorInfoSchema)));
   // The credentials and the address are the policy's, not the caller's.
-  const isPolicy = NOT_HANDLED.includes(error.code) && classified.code !== "ResourceExhausted";
-  return isPolicy ? classified.with({ info: { reason: "BAD_POLICY" } }) : classified;
+  const isPolicy = NOT_HANDLED.includes(error.code) && outcome.failure.code !== "ResourceExhausted";
+  return isPolicy ? { ...outcome, failure: { ...outcome.failure, info: { reason: "BAD_POLICY" } } } : outcome;
 }
 
 /** This is all that Agones, earlier releases and proxies tell. */
-function byCodeAndText({ code, rawMessage, metadata }: ConnectError): AllocationError {
+function byCodeAndText({ code, rawMessage, metadata }: ConnectError): Failed {
   // The code for "no server" is configurable, but its text is not.
-  if (rawMessage === NO_SERVER) return new AllocationError("ResourceExhausted", rawMessage);
+  if (rawMessage === NO_SERVER) return EMPTY;
   if (metadata.get("grpc-status") === String(INVALID_REQUEST))
-    return refusal("Invalid", decodeURIComponent(metadata.get("grpc-message") ?? ""));
-  if (code === Code.AlreadyExists) return refusal("Conflict", rawMessage);
-  if (code === Code.InvalidArgument) return refusal("BadRequest", rawMessage);
-  if (code === Code.FailedPrecondition) return refusal("Gone", rawMessage);
-  const error = new AllocationError(codeName(code), rawMessage);
+    return refused(statusFailure("Invalid", decodeURIComponent(metadata.get("grpc-message") ?? "")));
+  if (code === Code.AlreadyExists) return refused(statusFailure("Conflict", rawMessage));
+  if (code === Code.InvalidArgument) return refused(statusFailure("BadRequest", rawMessage));
+  if (code === Code.FailedPrecondition) return refused(statusFailure("Gone", rawMessage));
+  const error = failure(codeName(code), rawMessage);
   // A shutdown proves nothing: it also ends a wait that was queued again after its processor died.
   const isRefused =
     [NOT_SENT, CONTENTION].includes(rawMessage) ||
@@ -189,7 +189,7 @@ function byCodeAndText({ code, rawMessage, metadata }: ConnectError): Allocation
     // Connect also reports a malformed response as Unimplemented.
     (NOT_HANDLED.includes(code) && (metadata.has("grpc-status") || /^HTTP 40[134]$/.test(rawMessage))) ||
     (!metadata.has("grpc-status") && rawMessage.includes("REFUSED_STREAM"));
-  return error.with({ outcomeUnknown: !isRefused });
+  return failed(error, !isRefused);
 }
 
 export function withPort(endpoint: string): string {

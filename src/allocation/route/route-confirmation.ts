@@ -1,54 +1,50 @@
-/** Sends a confirmation to the cluster that its idempotency key is pinned to, whatever the request's own setting. */
+/** Sends a confirmation whose key is not known in this cluster to the one that it is pinned to, whatever the request's own setting. */
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import { quoted } from "#api/meta/quote.ts";
-import { statusError } from "#api/meta/status.ts";
-import { AllocationError, badPolicy, toAllocationError } from "../allocation-error.ts";
-import { type Allocate, type CallOptions, remainingTime } from "../allocator.ts";
+import { badRequest } from "#api/meta/status.ts";
+import { requesterOf } from "../admit/admission.ts";
+import type { Call } from "../call.ts";
+import { badPolicy, type Failure, failure } from "../failure.ts";
 import { ClusterPin } from "../keys/cluster-pin.ts";
 import type { KeyContext } from "../keys/key-record.ts";
+import { refused, type Step } from "../outcome.ts";
 import type { Cluster } from "./cluster.ts";
-import { usableMs } from "./decide-time.ts";
-import { isForwardedConfirmation } from "./forwarded-request.ts";
+import { responseMs } from "./decide-time.ts";
+import { isForwarded } from "./forwarded-request.ts";
 
-export interface ConfirmationRoutes {
-  readonly local: Allocate;
-  readonly keys: KeyContext;
-  /** The cluster of the request's policy with this cluster name. Rejects if the request may not go there. */
-  readonly find: (allocation: GameServerAllocation, call: CallOptions, name: string) => Promise<Cluster | undefined>;
-}
+/** The cluster of the request's policy with this cluster name. Rejects if the request may not go there. */
+type FindCluster = (request: GameServerAllocation, call: Call, name: string) => Promise<Cluster | undefined>;
 
-export function routeConfirmation({ local, keys, find }: ConfirmationRoutes): Allocate {
-  const route: Allocate = async (allocation, call) => {
-    const timeoutMs = remainingTime(call, keys.clock);
-    const { spec = {} } = allocation;
-    // Two clusters can each pin one key to the other.
-    const name = isForwardedConfirmation(spec) ? undefined : await new ClusterPin(keys, allocation).read(call.signal);
-    if (name === undefined) return local(allocation, { ...call, timeoutMs: timeoutMs() });
-    const cluster = await find(allocation, call, name);
+export function routeConfirmation(keys: KeyContext, find: FindCluster): Step {
+  return async (request, call, local) => {
+    const here = await local(request, call);
+    if (here.type === "allocated" || here.failure.info.reason !== "UNKNOWN_KEY" || isForwarded(request.spec ?? {}))
+      return here;
+    const name = await new ClusterPin(keys, requesterOf(request, call)).read("confirm", call.signal);
+    if (name === undefined) return here;
+    const cluster = await find(request, call, name);
     if (!cluster)
       throw badPolicy(`the idempotency key was used in cluster ${quoted(name)}, which no selected policy names`);
-    const attempt = { hasFallback: false, isOptional: false, fallbackKey: "" };
-    const response = await cluster
-      .choose()(
-        { ...allocation, spec: { ...spec, waitSeconds: 0 } },
-        { ...call, ...attempt, timeoutMs: usableMs(timeoutMs() ?? Infinity) },
-      )
-      .catch((error: AllocationError) => {
-        throw ["ResourceExhausted", "AlreadyExists"].includes(error.code) ? unsupported(name) : error;
-      });
-    return { ...response, spec };
-  };
-  return (allocation, call) =>
-    route(allocation, call).catch((error: unknown) => {
-      throw toAllocationError(error).with({ outcomeUnknown: false });
+    const outcome = await cluster.choose()(request, {
+      ...call,
+      deadline: call.deadline.minus(responseMs(call.deadline.remainingMs)),
+      waitUntil: call.waitUntil.atMost(0),
+      local,
+      hasFallback: false,
+      isOptional: false,
+      fallbackKey: "",
     });
+    const isIgnored =
+      outcome.type !== "allocated" && ["ResourceExhausted", "AlreadyExists"].includes(outcome.failure.code);
+    return isIgnored ? refused(unsupported(name)) : outcome;
+  };
 }
 
 /** The cluster took the confirmation for a request with other selectors. */
-function unsupported(cluster: string): AllocationError {
+function unsupported(cluster: string): Failure {
   const message = `cluster ${quoted(cluster)} does not support confirm: Agones has no claim to confirm, and an earlier Stadion needs the game to confirm`;
-  return new AllocationError("Unimplemented", message, {
+  return failure("Unimplemented", message, {
     info: { reason: "CONFIRM_UNSUPPORTED", metadata: { cluster } },
-    status: statusError("BadRequest", message).status,
+    status: badRequest(message).status,
   });
 }

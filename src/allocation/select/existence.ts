@@ -6,9 +6,9 @@ import type { Reader } from "#kube/client.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
-import { within } from "../route/time-limit.ts";
 
 /** For how long a read is relied on, together with the watch. */
 export const PERIOD_MS = 5000;
@@ -73,7 +73,9 @@ export class Existence implements Runnable {
     if (!read) return false;
     const waitMs = Math.min(limitMs, read.startedAt + PATIENCE_MS - clock.monotonic());
     if (read.isMissing === undefined && waitMs > 0)
-      await within(clock, waitMs, undefined, () => read.done).catch(() => {});
+      await Deadline.after(clock, waitMs)
+        .run(undefined, () => read.done)
+        .catch(() => {});
     return read.isMissing === true && !this.#informer.lister.get(key);
   }
 
@@ -87,15 +89,17 @@ export class Existence implements Runnable {
     }
     if (this.#reads.has(key) || this.#reads.size >= MAX_READS_PER_PERIOD) return this.#reads.get(key);
     const options = { ...(namespace && { namespace }), fieldSelector: `metadata.name=${name}` };
-    const done = within(clock, PERIOD_MS, this.#signal, async (signal) => {
-      const { items } = await client.list(this.#type, { ...options, signal });
-      this.#needed.resolve();
-      await this.#informer.ready();
-      read.isMissing = items.length === 0;
-    }).catch((error: unknown) => {
-      read.isMissing = false;
-      if (isForbidden(error)) this.#pausedUntil = clock.monotonic() + FORBIDDEN_PAUSE_MS;
-    });
+    const done = Deadline.after(clock, PERIOD_MS)
+      .run(this.#signal, async (signal) => {
+        const { items } = await client.list(this.#type, { ...options, signal });
+        this.#needed.resolve();
+        await this.#informer.ready();
+        read.isMissing = items.length === 0;
+      })
+      .catch((error: unknown) => {
+        read.isMissing = false;
+        if (isForbidden(error)) this.#pausedUntil = clock.monotonic() + FORBIDDEN_PAUSE_MS;
+      });
     const read: Read = { startedAt: now, done };
     this.#reads.set(key, read);
     return read;

@@ -9,7 +9,7 @@ import { NAMESPACES } from "#api/core/resources.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import { type Allocate, remainingTime } from "../allocator.ts";
+import type { Step } from "../outcome.ts";
 import { misspelled, shown } from "../protocol/mistakes.ts";
 import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
 import { Existence, type ExistenceOptions } from "./existence.ts";
@@ -26,14 +26,12 @@ export interface UnknownNamesOptions extends ExistenceOptions {
 
 export class UnknownNames {
   readonly runnables: readonly Runnable[];
-  readonly #options: UnknownNamesOptions;
   readonly #fleets: Existence;
   readonly #namespaces: Existence;
   /** By namespace, fleet label and name. A name that has servers needs no lookup, so a full fleet costs nothing. */
   readonly #servers = new Map<string, Map<string, Map<string | undefined, GameServer>>>();
 
   constructor(options: UnknownNamesOptions) {
-    this.#options = options;
     this.#fleets = new Existence(FLEETS, options);
     this.#namespaces = new Existence(NAMESPACES, options);
     this.runnables = [this.#fleets, this.#namespaces];
@@ -48,16 +46,14 @@ export class UnknownNames {
   }
 
   /** A request waits first if it asks to, because its fleet may be about to be created. */
-  naming(next: Allocate): Allocate {
-    return async (allocation, call) => {
-      const remainingMs = remainingTime(call, this.#options.clock);
-      const response = await next(allocation, call);
-      const { status } = response;
-      if (status?.state !== "UnAllocated" || status.errorInfo) return response;
-      const errorInfo = await this.#find(allocation, () => (remainingMs() ?? Number.POSITIVE_INFINITY) / 2);
-      return errorInfo ? { ...response, status: { ...status, errorInfo } } : response;
-    };
-  }
+  readonly explainRefusal: Step = async (request, call, next) => {
+    const outcome = await next(request, call);
+    if (outcome.type === "allocated") return outcome;
+    const { failure } = outcome;
+    if (failure.state !== "UnAllocated" || failure.info.reason !== "NO_SERVER") return outcome;
+    const info = await this.#find(request, () => call.deadline.remainingMs / 2);
+    return info ? { ...outcome, failure: { ...failure, info } } : outcome;
+  };
 
   async #find({ metadata, spec }: GameServerAllocation, limitMs: () => number): Promise<ErrorInfo | undefined> {
     const { namespace = "" } = metadata;

@@ -17,8 +17,8 @@ import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-cli
 import { allocatedAs, HeldAllocator, openTestCluster } from "#tests/process-harness/allocator-fixtures.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { authority, bearer, identity, MUTUAL_TLS, openGuardedService } from "#tests/process-harness/guarded-service.ts";
-import { hasLeft } from "../allocation-error.ts";
-import type { Allocate } from "../allocator.ts";
+import type { Allocate } from "../call.ts";
+import { hasLeft } from "../failure.ts";
 import { RECHECK_MS } from "./access.ts";
 import { authenticate } from "./authenticate.ts";
 

@@ -1,15 +1,15 @@
 /** Admits the requests of the allocator service, and keeps each within its token's namespaces. */
-import { AsyncLocalStorage } from "node:async_hooks";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
-import type { HttpHandler, HttpRequest } from "#net/connect/dual-protocol-server.ts";
+import type { HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
 import type { Peer } from "#net/connect/peer.ts";
 import type { ServerTls } from "#net/tls/tls-server.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { ACCESS_ENDED, AllocationError, refusal, toAllocationError } from "../allocation-error.ts";
-import type { Allocate, CallOptions } from "../allocator.ts";
+import { ACCESS_ENDED, type Call } from "../call.ts";
+import { type Failure, statusFailure } from "../failure.ts";
+import { type Allocate, type Outcome, refused } from "../outcome.ts";
 import { fromRequest } from "../protocol/request.ts";
 import { TEST_NAMESPACE, testAllocation } from "../protocol/test-allocation.ts";
 import { AccessReport, type Rejection } from "./access-report.ts";
@@ -25,6 +25,12 @@ export interface AccessOptions {
   readonly log: Logger;
 }
 
+/** Who sent a request, as far as its headers and connection tell. */
+export interface Identity {
+  readonly caller: Caller;
+  readonly address: string;
+}
+
 /** The `WWW-Authenticate` header of a request that is refused unread. */
 export const CHALLENGE = 'Bearer realm="stadion"';
 /** How often the token of a waiting request or a stream is checked again. */
@@ -35,7 +41,6 @@ const STREAMS = /\/(?:Watch|ServerReflectionInfo)$/;
 export class Access {
   readonly #options: AccessOptions;
   readonly #report: AccessReport;
-  readonly #current = new AsyncLocalStorage<{ readonly caller: Caller; readonly address: string }>();
 
   constructor(options: AccessOptions) {
     this.#options = options;
@@ -54,8 +59,8 @@ export class Access {
     if (this.#options.tokens && !peer.certificate?.isTrusted) peer.expectCredentials();
   }
 
-  /** Reads only the headers. Returns the error to send, or `handler` running on behalf of the caller. */
-  admit(request: HttpRequest, peer: Peer, handler: HttpHandler): HttpHandler | AllocationError {
+  /** Reads only the headers. */
+  identify(request: HttpRequest, response: HttpResponse, peer: Peer): Identity | Failure {
     const { tokens, tls, clock } = this.#options;
     const caller = authenticate(request, peer, { tokens, isEncrypted: tls !== undefined, now: clock.now() });
     if ("reason" in caller) {
@@ -63,64 +68,59 @@ export class Access {
       return this.#reject(peer.address, caller);
     }
     peer.accepted();
-    return (request, response) => {
-      if (caller.token && STREAMS.test(request.url ?? ""))
-        response.once(
-          "close",
-          this.#whenInvalid(caller.token.sha256, undefined, () => response.destroy()),
-        );
-      this.#current.run({ caller, address: peer.address }, handler, request, response);
-    };
+    if (caller.token && STREAMS.test(request.url ?? ""))
+      response.once(
+        "close",
+        this.#whenInvalid(caller.token.sha256, undefined, () => response.destroy()),
+      );
+    return { caller, address: peer.address };
   }
 
-  /** The result must be called by a handler that `admit` returned. */
-  authorizing(next: Allocate): Allocate {
-    return async (allocation, options) => {
-      const current = this.#current.getStore();
-      if (!current) throw new AllocationError("Internal", "the request has no caller");
-      const { caller, address } = current;
-      try {
-        const response = await (caller.token
-          ? this.#allocateWithToken(next, caller.token.sha256, address, allocation, options)
-          : next(allocation, options));
-        this.#report.requested(caller.name, response.status?.state ?? "Unknown");
-        return response;
-      } catch (error) {
-        this.#report.requested(caller.name, toAllocationError(error).code);
-        throw error;
-      }
-    };
+  /** Calls `next` if the caller may allocate in the request's namespace. */
+  async authorize(
+    { caller, address }: Identity,
+    request: GameServerAllocation,
+    call: Call,
+    next: Allocate,
+  ): Promise<Outcome> {
+    const outcome = await (caller.token
+      ? this.#allocateWithToken(next, caller.token.sha256, address, request, call)
+      : next(request, call));
+    const result = outcome.type === "allocated" ? "Allocated" : (outcome.failure.state ?? outcome.failure.code);
+    this.#report.requested(caller.name, result);
+    return outcome;
   }
 
   async #allocateWithToken(
     next: Allocate,
     sha256: string,
     address: string,
-    allocation: GameServerAllocation,
-    options: CallOptions,
-  ): Promise<GameServerAllocation> {
-    const { namespace = "" } = allocation.metadata;
+    request: GameServerAllocation,
+    call: Call,
+  ): Promise<Outcome> {
+    const { namespace = "" } = request.metadata;
     // The body may have arrived long after the headers.
     const caller = this.#check(sha256, namespace);
     if ("reason" in caller) {
       // Another cluster's test needs no scope, because nothing of its request is used.
       if (caller.reason === "Namespace" && namespace === TEST_NAMESPACE)
-        return next(fromRequest(testAllocation(), this.#options.gates), options);
-      throw this.#reject(address, caller);
+        return next(fromRequest(testAllocation(), this.#options.gates), {
+          ...call,
+          waitUntil: call.waitUntil.atMost(0),
+        });
+      return refused(this.#reject(address, caller));
     }
-    const scoped = { ...options, namespaces: caller.token?.namespaces ?? [] };
-    if (!allocation.spec?.waitSeconds) return next(allocation, scoped);
+    const scoped = { ...call, caller: { ...call.caller, namespaces: caller.token?.namespaces ?? [] } };
+    if (call.waitUntil.hasPassed) return next(request, scoped);
     const ended = new AbortController();
-    let rejection: AllocationError | undefined;
+    let rejection: Failure | undefined;
     const cancel = this.#whenInvalid(sha256, namespace, (why) => {
       rejection = this.#reject(address, why);
       ended.abort(ACCESS_ENDED);
     });
-    return next(allocation, { ...scoped, signal: AbortSignal.any([options.signal, ended.signal]) })
-      .catch((error: unknown) =>
-        Promise.reject(rejection && !toAllocationError(error).outcomeUnknown ? rejection : error),
-      )
-      .finally(cancel);
+    const outcome = await next(request, { ...scoped, signal: AbortSignal.any([call.signal, ended.signal]) });
+    cancel();
+    return rejection && outcome.type === "refused" ? refused(rejection) : outcome;
   }
 
   #check(sha256: string, namespace: string | undefined): Caller | Rejection {
@@ -146,10 +146,10 @@ export class Access {
     return () => cancel();
   }
 
-  #reject(address: string, rejection: Rejection): AllocationError {
+  #reject(address: string, rejection: Rejection): Failure {
     const { reason, message } = rejection;
     this.#report.rejected(address, rejection);
-    if (reason === "TokensNotLoaded") return refusal("ServiceUnavailable", message, { retryAfterSeconds: 1 });
-    return refusal(reason === "Namespace" ? "Forbidden" : "Unauthorized", message);
+    if (reason === "TokensNotLoaded") return statusFailure("ServiceUnavailable", message, { retryAfterSeconds: 1 });
+    return statusFailure(reason === "Namespace" ? "Forbidden" : "Unauthorized", message);
   }
 }

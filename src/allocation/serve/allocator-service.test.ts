@@ -17,8 +17,8 @@ import {
   openTestCluster,
   openTestService,
 } from "#tests/process-harness/allocator-fixtures.ts";
-import { AllocationError, overloadError } from "../allocation-error.ts";
-import type { Allocate } from "../allocator.ts";
+import type { Allocate } from "../call.ts";
+import { AllocationError, overloadError } from "../failure.ts";
 import { grpcMetrics } from "./grpc-metrics.ts";
 
 const NO_SERVER = "there is no available GameServer to allocate";

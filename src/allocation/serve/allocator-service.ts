@@ -1,29 +1,30 @@
 /** The allocator service: gRPC and REST on one port or two. */
+
 import type { Code } from "@connectrpc/connect";
 import { MAX_REQUEST_BYTES } from "#api/allocation/limits.ts";
 import type { StatusError } from "#api/meta/status.ts";
 import {
   type DualProtocolServer,
-  type HttpHandler,
   type HttpRequest,
   type HttpResponse,
   openDualProtocolServer,
 } from "#net/connect/dual-protocol-server.ts";
-import { grpcHandler, isGrpcRequest, refuseGrpc } from "#net/connect/grpc-handler.ts";
+import { grpcServer, isGrpcRequest, refuseGrpc } from "#net/connect/grpc-handler.ts";
 import { GrpcHealth } from "#net/connect/grpc-health.ts";
 import type { Peer } from "#net/connect/peer.ts";
+import { timeoutMs } from "#net/grpc/grpc-timeout.ts";
 import { AllocationService } from "#proto/gen/allocation/allocation_pb.ts";
-import type { Clock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { Intake } from "../admit/intake.ts";
-import { AllocationError, overloadError } from "../allocation-error.ts";
-import { endWaitsOn } from "../allocator.ts";
-import { failureOfError } from "../protocol/failure.ts";
+import { arrivingNow, endOfWaits } from "../call.ts";
+import { type Failure, overloaded } from "../failure.ts";
+import { refused } from "../outcome.ts";
+import { toRpcFailure } from "../protocol/rpc-failure.ts";
 import { Access, type AccessOptions, CHALLENGE } from "./access.ts";
-import { type AllocateCallOptions, allocateCall } from "./allocate-call.ts";
+import { type AllocateCallOptions, type Arrival, allocateCall } from "./allocate-call.ts";
 import type { GrpcMetrics } from "./grpc-metrics.ts";
-import { addAllocationService, trailersOf } from "./grpc-route.ts";
-import { restHandler, sendError } from "./rest-handler.ts";
+import { addAllocationService, contextOf, trailersOf } from "./grpc-route.ts";
+import { restHandler, sendError, sendFailure } from "./rest-handler.ts";
 
 export interface AllocatorServiceOptions extends AllocateCallOptions, AccessOptions {
   readonly host?: string;
@@ -39,7 +40,6 @@ export interface AllocatorServiceOptions extends AllocateCallOptions, AccessOpti
   readonly metrics?: GrpcMetrics;
   /** Called for each request that is refused as overloaded before it reaches `allocate`. */
   readonly onOverload?: (() => void) | undefined;
-  readonly clock: Clock;
 }
 
 export interface AllocatorService {
@@ -49,8 +49,10 @@ export interface AllocatorService {
   close(graceMs?: number): Promise<void>;
 }
 
+type Handler = (request: HttpRequest, response: HttpResponse, arrival: Arrival) => void;
+
 const DRAIN_MS = 5000;
-const NOT_READ = overloadError("requests for this replica to read this one in time: send it again, unchanged");
+const NOT_READ = overloaded("requests for this replica to read this one in time: send it again, unchanged");
 /** What Agones' allocator and earlier releases would silently ignore. */
 const FEATURES = "idempotency-key, wait, claim, confirm, holds, exclusive-key, latencies, dry-run, strict";
 
@@ -59,21 +61,19 @@ export async function openAllocatorService(options: AllocatorServiceOptions): Pr
   const { httpPort, grpcPort, guard, draining, clock } = options;
   const closing = new AbortController();
   const access = new Access(options);
-  const call = allocateCall({ ...options, allocate: access.authorizing(endWaitsOn(closing.signal, options.allocate)) });
+  const call = allocateCall(options, access, endOfWaits(closing.signal));
   const health = new GrpcHealth(AllocationService.typeName, options.checkApi);
   health.setServing(true);
   if (draining) void aborted(draining).then(() => health.setServing(false));
 
-  const rest = restHandler(call, clock);
-  const grpc = grpcHandler((router) => {
+  const rest = restHandler(call);
+  const serveGrpc = grpcServer((router) => {
     addAllocationService(router, call, options);
     health.register(router);
   }, MAX_REQUEST_BYTES);
-  const both: HttpHandler = (request, response) => (isGrpcRequest(request) ? grpc : rest)(request, response);
-  const intake = new Intake((request, response) => {
-    options.onOverload?.();
-    refuseUnread(request, response, NOT_READ);
-  }, clock);
+  const grpc: Handler = (request, response, arrival) => serveGrpc(request, response, contextOf(arrival));
+  const both: Handler = (request, ...others) => (isGrpcRequest(request) ? grpc : rest)(request, ...others);
+  const intake = new Intake(clock);
 
   const servers: DualProtocolServer[] = [];
   const close = async (graceMs = DRAIN_MS): Promise<void> => {
@@ -82,15 +82,24 @@ export async function openAllocatorService(options: AllocatorServiceOptions): Pr
     closing.abort();
     await Promise.all(closed);
   };
-  const open = async (port: number | undefined, handler: HttpHandler): Promise<number | undefined> => {
+  const open = async (port: number | undefined, handler: Handler): Promise<number | undefined> => {
     if (port === undefined) return undefined;
     const guarded = (request: HttpRequest, response: HttpResponse, peer: Peer): void => {
       response.setHeader("stadion-features", FEATURES);
       const refusal = guard?.(request);
       if (refusal) return void sendError(response, refusal);
-      const admitted = access.admit(request, peer, handler);
-      if (admitted instanceof AllocationError) refuseUnread(request, response, admitted);
-      else intake.accept(request, response, admitted);
+      const identity = access.identify(request, response, peer);
+      if (!("caller" in identity)) return void refuseUnread(request, response, identity);
+      const arrival = { ...arrivingNow(clock, timeoutMs(request.headers["grpc-timeout"])), identity };
+      intake.accept({
+        timing: arrival,
+        response,
+        start: () => handler(request, response, arrival),
+        refuse: () => {
+          options.onOverload?.();
+          refuseUnread(request, response, NOT_READ);
+        },
+      });
     };
     const onConnection = (peer: Peer): void => access.connected(peer);
     const server = await openDualProtocolServer(guarded, { ...options, tls: access.tls, onConnection, port });
@@ -108,10 +117,10 @@ export async function openAllocatorService(options: AllocatorServiceOptions): Pr
   }
 }
 
-function refuseUnread(request: HttpRequest, response: HttpResponse, error: AllocationError): void {
-  if (error.code === "Unauthenticated") response.setHeader("www-authenticate", CHALLENGE);
+function refuseUnread(request: HttpRequest, response: HttpResponse, failure: Failure): void {
+  if (failure.code === "Unauthenticated") response.setHeader("www-authenticate", CHALLENGE);
   if (isGrpcRequest(request)) {
-    const failure = failureOfError(error);
-    refuseGrpc(response, failure.code as Code, error.message, trailersOf(failure));
-  } else sendError(response, error);
+    const error = toRpcFailure(refused(failure));
+    refuseGrpc(response, error.code as Code, error.message, trailersOf(error));
+  } else sendFailure(response, failure);
 }

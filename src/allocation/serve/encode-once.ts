@@ -1,11 +1,11 @@
-import type { Failure } from "../protocol/failure.ts";
+import type { RpcFailure } from "../protocol/rpc-failure.ts";
 
 /**
  * Remembers the last encoding for each reason. Under overload or in a shortage, nearly all responses are the same refusal, and
  * encoding its details would cost more than the rest of it.
  */
-export function encodeOnce<T>(encode: (failure: Failure) => T): (failure: Failure) => T {
-  const latest = new Map<string, { readonly failure: Failure; readonly encoded: T }>();
+export function encodeOnce<T>(encode: (failure: RpcFailure) => T): (failure: RpcFailure) => T {
+  const latest = new Map<string, { readonly failure: RpcFailure; readonly encoded: T }>();
   return (failure) => {
     const { errorInfo, retryAfterSeconds, code, message } = failure;
     if (!retryAfterSeconds || errorInfo.metadata || failure.clusters || failure.explanation) return encode(failure);

@@ -13,7 +13,7 @@ import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-cli
 import { openTestCluster, runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { authority, bearer, identity, MUTUAL_TLS, openGuardedService } from "#tests/process-harness/guarded-service.ts";
-import { type Allocate, validating } from "../allocator.ts";
+import { type Allocate, validating } from "../call.ts";
 import { ProcessorClient } from "../processor/processor-client.ts";
 import { openProcessorServer } from "../processor/processor-server.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";

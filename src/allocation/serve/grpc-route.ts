@@ -1,7 +1,14 @@
 /** `allocation.AllocationService` over gRPC. */
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type Any, anyPack } from "@bufbuild/protobuf/wkt";
-import { ConnectError, type ConnectRouter, encodeBinaryHeader } from "@connectrpc/connect";
+import {
+  ConnectError,
+  type ConnectRouter,
+  type ContextValues,
+  createContextKey,
+  createContextValues,
+  encodeBinaryHeader,
+} from "@connectrpc/connect";
 import {
   AllocationRequestSchema,
   AllocationResponseSchema,
@@ -11,15 +18,20 @@ import { RetryInfoSchema } from "#proto/gen/google/rpc/error_details_pb.ts";
 import { StatusSchema } from "#proto/gen/google/rpc/status_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { toDetails } from "../protocol/details.ts";
-import { type Failure, failureHeaders, toStatus } from "../protocol/failure.ts";
 import { mistakesInMessage } from "../protocol/mistakes.ts";
-import type { AllocateCall, Outcome } from "./allocate-call.ts";
+import { failureHeaders, type RpcFailure, toStatus } from "../protocol/rpc-failure.ts";
+import type { AllocateCall, Arrival, Reply } from "./allocate-call.ts";
 import { encodeOnce } from "./encode-once.ts";
 import type { GrpcMetrics } from "./grpc-metrics.ts";
 
 /** Errors travel in trailers, which many clients limit to 8 KiB. Encoding can triple a message and adds a third to details. */
 const MAX_MESSAGE_BYTES = 2048;
 const MAX_DETAIL_BYTES = 4096;
+
+const ARRIVAL = createContextKey<Arrival | undefined>(undefined);
+
+/** Every call of the service needs this. */
+export const contextOf = (arrival: Arrival): ContextValues => createContextValues().set(ARRIVAL, arrival);
 
 export function addAllocationService(
   router: ConnectRouter,
@@ -31,18 +43,18 @@ export function addAllocationService(
       const started = clock.monotonic();
       const { requestHeader: metadata, signal } = context;
       const dryRun = metadata.get("dry-run");
-      const outcome = await call({
+      const reply = await call({
         request,
         keyHeader: metadata.get("idempotency-key"),
         fieldValidation: metadata.get("field-validation"),
         dryRun: dryRun === null ? [] : [dryRun],
         mistakes: mistakesInMessage(request),
-        timeoutMs: context.timeoutMs(),
+        arrival: context.values.get(ARRIVAL) as Arrival,
         signal,
       });
       // Connect's reason says whether the deadline passed or the caller cancelled.
-      const reason = outcome.error && context.signal.aborted ? ConnectError.from(context.signal.reason) : undefined;
-      const { response, error, headers } = outcome;
+      const reason = reply.error && context.signal.aborted ? ConnectError.from(context.signal.reason) : undefined;
+      const { response, error, headers } = reply;
       metrics?.({
         code: reason?.code ?? error?.code ?? 0,
         milliseconds: clock.monotonic() - started,
@@ -72,7 +84,7 @@ export const trailersOf = encodeOnce((failure): Record<string, string> => {
   return { ...failureHeaders(failure), "grpc-status-details-bin": encodeBinaryHeader(status) };
 });
 
-function toConnectError(failure: Failure, headers: Outcome["headers"]): ConnectError {
+function toConnectError(failure: RpcFailure, headers: Reply["headers"]): ConnectError {
   const message = Buffer.from(failure.message).toString("utf8", 0, MAX_MESSAGE_BYTES);
   const error = new ConnectError(message, failure.code, headers);
   // A warning takes room from the details, but not from the reason.

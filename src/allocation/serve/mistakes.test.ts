@@ -16,8 +16,8 @@ import { ErrorInfoSchema, RetryInfoSchema } from "#proto/gen/google/rpc/error_de
 import { names, serverOf } from "#tests/controller-harness/allocation.ts";
 import { GrpcClient } from "#tests/process-harness/allocator-clients.ts";
 import { openTestCluster, openTestService } from "#tests/process-harness/allocator-fixtures.ts";
-import { AllocationError, overloadError, SHUTTING_DOWN } from "../allocation-error.ts";
-import type { Allocate } from "../allocator.ts";
+import type { Allocate } from "../call.ts";
+import { AllocationError, overloadError, SHUTTING_DOWN } from "../failure.ts";
 import { mistakeMetric } from "./request-options.ts";
 
 const namespace = "default";

@@ -1,17 +1,17 @@
 /** The options beside a request's body, which the allocator service and the aggregated API read alike. */
 import { Counter, type Registry } from "prom-client";
-import { refusal } from "../allocation-error.ts";
+import { badRequest } from "#api/meta/status.ts";
 import { type Mistake, shown } from "../protocol/mistakes.ts";
 
 const VALIDATIONS = ["Strict", "Warn", "Ignore"] as const;
 export type FieldValidation = (typeof VALIDATIONS)[number];
 
-/** Throws `AllocationError`. */
+/** Throws BadRequest. */
 export function fieldValidationOf(value: string | null | undefined): FieldValidation {
   if (!value) return "Warn";
   const validation = VALIDATIONS.find((each) => each.toLowerCase() === value.toLowerCase());
   if (validation) return validation;
-  throw refusal("BadRequest", `fieldValidation must be Strict, Warn or Ignore, found ${shown(value)}`);
+  throw badRequest(`fieldValidation must be Strict, Warn or Ignore, found ${shown(value)}`);
 }
 
 /** A caller that asks for a dry run in any spelling must not get a server. */
@@ -20,19 +20,19 @@ export const isDryRunName = (name: string): boolean => /^dry[-_]?run$/i.test(nam
 export const dryRunValues = (query: URLSearchParams): string[] =>
   [...query].flatMap(([name, value]) => (isDryRunName(name) ? value : []));
 
-/** Throws `AllocationError` for any value but All. */
+/** Throws BadRequest for any value but All. */
 export function isDryRun(values: readonly string[]): boolean {
   const wrong = values.find((value) => value !== "All");
-  if (wrong !== undefined) throw refusal("BadRequest", `dryRun must be All, found ${shown(wrong)}`);
+  if (wrong !== undefined) throw badRequest(`dryRun must be All, found ${shown(wrong)}`);
   return values.length > 0;
 }
 
-/** Throws `AllocationError` if the body, where it would be an unknown field, asks for a dry run. */
+/** Throws BadRequest if the body, where it would be an unknown field, asks for a dry run. */
 export function refuseDryRunField(...objects: readonly unknown[]): void {
   const name = objects
     .flatMap((each) => (each && typeof each === "object" ? Object.keys(each) : []))
     .find(isDryRunName);
-  if (name) throw refusal("BadRequest", `${name} is not a field; for a dry run, add ?dryRun=All to the URL`);
+  if (name) throw badRequest(`${name} is not a field; for a dry run, add ?dryRun=All to the URL`);
 }
 
 export type CountMistakes = (mistakes: readonly Mistake[]) => void;

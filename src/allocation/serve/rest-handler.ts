@@ -4,7 +4,7 @@ import { type JsonObject, toJson } from "@bufbuild/protobuf";
 import { isRoutine, usesAdditions } from "#api/allocation/additions.ts";
 import { MAX_REQUEST_BYTES } from "#api/allocation/limits.ts";
 import { StatusError } from "#api/meta/status.ts";
-import type { HttpHandler, HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
+import type { HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
 import { timeoutMs } from "#net/grpc/grpc-timeout.ts";
 import { type Json, messageFromJson, parseRequestJson } from "#net/grpc/message-json.ts";
 import { canceled, deadlineExceeded, HTTP_STATUS, RpcError } from "#net/grpc/rpc-error.ts";
@@ -15,38 +15,39 @@ import {
   AllocationResponseSchema,
 } from "#proto/gen/allocation/allocation_pb.ts";
 import { StatusSchema } from "#proto/gen/google/rpc/status_pb.ts";
-import type { Clock } from "#runtime/clock.ts";
-import { nothingAllocated } from "../allocation-error.ts";
+import { type Failure, failureOf } from "../failure.ts";
+import { refused } from "../outcome.ts";
 import { DETAIL_TYPES } from "../protocol/details.ts";
-import {
-  codeName,
-  type Failure,
-  failureHeaders,
-  failureOfError,
-  INVALID_REQUEST,
-  toStatus,
-} from "../protocol/failure.ts";
 import { withProtocolSpelling } from "../protocol/manifest-spelling.ts";
 import { MAX_MISTAKES, type Mistake, misspelled, mistakesInJson, shown } from "../protocol/mistakes.ts";
-import type { AllocateCall, Call } from "./allocate-call.ts";
+import {
+  codeName,
+  failureHeaders,
+  INVALID_REQUEST,
+  type RpcFailure,
+  toRpcFailure,
+  toStatus,
+} from "../protocol/rpc-failure.ts";
+import type { AllocateCall, Arrival, Incoming } from "./allocate-call.ts";
 import { encodeOnce } from "./encode-once.ts";
 import { dryRunValues, isDryRunName, refuseDryRunField } from "./request-options.ts";
 
 const PARAMETERS = ["fieldValidation", "dryRun"];
 const DEADLINE_RULE = "it takes up to 8 digits and a unit, such as 2S for seconds or 500m for milliseconds";
 
-export function restHandler(call: AllocateCall, clock: Clock): HttpHandler {
-  const serve = async (request: HttpRequest, response: HttpResponse): Promise<void> => {
+export function restHandler(
+  call: AllocateCall,
+): (request: HttpRequest, response: HttpResponse, arrival: Arrival) => void {
+  const serve = async (request: HttpRequest, response: HttpResponse, arrival: Arrival): Promise<void> => {
     if (request.url?.split("?", 1)[0] !== "/gameserverallocation") throw new RpcError("NotFound", "Not Found");
     if (request.method !== "POST") throw new RpcError("Unimplemented", "Method Not Allowed");
     const caller = new AbortController();
     const leave = (): void => caller.abort(canceled());
     response.once("close", leave);
-    const read = await readCall(request, caller.signal);
-    const cancelTimer =
-      read.timeoutMs === undefined ? undefined : clock.after(read.timeoutMs, () => caller.abort(deadlineExceeded()));
-    const { error, response: message, headers, isStrict } = await call(read);
-    cancelTimer?.();
+    const read = await readRequest(request);
+    const cancelTimer = arrival.deadline.onExpiry(() => caller.abort(deadlineExceeded()));
+    const { error, response: message, headers, isStrict } = await call({ ...read, arrival, signal: caller.signal });
+    cancelTimer();
     response.off("close", leave);
     const isExtended = hasExtendedHead(request) || usesAdditions(read.request);
     if (error) {
@@ -61,14 +62,15 @@ export function restHandler(call: AllocateCall, clock: Clock): HttpHandler {
     if (!isExtended) delete json.region;
     send(response, 200, JSON.stringify(json), headers);
   };
-  return (request, response) => void serve(request, response).catch((error: unknown) => sendError(response, error));
+  return (request, response, arrival) =>
+    void serve(request, response, arrival).catch((error: unknown) => sendError(response, error));
 }
 
 /** Whether the request has a parameter or header that Agones lacks. */
 const hasExtendedHead = ({ url = "", headers }: HttpRequest): boolean =>
   "idempotency-key" in headers || "field-validation" in headers || /[?&](fieldValidation|dryRun)=/.test(url);
 
-async function readCall(request: HttpRequest, signal: AbortSignal): Promise<Call> {
+async function readRequest(request: HttpRequest): Promise<Omit<Incoming, "arrival" | "signal">> {
   const { url = "", headers } = request;
   const text = new TextDecoder().decode(await readBody(request as IncomingMessage, MAX_REQUEST_BYTES));
   const body = text.trim() ? parseRequestJson(text) : {};
@@ -82,8 +84,6 @@ async function readCall(request: HttpRequest, signal: AbortSignal): Promise<Call
     fieldValidation: query.get("fieldValidation") ?? headers["field-validation"]?.toString(),
     dryRun: dryRunValues(query).concat(headers["dry-run"] ?? []),
     mistakes: [...mistakesInHead(query, headers["grpc-timeout"]?.toString()), ...mistakes].slice(0, MAX_MISTAKES),
-    timeoutMs: timeoutMs(headers["grpc-timeout"]),
-    signal,
   };
 }
 
@@ -99,9 +99,13 @@ function mistakesInHead(query: URLSearchParams, deadline: string | undefined): M
 
 /** For errors of the HTTP request itself. A `StatusError` keeps its HTTP status. */
 export function sendError(response: HttpResponse, error: unknown): void {
-  const failure = failureOfError(nothingAllocated(error));
-  const status = error instanceof StatusError ? error.status.code : HTTP_STATUS[codeName(failure.code)];
-  send(response, status, bodyOf(failure, hasExtendedHead(response.req)), failureHeaders(failure));
+  sendFailure(response, failureOf(error), error instanceof StatusError ? error.status.code : undefined);
+}
+
+export function sendFailure(response: HttpResponse, failure: Failure, status?: number): void {
+  const error = toRpcFailure(refused(failure));
+  const body = bodyOf(error, hasExtendedHead(response.req));
+  send(response, status ?? HTTP_STATUS[codeName(error.code)], body, failureHeaders(error));
 }
 
 const encode = (failure: Parameters<typeof toStatus>[0]): string =>
@@ -109,7 +113,7 @@ const encode = (failure: Parameters<typeof toStatus>[0]): string =>
 const withReason = encodeOnce(encode);
 const withoutReason = encodeOnce((failure) => encode({ ...failure, errorInfo: undefined }));
 
-const bodyOf = (failure: Failure, isExtended: boolean): string =>
+const bodyOf = (failure: RpcFailure, isExtended: boolean): string =>
   (isExtended || !isRoutine(failure.errorInfo) ? withReason : withoutReason)(failure);
 
 function send(response: HttpResponse, status: number, text: string, headers: Readonly<Record<string, string>>): void {

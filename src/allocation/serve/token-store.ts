@@ -4,9 +4,9 @@ import { listAll } from "#kube/list-all.ts";
 import type { ReconnectableInformer } from "#kube/runtime/informer.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import { within } from "../route/time-limit.ts";
 
 /** Limits how long a stalled watch can hide a revocation. */
 export const VERIFY_INTERVAL_MS = 5000;
@@ -63,7 +63,7 @@ export class TokenStore implements Runnable {
   async #verify(stop: AbortSignal): Promise<void> {
     const cached = this.#informer.lister.list();
     if (cached.length === 0) return;
-    const { items } = await within(this.#clock, LIST_TIMEOUT_MS, stop, (signal) =>
+    const { items } = await Deadline.after(this.#clock, LIST_TIMEOUT_MS).run(stop, (signal) =>
       listAll(this.#client, ALLOCATORTOKENS, { signal }),
     );
     const listed = new Map(items.map((token) => [token.metadata.uid, token]));

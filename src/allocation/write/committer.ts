@@ -3,11 +3,10 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { applyAllocation } from "#api/allocation/apply.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
-import { isWanted } from "../admit/deadlines.ts";
-import { notUpdated } from "../allocation-error.ts";
+import { notUpdated, Refusal } from "../failure.ts";
 import type { AllocationCache, Entry } from "../select/allocation-cache.ts";
 import { retryDelayMs, type WriteContext, type WriteOutcome, writeServer } from "./guarded-write.ts";
-import { keysToRecord, matchesTicket, type Ticket } from "./ticket.ts";
+import { isWanted, matchesTicket, type Ticket } from "./ticket.ts";
 import { liveAttempts, withMarks } from "./write-marks.ts";
 
 export interface CommitterOptions extends WriteContext {
@@ -49,7 +48,7 @@ export class Committer {
     for (const ticket of tickets) {
       if (!attempts.has(ticket)) continue;
       const server = steps.at(-1)?.gameServer ?? base;
-      if (!isWanted(ticket, clock.monotonic()) || isOutdated || !matchesTicket(ticket, server)) retry.push(ticket);
+      if (!isWanted(ticket) || isOutdated || !matchesTicket(ticket, server)) retry.push(ticket);
       else steps.push({ ticket, ...applyAllocation(server, ticket.spec, clock.now(), gates, maxListItems) });
     }
     if (entry.server !== base) this.#countFailure(entry);
@@ -89,15 +88,15 @@ export class Committer {
         mark,
         // After repeated conflicts the watch is too far behind to be of use.
         newer: () => (entry.failures === 0 && entry.server !== base ? entry.server : undefined),
-        needed: () => steps.some(({ ticket }) => isWanted(ticket, clock.monotonic())),
+        needed: () => steps.some(({ ticket }) => isWanted(ticket)),
       },
       this.#options,
     );
     if (outcome.type === "gone") cache.delete(base);
     else if ("current" in outcome && cache.entryOf(base)) cache.observe(outcome.current);
-    if (base.status?.state === "Ready" && (outcome.type === "applied" || outcome.type === "unknown")) {
-      const taken = { server: wanted, callers: steps.length };
-      for (const { ticket } of steps) ticket.taken = taken;
+    if (outcome.type === "applied" || outcome.type === "unknown") {
+      const taken = base.status?.state === "Ready" ? { server: wanted, callers: steps.length } : undefined;
+      for (const { ticket } of steps) Object.assign(ticket, { taken, isInDoubt: true });
     }
     return outcome;
   }
@@ -115,7 +114,7 @@ export class Committer {
     const { clock } = this.#options;
     if (outcome.type === "unknown" || outcome.type === "denied") {
       if (outcome.type === "unknown") entry.avoidUntil = clock.monotonic() + AVOID_UNKNOWN_MS;
-      for (const ticket of tickets) ticket.outcome.reject(notUpdated(outcome.error, outcome.type === "unknown"));
+      for (const ticket of tickets) ticket.outcome.reject(new Refusal(notUpdated(outcome.error)));
       return [];
     }
     for (const ticket of tickets) noteFailure(ticket, base, outcome, tickets.length > 1);
@@ -144,15 +143,14 @@ function noteFailure(ticket: Ticket, server: GameServer, outcome: WriteOutcome, 
 async function prepare(tickets: readonly Ticket[], server: GameServer): Promise<Map<Ticket, string | undefined>> {
   const attempts = new Map<Ticket, string | undefined>();
   const record = async (ticket: Ticket): Promise<void> => {
-    const id = await ticket.beforeWrite?.(server);
-    // Last, because an attempt that is never made delays the world's other requests.
-    if (ticket.world?.opens) await ticket.world.beforeOpening?.(server);
+    let id: string | undefined;
+    for (const key of ticket.keys) id = (await key.record(server)) ?? id;
     attempts.set(ticket, id);
   };
-  const hooks: Promise<void>[] = [];
+  const recording: Promise<void>[] = [];
   for (const ticket of tickets)
-    if (keysToRecord(ticket) > 0) hooks.push(record(ticket).catch(ticket.outcome.reject));
+    if (ticket.keys.some(({ calls }) => calls > 0)) recording.push(record(ticket).catch(ticket.outcome.reject));
     else attempts.set(ticket, undefined);
-  if (hooks.length > 0) await Promise.all(hooks);
+  if (recording.length > 0) await Promise.all(recording);
   return attempts;
 }

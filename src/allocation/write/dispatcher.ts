@@ -5,9 +5,11 @@ import { applyAllocation } from "#api/allocation/apply.ts";
 import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
-import { startBy } from "../admit/deadlines.ts";
-import { type Verdict, WriteLimiter } from "../admit/write-limiter.ts";
-import { type AllocationError, notUpdated, overloadError } from "../allocation-error.ts";
+import type { Admission } from "../admit/admission.ts";
+import type { Verdict } from "../admit/decide-start.ts";
+import { overloadFor } from "../admit/job.ts";
+import type { Lane } from "../admit/lane.ts";
+import { notUpdated, Refusal } from "../failure.ts";
 import type { Entry } from "../select/allocation-cache.ts";
 import type { CompiledSelector } from "../select/candidate-index.ts";
 import { explainTicket } from "../select/explain-ticket.ts";
@@ -23,7 +25,7 @@ import { canOpen, fits, matchesTicket, type Ticket, type World } from "./ticket.
 import { type Need, TicketQueue } from "./ticket-queue.ts";
 
 export interface DispatcherOptions extends CommitterOptions {
-  readonly maxWrites: number;
+  readonly admission: Admission;
   /** A request began to wait for a server. The returned function is called when it stops. */
   readonly onWait: (ticket: Ticket) => () => void;
   readonly nodeCounts: NodeCounts;
@@ -33,28 +35,21 @@ export interface DispatcherOptions extends CommitterOptions {
   readonly random: () => number;
 }
 
-const OVERLOAD = "requests for the API server to serve this one in time";
-/** Shared, because a stack trace would be a noticeable part of the cost of a refusal. */
-const TRY_AGAIN = overloadError(`${OVERLOAD}: nothing was allocated, so try again`);
-const REPEAT_KEY = overloadError(`${OVERLOAD}: repeat it with the same key`);
-
-/** An earlier request with the same key may hold a server. */
-const overloaded = ({ spec }: Ticket): AllocationError => (spec.idempotencyKey ? REPEAT_KEY : TRY_AGAIN);
-
 /** Assigns requests to servers, with at most one write in flight for each server. */
 export class Dispatcher {
   readonly #queue: TicketQueue;
   /** For each queued request, a function that cancels its expiry. */
   readonly #cleanUps = new Map<Ticket, () => void>();
   readonly #options: DispatcherOptions;
-  readonly #limiter: WriteLimiter;
+  readonly #lane: Lane;
   readonly #committer: Committer;
   /** The servers that are being written, each with the requests for its next write. */
   readonly #busy = new Map<Entry, Batch>();
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
-    this.#limiter = new WriteLimiter(options.maxWrites, options.clock, () => this.drain());
+    this.#lane = options.admission.updates;
+    this.#lane.onTime = () => this.drain();
     this.#committer = new Committer(options);
     this.#queue = new TicketQueue(options.cache.index);
     options.cache.hosts.subscribe((world) => this.#queue.wakeWorld(world));
@@ -63,18 +58,19 @@ export class Dispatcher {
   /** A ticket may be submitted again after it has settled, and keeps its place in the arrival order. */
   submit(ticket: Ticket): Promise<AllocationResult> {
     ticket.outcome = Promise.withResolvers();
+    ticket.foundNoServer = false;
     this.#enter(ticket);
     return ticket.outcome.promise;
   }
 
   /** Dispatches the queued requests that can proceed, and refuses those whose turn would come too late. Call it after the cache has changed. */
   drain(): void {
-    const [queue, limiter] = [this.#queue, this.#limiter];
+    const [queue, lane] = [this.#queue, this.#lane];
     // A request can select a server of another fleet than the one whose turn it got.
     const blocked = new Set<Ticket>();
     for (;;) {
-      const [woken] = limiter.ends(queue.woken);
-      const ticket = woken ?? limiter.next(queue.lines, blocked);
+      const [woken] = lane.ends(queue.woken);
+      const ticket = woken ?? lane.next(queue.lines, blocked);
       if (!ticket) break;
       const need = this.#dispatch(ticket, !woken);
       if (need && !woken) blocked.add(ticket);
@@ -87,18 +83,14 @@ export class Dispatcher {
         if (!need) this.#dequeue(ticket);
       }
     }
-    for (let ticket = limiter.excess(queue.lines); ticket; ticket = limiter.excess(queue.lines))
-      this.reject(ticket, overloaded(ticket));
+    for (let ticket = lane.excess(queue.lines); ticket; ticket = lane.excess(queue.lines))
+      this.reject(ticket, overloadFor(ticket.spec));
   }
 
   /** Ends a request that is in the queue. */
   reject(ticket: Ticket, error: Error): void {
     this.#dequeue(ticket);
     ticket.outcome.reject(error);
-  }
-
-  callerLeft(ticket: Ticket): void {
-    this.#limiter.departures.left(ticket, this.#options.clock.monotonic());
   }
 
   /** For changes that the cache does not see. */
@@ -128,23 +120,22 @@ export class Dispatcher {
 
   /** The request is dispatched again when its time is up or its signal aborts. */
   #enqueue(ticket: Ticket, need: Need): void {
-    const { clock, onWait } = this.#options;
-    const { signal } = ticket;
-    if (need === "server") ticket.hasWaited = true;
+    const { onWait } = this.#options;
+    const { signal, waitUntil, deadline } = ticket.call;
+    if (need === "server") Object.assign(ticket, { hasWaited: true, startBy: deadline.earliest(ticket.retryUntil) });
     const waits = ticket.waits && ticket.hasWaited;
-    const until = waits ? ticket.waitUntil : startBy(ticket);
     const expire = (): void => {
       this.#dequeue(ticket);
-      ticket.waits &&= until !== ticket.waitUntil && clock.monotonic() < ticket.waitUntil;
+      ticket.waits &&= !waits && !waitUntil.hasPassed;
       this.#enter(ticket);
     };
     this.#queue.add(ticket, need);
-    const cancel = clock.after(Math.max(0, Math.ceil(until - clock.monotonic())), expire);
-    signal?.addEventListener("abort", expire);
+    const cancel = (waits ? waitUntil : ticket.startBy).onExpiry(expire);
+    signal.addEventListener("abort", expire);
     const endWait = waits ? onWait(ticket) : undefined;
     this.#cleanUps.set(ticket, () => {
       cancel();
-      signal?.removeEventListener("abort", expire);
+      signal.removeEventListener("abort", expire);
       endWait?.();
     });
   }
@@ -157,29 +148,30 @@ export class Dispatcher {
 
   /** Settles the request or assigns it to a server. Otherwise returns what it needs. */
   #dispatch(ticket: Ticket, hasTurn: boolean): Need | undefined {
-    const { cache, clock } = this.#options;
-    const { outcome, signal } = ticket;
-    if (signal?.aborted) return void outcome.reject(signal.reason);
+    const { cache } = this.#options;
+    const { outcome, call } = ticket;
+    if (call.signal.aborted) return void outcome.reject(call.signal.reason);
     const selected = this.#select(ticket);
     if (!selected && ticket.waits) return "server";
     if (!selected && !this.#mayBeReleased(ticket)) return void this.#refuse(ticket);
     const isBusy = !selected || selected.busy;
-    if (clock.monotonic() >= startBy(ticket)) return void this.#giveUp(ticket, isBusy);
+    if (ticket.startBy.hasPassed) return void this.#giveUp(ticket, isBusy);
     if (isBusy) return "write";
     const entry = cache.entryOf(selected.server) as Entry;
     ticket.fleet = fleetKey(entry.server);
+    ticket.calls = ticket.keys.reduce((sum, key) => sum + key.calls, 1);
     const verdict = this.#busy.has(entry) ? "start" : this.#askForSlot(ticket, ticket.fleet, hasTurn);
     if (verdict === "wait") return "turn";
-    if (verdict === "refuse") return void outcome.reject(overloaded(ticket));
+    if (verdict === "refuse") return void outcome.reject(overloadFor(ticket.spec));
     if (ticket.spec.explain) this.#explain(ticket, selected);
     this.#assign(ticket, entry, selected.server);
     return undefined;
   }
 
-  /** While any request is queued for a slot, the limiter chooses who gets the next one. */
+  /** While any request is queued for a slot, the lane chooses who gets the next one. */
   #askForSlot(ticket: Ticket, fleet: string, hasTurn: boolean): Verdict {
-    const verdict = hasTurn || this.#queue.lines.size === 0 ? this.#limiter.verdict(ticket, fleet) : "wait";
-    if (verdict === "refuse") this.#limiter.refused(fleet);
+    const verdict = hasTurn || this.#queue.lines.size === 0 ? this.#lane.verdict(ticket, fleet) : "wait";
+    if (verdict === "refuse") this.#lane.refused(fleet);
     return verdict;
   }
 
@@ -187,7 +179,8 @@ export class Dispatcher {
   #refuse(ticket: Ticket): void {
     if (ticket.spec.explain) this.#explain(ticket);
     const result = this.#unallocated(ticket);
-    if (ticket.unfit && !result.errorInfo) ticket.outcome.reject(notUpdated(ticket.error));
+    ticket.foundNoServer = true;
+    if (ticket.unfit && !result.errorInfo) ticket.outcome.reject(new Refusal(notUpdated(ticket.error)));
     else ticket.outcome.resolve(result);
   }
 
@@ -199,11 +192,11 @@ export class Dispatcher {
 
   /** A server matches, but the request has run out of time. */
   #giveUp(ticket: Ticket, isBusy: boolean): void {
-    const { outcome, error, lostRace, deadline } = ticket;
-    const retriesEnded = this.#options.clock.monotonic() >= deadline;
-    if (retriesEnded && error) outcome.reject(notUpdated(error));
+    const { outcome, error, lostRace, retryUntil } = ticket;
+    const retriesEnded = retryUntil.hasPassed;
+    if (retriesEnded && error) outcome.reject(new Refusal(notUpdated(error)));
     else if (retriesEnded && (isBusy || lostRace)) outcome.resolve({ state: "Contention" });
-    else outcome.reject(overloaded(ticket));
+    else outcome.reject(overloadFor(ticket.spec));
   }
 
   #select(ticket: Ticket): Selected | undefined {
@@ -251,7 +244,7 @@ export class Dispatcher {
       this.#busyMatch(ticket, selector, eligibility, (server) => ties.isOwn(server));
     // The next servers in the shares of busy replicas may be taken already.
     const canSkip = selector.state === "Ready" && selector.preference.priorities.length === 0;
-    let contested = (canSkip && ties?.contested(clock.monotonic(), this.#limiter.running)) || 0;
+    let contested = (canSkip && ties?.contested(clock.monotonic(), this.#lane.running)) || 0;
     let avoided: GameServer | undefined;
     const usable: Matcher = (server) => {
       const entry = cache.entryOf(server);
@@ -289,7 +282,7 @@ export class Dispatcher {
     ticket.attempts++;
     if (!this.#busy.has(entry)) {
       this.#busy.set(entry, new Batch());
-      const endTurn = this.#limiter.start(ticket, fleetKey(server));
+      const endTurn = this.#lane.start(ticket, fleetKey(server));
       // Requests that are dispatched in the same pass can still join this write.
       queueMicrotask(() => void this.#write(entry, endTurn));
     }
@@ -312,7 +305,7 @@ export class Dispatcher {
     // These requests matched a projection, which may be out of date, so they select again too.
     for (const ticket of next.tickets) ticket.attempts--;
     for (const ticket of [...retry, ...next.tickets]) {
-      if (ticket.signal?.aborted) ticket.outcome.reject(ticket.signal.reason);
+      if (ticket.call.signal.aborted) ticket.outcome.reject(ticket.call.signal.reason);
       else this.#enqueue(ticket, "dispatch");
     }
     this.#queue.writeEnded();

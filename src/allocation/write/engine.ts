@@ -5,19 +5,26 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { roomMatcher } from "#api/allocation/decide-world.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
-import type { AllocationResult } from "#api/allocation/response.ts";
+import { type AllocationResult, allocationResponse, type ServerResult } from "#api/allocation/response.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { hasLeft, nothingAllocated, toAllocationError } from "../allocation-error.ts";
+import { Admission } from "../admit/admission.ts";
+import { fleetsOf, queueDeadline, RETRY_MS } from "../admit/job.ts";
+import { type Call, hasLeft } from "../call.ts";
+import { failureOf, noServer } from "../failure.ts";
 import { confirmClaim } from "../keys/confirm-claim.ts";
-import { keyContext, StaleRecord } from "../keys/key-record.ts";
-import { KeyedAllocation, type KeyedContext } from "../keys/keyed-allocation.ts";
-import { WorldAllocation } from "../keys/world-allocation.ts";
+import { IdempotencyKey } from "../keys/idempotency-key.ts";
+import { type KeyContext, keyContext, StaleRecord } from "../keys/key-record.ts";
+import { PinCheck } from "../keys/one-place.ts";
+import { allocateWithKeys, type KeyedContext } from "../keys/with-keys.ts";
+import { WorldKey } from "../keys/world-key.ts";
+import { type Allocate, allocated, failed, type Outcome, outcomeOfError, refused } from "../outcome.ts";
 import { DemandPublisher } from "../report/demand-publisher.ts";
 import { RefusalPublisher } from "../report/refusal-publisher.ts";
 import { AllocationCache } from "../select/allocation-cache.ts";
@@ -75,20 +82,7 @@ export interface EngineOptions {
   readonly random?: () => number;
 }
 
-export interface AllocateOptions {
-  /** Selects and explains without allocating. The idempotency key and the wait are ignored. */
-  readonly dryRun?: boolean;
-  /** No write is started for the request after this aborts. */
-  readonly signal?: AbortSignal;
-  /** How much longer the caller waits, if that is known. No write is started that is expected to end later. */
-  readonly timeoutMs?: number | undefined;
-  /** A refusal is not reported to the autoscaler. */
-  readonly willReturn?: boolean;
-}
-
-/** How long a request retries conflicts and API errors. */
-const RETRY_MS = 30_000;
-/** How long it may retry after a longer wait. */
+/** How long a request may retry after a long wait. */
 const RETRY_AFTER_WAIT_MS = 5000;
 /** `Living` has no change events, so waiting requests check it at this interval. */
 const LIVING_POLL_MS = 250;
@@ -98,6 +92,8 @@ const LIVING_POLL_MS = 250;
  * so no server goes to two callers, in this process or across processes.
  */
 export class AllocationEngine {
+  /** For the route step, whose calls share the engine's admission. */
+  readonly keys: KeyContext;
   readonly #options: EngineOptions;
   readonly #context: KeyedContext;
   readonly #waiting: WaitingTickets;
@@ -117,10 +113,11 @@ export class AllocationEngine {
     const cache = new AllocationCache(index, (server) =>
       eligibilityOf(server, nodeCounts.availabilityOf(server.status?.nodeName ?? ""), weights.setOf(server)),
     );
+    const admission = new Admission(options.maxWrites ?? DEFAULT_MAX_WRITES, clock);
     const dispatcher = new Dispatcher({
       ...options,
       cache,
-      maxWrites: options.maxWrites ?? DEFAULT_MAX_WRITES,
+      admission,
       weights,
       nextMark,
       ties,
@@ -129,7 +126,8 @@ export class AllocationEngine {
       onWait: (ticket) => this.#countWaiting(ticket),
     });
     this.#options = options;
-    this.#context = { ...keyContext(client, clock), cache, dispatcher, nextMark, recentKeys: new Set() };
+    this.keys = keyContext(client, clock, admission);
+    this.#context = { ...this.keys, cache, dispatcher, nextMark, recentKeys: new Set() };
     this.#abandoned = new AbandonedServers({ ...options, cache, onAbandoned: () => options.metrics?.abandoned() });
     this.#waiting = new WaitingTickets(cache, new DemandPublisher({ ...options, replica }));
     this.#refusals = new RefusalPublisher({ ...options, replica });
@@ -139,7 +137,7 @@ export class AllocationEngine {
       const writer = ties && old && newWriter(server, old);
       if (writer && ties.observe(writer, clock.monotonic())) index.tieRankChanged();
       for (const ticket of this.#waiting.servedBy(server, old))
-        dispatcher.reject(ticket, new StaleRecord("the key has a server"));
+        dispatcher.reject(ticket, new StaleRecord("server", "the key has a server"));
       if (!cache.observe(server)) return;
       this.#abandoned.observe(server);
       dispatcher.drain();
@@ -167,85 +165,99 @@ export class AllocationEngine {
     gameServers.addHandler({ add: observe, update: observe, delete: remove });
   }
 
-  /** `allocation` must be defaulted, valid and converted to `selectors`. Rejects with `AllocationError`. */
-  async allocate(
-    namespace: string,
-    { spec = {} }: GameServerAllocation,
-    options: AllocateOptions = {},
-  ): Promise<AllocationResult> {
+  /** The request must be defaulted, valid and converted to `selectors`. */
+  readonly allocate: Allocate = async (request, call) => {
+    const outcome = await this.take(request, call);
+    if (outcome.type !== "allocated") return outcome;
+    return allocated(allocationResponse(request, outcome.response, this.#options.gates));
+  };
+
+  /** The same, with the whole server as the response. */
+  async take({ metadata, spec = {} }: GameServerAllocation, call: Call): Promise<Outcome<ServerResult>> {
     const { gameServers, living, nodeCounts } = this.#options;
     let ticket: Ticket | undefined;
     try {
-      ticket = this.#ticket(namespace, spec, options);
-      if (spec.confirm) return await this.#confirm(ticket, options);
+      ticket = this.#ticket(metadata.namespace ?? "", spec, call);
+      if (spec.confirm) return allocated(await this.#confirm(ticket));
       if (!gameServers.synced) await gameServers.ready();
       if (nodeCounts.syncing) await nodeCounts.syncing;
       if (living) await living.reportedOrTimedOut();
-      const result = options.dryRun ? this.#context.dispatcher.preview(ticket) : await this.#commit(ticket, options);
-      return ticket.explanation ? { ...result, explanation: ticket.explanation } : result;
+      const result = call.dryRun ? this.#context.dispatcher.preview(ticket) : await this.#commit(ticket);
+      const { explanation } = ticket;
+      if (result.state === "Allocated") return allocated(explanation ? { ...result, explanation } : result);
+      return refused({ ...noServer(result.state, result.errorInfo), explanation });
     } catch (error) {
+      if (ticket?.isInDoubt) return failed(failureOf(error), true);
       // The caller's signal ends a request only between its writes.
-      const isCertain = !ticket?.taken && error === options.signal?.reason;
-      throw isCertain ? nothingAllocated(error) : toAllocationError(error);
+      return error === call.signal.reason ? refused(failureOf(error)) : outcomeOfError(error);
     }
   }
 
-  async #confirm(ticket: Ticket, { dryRun = false }: AllocateOptions): Promise<AllocationResult> {
-    const gameServer = await confirmClaim(this.#context, ticket, dryRun);
-    if (!dryRun) this.#abandoned.delivered(gameServer);
+  async #confirm(ticket: Ticket): Promise<ServerResult> {
+    const gameServer = await confirmClaim(this.#context, ticket);
+    if (!ticket.call.dryRun) this.#abandoned.delivered(gameServer);
     return { state: "Allocated", gameServer, replayed: true };
   }
 
-  async #commit(ticket: Ticket, { willReturn }: AllocateOptions): Promise<AllocationResult> {
+  async #commit(ticket: Ticket): Promise<AllocationResult> {
     const context = this.#context;
-    const { signal, spec } = ticket;
-    const left = (): void => context.dispatcher.callerLeft(ticket);
-    signal?.addEventListener("abort", left);
+    const { call, spec, world } = ticket;
+    const left = (): void => context.admission.callerLeft(ticket);
+    call.signal.addEventListener("abort", left);
+    if (spec.idempotencyKey || world)
+      ticket.keys = [
+        spec.idempotencyKey ? new IdempotencyKey(context, ticket) : [],
+        call.mayBePinned ? new PinCheck(context, ticket) : [],
+        // Last, because an attempt that is never made delays the world's other requests.
+        world ? new WorldKey(context, ticket, world) : [],
+      ].flat();
     let result: AllocationResult | undefined;
     try {
-      const world = ticket.world && new WorldAllocation(context, ticket, ticket.world);
-      const submit = () => world?.submit() ?? context.dispatcher.submit(ticket);
-      result = await (spec.idempotencyKey
-        ? new KeyedAllocation(context, ticket, submit).run()
-        : (world?.run() ?? submit()));
+      result = await (ticket.keys.length > 0 ? allocateWithKeys(context, ticket) : context.dispatcher.submit(ticket));
       return result;
     } finally {
-      signal?.removeEventListener("abort", left);
-      const isRefused = result ? result.state === "UnAllocated" : ticket.hasWaited && !ticket.taken;
-      if (isRefused && !willReturn && needsServer(ticket, context.cache))
+      call.signal.removeEventListener("abort", left);
+      const isRefused = result
+        ? result.state === "UnAllocated"
+        : (ticket.hasWaited || ticket.foundNoServer) && !ticket.taken;
+      if (isRefused && !call.willReturn && needsServer(ticket, context.cache))
         this.#refusals.refused(ticket.namespace, spec);
       this.#ended(ticket, result);
     }
   }
 
   /** `result` is undefined after an error. */
-  #ended(ticket: Ticket, result: AllocationResult | undefined): void {
-    const { signal, taken, attempts } = ticket;
+  #ended({ call, taken, attempts }: Ticket, result: AllocationResult | undefined): void {
     if (result?.state === "Allocated" && !result.replayed) this.#options.metrics?.succeeded(attempts);
-    if (result?.state === "Allocated" && !hasLeft(signal)) {
+    if (result?.state === "Allocated" && !hasLeft(call)) {
       if (result.replayed) this.#abandoned.delivered(result.gameServer);
     } else if (taken && --taken.callers === 0) this.#abandoned.abandoned(taken.server);
   }
 
-  #ticket(namespace: string, spec: GameServerAllocationSpec, { signal, timeoutMs }: AllocateOptions): Ticket {
+  #ticket(namespace: string, spec: GameServerAllocationSpec, call: Call): Ticket {
     const { clock, gates, maxListItems } = this.#options;
-    const now = clock.monotonic();
     const key = spec.exclusiveKey;
-    const waitUntil = now + (spec.waitSeconds ?? 0) * 1000;
+    const retryUntil = Deadline.after(clock, Math.max(RETRY_MS, call.waitUntil.remainingMs + RETRY_AFTER_WAIT_MS));
+    const selectors = compileSelectors(namespace, spec, gates, maxListItems, (value) =>
+      this.#context.cache.serversWith(value),
+    );
     return {
       sequence: this.#sequence++,
       namespace,
+      fleets: key || spec.idempotencyKey ? fleetsOf(namespace, spec) : "",
       spec,
-      selectors: compileSelectors(namespace, spec, gates, maxListItems, (value) =>
-        this.#context.cache.serversWith(value),
-      ),
+      call,
+      selectors,
       world: key ? { id: worldId(namespace, key), key, hasRoom: roomMatcher(spec, gates, maxListItems) } : undefined,
-      signal,
-      arrived: now,
-      timeoutMs: Math.max(0, timeoutMs ?? Number.POSITIVE_INFINITY),
-      waitUntil,
-      deadline: Math.max(now + RETRY_MS, waitUntil + RETRY_AFTER_WAIT_MS),
-      waits: waitUntil > now,
+      keys: [],
+      calls: 1,
+      // The result of an idempotency key is stored after the slot is given back.
+      laterCalls: spec.idempotencyKey ? 1 : 0,
+      mayMove:
+        selectors.length > 1 && selectors.some(({ fleet }) => fleet === undefined || fleet !== selectors[0]?.fleet),
+      startBy: queueDeadline(call).earliest(retryUntil),
+      retryUntil,
+      waits: !call.waitUntil.hasPassed,
       outcome: Promise.withResolvers(),
       attempts: 0,
     };

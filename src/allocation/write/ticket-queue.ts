@@ -1,3 +1,4 @@
+import type { Line as JobLine } from "../admit/job.ts";
 import type { CandidateIndex } from "../select/candidate-index.ts";
 import { keyOf } from "../select/select.ts";
 import { deleteFrom } from "../select/selector-watches.ts";
@@ -10,13 +11,8 @@ import type { Ticket } from "./ticket.ts";
  */
 export type Need = "server" | "write" | "turn" | "dispatch";
 
-/** Requests that need the same thing, in arrival order, except that those that waited for a server come first. */
-export interface Line {
-  /** Holds only the first and last request of each group. */
-  readonly ends: SortedList<Ticket>;
-  /** Requests that waited for a server are left out, because one server wakes them all. */
-  length: number;
-}
+/** Requests that waited for a server come first. Only the first and last request of each group are listed. */
+type Line = JobLine<Ticket>;
 
 /** Requests that match the same servers. If one is blocked, so are the others. */
 interface Group {

@@ -1,9 +1,13 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { takesAll } from "#api/allocation/decide-world.ts";
-import type { GameServerAllocationSpec, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
+import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
+import type { Deadline } from "#runtime/deadline.ts";
+import type { Requester } from "../admit/admission.ts";
+import type { Job } from "../admit/job.ts";
+import type { Key } from "../keys/with-keys.ts";
 import type { CompiledSelector } from "../select/candidate-index.ts";
 
 /** The world that a request names with its exclusive key. */
@@ -15,25 +19,18 @@ export interface World {
   readonly hasRoom: (server: GameServer) => boolean;
   /** The world had no server when the request last selected one. */
   opens?: boolean;
-  /** Runs before a write that opens the world, with the version to be replaced. A rejection fails the request. */
-  beforeOpening?: (server: GameServer) => Promise<void>;
 }
 
-/** An allocation request in progress. Times are monotonic milliseconds. */
-export interface Ticket {
-  /** The arrival order. */
-  readonly sequence: number;
-  readonly namespace: string;
-  readonly spec: GameServerAllocationSpec;
+/** An allocation request in the engine. */
+export interface Ticket extends Job, Requester {
   readonly selectors: readonly CompiledSelector[];
   readonly world?: World | undefined;
-  readonly signal: AbortSignal | undefined;
-  readonly arrived: number;
-  /** How long the caller said that it waits, or infinity. */
-  readonly timeoutMs: number;
-  readonly waitUntil: number;
+  /** In the order in which they are recorded. */
+  keys: readonly Key[];
   /** When the request stops retrying. */
-  readonly deadline: number;
+  readonly retryUntil: Deadline;
+  calls: number;
+  startBy: Deadline;
   /** Whether the request waits if no server matches. */
   waits: boolean;
   /** No server matched at some time. Until then, a request with `waitSeconds` is limited like any other. */
@@ -43,8 +40,10 @@ export interface Ticket {
   outcome: PromiseWithResolvers<AllocationResult>;
   /** How often a server was selected. */
   attempts: number;
-  /** Runs before each write with the version to be replaced, and returns an attempt mark. A rejection fails the request. */
-  beforeWrite?: (server: GameServer) => Promise<string>;
+  /** The last selection found no server. */
+  foundNoServer?: boolean;
+  /** The request may hold a server, so it cannot be refused any more. */
+  isInDoubt?: boolean;
   /** Another writer changed a selected server first. */
   lostRace?: boolean;
   /** The UIDs of servers that cannot accept this request, for example because their annotations are full. */
@@ -60,8 +59,9 @@ export interface Ticket {
   explanation?: readonly SelectorExplanation[];
 }
 
-/** The records that the request writes before the server. */
-export const keysToRecord = ({ beforeWrite, world }: Ticket): number => (beforeWrite ? 1 : 0) + (world?.opens ? 1 : 0);
+/** Whether a write for the request would still be of use. */
+export const isWanted = ({ call, retryUntil }: Ticket): boolean =>
+  !call.signal.aborted && !call.deadline.hasPassed && !retryUntil.hasPassed;
 
 /** The selectors of a request for a world choose only the server that opens it. */
 export function matchesTicket(ticket: Ticket, server: GameServer): boolean {

@@ -1,17 +1,11 @@
 /** Annotations that show whether a write was applied after its response was lost or its process died. */
+
 import { hash } from "node:crypto";
 import { ALLOCATION_WRITES_ANNOTATION as WRITES_ANNOTATION } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { ATTEMPTS_ANNOTATION, marksOf } from "#api/allocation/decide-key.ts";
 
-/** `EXPIRY.ID,…`: attempts for idempotency keys whose result may not be recorded yet. */
-const ATTEMPTS_ANNOTATION = "stadion.dev/allocation-attempts";
 const MAX_WRITERS = 16;
-
-/** Marks from an earlier match do not count once the server has left the Allocated state. */
-function marksOf({ metadata, status }: GameServer, annotation: string): string[] {
-  const value = status?.state === "Allocated" && metadata.annotations?.[annotation];
-  return value ? value.split(",") : [];
-}
 
 const prefixOf = (mark: string): string => mark.slice(0, mark.indexOf("."));
 
@@ -28,9 +22,6 @@ export function newKeyTags(server: GameServer, old: GameServer | undefined): str
     before.has(id) ? [] : id.slice(id.lastIndexOf(".") + 1),
   );
 }
-
-export const hasAttempt = (server: GameServer, id: string): boolean =>
-  marksOf(server, ATTEMPTS_ANNOTATION).includes(id);
 
 /** The attempts on a server that have not expired. */
 export const liveAttempts = (server: GameServer, now: number): string[] =>

@@ -1,37 +1,10 @@
-/** The rules of named worlds: who may join one, and when its key is free. */
+/** The rules of named worlds: who may open or join one. */
 import type { FeatureGates } from "../agones/feature-gates.ts";
 import { INT64_MAX } from "../agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
-import type { AllocationKeySpec } from "./coordination.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "./gameserverallocation.ts";
 import { seatsMatcher } from "./hold-seats.ts";
 import { selectorMatcher } from "./match.ts";
-import { exclusiveKeyOf, hasMatchMarks, isBetweenMatches, withoutMatchMarks } from "./match-marks.ts";
-
-/** Changed only to give a server a new resource version. */
-const FENCE_ANNOTATION = "stadion.dev/allocation-fence";
-
-/**
- * What the server that a world's record names says about the key. `Held`: it hosts the world. `Pending`: the recorded write may
- * still happen. `Stale`: it left the match with its marks, which would count again if its game called `Allocate()`.
- * Writing the `fenced` server turns the last two into `Free`, which lasts until the record changes.
- */
-export function decideKeyState(
-  { key, attempt }: AllocationKeySpec,
-  server: GameServer | undefined,
-): "Held" | "Pending" | "Stale" | "Free" {
-  if (!server) return "Free";
-  if (exclusiveKeyOf(server) === key) return "Held";
-  if (server.metadata.resourceVersion === attempt?.resourceVersion) return "Pending";
-  return isBetweenMatches(server) && hasMatchMarks(server) ? "Stale" : "Free";
-}
-
-/** Writing this cancels every write that is conditional on the server's version. */
-export function fenced(server: GameServer): GameServer {
-  const { metadata } = isBetweenMatches(server) ? withoutMatchMarks(server) : server;
-  const annotations = { ...metadata.annotations, [FENCE_ANNOTATION]: metadata.resourceVersion ?? "" };
-  return { ...server, metadata: { ...metadata, annotations } };
-}
 
 /** False if a counter or list of the server would drop some of what the request adds. Held seats have a test of their own. */
 export function takesAll({ status }: GameServer, { counters = {}, lists = {} }: GameServerAllocationSpec): boolean {

@@ -1,38 +1,35 @@
 /** Builds the response to an allocation request. */
 import type { FeatureGates } from "../agones/feature-gates.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
-import { type ErrorInfo, outcomeUnknown } from "./error-info.ts";
+import type { ErrorInfo } from "./error-info.ts";
 import type { GameServerAllocation, GameServerAllocationStatus, SelectorExplanation } from "./gameserverallocation.ts";
 
 /** A server of this cluster; otherwise the remote endpoint is named. */
 export const LOCAL_SOURCE = "local";
 
-/** The outcome of an allocation in this cluster. */
-export type AllocationResult = { readonly explanation?: readonly SelectorExplanation[] } & (
-  | {
-      readonly state: "Allocated";
-      readonly gameServer: GameServer;
-      readonly replayed?: boolean;
-      readonly ended?: boolean;
-    }
-  /** No server matched. The reason is NO_SERVER unless `errorInfo` has another. */
-  | { readonly state: "UnAllocated"; readonly errorInfo?: ErrorInfo }
-  /** Servers match, but other writers kept changing them. A retry may succeed. */
-  | { readonly state: "Contention" }
-);
+export interface ServerResult {
+  readonly state: "Allocated";
+  readonly gameServer: GameServer;
+  readonly replayed?: boolean;
+  readonly ended?: boolean;
+  readonly explanation?: readonly SelectorExplanation[];
+}
 
-/** Completes the request document with its result. */
+/**
+ * The result of selecting a server in this cluster. `UnAllocated`: none matched, and the reason is NO_SERVER unless `errorInfo` has
+ * another. `Contention`: servers match, but other writers kept changing them.
+ */
+export type AllocationResult =
+  | ServerResult
+  | { readonly state: "UnAllocated" | "Contention"; readonly errorInfo?: ErrorInfo };
+
+/** Completes the request document with its server. */
 export function allocationResponse(
   allocation: GameServerAllocation,
-  result: AllocationResult,
+  { gameServer, replayed, ended, explanation }: ServerResult,
   gates: FeatureGates,
 ): GameServerAllocation {
-  const response =
-    result.state === "Allocated"
-      ? allocated(allocation, result.gameServer, gates)
-      : unallocated(allocation, result.state, result.state === "UnAllocated" ? result.errorInfo : undefined);
-  const { explanation } = result;
-  const { replayed = false, ended = false } = result.state === "Allocated" ? result : {};
+  const response = allocated(allocation, gameServer, gates);
   return {
     ...response,
     status: {
@@ -54,21 +51,6 @@ export function allocated(allocation: GameServerAllocation, gameServer: GameServ
     metadata: { ...allocation.metadata, name },
     status: allocatedStatus(gameServer, gates),
   };
-}
-
-/** No server matched, or those that did stayed busy. The HTTP request still succeeds; see `status.state`. */
-export function unallocated(
-  allocation: GameServerAllocation,
-  state: "UnAllocated" | "Contention",
-  errorInfo?: ErrorInfo,
-): Response {
-  return { ...allocation, status: { state, gameServerName: "", source: "", ...(errorInfo && { errorInfo }) } };
-}
-
-/** What the caller is told about a result other than Allocated. */
-export function errorInfoOf({ state, errorInfo, pinnedCluster }: Partial<GameServerAllocationStatus> = {}): ErrorInfo {
-  if (pinnedCluster !== undefined) return outcomeUnknown(pinnedCluster);
-  return errorInfo ?? { reason: state === "Contention" ? "CONTENTION" : "NO_SERVER" };
 }
 
 function allocatedStatus(

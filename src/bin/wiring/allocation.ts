@@ -1,14 +1,11 @@
 /** Wiring shared by the programs that allocate: allocator, extensions and processor. */
 import { randomUUID } from "node:crypto";
-import { limitRequests } from "#allocation/admit/request-limits.ts";
-import { validating } from "#allocation/allocator.ts";
+import { type Pipeline, pipelineToProcessor } from "#allocation/pipeline.ts";
 import { resolveAll } from "#allocation/processor/find-leader.ts";
 import { ProcessorClient } from "#allocation/processor/processor-client.ts";
 import { createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
-import { reportingRequests } from "#allocation/report/reporting-requests.ts";
-import { apiCheck } from "#allocation/route/api-check.ts";
 import { DEFAULT_REMOTE_TIMEOUTS } from "#allocation/route/decide-time.ts";
-import { type WiredAllocator, wireAllocator } from "#allocation/wire-allocator.ts";
+import { wireAllocator } from "#allocation/wire-allocator.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { HealthChecks } from "#runtime/health.ts";
@@ -43,7 +40,7 @@ interface ProcessorSettings {
 export function inProcessAllocator(
   config: EngineSettings,
   { surface: { client, metrics }, ...context }: Context,
-): WiredAllocator {
+): Pipeline {
   return wireAllocator({
     ...context,
     client,
@@ -63,7 +60,7 @@ export function inProcessAllocator(
 }
 
 /** Uses the processor when its gate is on and it has an address. */
-export function configuredAllocator(config: EngineSettings & ProcessorSettings, context: Context): WiredAllocator {
+export function configuredAllocator(config: EngineSettings & ProcessorSettings, context: Context): Pipeline {
   const { gates, clock, log } = context;
   if (!gates.ProcessorAllocator || !config.processorGrpcAddress) return inProcessAllocator(config, context);
   const processor = new ProcessorClient({
@@ -73,13 +70,8 @@ export function configuredAllocator(config: EngineSettings & ProcessorSettings, 
     clock,
     log,
   });
-  const limits = { client: context.surface.client, maxSeatedWaits: config.maxWaitingAllocations, clock, log };
-  const allocator: WiredAllocator = {
-    allocate: validating(limitRequests(processor.allocate, limits), gates),
-    checkApi: apiCheck(limits.client, clock),
-    runnables: [processor],
-  };
-  return reportingRequests(allocator, limits);
+  const { client } = context.surface;
+  return pipelineToProcessor(processor, { client, gates, maxSeatedWaits: config.maxWaitingAllocations, clock, log });
 }
 
 export interface ServingLifecycle {

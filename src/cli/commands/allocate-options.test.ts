@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { Allocate } from "#allocation/allocator.ts";
+import type { Allocate } from "#allocation/call.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { allocationGroup } from "#extensions/allocation-group.ts";

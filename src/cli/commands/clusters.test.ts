@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { AllocationError } from "#allocation/allocation-error.ts";
-import type { Allocate } from "#allocation/allocator.ts";
-import { NO_SERVER } from "#allocation/protocol/failure.ts";
+import type { Allocate } from "#allocation/call.ts";
+import { AllocationError } from "#allocation/failure.ts";
+import { NO_SERVER } from "#allocation/protocol/rpc-failure.ts";
 import { expiryLabels } from "#api/allocation/coordination.ts";
 import { unallocated } from "#api/allocation/response.ts";
 import { timeText } from "#api/meta/time.ts";

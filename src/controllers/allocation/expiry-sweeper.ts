@@ -7,7 +7,7 @@ import {
   expiryLabels,
   isWorldRecord,
 } from "#api/allocation/coordination.ts";
-import { decideKeyState, fenced } from "#api/allocation/decide-world.ts";
+import { decideKey, fenced } from "#api/allocation/decide-key.ts";
 import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { isConflict, isNotFound, unlessDeleted } from "#api/meta/status.ts";
@@ -36,9 +36,9 @@ export function createExpirySweeper({ client, clock, log }: ExpirySweeperOptions
     const { metadata, spec } = record;
     const name = spec.attempt?.gameServerName;
     const server = name ? await unlessDeleted(client.get(GAMESERVERS, metadata.namespace ?? "", name)) : undefined;
-    const state = decideKeyState(spec, server);
-    if (server && (state === "Pending" || state === "Stale")) await client.update(GAMESERVERS, fenced(server));
-    if (state !== "Held") return false;
+    const state = decideKey("world", spec, server);
+    if (state.type === "pending" || state.type === "stale") await client.update(GAMESERVERS, fenced(state.server));
+    if (state.type !== "held") return false;
     const ageMs = clock.now() - Date.parse(metadata.creationTimestamp ?? "") || 0;
     const labels = expiryLabels(clock.now() + Math.min(MAX_RENEWAL_MS, Math.max(KEY_RETENTION_MS, ageMs)));
     await client.update(ALLOCATIONKEYS, { ...record, metadata: { ...metadata, labels } });

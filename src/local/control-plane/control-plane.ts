@@ -3,11 +3,10 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { collectDefaultMetrics, Registry } from "prom-client";
-import { endWaitsOn } from "#allocation/allocator.ts";
+import { pipelineToEngine } from "#allocation/pipeline.ts";
 import { createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
 import { mistakeMetric } from "#allocation/serve/request-options.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
-import { allocatorOver } from "#allocation/wire-allocator.ts";
 import { AllocationEngine } from "#allocation/write/engine.ts";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { buildCustomResourceDefinitions } from "#api/definitions/crds.ts";
@@ -115,7 +114,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     clock,
     log,
   });
-  const allocator = allocatorOver(engine, { client, gameServers, gates, metrics, replicaName: "local", clock, log });
+  const allocator = pipelineToEngine(engine, { client, gameServers, gates, metrics, replicaName: "local", clock, log });
   const { allocate, onOverload, checkApi, runnables } = allocator;
   const tokenStore = config.allocatorTokens ? new TokenStore(client, { clock, log }) : undefined;
   const countMistakes = mistakeMetric(registry);
@@ -135,7 +134,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     store,
     listeners,
     admission: [agonesAdmission({ gates, version, clock }), localWarningsAdmission(controllers.informers.nodes.lister)],
-    groups: [allocationGroup({ allocate: endWaitsOn(stop, allocate), countMistakes, clock })],
+    groups: [allocationGroup({ allocate, gates, stopping: stop, countMistakes, clock })],
     definitions: buildCustomResourceDefinitions({ gates }),
     version,
     clock,

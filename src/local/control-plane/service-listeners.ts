@@ -4,7 +4,7 @@ import { isIPv6 } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { resolve } from "node:path";
 import type { Registry } from "prom-client";
-import type { Allocate } from "#allocation/allocator.ts";
+import type { Allocate } from "#allocation/outcome.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";
 import { openAllocatorService } from "#allocation/serve/allocator-service.ts";
 import { grpcMetrics } from "#allocation/serve/grpc-metrics.ts";

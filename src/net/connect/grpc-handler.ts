@@ -1,7 +1,7 @@
 /** Serves Connect routes over the gRPC protocol, with server reflection. */
 
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
-import { Code, type ConnectRouter, createConnectRouter } from "@connectrpc/connect";
+import { Code, type ConnectRouter, type ContextValues, createConnectRouter } from "@connectrpc/connect";
 import {
   compressionGzip,
   universalRequestFromNodeRequest,
@@ -24,11 +24,17 @@ export function isGrpcRequest({ httpVersionMajor, headers }: HttpRequest): boole
 }
 
 /** Requests that are not gRPC get 415. */
-export function grpcHandler(
+export function grpcHandler(...options: Parameters<typeof grpcServer>): HttpHandler {
+  const serve = grpcServer(...options);
+  return (request, response) => serve(request, response);
+}
+
+/** The same, for a listener that passes values to the routes. */
+export function grpcServer(
   routes: (router: ConnectRouter) => void,
   maxBytes: number,
   maxValues = MAX_MESSAGE_VALUES,
-): HttpHandler {
+): (request: HttpRequest, response: HttpResponse, values?: ContextValues) => void {
   const checks = { maxBytes, maxValues, memory: new MessageMemory(MAX_INCOMPLETE_BYTES) };
   const router = createConnectRouter({
     connect: false,
@@ -42,11 +48,15 @@ export function grpcHandler(
   addReflection(router);
   const handlers = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
 
-  const serve = async (request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> => {
+  const serve = async (
+    request: Http2ServerRequest,
+    response: Http2ServerResponse,
+    values?: ContextValues,
+  ): Promise<void> => {
     // The two versions of reflection have the same messages.
     const handler = handlers.get(request.url.replace("/grpc.reflection.v1alpha.", "/grpc.reflection.v1."));
     if (!handler) return refuseGrpc(response, Code.Unimplemented, `unknown method ${request.url.slice(0, 200)}`);
-    const call = universalRequestFromNodeRequest(request, response, undefined, undefined);
+    const call = universalRequestFromNodeRequest(request, response, undefined, values);
     if ((timeoutMs(request.headers["grpc-timeout"]) ?? 0) > MAX_TIMEOUT_MS) call.header.delete("grpc-timeout");
     const takesStream = ["client_streaming", "bidi_streaming"].includes(handler.method.methodKind);
     const requestStream = takesStream ? request.stream : undefined;
@@ -57,9 +67,9 @@ export function grpcHandler(
       trailersOnly(response, Object.fromEntries(result.trailer));
     else await universalResponseToNodeResponse(result, response);
   };
-  return (request, response) => {
+  return (request, response, values) => {
     if (!isGrpcRequest(request)) response.writeHead(415).end();
-    else serve(request as Http2ServerRequest, response as Http2ServerResponse).catch(() => response.destroy());
+    else serve(request as Http2ServerRequest, response as Http2ServerResponse, values).catch(() => response.destroy());
   };
 }
 

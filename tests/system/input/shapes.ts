@@ -1,6 +1,6 @@
 /** Inputs that are expensive for their size. Each grows with a count, and goes through the code that serves it. */
 import { fromBinary } from "@bufbuild/protobuf";
-import { validating } from "#allocation/allocator.ts";
+import { validating } from "#allocation/call.ts";
 import { fromRequest } from "#allocation/protocol/request.ts";
 import { parseDuration } from "#api/meta/duration.ts";
 import type { ApiHandler, Method } from "#api/meta/exchange.ts";

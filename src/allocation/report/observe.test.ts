@@ -7,10 +7,10 @@ import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { openAllocationWorld, requestOf } from "#tests/controller-harness/allocation.ts";
-import { AllocationError, overloadError, SHUTTING_DOWN, toAllocationError } from "../allocation-error.ts";
-import type { CallOptions } from "../allocator.ts";
+import type { CallOptions } from "../call.ts";
+import { AllocationError, overloadError, SHUTTING_DOWN, toAllocationError } from "../failure.ts";
 import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
-import { reportingRequests } from "./reporting-requests.ts";
+import { reportingRequests } from "./observe.ts";
 import { MAX_GROUPS } from "./request-counts.ts";
 import { MAX_UNKNOWN_NAMESPACES } from "./request-reporter.ts";
 

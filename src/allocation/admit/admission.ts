@@ -1,0 +1,145 @@
+/** Every API call that a request causes takes a slot here first. Each kind has its own slots, and all follow the rules of `Lane`. */
+import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { Deadline } from "#runtime/deadline.ts";
+import type { Call } from "../call.ts";
+import { SortedList } from "../select/sorted-list.ts";
+import { Departures } from "./departures.ts";
+import { fleetsOf, type Job, type Line, overloadFor, queueDeadline, RETRY_MS } from "./job.ts";
+import { Lane } from "./lane.ts";
+
+const KINDS = {
+  /** Reads and updates for a confirmation. Nothing else shares these slots, because a late confirmation ends a match. */
+  confirm: { slots: 16, laterCalls: 0, isFinishing: true, outlivesCaller: false },
+  /** Calls for a request that another kind has admitted, such as storing its result or removing its pin. */
+  record: { slots: 64, laterCalls: 0, isFinishing: true, outlivesCaller: true },
+  /** Pins a key to a cluster. A read and the call to that cluster follow. */
+  pin: { slots: 16, laterCalls: 2, isFinishing: false, outlivesCaller: false },
+  /** Looks for an earlier result of a key. */
+  lookup: { slots: 16, laterCalls: 0, isFinishing: false, outlivesCaller: false },
+} as const;
+
+export type CallKind = keyof typeof KINDS;
+
+/** The request for which a call is made. */
+export interface Requester {
+  readonly namespace: string;
+  /** From `fleetsOf`. */
+  readonly fleets: string;
+  readonly spec: GameServerAllocationSpec;
+  readonly call: Call;
+  readonly hasWaited?: boolean | undefined;
+}
+
+export function requesterOf({ metadata: { namespace = "" }, spec = {} }: GameServerAllocation, call: Call): Requester {
+  return { namespace, fleets: fleetsOf(namespace, spec), spec, call };
+}
+
+interface Queued extends Job {
+  readonly fleets: string;
+  start(): void;
+  refuse(): void;
+}
+
+const NEVER_ABORTS = new AbortController().signal;
+
+export class Admission {
+  /** Updates of game servers. The dispatcher keeps their lines, because a request selects its server only at its turn. */
+  readonly updates: Lane;
+  readonly #clock: Clock;
+  readonly #departures = new Departures();
+  readonly #queues = new Map<CallKind, { readonly lane: Lane; readonly lines: Map<string, Line<Queued>> }>();
+  #sequence = 0;
+
+  constructor(maxUpdates: number, clock: Clock) {
+    this.#clock = clock;
+    this.updates = new Lane({ slots: maxUpdates, departures: this.#departures, clock });
+  }
+
+  callerLeft(job: Job): void {
+    this.#departures.left(job, this.#clock.monotonic());
+  }
+
+  /** Runs `task`, which makes one API call, in its turn. Rejects without running it if the caller leaves or the turn would be too late. */
+  async run<T>(kind: CallKind, requester: Requester, task: () => Promise<T>): Promise<T> {
+    const job = this.#job(kind, requester);
+    const { lane, lines } = this.#queueOf(kind);
+    job.call.signal.throwIfAborted();
+    const isFree = lines.size === 0 && lane.verdict(job, requester.fleets) === "start";
+    const end = isFree ? lane.start(job, requester.fleets) : await this.#turn(kind, job, requester);
+    try {
+      return await task();
+    } finally {
+      end();
+      this.#drain(kind);
+    }
+  }
+
+  #job(kind: CallKind, { namespace, call: own, hasWaited }: Requester): Job {
+    const { laterCalls, isFinishing, outlivesCaller } = KINDS[kind];
+    const never = Deadline.after(this.#clock);
+    const call = outlivesCaller ? { ...own, signal: NEVER_ABORTS, deadline: never } : own;
+    const limit = isFinishing || hasWaited ? call.deadline : queueDeadline(call);
+    const startBy = outlivesCaller ? never : limit.atMost(RETRY_MS);
+    return { sequence: this.#sequence++, call, namespace, calls: 1, laterCalls, startBy, hasWaited };
+  }
+
+  /** Resolves with the function that gives the slot back. */
+  #turn(kind: CallKind, job: Job, { fleets, spec }: Requester): Promise<() => void> {
+    const { lane, lines } = this.#queueOf(kind);
+    const { signal } = job.call;
+    const { promise, resolve, reject } = Promise.withResolvers<() => void>();
+    const line = lines.getOrInsertComputed(fleets, () => ({
+      ends: new SortedList<Queued>((a, b) => a.sequence - b.sequence),
+      length: 0,
+    }));
+    const leave = (): void => {
+      cancel();
+      signal.removeEventListener("abort", aborted);
+      line.ends.delete(queued);
+      if (--line.length === 0) lines.delete(fleets);
+    };
+    const aborted = (): void => {
+      this.callerLeft(job);
+      queued.refuse();
+    };
+    const queued: Queued = {
+      ...job,
+      fleets,
+      start: () => {
+        leave();
+        resolve(lane.start(job, fleets));
+      },
+      refuse: () => {
+        leave();
+        reject(signal.aborted ? signal.reason : overloadFor(spec));
+      },
+    };
+    const cancel = job.startBy.onExpiry(queued.refuse);
+    if (signal !== NEVER_ABORTS) signal.addEventListener("abort", aborted);
+    line.ends.add(queued);
+    line.length++;
+    this.#drain(kind);
+    return promise;
+  }
+
+  #drain(kind: CallKind): void {
+    const { lane, lines } = this.#queueOf(kind);
+    for (let job = lane.next(lines); job; job = lane.next(lines)) {
+      if (lane.verdict(job, job.fleets) !== "refuse") job.start();
+      else {
+        lane.refused(job.fleets);
+        job.refuse();
+      }
+    }
+    for (let job = lane.excess(lines); job; job = lane.excess(lines)) job.refuse();
+  }
+
+  #queueOf(kind: CallKind): { readonly lane: Lane; readonly lines: Map<string, Line<Queued>> } {
+    return this.#queues.getOrInsertComputed(kind, () => {
+      const lane = new Lane({ ...KINDS[kind], departures: this.#departures, clock: this.#clock });
+      lane.onTime = () => this.#drain(kind);
+      return { lane, lines: new Map() };
+    });
+  }
+}

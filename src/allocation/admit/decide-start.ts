@@ -1,0 +1,70 @@
+/** The rule of admission: whether an API call starts now. ADR 12 explains the numbers. Times are milliseconds. */
+
+/** A job starts only if this multiple of its expected time is left, because calls vary. They vary more on a crowded API server. */
+const MARGIN = { normal: 1.5, crowded: 4 };
+/** The API server counts as crowded when a call takes this multiple of the fleet's fastest. */
+const CROWDED = 2;
+/** Callers may leave sooner than they said, so no call is added to a crowded API server unless it suits this deadline too. */
+export const CAUTIOUS_MS = 1000;
+/** Times below this are all alike. */
+export const FAST_MS = 250;
+
+export const isSimilar = (aMs: number, bMs: number): boolean =>
+  aMs === bMs || Math.max(aMs, bMs) < Math.max(FAST_MS, 4 * Math.min(aMs, bMs));
+
+/**
+ * `probe`: the job starts although it may not fit, to find out. `wait`: it may fit once a running call has ended.
+ * `refuse`: it would not fit even alone.
+ */
+export type Verdict = "start" | "probe" | "wait" | "refuse";
+
+/** What is known about one kind of call for one fleet. */
+export interface Load {
+  /** The running calls that could slow another down. */
+  readonly competing: number;
+  readonly slots: number;
+  /** None of the fleet's calls is running. */
+  readonly isIdle: boolean;
+  /** The measurements are too old to refuse on. */
+  readonly isOutdated: boolean;
+  readonly isProbeDue: boolean;
+  readonly fastestMs: number;
+  readonly usualMs: number;
+  /** The last call, if it was measured, and the factor by which more calls run now. */
+  readonly last: { readonly ms: number; readonly growth: number } | undefined;
+  /** How long the fleet's latest calls have been hanging. */
+  readonly hangingMs: number;
+  /** The last call of any fleet. */
+  readonly anyFleetMs: number;
+}
+
+export interface Need {
+  /** The calls that must end, one after another, before the caller has its response. */
+  readonly calls: number;
+  /** Until the caller's deadline. */
+  readonly leftMs: number;
+  /** Until the caller is expected to leave, which can be sooner. */
+  readonly likelyLeftMs: number;
+}
+
+export const fits = (callMs: number, calls: number, leftMs: number): boolean =>
+  callMs * calls * MARGIN.normal <= leftMs;
+
+/** For a job that has a free slot. */
+export function decideStart(load: Load, { calls, leftMs, likelyLeftMs }: Need): Verdict {
+  const { isIdle, isOutdated, usualMs, anyFleetMs } = load;
+  const probe = (isIdle || isOutdated) && load.isProbeDue ? "probe" : "wait";
+  if (!fits(usualMs, calls, leftMs)) return isIdle && !isOutdated ? "refuse" : probe;
+  if (load.competing === 0) return "start";
+  const fearedMs = isSimilar(anyFleetMs, usualMs) ? usualMs : Math.max(anyFleetMs, usualMs);
+  if (load.competing >= load.slots || !fits(fearedMs, calls, likelyLeftMs)) return probe;
+  return hasRoom(load, calls, likelyLeftMs) ? "start" : probe;
+}
+
+function hasRoom({ last, isIdle, usualMs, fastestMs, hangingMs }: Load, calls: number, leftMs: number): boolean {
+  if (!last) return true;
+  // A saturated API server divides its capacity among all calls, so each further one is assumed to slow the others down.
+  const ms = isIdle ? usualMs : Math.max(last.ms * last.growth, hangingMs);
+  if (ms <= CROWDED * fastestMs) return fits(ms, calls, leftMs);
+  return ms * calls * MARGIN.crowded <= (!isIdle && last.growth > 1 ? Math.min(leftMs, CAUTIOUS_MS) : leftMs);
+}

@@ -1,0 +1,83 @@
+/** Everything about a request that is not in its body. The listener makes it, and later steps can only narrow it. */
+import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { Deadline } from "#runtime/deadline.ts";
+import { Refusal, SHUTTING_DOWN, statusFailure } from "./failure.ts";
+
+/** Taken before the body is read, so that time in a listener's queue counts. */
+export interface Timing {
+  /** A monotonic time. */
+  readonly arrived: number;
+  /** When the caller said that it leaves. */
+  readonly deadline: Deadline;
+}
+
+export interface Caller {
+  /** The namespaces that policies may send the request to. Absent if the caller has no limit. */
+  readonly namespaces?: readonly string[] | undefined;
+  /** The request and its response pass through the API server, which does not deduct that time from the timeout. */
+  readonly viaApiServer?: boolean;
+  /** The request occupies a seat of API Priority and Fairness until it ends. */
+  readonly holdsSeat?: boolean;
+}
+
+export interface Call extends Timing {
+  /** No write starts for the request after this aborts. */
+  readonly signal: AbortSignal;
+  /** Until when the request may wait for a server. Steps read this instead of `spec.waitSeconds`. */
+  readonly waitUntil: Deadline;
+  /** Selects a server without allocating it. */
+  readonly dryRun: boolean;
+  readonly caller: Caller;
+  /** If no server matches, the caller counts as waiting, and so must not be reported as refused too. */
+  readonly willReturn?: boolean;
+  /** A multi-cluster request may have taken the idempotency key to another cluster. */
+  readonly mayBePinned?: boolean;
+}
+
+export interface CallSource {
+  readonly timing: Timing;
+  /** Aborts when the caller leaves. */
+  readonly signal: AbortSignal;
+  /** From `endOfWaits`. */
+  readonly waitsEnd?: AbortSignal | undefined;
+  readonly dryRun?: boolean;
+  readonly caller?: Caller;
+}
+
+export function arrivingNow(clock: Clock, timeoutMs?: number): Timing {
+  const arrived = clock.monotonic();
+  return { arrived, deadline: new Deadline(clock, arrived + (timeoutMs ?? Number.POSITIVE_INFINITY)) };
+}
+
+export function newCall({ spec }: GameServerAllocation, source: CallSource, clock: Clock): Call {
+  const { timing, signal, waitsEnd, dryRun = false, caller = {} } = source;
+  const waitMs = dryRun ? 0 : (spec?.waitSeconds ?? 0) * 1000;
+  return {
+    arrived: timing.arrived,
+    deadline: timing.deadline,
+    waitUntil: Deadline.after(clock, waitMs),
+    signal: waitMs > 0 && waitsEnd ? AbortSignal.any([signal, waitsEnd]) : signal,
+    dryRun,
+    caller,
+  };
+}
+
+/** The `waitSeconds` for passing a request on to another process. */
+export const waitSecondsOf = ({ waitUntil }: Pick<Call, "waitUntil">): number =>
+  Math.ceil(waitUntil.remainingMs / 1000);
+
+/** Fails waiting requests as unavailable once `stopping` aborts, so that their callers can try another replica. */
+export function endOfWaits(stopping: AbortSignal): AbortSignal {
+  const ended = new AbortController();
+  if (stopping.aborted) ended.abort(SHUTTING_DOWN);
+  else stopping.addEventListener("abort", () => ended.abort(SHUTTING_DOWN), { once: true });
+  return ended.signal;
+}
+
+/** The abort reason of waiting requests whose token is no longer valid. */
+export const ACCESS_ENDED = new Refusal(statusFailure("Unauthorized", "the token is no longer valid"));
+
+/** False if this process ended the request, because its caller is still there then. */
+export const hasLeft = ({ signal }: Call): boolean =>
+  signal.aborted && signal.reason !== SHUTTING_DOWN && signal.reason !== ACCESS_ENDED;

@@ -1,0 +1,116 @@
+/**
+ * Allocation with an idempotency key takes three writes:
+ *
+ * 1. The key's record names an attempt: one server at one resource version.
+ * 2. That version is replaced with the allocated one, which carries the attempt's ID.
+ * 3. The record stores the result. Only then does any caller get it.
+ *
+ * A repeat that finds an attempt without a result reads the server. If the server carries the ID, the repeat performs step 3.
+ * Otherwise it makes sure that the named version is gone, so that step 2 can never happen, and records an attempt of its own.
+ */
+
+import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { pendingClaim } from "#api/allocation/claim.ts";
+import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
+import { isInMatch, isSameMatch } from "#api/allocation/match-marks.ts";
+import type { AllocationResult } from "#api/allocation/response.ts";
+import { stringifyJson } from "#api/meta/json.ts";
+import type { Ticket } from "../write/ticket.ts";
+import { attemptId, keyTag } from "../write/write-marks.ts";
+import { KeyRecord } from "./key-record.ts";
+import type { Key, KeyedContext } from "./with-keys.ts";
+
+/** How often a server is read while the controller checks its overdue claim: for about a second. */
+const READS_DURING_CLAIM_CHECK = 10;
+const MAX_RECENT_KEYS = 10_000;
+
+export class IdempotencyKey implements Key {
+  readonly calls = 1;
+  /** No server is written for the key before an attempt is recorded. */
+  mayHoldServer = false;
+  readonly #context: KeyedContext;
+  readonly #ticket: Ticket;
+  readonly #record: KeyRecord;
+  readonly #keyId: string;
+  #claimChecks = 0;
+  #sawEnd = false;
+
+  constructor(context: KeyedContext, ticket: Ticket) {
+    this.#context = context;
+    this.#ticket = ticket;
+    this.#keyId = `${ticket.namespace}/${ticket.spec.idempotencyKey}`;
+    this.#record = new KeyRecord(context, "server", ticket);
+  }
+
+  /** A new key costs no read. A known one is read first, so that its repeat succeeds while updates are refused. */
+  async check(isRetry: boolean): Promise<AllocationResult | undefined> {
+    const record = this.#record;
+    if (isRetry) await record.read("record");
+    else if (this.#context.recentKeys.has(this.#keyId)) await record.read("lookup");
+    if (!record.state?.attempt) return undefined;
+    this.mayHoldServer = true;
+    const replayed = !record.isOwn;
+    const state = await record.inspect();
+    if (state.type === "done") {
+      const { result, server } = state;
+      if (pendingClaim(result) && this.#isReclaimed(result, server)) return undefined;
+      return { state: "Allocated", gameServer: result, replayed, ended: replayed && !isSameMatch(result, server) };
+    }
+    if (state.type !== "held") return void (await record.free(state));
+    this.#awaitClaimCheck(state.server);
+    await this.#recordResult(state.server);
+    return { state: "Allocated", gameServer: state.server, replayed, ended: replayed && !isInMatch(state.server) };
+  }
+
+  async record(server: GameServer): Promise<string> {
+    const { clock, nextMark } = this.#context;
+    const { namespace, spec } = this.#ticket;
+    const id = attemptId(nextMark(), clock.now() + KEY_RETENTION_MS, keyTag(namespace, spec.idempotencyKey));
+    await this.#record.recordAttempt(id, server);
+    this.mayHoldServer = true;
+    return id;
+  }
+
+  async finish(result: AllocationResult): Promise<void> {
+    if (result.state === "Allocated") await this.#recordResult(result.gameServer);
+    else if (this.#record.state) await this.#record.delete();
+    else if (await this.#record.read("lookup")) throw this.#record.stale("the key is already in use");
+  }
+
+  /** A record that stayed would draw the key's multi-cluster requests to this cluster. */
+  async withdraw(): Promise<void> {
+    if (this.#record.isOwn && !this.#record.state?.result) await this.#record.delete();
+  }
+
+  async #recordResult(server: GameServer): Promise<void> {
+    const { name, namespace, uid, labels, annotations } = server.metadata;
+    const result = stringifyJson({ metadata: { name, namespace, uid, labels, annotations }, status: server.status });
+    const attempt = this.#record.state?.attempt;
+    await this.#record.write({ attempt, result });
+    const { cache, recentKeys } = this.#context;
+    if (recentKeys.add(this.#keyId).size > MAX_RECENT_KEYS) recentKeys.delete(recentKeys.values().next().value ?? "");
+    const entry = cache.entryOf(server);
+    if (entry && attempt) entry.recorded = (entry.recorded ?? new Set()).add(attempt.id);
+  }
+
+  /** The controller marks the record, and then shuts the server down unless a confirmation arrives first. */
+  #isReclaimed({ metadata: { uid } }: GameServer, current: GameServer | undefined): boolean {
+    if (current && current.metadata.uid === uid && current.status?.state === "Allocated") {
+      this.#awaitClaimCheck(current);
+      return false;
+    }
+    if (this.#record.reclaimed === uid) return true;
+    if (this.#sawEnd) return false;
+    // The mark may be newer than this copy of the record.
+    this.#sawEnd = true;
+    throw this.#record.stale("the server has ended");
+  }
+
+  /** Avoids returning a server that is about to be shut down. */
+  #awaitClaimCheck(server: GameServer): void {
+    const isChecked = pendingClaim(server) && server.metadata.annotations?.[SDK_CHECK_ANNOTATION] !== undefined;
+    if (isChecked && ++this.#claimChecks < READS_DURING_CLAIM_CHECK)
+      throw this.#record.stale("the claim has timed out");
+  }
+}

@@ -1,0 +1,46 @@
+/** Identifies a request in the record of its idempotency key. Stored records hold this value, so it must never change. */
+import { hash } from "node:crypto";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { stringifyJson } from "#api/meta/json.ts";
+import { order } from "#api/meta/object-order.ts";
+
+const digest = (text: string): string => hash("sha256", text).slice(0, 40);
+
+/** Covers what selects and changes a server. It ignores map order and the zero values that protocols add, so a repeat may use another protocol. */
+export function requestHash(spec: GameServerAllocationSpec): string {
+  const sorted = <T>(
+    map: Readonly<Record<string, T>> | undefined,
+    normalize: (value: T) => unknown = (value) => value,
+  ) =>
+    Object.entries(map ?? {})
+      .sort(([a], [b]) => order(a, b))
+      .map(([name, value]) => [name, normalize(value)]);
+  const bounds = (condition: Readonly<Record<string, unknown>> | undefined) =>
+    sorted(condition).filter(([, value]) => value);
+  const selectors = (spec.selectors ?? []).map((selector) => [
+    sorted(selector.matchLabels),
+    (selector.matchExpressions ?? []).map(({ key, operator, values }) => [key, operator, values ?? []]),
+    selector.gameServerState ?? "Ready",
+    bounds(selector.players),
+    sorted(selector.counters, bounds),
+    sorted(selector.lists, bounds),
+  ]);
+  return digest(
+    stringifyJson([
+      selectors,
+      spec.scheduling ?? "Packed",
+      (spec.priorities ?? []).map(bounds),
+      sorted(spec.metadata?.labels),
+      sorted(spec.metadata?.annotations),
+      sorted(spec.counters, ({ action, amount, capacity }) => [action ?? null, amount ?? null, capacity ?? null]),
+      sorted(spec.lists, ({ addValues, deleteValues, capacity, holdSeconds }) => [
+        addValues ?? [],
+        deleteValues ?? [],
+        capacity ?? null,
+        ...(holdSeconds ? [holdSeconds] : []),
+      ]),
+      spec.claimTimeoutSeconds ?? 0,
+      ...(spec.exclusiveKey ? [spec.exclusiveKey] : []),
+    ]),
+  );
+}

@@ -1,0 +1,64 @@
+/** A request with keys records them, makes one conditional write, and then stores the result. */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { AllocationResult } from "#api/allocation/response.ts";
+import { overloadFor } from "../admit/job.ts";
+import type { AllocationCache } from "../select/allocation-cache.ts";
+import type { Dispatcher } from "../write/dispatcher.ts";
+import type { Ticket } from "../write/ticket.ts";
+import { type KeyContext, NotRecorded, retrying } from "./key-record.ts";
+
+export interface KeyedContext extends KeyContext {
+  readonly cache: AllocationCache;
+  readonly dispatcher: Dispatcher;
+  /** The last keys for which this process allocated, oldest first. */
+  readonly recentKeys: Set<string>;
+  readonly nextMark: () => string;
+}
+
+/** One key of a request. Each method can throw `StaleRecord`, which starts the request over. */
+export interface Key {
+  /** The API calls that `record` makes. */
+  readonly calls: number;
+  /** Runs before a server is selected. Resolves with the result of an earlier request, if there is one. */
+  check?(isRetry: boolean): Promise<AllocationResult | undefined>;
+  /** Runs before each write, with the version to be replaced. Resolves with a mark that the write must carry. */
+  record(server: GameServer): Promise<string | undefined>;
+  finish(result: AllocationResult): Promise<void>;
+  /** The request was refused, and no write of it was applied. */
+  withdraw?(): Promise<void>;
+  /** Some request may have written a server for the key. */
+  readonly mayHoldServer?: boolean;
+}
+
+export async function allocateWithKeys({ clock, dispatcher }: KeyedContext, ticket: Ticket): Promise<AllocationResult> {
+  const { keys, call, spec } = ticket;
+  const asksToWait = ticket.waits;
+
+  const pass = async (isRetry: boolean, waits: boolean): Promise<AllocationResult> => {
+    for (const key of keys) {
+      const earlier = await key.check?.(isRetry);
+      if (earlier) return earlier;
+    }
+    ticket.waits = waits;
+    const result = await dispatcher.submit(ticket);
+    for (const key of keys.toReversed()) await key.finish(result);
+    return result;
+  };
+  const attempt = async (isRetry: boolean): Promise<AllocationResult> => {
+    if (!asksToWait || !spec.idempotencyKey) return pass(isRetry, asksToWait);
+    // The first pass does not wait, so that a repeat gets its result at once even if no server is available.
+    const first = await pass(isRetry, false).catch((error: unknown) => {
+      // If there is no time to look for that result, the request finds it when it records its key.
+      if (!ticket.foundNoServer || error !== overloadFor(spec)) throw error;
+    });
+    return first?.state === "Allocated" ? first : pass(false, true);
+  };
+
+  try {
+    return await retrying(clock, ticket.retryUntil, call.signal, attempt);
+  } catch (error) {
+    if (error instanceof NotRecorded) ticket.isInDoubt ||= keys.some((key) => key.mayHoldServer);
+    else if (!ticket.isInDoubt && !call.signal.aborted) for (const key of keys) await key.withdraw?.().catch(() => {});
+    throw error;
+  }
+}

@@ -1,0 +1,84 @@
+/** The steps of every allocation request, in order. docs/allocation-path.md follows a request through them. */
+import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import { convertSelectors, defaultAllocation } from "#api/allocation/defaults.ts";
+import { GROUP } from "#api/allocation/gameserverallocation.ts";
+import { validateAllocation } from "#api/allocation/validate.ts";
+import { invalidObject } from "#api/meta/status.ts";
+import type { Runnable } from "#runtime/runnable.ts";
+import { limitRequests, type RequestLimitOptions } from "./admit/request-limits.ts";
+import { type Allocate, chain, type Step } from "./outcome.ts";
+import { Observer, type ObserverOptions } from "./report/observe.ts";
+import { type ApiCheck, apiCheck } from "./route/api-check.ts";
+import type { ClusterOptions } from "./route/cluster-monitor.ts";
+import { multiCluster } from "./route/multi-cluster.ts";
+import { UnknownNames, type UnknownNamesOptions } from "./select/unknown-names.ts";
+import type { AllocationEngine } from "./write/engine.ts";
+
+type EntryOptions = RequestLimitOptions & ObserverOptions & { readonly gates: FeatureGates };
+export type PipelineOptions = EntryOptions & ClusterOptions & UnknownNamesOptions;
+
+export interface Pipeline {
+  /** Listeners call this, with a `Call` from `newCall`. */
+  readonly allocate: Allocate;
+  /** Counts a request that a listener refused as overloaded, without reading it. */
+  readonly onOverload: () => void;
+  /** Tells the probes of other clusters whether this one can allocate. */
+  readonly checkApi: ApiCheck;
+  /** These must be ready before the first request, and run until the last has finished. */
+  readonly runnables: readonly Runnable[];
+}
+
+/** The first steps in every process. They make no API call, and a request never waits in them. */
+const entrySteps = (observer: Observer, options: EntryOptions): Step[] => [
+  // Counts the outcome, for metrics and `stadion status`.
+  observer.observe,
+  // Applies defaults, and refuses an invalid request.
+  validate(options.gates),
+  // Refuses a request if this process holds too many for its fleet or namespace.
+  limitRequests(options),
+];
+
+/** For a process that allocates. */
+export function pipelineToEngine(engine: AllocationEngine, options: PipelineOptions): Pipeline {
+  const observer = new Observer(options);
+  const clusters = multiCluster(engine.keys, options);
+  const names = new UnknownNames(options);
+  const steps = [
+    ...entrySteps(observer, options),
+    // Tries the clusters that policies name. For this cluster it calls the remaining steps, possibly more than once.
+    clusters.route,
+    // If no server matched, looks for a misspelled fleet or namespace.
+    names.explainRefusal,
+  ];
+  return {
+    // The engine selects a server or waits for one, waits for admission, records the keys and updates the server.
+    allocate: chain(steps, engine.allocate),
+    onOverload: observer.refusedUnread,
+    checkApi: clusters.checkApi,
+    runnables: [...names.runnables, clusters.monitor, ...observer.runnables],
+  };
+}
+
+/** For a process that passes requests to the processor, which runs `pipelineToEngine`. */
+export function pipelineToProcessor(
+  processor: Runnable & { readonly allocate: Allocate },
+  options: EntryOptions & Pick<ClusterOptions, "client">,
+): Pipeline {
+  const observer = new Observer(options);
+  return {
+    allocate: chain(entrySteps(observer, options), processor.allocate),
+    onOverload: observer.refusedUnread,
+    checkApi: apiCheck(options.client, options.clock),
+    runnables: [processor, ...observer.runnables],
+  };
+}
+
+/** Later steps see only valid requests that use `selectors`. */
+const validate =
+  (gates: FeatureGates): Step =>
+  async (request, call, next) => {
+    const defaulted = defaultAllocation(request, gates);
+    const errors = validateAllocation(defaulted, gates);
+    if (errors.length > 0) throw invalidObject(GROUP, "GameServerAllocation", request.metadata.name ?? "", errors);
+    return next(convertSelectors(defaulted), call);
+  };
