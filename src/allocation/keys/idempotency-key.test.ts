@@ -15,6 +15,8 @@ import {
   serverOf,
   sharedServer,
 } from "#tests/controller-harness/allocation.ts";
+import { callFor } from "#tests/controller-harness/calls.ts";
+import { Admission, requesterOf } from "../admit/admission.ts";
 import { KeyRecord, keyContext, StaleRecord } from "./key-record.ts";
 
 const keyed = requestOf({ idempotencyKey: "match-1" });
@@ -125,9 +127,16 @@ test("the allocation-attempts annotation has one entry after five consecutive ke
 
 test("beyond the rate limit, writing a new key fails with 429 and writing an existing key throws StaleRecord", async () => {
   const { api, clock } = await openAllocationWorld();
-  const context = { ...keyContext(api.client, clock), newKeys: new TokenBucket({ burst: 1, refillMs: 1000 }, clock) };
-  const write = (idempotencyKey: string) => new KeyRecord(context, "server", "default", { idempotencyKey }).write({});
+  const own = new TokenBucket({ burst: 1, refillMs: 1000 }, clock);
+  const context = {
+    ...keyContext(api.client, clock, new Admission(1, clock)),
+    limits: { own, forwarded: own, pins: own },
+  };
+  const write = (idempotencyKey: string) => {
+    const request = { ...requestOf({ idempotencyKey }), metadata: { namespace: "default" } };
+    return new KeyRecord(context, "server", requesterOf(request, callFor(request, clock))).write({});
+  };
   await write("first");
-  await expect(write("second")).rejects.toMatchObject({ code: "Unavailable", status: { code: 429 } });
+  await expect(write("second")).rejects.toMatchObject({ failure: { code: "Unavailable", status: { code: 429 } } });
   await expect(write("first")).rejects.toThrow(StaleRecord);
 });

@@ -18,9 +18,9 @@ import {
   requestOf,
   serverOf,
 } from "#tests/controller-harness/allocation.ts";
+import type { TestEngine } from "#tests/controller-harness/calls.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 import { MERGE_ANNOTATION } from "../select/allocation-cache.ts";
-import type { AllocationEngine } from "../write/engine.ts";
 
 const KEYS = ["castle", "cave"];
 const EMPTY = { players: { capacity: 6n, values: [] } };
@@ -66,7 +66,7 @@ async function run(seed: number): Promise<void> {
   };
   for (const _ of names(5)) await addServer();
 
-  const replicas: AllocationEngine[] = [];
+  const replicas: TestEngine[] = [];
   const startReplica = async (position: number): Promise<void> => {
     let isDead = false;
     const plan = (): Fault | undefined => {

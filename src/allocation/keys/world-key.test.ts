@@ -22,10 +22,10 @@ import {
   requestOf,
   serverOf,
 } from "#tests/controller-harness/allocation.ts";
+import type { TestEngine } from "#tests/controller-harness/calls.ts";
 import { cordon, taint } from "#tests/controller-harness/node-changes.ts";
 import { Nodes } from "#tests/controller-harness/nodes.ts";
 import { MERGE_ANNOTATION } from "../select/allocation-cache.ts";
-import type { AllocationEngine, AllocationResult } from "../write/engine.ts";
 
 const FLEET = { "agones.dev/fleet": "arena" };
 const outcomeOf = (result: AllocationResult) =>
@@ -47,7 +47,7 @@ async function open(servers = [lobby("a"), lobby("b"), lobby("c")]) {
   const calls: string[] = [];
   const counted = (inner: Client) => withFaults(inner, ({ verb, resource }) => void calls.push(`${verb} ${resource}`));
   const engine = await world.engine(counted);
-  const send = async (to: AllocationEngine, ...request: Parameters<typeof joining>) =>
+  const send = async (to: TestEngine, ...request: Parameters<typeof joining>) =>
     outcomeOf(await world.until(to.allocate("default", joining(...request))));
   const join = async (...request: Parameters<typeof joining>) => {
     await world.settle();

@@ -55,7 +55,10 @@ test("a key whose request found no server is not pinned to a cluster", async () 
 test("a key moves to the next cluster in one write, and stays there after an unknown outcome", async () => {
   const writes: string[] = [];
   const { endpoint, send } = await openFakeClusters(["near", "middle", "far"], (real) =>
-    withFaults(real, ({ resource, verb }) => void (resource === "allocationkeys" && writes.push(verb))),
+    withFaults(
+      real,
+      ({ resource, verb }) => void (resource === "allocationkeys" && verb !== "get" && writes.push(verb)),
+    ),
   );
   endpoint("near").behavior = endpoint("middle").behavior = "empty";
   endpoint("far").behavior = "hanging";
@@ -84,7 +87,8 @@ test("a repeat gets its server whatever its new latencies, and after the cluster
   await world.settle();
   expect(await send(KEY)).toMatchObject(inUs);
   expect(endpoint("eu").calls).toEqual([]);
-  expect(endpoint("us").calls.map(({ request }) => request.multiClusterSetting)).toEqual(Array(6).fill(undefined));
+  for (const { request } of endpoint("us").calls)
+    expect(request.multiClusterSetting).toMatchObject({ enabled: false, latencies: [] });
 });
 
 test("a pin that was written after its caller left is removed", async () => {

@@ -3,6 +3,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { anyUnpack } from "@bufbuild/protobuf/wkt";
 import type { ServiceError } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
+import { convertSelectors, defaultAllocation } from "#api/allocation/defaults.ts";
 import type { StatusError } from "#api/meta/status.ts";
 import { allocationGroup } from "#extensions/allocation-group.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
@@ -12,9 +13,8 @@ import { gates, openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
-import { type Allocate, validating } from "../call.ts";
-import { type AllocationError, toAllocationError } from "../failure.ts";
-import { unwrap, wrapError, wrapResult } from "../processor/protocol.ts";
+import type { Allocate } from "../outcome.ts";
+import { unwrap, wrap } from "../processor/protocol.ts";
 import { fromRequest, toRequest } from "../protocol/request.ts";
 
 const PATH = "/apis/allocation.agones.dev/v1/namespaces/default/gameserverallocations";
@@ -28,19 +28,15 @@ const multiClusterSetting = { enabled: true, maxLatencyMs: 120, latencies };
 async function open() {
   const clusters = await openFakeClusters(["eu", "us", "asia"]);
   const { world, clock } = clusters;
-  const processed: Allocate = async (request, options) => {
-    const running = clusters.allocate(fromRequest(toRequest(request), gates), options);
-    const wrapped = running.then(
-      (result) => wrapResult("", result),
-      (error: AllocationError) => wrapError("", toAllocationError(error)),
-    );
-    return unwrap(request, await world.until(wrapped));
+  const allocate: Allocate = async (sent, call) => {
+    const request = convertSelectors(defaultAllocation(sent, gates));
+    const outcome = await world.until(clusters.allocate(fromRequest(toRequest(request), gates), call));
+    return unwrap(request, wrap("", outcome));
   };
-  const allocate = validating(processed, gates);
-  const { port } = await openTestService(allocate);
+  const { port } = await openTestService(allocate, { clock });
   const grpc = new GrpcClient(port);
   onTestFinished(() => grpc[Symbol.dispose]());
-  const api = await openTestApi({ clock, random: Math.random, groups: [allocationGroup({ allocate, clock })] });
+  const api = await openTestApi({ clock, random: Math.random, groups: [allocationGroup({ allocate, gates, clock })] });
   onTestFinished(api.close);
   const transport = inProcessTransport(api.handler, { username: "admin", groups: ["system:masters"] });
   return {

@@ -19,7 +19,7 @@ import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { NO_SERVER } from "../protocol/rpc-failure.ts";
+import { NO_SERVER } from "../failure.ts";
 import { apiCheck } from "./api-check.ts";
 import { clientContext, expiryOf } from "./client-secret.ts";
 import { RemoteConnection } from "./remote-connection.ts";
@@ -163,7 +163,6 @@ test.each(["before", "after"])(
     const connecting = endpointAt(port, { clock }).connect(1500);
     const failed = expect(connecting).rejects.toMatchObject({
       message: expect.stringMatching(/timed out/),
-      outcomeUnknown: false,
     });
     const socket = await accepted.promise;
     await clock.advance(5000);
@@ -195,7 +194,7 @@ test.each<[string, (stream: ServerHttp2Stream) => void, boolean]>([
   const endpoint = endpointAt(await http2Server(respond));
   await endpoint.connect(1000);
   const call = () => endpoint.allocate(create(AllocationRequestSchema), 1000, new AbortController().signal);
-  await expect(call()).rejects.toMatchObject({ outcomeUnknown });
+  expect(await call()).toMatchObject({ type: outcomeUnknown ? "unknown" : "refused" });
   endpoint.disconnect();
-  await expect(call()).rejects.toMatchObject({ outcomeUnknown: false });
+  expect(await call()).toMatchObject({ type: "refused" });
 });

@@ -1,0 +1,71 @@
+/** A repeat may differ from the first request in `multiClusterSetting.enabled`. */
+import { expect, test } from "vitest";
+import type { Client } from "#kube/client.ts";
+import { withFaults } from "#kube/testing/fault-injection.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { names, serverOf } from "#tests/controller-harness/allocation.ts";
+import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
+import { seededRandom } from "#tests/controller-harness/random.ts";
+
+const LOCAL_ONLY = { multiClusterSetting: { enabled: false } };
+
+test("a repeat without the multi-cluster setting does not take a second server", async () => {
+  const { world, send } = await openFakeClusters(["us", "local"]);
+  await world.make(serverOf("a"));
+  expect(await send({ idempotencyKey: "match-1" })).toMatchObject({ outcome: "us" });
+  expect(await send({ idempotencyKey: "match-1", ...LOCAL_ONLY })).toMatchObject({ outcome: "us" });
+  expect((await world.get("a")).status?.state).toBe("Ready");
+});
+
+test("a repeat with the multi-cluster setting does not take a second server", async () => {
+  const { world, endpoint, send } = await openFakeClusters(["us", "local"]);
+  await world.make(serverOf("a"));
+  expect(await send({ idempotencyKey: "match-1", ...LOCAL_ONLY })).toMatchObject({ outcome: "local" });
+  expect(await send({ idempotencyKey: "match-1" })).toMatchObject({ outcome: "local", status: { replayed: true } });
+  expect(endpoint("us").calls).toHaveLength(0);
+});
+
+test("a confirmation still reaches the first server after such a repeat", async () => {
+  const { world, send } = await openFakeClusters(["us", "local"]);
+  await world.make(serverOf("a"));
+  const request = { idempotencyKey: "match-1", claimTimeoutSeconds: 30 };
+  await send({ ...request, ...LOCAL_ONLY });
+  await send(request);
+  expect(await send({ ...request, ...LOCAL_ONLY, confirm: true })).toMatchObject({ status: { state: "Allocated" } });
+  expect((await world.get("a")).metadata.annotations).toHaveProperty(["agones.dev/sdk-claimed"]);
+});
+
+test("a repeat without the setting gets its server although this cluster has none", async () => {
+  const { send } = await openFakeClusters(["us"]);
+  await send({ idempotencyKey: "match-1" });
+  expect(await send({ idempotencyKey: "match-1", ...LOCAL_ONLY })).toMatchObject({ outcome: "us" });
+});
+
+test("a request without the setting stays here once the key has left the other cluster", async () => {
+  const { world, endpoint, send } = await openFakeClusters(["us"]);
+  await world.make(serverOf("a"));
+  endpoint("us").behavior = "empty";
+  await send({ idempotencyKey: "match-1" });
+  expect(await send({ idempotencyKey: "match-1", ...LOCAL_ONLY })).toMatchObject({ outcome: "local" });
+});
+
+test("concurrent requests on two replicas never use a key in both places", async () => {
+  const random = seededRandom(11);
+  let time: Clock | undefined;
+  const jitter = (client: Client) =>
+    withFaults(client, () => time && { type: "delay", until: time.sleep(Math.floor(random() * 30)) });
+  const { world, clock, endpoint, start, startReplica } = await openFakeClusters(["us"], jitter);
+  const second = await startReplica("second");
+  await world.make(...names(40).map((name) => serverOf(name)));
+  time = clock;
+  const places = new Set<string>();
+  for (const idempotencyKey of names(40)) {
+    const later = clock.sleep(Math.floor(random() * 20)).then(() => second.start({ idempotencyKey }));
+    const results = await world.until(Promise.all([start({ idempotencyKey, ...LOCAL_ONLY }), later]));
+    const used = new Set(results.flatMap(({ error, outcome }) => (error ? [] : outcome)));
+    if (endpoint("us").calls.some(({ request }) => request.idempotencyKey === idempotencyKey)) used.add("us");
+    expect(used.size, idempotencyKey).toBe(1);
+    for (const place of used) places.add(place);
+  }
+  expect([...places].sort()).toEqual(["local", "us"]);
+});
