@@ -1,6 +1,5 @@
 /** Lobbies on the real API server, with several allocator replicas and an SDK server each, over links that lag and fail. */
 import { MERGE_ANNOTATION } from "#allocation/select/allocation-cache.ts";
-import type { AllocationEngine } from "#allocation/write/engine.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -14,6 +13,7 @@ import { GameServerSession } from "#sdkserver/game-server-session.ts";
 import type { GameServerListener } from "#sdkserver/game-server-source.ts";
 import { restoredState, storedAsJson } from "#sdkserver/writes/stored-changes.ts";
 import { AllocationWorld, requestOf, serverOf } from "./allocation.ts";
+import type { TestEngine } from "./calls.ts";
 import { openTestApi } from "./embedded-api.ts";
 import { seededRandom } from "./random.ts";
 
@@ -64,7 +64,7 @@ export class Lobbies {
   readonly history = new Map<string, { readonly server: GameServer; readonly at: number }[]>();
   readonly #world: AllocationWorld;
   readonly #links: Link[] = Array.from({ length: REPLICAS + LOBBIES }, () => ({ lagMs: 0, faults: [] }));
-  readonly #engines: AllocationEngine[] = [];
+  readonly #engines: TestEngine[] = [];
   readonly #games = new Map<string, Game>();
   readonly #stop = new AbortController();
 

@@ -4,6 +4,7 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
@@ -31,6 +32,7 @@ import { type Logger, silentLogger } from "#runtime/logger.ts";
 import type { CreationMetrics } from "#runtime/metrics.ts";
 import { type Runnable, runGroups } from "#runtime/runnable.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { testEngine } from "./calls.ts";
 import { changeObject } from "./changes.ts";
 import { type EmbeddedTestApi, gates, openTestApi } from "./embedded-api.ts";
 import { Nodes } from "./nodes.ts";
@@ -145,10 +147,7 @@ export class World {
   }
 
   /** Sends an allocation request without advancing the clock. */
-  async request(
-    fleet: string,
-    more: Parameters<AllocationEngine["allocate"]>[1]["spec"] = {},
-  ): Promise<AllocationResult> {
+  async request(fleet: string, more: GameServerAllocationSpec = {}): Promise<AllocationResult> {
     if (!this.#controllers) throw new Error("no controllers are running");
     const allocation = {
       apiVersion: "allocation.agones.dev/v1",
@@ -156,7 +155,7 @@ export class World {
       metadata: {},
       spec: { selectors: [{ matchLabels: { "agones.dev/fleet": fleet }, gameServerState: "Ready" }], ...more },
     };
-    return this.#controllers.engine.allocate("default", allocation);
+    return testEngine(this.#controllers.engine, this.clock).allocate("default", allocation);
   }
 
   /** Advances the clock. */

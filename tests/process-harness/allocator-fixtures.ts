@@ -1,12 +1,14 @@
 /** In-process clusters and allocator services. Each ends with its test. */
 import { onTestFinished } from "vitest";
-import type { Allocate, CallOptions } from "#allocation/call.ts";
+import type { Call } from "#allocation/call.ts";
+import { type Allocate, allocated, type Outcome, outcomeOfError } from "#allocation/outcome.ts";
+import type { PipelineOptions } from "#allocation/pipeline.ts";
 import {
   type AllocatorService,
   type AllocatorServiceOptions,
   openAllocatorService,
 } from "#allocation/serve/allocator-service.ts";
-import { type AllocatorOptions, wireAllocator } from "#allocation/wire-allocator.ts";
+import { wireAllocator } from "#allocation/wire-allocator.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
@@ -37,7 +39,7 @@ export interface TestCluster {
 /** An API server with these game servers, and an allocator on it. */
 export async function openTestCluster(
   servers: readonly GameServer[],
-  options: Partial<AllocatorOptions> = {},
+  options: Partial<PipelineOptions> = {},
 ): Promise<TestCluster> {
   const { client, close } = await openTestApi({ clock, random: Math.random });
   onTestFinished(close);
@@ -65,10 +67,10 @@ export async function openTestService(
   return { ...service, port: service.grpcPort ?? 0 };
 }
 
-export const allocatedAs = (request: GameServerAllocation, name: string): GameServerAllocation =>
-  allocationResponse(request, { state: "Allocated", gameServer: serverOf(name) }, gates);
+export const allocatedAs = (request: GameServerAllocation, name: string): Outcome =>
+  allocated(allocationResponse(request, { state: "Allocated", gameServer: serverOf(name) }, gates));
 
-interface HeldCall extends CallOptions {
+interface HeldCall extends Call {
   readonly request: GameServerAllocation;
   succeed(name: string): void;
 }
@@ -77,10 +79,10 @@ interface HeldCall extends CallOptions {
 export class HeldAllocator {
   readonly calls: HeldCall[] = [];
 
-  readonly allocate: Allocate = (request, options) =>
-    new Promise((resolve, reject) => {
-      options.signal.addEventListener("abort", () => reject(options.signal.reason));
-      this.calls.push({ ...options, request, succeed: (name) => resolve(allocatedAs(request, name)) });
+  readonly allocate: Allocate = (request, call) =>
+    new Promise((resolve) => {
+      call.signal.addEventListener("abort", () => resolve(outcomeOfError(call.signal.reason)));
+      this.calls.push({ ...call, request, succeed: (name) => resolve(allocatedAs(request, name)) });
     });
 
   /** Waits for the call at this position. */

@@ -1,5 +1,5 @@
 import { Registry } from "prom-client";
-import type { Allocate } from "#allocation/call.ts";
+import type { Allocate } from "#allocation/outcome.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";
 import type { AllocatorServiceOptions } from "#allocation/serve/allocator-service.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
