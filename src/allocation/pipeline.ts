@@ -74,7 +74,7 @@ export function pipelineToProcessor(
 }
 
 /** Later steps see only valid requests that use `selectors`. */
-const validate =
+export const validate =
   (gates: FeatureGates): Step =>
   async (request, call, next) => {
     const defaulted = defaultAllocation(request, gates);

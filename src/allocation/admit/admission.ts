@@ -56,6 +56,11 @@ export class Admission {
     this.updates = new Lane({ slots: maxUpdates, departures: this.#departures, clock });
   }
 
+  /** A request that came through the API server has waited there for about as long as updates do now. */
+  withTrueDeadline(call: Call): Call {
+    return call.caller.viaApiServer ? { ...call, deadline: call.deadline.minus(this.updates.delayMs) } : call;
+  }
+
   callerLeft(job: Job): void {
     this.#departures.left(job, this.#clock.monotonic());
   }

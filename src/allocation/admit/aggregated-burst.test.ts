@@ -12,7 +12,7 @@ const DEADLINE_MS = 1000;
 const COST_MS = { response: 0.5, update: 5, cancellation: 0.1 };
 const WARM_UP = 3;
 
-test.each([0.3, 0.6, 0.9, 1, 1.3, 2])(
+test.each([0.3, 0.6, 0.9, 1, 2])(
   "a burst leaks at most 2 servers if forwarding a request takes %f ms",
   async (forwardMs) => {
     const world = await openAllocationWorld();

@@ -31,7 +31,7 @@ export interface Load {
   readonly fastestMs: number;
   readonly usualMs: number;
   /** The last call, if it was measured, and the factor by which more calls run now. */
-  readonly last: { readonly ms: number; readonly growth: number } | undefined;
+  readonly last: { readonly ms: number; readonly concurrency: number; readonly growth: number } | undefined;
   /** How long the fleet's latest calls have been hanging. */
   readonly hangingMs: number;
   /** The last call of any fleet. */
@@ -45,17 +45,21 @@ export interface Need {
   readonly leftMs: number;
   /** Until the caller is expected to leave, which can be sooner. */
   readonly likelyLeftMs: number;
+  /** The request has spent an unknown part of its time in the API server. */
+  readonly mayBeLate: boolean;
 }
 
 export const fits = (callMs: number, calls: number, leftMs: number): boolean =>
   callMs * calls * MARGIN.normal <= leftMs;
 
 /** For a job that has a free slot. */
-export function decideStart(load: Load, { calls, leftMs, likelyLeftMs }: Need): Verdict {
+export function decideStart(load: Load, { calls, leftMs, likelyLeftMs, mayBeLate }: Need): Verdict {
   const { isIdle, isOutdated, usualMs, anyFleetMs } = load;
   const probe = (isIdle || isOutdated) && load.isProbeDue ? "probe" : "wait";
   if (!fits(usualMs, calls, leftMs)) return isIdle && !isOutdated ? "refuse" : probe;
   if (load.competing === 0) return "start";
+  // If the request is the start of a burst, the rest is still in the API server, and only a call shows how long that takes.
+  if (mayBeLate && load.competing >= 2 * (load.last?.concurrency ?? 1)) return probe;
   const fearedMs = isSimilar(anyFleetMs, usualMs) ? usualMs : Math.max(anyFleetMs, usualMs);
   if (load.competing >= load.slots || !fits(fearedMs, calls, likelyLeftMs)) return probe;
   return hasRoom(load, calls, likelyLeftMs) ? "start" : probe;

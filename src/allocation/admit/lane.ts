@@ -11,7 +11,7 @@ const INITIAL_SLOTS = 4;
 /** A line of this many rounds of calls is never too long, in case a stall has distorted the measurement. */
 const MIN_ROUNDS = 4;
 /** It takes this many hanging calls in a row to show that the next would hang too. */
-const HANGING_CALLS = 3;
+const HANGING_CALLS = 2;
 const MAX_FLEETS = 4096;
 
 export interface LaneOptions {
@@ -37,8 +37,10 @@ interface Candidate<T> {
 const byTurn = <T>(a: Candidate<T>, b: Candidate<T>): number =>
   a.inNamespace - b.inNamespace || a.times.running - b.times.running || a.times.activeAt - b.times.activeAt;
 
-/** On the aggregated API, the way in and the way back each take about as long as a call. */
-const callsLeft = ({ calls, laterCalls, call }: Job): number => calls + laterCalls + (call.caller.viaApiServer ? 2 : 0);
+/** On the aggregated API, the way back takes about as long as a call. */
+const callsLeft = ({ calls, laterCalls, call }: Job): number => calls + laterCalls + (call.caller.viaApiServer ? 1 : 0);
+
+const mayBeLate = ({ call }: Job): boolean => call.caller.viaApiServer === true && Number.isFinite(call.deadline.at);
 
 /**
  * The slots for one kind of API call. A call cannot be cancelled, and takes effect even if its caller has left. So few run at once,
@@ -72,6 +74,13 @@ export class Lane {
     return this.#running.size;
   }
 
+  /** How much longer than usual the latest calls have been running. A long hang says nothing about new requests. */
+  get delayMs(): number {
+    const [oldest] = this.#running;
+    const ms = oldest ? this.#hangingMs(oldest.times, this.#clock.monotonic()) - oldest.times.usualMs : 0;
+    return ms < OUTDATED_MS ? Math.max(0, ms) : 0;
+  }
+
   verdict(job: Job, fleet: string): Verdict {
     const now = this.#clock.monotonic();
     const times = this.#fleets.memo(fleet);
@@ -91,11 +100,16 @@ export class Lane {
         isProbeDue: now >= this.#probes.nextAt,
         fastestMs,
         usualMs,
-        last: last && { ms: last.ms, growth: Math.max(1, competing / last.concurrency) },
+        last: last && { ...last, growth: Math.max(1, competing / last.concurrency) },
         hangingMs: this.#hangingMs(times, now),
         anyFleetMs: this.#last.ms,
       },
-      { calls: callsLeft(job), leftMs: job.call.deadline.at - now, likelyLeftMs: this.#likelyEnd(job, now) - now },
+      {
+        calls: callsLeft(job),
+        leftMs: job.call.deadline.at - now,
+        likelyLeftMs: this.#likelyEnd(job, now) - now,
+        mayBeLate: mayBeLate(job),
+      },
     );
   }
 

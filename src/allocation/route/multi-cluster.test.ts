@@ -3,7 +3,6 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { pendingClaim } from "#api/allocation/claim.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { selectorMatcher } from "#api/allocation/match.ts";
-import { unallocated } from "#api/allocation/response.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
 import { type ConnectionInfo, GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
@@ -14,6 +13,7 @@ import { ClientTrust } from "#net/tls/trust-anchors.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
+import { type CallOptions, sender } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import {
   allocatedAs,
@@ -22,8 +22,8 @@ import {
   openTestService,
 } from "#tests/process-harness/allocator-fixtures.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
-import type { Allocate, CallOptions } from "../call.ts";
-import { overloadError } from "../failure.ts";
+import { noServer, overloaded, refusesKeys } from "../failure.ts";
+import { type Allocate, outcomeOfError, refused } from "../outcome.ts";
 import { fromRequest } from "../protocol/request.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
 import type { RemoteTimeouts } from "./decide-time.ts";
@@ -37,7 +37,7 @@ const stranger = await createAuthority({ commonName: "stranger", clock: systemCl
 type Target = Partial<ConnectionInfo>;
 const LOCAL: Target = {};
 const at = (port: number): Target => ({ allocationEndpoints: [`127.0.0.1:${port}`] });
-const empty: Allocate = async (request) => unallocated(request, "UnAllocated");
+const empty: Allocate = async () => refused(noServer("UnAllocated"));
 
 async function remote(allocate: Allocate, unallocatedStatus?: number): Promise<Target> {
   const onChange = (): void => {};
@@ -77,9 +77,9 @@ async function openOrigin(targets: readonly Target[], remoteTimeouts?: RemoteTim
       spec: { priority, weight: 1n, connectionInfo: { clusterName: name, namespace, secretName: "withca", ...target } },
     });
   }
-  const send = async (spec: GameServerAllocationSpec = {}, options: Partial<CallOptions> = {}) => {
+  const send = async (spec: GameServerAllocationSpec = {}, options: CallOptions = {}) => {
     const request = { ...requestOf({ multiClusterSetting: { enabled: true }, ...spec }), metadata: { namespace } };
-    return (await allocate(request, { signal: caller.signal, ...options })).status;
+    return (await sender(allocate, clock)(request, { signal: caller.signal, ...options })).status;
   };
   return { allocate: send, pauses, caller };
 }
@@ -147,7 +147,7 @@ test.each([
   ["an unknown outcome", new Error("write lost")],
   ["a reused key", statusError("Conflict", "key reused")],
 ])("after %s, only a request without a key moves to the next cluster", async (_, error) => {
-  const { allocate } = await openOrigin([await remote(() => Promise.reject(error)), LOCAL]);
+  const { allocate } = await openOrigin([await remote(async () => outcomeOfError(error)), LOCAL]);
   await expect(allocate({ idempotencyKey: "key" })).rejects.toThrow(error.message);
   expect(await allocate()).toMatchObject({ gameServerName: "home" });
 });
@@ -194,7 +194,7 @@ test("a request without a key takes one server in a cluster whose responses are 
   const { allocate } = await openOrigin([
     await remote(async (request, options) => {
       const response = await far.allocate(request, options);
-      return lost++ < 2 ? Promise.reject(new Error("response lost")) : response;
+      return lost++ < 2 ? outcomeOfError(new Error("response lost")) : response;
     }),
   ]);
   const status = await allocate();
@@ -215,7 +215,8 @@ test("a cluster that may not store keys is called without one, and not retried a
   const { allocate, pauses } = await openOrigin([
     await remote(async (request, options) => {
       const response = await far.allocate(request, options);
-      return ++served !== 2 ? response : Promise.reject(new Error("response lost"));
+      if (response.type !== "allocated" && refusesKeys(response.failure)) return response;
+      return ++served !== 2 ? response : outcomeOfError(new Error("response lost"));
     }),
   ]);
   expect(await allocate()).toMatchObject({ state: "Allocated" });
@@ -226,11 +227,11 @@ test("a cluster that may not store keys is called without one, and not retried a
 
 test("an overloaded cluster is called once with the caller's deadline, and a keyed request moves to the next cluster", async () => {
   const timeouts: (number | undefined)[] = [];
-  const overloaded = await remote(async (_, { timeoutMs }) => {
-    timeouts.push(timeoutMs);
-    throw overloadError("requests");
+  const busy = await remote(async (_, { deadline }) => {
+    timeouts.push(deadline.remainingMs);
+    return refused(overloaded("requests"));
   });
-  const { allocate } = await openOrigin([overloaded, LOCAL]);
+  const { allocate } = await openOrigin([busy, LOCAL]);
   expect(await allocate({ idempotencyKey: "key" }, { timeoutMs: 9000 })).toMatchObject({ gameServerName: "home" });
   expect(timeouts).toHaveLength(1);
   expect(timeouts[0]).toBeLessThanOrEqual(9000);
@@ -240,7 +241,7 @@ test("a test allocation takes no server and causes no write, but needs the API s
   const { client } = await openTestCluster([serverOf("a")]);
   const verbs = new Set<string>();
   const far = await openTestCluster([], { client: withFaults(client, ({ verb }) => void verbs.add(verb)) });
-  const { status } = await far.allocate(fromRequest(testAllocation(), gates), { signal: new AbortController().signal });
+  const { status } = await sender(far.allocate, systemClock)(fromRequest(testAllocation(), gates));
   expect([status?.state, [...verbs].sort()]).toEqual(["UnAllocated", ["get", "list", "watch"]]);
 });
 
@@ -266,7 +267,7 @@ test("errors in policies, Secrets and requests have specific messages", async ()
     [{ secretName: "pair", serverCa: btoa(stranger.certificate) }, /cannot connect.*certificate/],
     [{ allocationEndpoints: ["https://127.0.0.1"] }, "must be a host or host:port"],
   ];
-  const target = await remote(() => Promise.reject(statusError("Invalid", "spec.x: too large")));
+  const target = await remote(async () => outcomeOfError(statusError("Invalid", "spec.x: too large")));
   const { allocate } = await openOrigin(cases.map(([mistake]) => ({ ...target, ...mistake })));
   for (const [position, [, message]] of cases.entries())
     await expect(allocate(only(position))).rejects.toThrow(message);

@@ -3,7 +3,6 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { anyUnpack } from "@bufbuild/protobuf/wkt";
 import type { ServiceError } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
-import { convertSelectors, defaultAllocation } from "#api/allocation/defaults.ts";
 import type { StatusError } from "#api/meta/status.ts";
 import { allocationGroup } from "#extensions/allocation-group.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
@@ -13,7 +12,8 @@ import { gates, openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
-import type { Allocate } from "../outcome.ts";
+import { type Allocate, chain } from "../outcome.ts";
+import { validate } from "../pipeline.ts";
 import { unwrap, wrap } from "../processor/protocol.ts";
 import { fromRequest, toRequest } from "../protocol/request.ts";
 
@@ -28,11 +28,11 @@ const multiClusterSetting = { enabled: true, maxLatencyMs: 120, latencies };
 async function open() {
   const clusters = await openFakeClusters(["eu", "us", "asia"]);
   const { world, clock } = clusters;
-  const allocate: Allocate = async (sent, call) => {
-    const request = convertSelectors(defaultAllocation(sent, gates));
+  const processed: Allocate = async (request, call) => {
     const outcome = await world.until(clusters.allocate(fromRequest(toRequest(request), gates), call));
     return unwrap(request, wrap("", outcome));
   };
+  const allocate = chain([validate(gates)], processed);
   const { port } = await openTestService(allocate, { clock });
   const grpc = new GrpcClient(port);
   onTestFinished(() => grpc[Symbol.dispose]());

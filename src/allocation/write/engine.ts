@@ -177,7 +177,11 @@ export class AllocationEngine {
     const { gameServers, living, nodeCounts } = this.#options;
     let ticket: Ticket | undefined;
     try {
-      ticket = this.#ticket(metadata.namespace ?? "", spec, call);
+      ticket = this.#ticket(
+        metadata.namespace ?? "",
+        spec,
+        spec.confirm ? call : this.keys.admission.withTrueDeadline(call),
+      );
       if (spec.confirm) return allocated(await this.#confirm(ticket));
       if (!gameServers.synced) await gameServers.ready();
       if (nodeCounts.syncing) await nodeCounts.syncing;
