@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { parseSync } from "oxc-parser";
-import { LAYERS, PURE_FILE, PURE_IMPORTS } from "./layers.ts";
+import { FORBIDDEN, LAYERS, PURE_FILE, PURE_IMPORTS } from "./layers.ts";
 
 export interface ImportError {
   readonly file: string;
@@ -42,7 +42,7 @@ function layerOf(path: string): string | undefined {
 const within = (path: string, layers: readonly string[]) =>
   layers.some((layer) => layer === "*" || path.startsWith(`${layer}/`));
 
-/** Tests may also import from outside `src/`. All other files must follow `LAYERS`. */
+/** Tests may also import from outside `src/`. All other files must follow `LAYERS` and `FORBIDDEN`. */
 export function importErrors(src: string, files: readonly string[]): readonly ImportError[] {
   const violations: ImportError[] = [];
   for (const file of files) {
@@ -67,6 +67,8 @@ export function importErrors(src: string, files: readonly string[]): readonly Im
         });
       else if (!path.startsWith("..") && !within(path, [layer, ...allowed]) && !isTest)
         violations.push({ file: own, imports: specifier, why: `${layer} may not import this module` });
+      for (const { from, to, why } of isTest ? [] : FORBIDDEN)
+        if (from.test(own) && to.test(path)) violations.push({ file: own, imports: specifier, why });
     }
   }
   return violations;

@@ -59,3 +59,23 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
 /** Decision files are pure: they may import only `api` and each other. */
 export const PURE_FILE = /(^|\/)decide-[^/]*\.ts$/;
 export const PURE_IMPORTS: readonly string[] = ["api"];
+
+/** Imports that are forbidden within a module. Both patterns match paths below `src/`. */
+export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; readonly why: string }[] = [
+  {
+    from: /^allocation\/[^/]+\//,
+    to: /^allocation\/(pipeline|wire-allocator)\.ts$/,
+    why: "composes the folders of allocation, so none of them may import it",
+  },
+  {
+    from: /^allocation\/(?!serve\/|processor\/)/,
+    to: /^allocation\/(serve|processor)\//,
+    why: "belongs to a listener, which the rest of allocation may not import",
+  },
+  {
+    // The test allocation needs the prefix of forwarded keys from keys/.
+    from: /^allocation\/protocol\/(?!test-allocation\.ts$)/,
+    to: /^allocation\/(?!protocol\/)[^/]+\//,
+    why: "is in another folder, which allocation/protocol may not import",
+  },
+];

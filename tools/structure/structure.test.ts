@@ -26,6 +26,8 @@ describe("import directions", () => {
     ["controllers/a.ts", 'import type { x } from "../kube/counts.ts";'],
     ["cluster/node/a.ts", 'export { x } from "#kube/client.ts";'],
     ["bin/a.ts", 'await import("#cluster/store/store.ts");'],
+    ["allocation/serve/a.ts", 'import "./access.ts"; import "../protocol/request.ts";'],
+    ["allocation/protocol/a.ts", 'import "./request.ts"; import "../outcome.ts";'],
     ["kube/a.test.ts", 'import { x } from "#cluster/apiserver/server.ts";'],
     ["controllers/decide-x.ts", 'import { y } from "./decide-y.ts"; import { x } from "#api/agones/fleet/fleet.ts";'],
   ])("%s may contain %s", (path, text) => {
@@ -44,6 +46,10 @@ describe("import directions", () => {
       'import { x } from "#kube/client.ts";',
       "decide files must be pure: they may import only api and other decide files",
     ],
+    ["allocation/serve/a.ts", 'import "../pipeline.ts";', "none of them may import it"],
+    ["allocation/route/a.ts", 'import "#allocation/processor/protocol.ts";', "belongs to a listener"],
+    ["allocation/pipeline.ts", 'import "./serve/access.ts";', "belongs to a listener"],
+    ["allocation/protocol/a.ts", 'import "../keys/key-record.ts";', "allocation/protocol may not import"],
     ["elsewhere/a.ts", "export {};", "is not in any module of tools/structure/layers.ts"],
   ])("%s may not contain %s", (path, text, why) => {
     expect(violations(path, text)).toEqual([expect.stringContaining(why)]);
