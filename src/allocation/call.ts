@@ -4,7 +4,7 @@ import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import { Refusal, SHUTTING_DOWN, statusFailure } from "./failure.ts";
 
-/** Taken before the body is read, so that time in a listener's queue counts. */
+/** Taken as early as possible, so that time in a listener's queue counts. */
 export interface Timing {
   /** A monotonic time. */
   readonly arrived: number;

@@ -54,7 +54,7 @@ export const retryAfterSeconds = (outcome: Failed): number | undefined =>
     ? (outcome.failure.status?.details?.retryAfterSeconds ?? RETRY_AFTER_SECONDS)
     : undefined;
 
-/** Runs the steps in order, and then `last`. Once a later step has reported an unknown outcome, no earlier one can refuse. */
+/** Runs the steps in order, and then `last`. Once a later step may have taken a server, no earlier one can refuse. */
 export function chain(steps: readonly Step[], last: Allocate): Allocate {
   const link =
     (next: Allocate, step: Step): Allocate =>
@@ -62,7 +62,7 @@ export function chain(steps: readonly Step[], last: Allocate): Allocate {
       let isInDoubt = false;
       const watched: Allocate = async (request, call) => {
         const outcome = await next(request, call);
-        isInDoubt ||= outcome.type === "unknown";
+        isInDoubt ||= outcome.type !== "refused";
         return outcome;
       };
       const outcome = await step(request, call, watched).catch(outcomeOfError);

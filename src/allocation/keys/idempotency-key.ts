@@ -18,8 +18,9 @@ import type { AllocationResult } from "#api/allocation/response.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import type { Ticket } from "../write/ticket.ts";
 import { attemptId, keyTag } from "../write/write-marks.ts";
+import type { Key } from "./key.ts";
 import { KeyRecord } from "./key-record.ts";
-import type { Key, KeyedContext } from "./with-keys.ts";
+import type { KeyedContext } from "./with-keys.ts";
 
 /** How often a server is read while the controller checks its overdue claim: for about a second. */
 const READS_DURING_CLAIM_CHECK = 10;

@@ -6,6 +6,7 @@ import {
   type AllocationKeySpec,
   COORDINATION_API_VERSION,
   expiryLabels,
+  FORWARDED_KEY_PREFIX,
   type KeyPurpose,
   keyRecordName,
   RECLAIMED_ANNOTATION,
@@ -32,7 +33,6 @@ export interface KeyContext {
   readonly limits: Readonly<Record<"own" | "forwarded" | "pins", TokenBucket>>;
 }
 
-export const FORWARDED_KEY_PREFIX = "forwarded-";
 const CLAIM_MARGIN_MS = 120_000;
 /** How long another request's attempt is left to finish before it is cancelled. */
 const ATTEMPT_MS = 250;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { names, serverOf } from "#tests/controller-harness/allocation.ts";
+import { change, names, serverOf } from "#tests/controller-harness/allocation.ts";
 import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 
@@ -68,4 +68,26 @@ test("concurrent requests on two replicas never use a key in both places", async
     for (const place of used) places.add(place);
   }
   expect([...places].sort()).toEqual(["local", "us"]);
+});
+
+test("a local attempt that took no server does not keep a multi-cluster request here", async () => {
+  let isBroken = true;
+  const { world, send } = await openFakeClusters(["us"], (client) =>
+    withFaults(client, ({ verb }) =>
+      isBroken && ["update", "delete"].includes(verb) ? { type: "refuse" } : undefined,
+    ),
+  );
+  await world.make(serverOf("a"));
+  const caller = new AbortController();
+  world.clock.after(100, () => caller.abort());
+  await send({ idempotencyKey: "match-1", ...LOCAL_ONLY }, { signal: caller.signal });
+  isBroken = false;
+  await change(world, "a", { state: "Shutdown" });
+  expect(await send({ idempotencyKey: "match-1" })).toMatchObject({ outcome: "us" });
+});
+
+test("a caller's key may look like one that a cluster generates", async () => {
+  const { send } = await openFakeClusters(["us"]);
+  await send({ idempotencyKey: "forwarded-1" });
+  expect(await send({ idempotencyKey: "forwarded-1", confirm: true })).toMatchObject({ outcome: "us" });
 });

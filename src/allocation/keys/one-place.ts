@@ -7,8 +7,8 @@ import type { AllocationResult } from "#api/allocation/response.ts";
 import type { CallKind, Requester } from "../admit/admission.ts";
 import { RETRY_MS } from "../admit/job.ts";
 import { overloaded, Refusal } from "../failure.ts";
+import type { Key } from "./key.ts";
 import { type KeyContext, KeyRecord, retrying } from "./key-record.ts";
-import type { Key } from "./with-keys.ts";
 
 /** The route step then follows the key. Callers see this only if concurrent requests keep moving it. */
 export const ELSEWHERE = new Refusal(overloaded("concurrent requests with this key: repeat it with the same key"));

@@ -1,5 +1,4 @@
 /** A request with keys records them, makes one conditional write, and then stores the result. */
-import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
 import { overloadFor } from "../admit/job.ts";
 import type { AllocationCache } from "../select/allocation-cache.ts";
@@ -15,21 +14,6 @@ export interface KeyedContext extends KeyContext {
   readonly nextMark: () => string;
 }
 
-/** One key of a request. Each method can throw `StaleRecord`, which starts the request over. */
-export interface Key {
-  /** The API calls that `record` makes. */
-  readonly calls: number;
-  /** Runs before a server is selected. Resolves with the result of an earlier request, if there is one. */
-  check?(isRetry: boolean): Promise<AllocationResult | undefined>;
-  /** Runs before each write, with the version to be replaced. Resolves with a mark that the write must carry. */
-  record(server: GameServer): Promise<string | undefined>;
-  finish(result: AllocationResult): Promise<void>;
-  /** The request was refused, and no write of it was applied. */
-  withdraw?(): Promise<void>;
-  /** Some request may have written a server for the key. */
-  readonly mayHoldServer?: boolean;
-}
-
 export async function allocateWithKeys({ clock, dispatcher }: KeyedContext, ticket: Ticket): Promise<AllocationResult> {
   const { keys, call, spec } = ticket;
   const asksToWait = ticket.waits;
@@ -41,7 +25,7 @@ export async function allocateWithKeys({ clock, dispatcher }: KeyedContext, tick
     }
     ticket.waits = waits;
     const result = await dispatcher.submit(ticket);
-    for (const key of keys.toReversed()) await key.finish(result);
+    for (const key of keys) await key.finish(result);
     return result;
   };
   const attempt = async (isRetry: boolean): Promise<AllocationResult> => {

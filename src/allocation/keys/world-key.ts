@@ -12,8 +12,9 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
 import type { Ticket, World } from "../write/ticket.ts";
+import type { Key } from "./key.ts";
 import { KeyRecord } from "./key-record.ts";
-import type { Key, KeyedContext } from "./with-keys.ts";
+import type { KeyedContext } from "./with-keys.ts";
 
 export class WorldKey implements Key {
   readonly #context: KeyedContext;

@@ -1,8 +1,8 @@
 /** An allocation that cannot succeed, to learn without a caller's request whether an allocator still fails its calls. */
 import { randomUUID } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
+import { FORWARDED_KEY_PREFIX } from "#api/allocation/coordination.ts";
 import { type AllocationRequest, AllocationRequestSchema } from "#proto/gen/allocation/allocation_pb.ts";
-import { FORWARDED_KEY_PREFIX } from "../keys/key-record.ts";
 
 /** No autoscaler is there to be told of the refusal, which would be a write. */
 export const TEST_NAMESPACE = "stadion-test-allocation";

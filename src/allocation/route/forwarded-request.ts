@@ -8,7 +8,6 @@ import type {
   GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
 import type { AllocationRequest } from "#proto/gen/allocation/allocation_pb.ts";
-import { FORWARDED_KEY_PREFIX } from "../keys/key-record.ts";
 import { toRequest } from "../protocol/request.ts";
 
 /** No server has this label, so a cluster that takes a confirmation for an allocation finds none. */
@@ -22,10 +21,9 @@ const FORWARDED: GameServerAllocationSpec["multiClusterSetting"] = {
 };
 
 /** Such a request follows no pin, because two clusters can each pin one key to the other. Earlier releases mark only confirmations. */
-export const isForwarded = ({ selectors, multiClusterSetting, idempotencyKey }: GameServerAllocationSpec): boolean =>
+export const isForwarded = ({ selectors, multiClusterSetting }: GameServerAllocationSpec): boolean =>
   selectors?.[0]?.matchLabels?.[CONFIRMATION_LABEL] !== undefined ||
-  multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL] !== undefined ||
-  idempotencyKey?.startsWith(FORWARDED_KEY_PREFIX) === true;
+  multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL] !== undefined;
 
 /** With multi-cluster allocation off, which prevents loops, and with the deprecated fields, which old Agones versions read. */
 export function forwardedRequest(allocation: GameServerAllocation, namespace: string): AllocationRequest {
@@ -37,7 +35,6 @@ export function forwardedRequest(allocation: GameServerAllocation, namespace: st
   return {
     ...request,
     namespace,
-    multiClusterSetting: spec.idempotencyKey ? request.multiClusterSetting : undefined,
     preferredGameServerSelectors: request.gameServerSelectors.slice(0, -1),
     requiredGameServerSelector: request.gameServerSelectors.at(-1),
     metaPatch: request.metadata,

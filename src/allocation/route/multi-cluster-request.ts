@@ -1,5 +1,6 @@
 /** Tries one request's clusters, one at a time, until one allocates. */
 import { randomUUID } from "node:crypto";
+import { FORWARDED_KEY_PREFIX } from "#api/allocation/coordination.ts";
 import type { ErrorInfo } from "#api/allocation/error-info.ts";
 import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import type { ClusterExplanation } from "#api/allocation/placement.ts";
@@ -12,7 +13,6 @@ import type { Logger } from "#runtime/logger.ts";
 import type { Call } from "../call.ts";
 import { badPolicy, type Failure, failure, failureOf, isOverload, noServer, Refusal } from "../failure.ts";
 import type { ClusterPin } from "../keys/cluster-pin.ts";
-import { FORWARDED_KEY_PREFIX } from "../keys/key-record.ts";
 import { ELSEWHERE } from "../keys/one-place.ts";
 import { type Allocate, allocated, failed, type Outcome, refused } from "../outcome.ts";
 import type { Attempt, Cluster, Send } from "./cluster.ts";
@@ -68,7 +68,8 @@ export class MultiClusterRequest {
     this.#call = call;
     this.#all = targets;
     // Without the setting, the request only follows its key.
-    this.#choices = targets.filter(({ explanation }) => this.#isEnabled && explanation.result === "NotTried");
+    const isEnabled = allocation.spec?.multiClusterSetting?.enabled;
+    this.#choices = targets.filter(({ explanation }) => isEnabled && explanation.result === "NotTried");
     this.#deadline = call.deadline.minus(responseMs(call.deadline.remainingMs));
   }
 
@@ -88,7 +89,7 @@ export class MultiClusterRequest {
 
   /** Round 0 does not wait, because a server that is free anywhere is better. Later rounds wait in the clusters that were empty. */
   async #tryAll(): Promise<void> {
-    if ((await this.#round(0, this.#choices)) || !this.#isEnabled) return;
+    if (await this.#round(0, this.#choices)) return;
     for (let round = 1; round <= MAX_WAIT_ROUNDS && this.#waitMs > 0; round++) {
       const empty = this.#all.filter(hasResponded);
       // A cluster that was skipped may have recovered.
@@ -252,8 +253,7 @@ export class MultiClusterRequest {
     // A key that belongs to another request is not this request's to resolve.
     const pinnedCluster = last.code === "AlreadyExists" ? undefined : this.#context.key?.pin.cluster;
     const isFree = !this.#isInDoubt && pinnedCluster === undefined;
-    const hasLostKey = !this.#isEnabled && isFree && last.code === "ResourceExhausted";
-    if (last === ELSEWHERE.failure || hasLostKey) return refused(ELSEWHERE.failure);
+    if (last === ELSEWHERE.failure) return refused(ELSEWHERE.failure);
     const info = failureReason(
       last.info,
       this.#all,
@@ -274,10 +274,6 @@ export class MultiClusterRequest {
     // The aggregated API responds as if the caller's deadline had passed.
     const isLate = last.code === "DeadlineExceeded" && this.#remainingMs < 5;
     return { message, status: isLate ? statusError("Timeout", message).status : last.status };
-  }
-
-  get #isEnabled(): boolean {
-    return this.#allocation.spec?.multiClusterSetting?.enabled === true;
   }
 
   get #explains(): boolean {

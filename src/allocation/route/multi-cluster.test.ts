@@ -137,7 +137,7 @@ test("a request skips an unreachable endpoint, uses the policy's namespace, and 
   const response = allocate(spec);
   const { request, signal } = await held.call(0);
   expect(request).toMatchObject({ metadata: { namespace: "games" }, spec });
-  expect(request.spec?.multiClusterSetting).toBeUndefined();
+  expect(request.spec?.multiClusterSetting?.enabled).toBeFalsy();
   caller.abort();
   await expect(response).rejects.toThrow("interrupted");
   await aborted(signal);

@@ -11,7 +11,7 @@ import { badPolicy, failureOf, Refusal } from "../failure.ts";
 import { ClusterPin } from "../keys/cluster-pin.ts";
 import type { KeyContext } from "../keys/key-record.ts";
 import { ELSEWHERE, isUsedLocally } from "../keys/one-place.ts";
-import type { Allocate, Outcome, Step } from "../outcome.ts";
+import { type Allocate, type Outcome, refused, type Step } from "../outcome.ts";
 import { shown } from "../protocol/mistakes.ts";
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
@@ -23,7 +23,7 @@ import { routeConfirmation } from "./route-confirmation.ts";
 
 const NO_REMOTE_DRY_RUN = "a dry run cannot be sent to another cluster";
 /** How often a request follows its key between this cluster and its pin. */
-const MAX_MOVES = 3;
+const MAX_MOVES = 4;
 
 export interface MultiCluster {
   /** Other requests go straight to the local cluster. */
@@ -89,11 +89,16 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
       monitor.hasPolicies(metadata.namespace ?? "");
     // A key stays where it went first, whatever a repeat asks for.
     for (let moves = 0; ; moves++) {
-      const isLocal = enabled === (moves % 2 === 1);
-      const outcome = await (isLocal
-        ? local(request, mayBePinned ? { ...call, mayBePinned } : call)
-        : acrossClusters(request, call, local));
-      if (outcome.type !== "refused" || outcome.failure !== ELSEWHERE.failure || moves === MAX_MOVES) return outcome;
+      // The request is where it did not ask to go, so it only fetches the key's server.
+      const isFollowing = moves % 2 === 1;
+      const turn = isFollowing ? { ...call, waitUntil: call.waitUntil.atMost(0), willReturn: true } : call;
+      const outcome = await (enabled === isFollowing
+        ? local(request, mayBePinned ? { ...turn, mayBePinned } : turn)
+        : acrossClusters(request, turn, local));
+      if (outcome.type !== "refused") return outcome;
+      const { failure } = outcome;
+      if (failure !== ELSEWHERE.failure && !(isFollowing && failure.code === "ResourceExhausted")) return outcome;
+      if (moves === MAX_MOVES) return refused(ELSEWHERE.failure);
     }
   };
   return { route, checkApi, monitor };

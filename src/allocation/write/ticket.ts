@@ -7,7 +7,7 @@ import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import type { Requester } from "../admit/admission.ts";
 import type { Job } from "../admit/job.ts";
-import type { Key } from "../keys/with-keys.ts";
+import type { Key } from "../keys/key.ts";
 import type { CompiledSelector } from "../select/candidate-index.ts";
 
 /** The world that a request names with its exclusive key. */

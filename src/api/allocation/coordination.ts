@@ -125,3 +125,6 @@ export function coordinationDefinitions(): readonly CustomResourceDefinition[] {
     customResourceDefinition({ ...DEMAND_NAMES, shortNames: ["gsad"] }, { schema: { openAPIV3Schema: demand } }),
   ];
 }
+
+/** Starts the idempotency keys that a cluster generates when it forwards a request without one. */
+export const FORWARDED_KEY_PREFIX = "forwarded-";
