@@ -73,8 +73,7 @@ export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; r
     why: "belongs to a listener, which the rest of allocation may not import",
   },
   {
-    // The test allocation needs the prefix of forwarded keys from keys/.
-    from: /^allocation\/protocol\/(?!test-allocation\.ts$)/,
+    from: /^allocation\/protocol\//,
     to: /^allocation\/(?!protocol\/)[^/]+\//,
     why: "is in another folder, which allocation/protocol may not import",
   },
