@@ -7,7 +7,7 @@
 import type { AllocationEngine } from "#allocation/write/engine.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { type Benchmark, type Figure, median } from "../figure.ts";
-import { bareEngine, bareRequest, bareServer } from "./bare-engine.ts";
+import { bareCall, bareEngine, bareRequest, bareServer } from "./bare-engine.ts";
 
 const SERVERS = Number(process.env.BENCH_SERVERS ?? 100_000);
 const ROUNDS = 40;
@@ -49,8 +49,8 @@ async function timePerRequest(engine: AllocationEngine, spec: GameServerAllocati
   const request = bareRequest({ selectors: [{ matchLabels }], ...spec });
   const started = performance.now();
   for (let each = 0; each < REQUESTS; each++) {
-    const { state } = await engine.allocate("default", request);
-    if (state !== "Allocated") throw new Error(`a request ended as ${state}`);
+    const outcome = await engine.take(request, bareCall(request));
+    if (outcome.type !== "allocated") throw new Error(`a request failed: ${outcome.failure.message}`);
   }
   return (performance.now() - started) / REQUESTS;
 }

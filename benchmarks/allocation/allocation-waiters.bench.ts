@@ -5,7 +5,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { type Benchmark, type Figure, median } from "../figure.ts";
-import { bareEngine, bareRequest, bareServer } from "./bare-engine.ts";
+import { bareCall, bareEngine, bareRequest, bareServer } from "./bare-engine.ts";
 
 const WAITERS = 200;
 const ROUNDS = 15;
@@ -36,7 +36,8 @@ function waitersBeside(size: number, own: (id: string) => GameServerSelector): (
   return async () => {
     while (waiting.length < WAITERS) {
       const selectors = [{ ...own(`id-${serial++}`), gameServerState: "Allocated" }, {}];
-      waiting.push(engine.allocate("default", bareRequest({ selectors, waitSeconds: 50 })));
+      const request = bareRequest({ selectors, waitSeconds: 50 });
+      waiting.push(engine.take(request, bareCall(request)));
     }
     await nextTurn();
     const started = process.threadCpuUsage();

@@ -1,4 +1,5 @@
 /** An allocation engine without an API server: its writes succeed at once. */
+import { arrivingNow, type Call, newCall } from "#allocation/call.ts";
 import { AllocationEngine } from "#allocation/write/engine.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -50,6 +51,10 @@ export function bareServer(serial: number, status: GameServer["status"]): GameSe
 export const bareRequest = (spec: GameServerAllocationSpec): GameServerAllocation => ({
   apiVersion: "allocation.agones.dev/v1",
   kind: "GameServerAllocation",
-  metadata: {},
+  metadata: { namespace: "default" },
   spec,
 });
+
+/** The call of a caller that has no deadline and never leaves. */
+export const bareCall = (request: GameServerAllocation): Call =>
+  newCall(request, { timing: arrivingNow(clock), signal: new AbortController().signal }, clock);

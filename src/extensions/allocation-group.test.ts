@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { type Allocate, fromEngine, validating } from "#allocation/call.ts";
-import { overloadError } from "#allocation/failure.ts";
+import { overloaded } from "#allocation/failure.ts";
+import { type Allocate, refused } from "#allocation/outcome.ts";
 import { AllocationEngine } from "#allocation/write/engine.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -18,6 +18,7 @@ import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { gates, openTestApi } from "#tests/controller-harness/embedded-api.ts";
+import { withEntrySteps } from "#tests/controller-harness/entry-steps.ts";
 import { allocationGroup } from "./allocation-group.ts";
 
 const PATH = "/apis/allocation.agones.dev/v1/namespaces/default/gameserverallocations";
@@ -41,7 +42,7 @@ async function open(
   const clock = new FakeClock();
   let group: ReturnType<typeof allocationGroup> | undefined;
   const late = {
-    ...allocationGroup({ allocate: validating(fromEngine({} as AllocationEngine, gates), gates), clock }),
+    ...allocationGroup({ allocate: vi.fn<Allocate>(), gates, clock }),
     handle: (request: Parameters<ApiHandler>[0]): Promise<ApiResponse> => {
       if (!group) throw new Error("not yet");
       return group.handle(request);
@@ -59,7 +60,7 @@ async function open(
   const nodeCounts = new NodeCounts();
   const client = wrapClient(api.client);
   const engine = new AllocationEngine({ client, gameServers, nodeCounts, gates, recorder, clock });
-  group = allocationGroup({ allocate: validating(fromEngine(engine, gates), gates), clock });
+  group = allocationGroup({ allocate: withEntrySteps(engine.allocate, clock), gates, clock });
   // Started after the engine, so a request that arrives before the cache has synced waits for it.
   void gameServers.run(stop.signal);
   return {
@@ -206,12 +207,12 @@ describe("POST of a GameServerAllocation", () => {
 
   test.each([
     ["timeout=1.5s", 1500],
-    ["timeout=0s", undefined],
-    ["timeout=soon", undefined],
-    ["", undefined],
-  ])("for the query '%s', passes timeoutMs %s to allocate, and reports overload as 429", async (query, expected) => {
-    const allocate = vi.fn<Allocate>(() => Promise.reject(overloadError("requests")));
-    const response = allocationGroup({ allocate, clock: new FakeClock() }).handle({
+    ["timeout=0s", Number.POSITIVE_INFINITY],
+    ["timeout=soon", Number.POSITIVE_INFINITY],
+    ["", Number.POSITIVE_INFINITY],
+  ])("for the query '%s', gives the call %s ms, and reports overload as 429", async (query, expected) => {
+    const allocate = vi.fn<Allocate>(async () => refused(overloaded("requests")));
+    const response = allocationGroup({ allocate, gates, clock: new FakeClock() }).handle({
       method: "POST",
       path: PATH,
       query: new URLSearchParams(query),
@@ -221,7 +222,7 @@ describe("POST of a GameServerAllocation", () => {
       signal: new AbortController().signal,
     });
     await expect(response).rejects.toMatchObject({ status: { code: 429, reason: "TooManyRequests" } });
-    expect(allocate.mock.lastCall?.[1].timeoutMs).toBe(expected);
+    expect(allocate.mock.lastCall?.[1].deadline.remainingMs).toBe(expected);
   });
 
   test("returns UnAllocated when every update of the only matching server conflicts", async () => {

@@ -1,7 +1,9 @@
 /** Runs the contract cases against the embedded API server with Stadion's definitions and admission. */
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
-import { allocatorOver } from "#allocation/wire-allocator.ts";
+import { noServer } from "#allocation/failure.ts";
+import { refused } from "#allocation/outcome.ts";
+import { pipelineToEngine } from "#allocation/pipeline.ts";
 import type { AllocationEngine } from "#allocation/write/engine.ts";
 import { featureGates, parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { defaultAllocation } from "#api/allocation/defaults.ts";
@@ -24,15 +26,15 @@ import * as writes from "./testing/writes-cases.ts";
 
 const wire = (value: unknown): JsonObject => parseJson(stringifyJson(value)) as JsonObject;
 
-const withoutServers = { allocate: async () => ({ state: "UnAllocated" }) } as unknown as AllocationEngine;
+const withoutServers = { allocate: async () => refused(noServer("UnAllocated")) } as unknown as AllocationEngine;
 const withoutPolicies = { list: async () => ({ items: [] }) } as unknown as Client;
 
 async function startServer(overrides: ApiCase["gates"], clock = new FakeClock()): Promise<TestServer> {
   const gates = featureGates(overrides);
-  const { allocate } = allocatorOver(withoutServers, { client: withoutPolicies, gates, clock, log });
+  const { allocate } = pipelineToEngine(withoutServers, { client: withoutPolicies, gates, clock, log });
   return startTestServer({
     admission: [agonesAdmission({ gates, version: "1.2.3", clock })],
-    groups: [allocationGroup({ allocate, clock })],
+    groups: [allocationGroup({ allocate, gates, clock })],
     definitions: buildCustomResourceDefinitions({ gates }) as unknown as readonly JsonObject[],
   });
 }

@@ -1,5 +1,6 @@
 /** Real allocators on in-process API servers, for the clients to call. Each ends with its test. */
 import { onTestFinished } from "vitest";
+import { outcomeOfError } from "#allocation/outcome.ts";
 import type { AllocatorServiceOptions } from "#allocation/serve/allocator-service.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
@@ -67,7 +68,7 @@ export class Cluster {
   /** Starts an allocator service, and returns its URL. */
   async serve(options: Partial<AllocatorServiceOptions> = {}): Promise<string> {
     const { port } = await openTestService(async (request, call) => {
-      if (this.isHanging) await aborted(call.signal).then(() => call.signal.throwIfAborted());
+      if (this.isHanging) return aborted(call.signal).then(() => outcomeOfError(call.signal.reason));
       const count = (change: number): void => {
         this.running += change;
         if (request.spec?.waitSeconds) this.waiting += change;

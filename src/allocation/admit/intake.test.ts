@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import { connect, constants } from "node:http2";
 import { expect, onTestFinished, test } from "vitest";
-import { unallocated } from "#api/allocation/response.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
-import type { Allocate } from "../call.ts";
+import { noServer } from "../failure.ts";
+import { type Allocate, refused } from "../outcome.ts";
 
 const PROTOCOLS = {
   REST: { headers: { ":path": "/gameserverallocation" }, body: "{}" },
@@ -17,11 +17,11 @@ const PROTOCOLS = {
 /** A service that takes `costMs` to read a request, and a burst that reaches it all at once. Each request's key is its position. */
 async function openBurst(protocol: keyof typeof PROTOCOLS, costMs: number) {
   const clock = new FakeClock();
-  const calls: { position: number; at: number; timeoutMs: number | undefined }[] = [];
+  const calls: { position: number; at: number; remainingMs: number }[] = [];
   const now = () => calls.length * costMs;
-  const allocate: Allocate = async (request, { timeoutMs }) => {
-    calls.push({ position: Number(request.spec?.idempotencyKey), at: now(), timeoutMs });
-    return unallocated(request, "UnAllocated");
+  const allocate: Allocate = async (request, { deadline: { remainingMs } }) => {
+    calls.push({ position: Number(request.spec?.idempotencyKey), at: now(), remainingMs });
+    return refused(noServer("UnAllocated"));
   };
   const counts = { overloaded: 0 };
   const { port } = await openTestService(allocate, {
@@ -60,7 +60,7 @@ test.each([
     expect([codes.filter((each) => each === code).length, counts.overloaded]).toEqual([120, 120]);
     expect(calls.map(({ position }) => position)).toContain(199);
     // The time in the queue counts against the deadline.
-    expect(calls.at(-1)?.timeoutMs).toBeLessThanOrEqual(6000 - 3 * 1600);
+    expect(calls.at(-1)?.remainingMs).toBeLessThanOrEqual(6000 - 3 * 1600);
   },
 );
 

@@ -3,18 +3,19 @@ import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { names, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
-import { gates } from "#tests/controller-harness/embedded-api.ts";
-import { type Allocate, type CallOptions, fromEngine } from "../call.ts";
-import { AllocationError } from "../failure.ts";
-import { limitRequests } from "./request-limits.ts";
+import { type CallError, sender } from "#tests/controller-harness/calls.ts";
+import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
+import { type Call, waitSecondsOf } from "../call.ts";
+import { failure } from "../failure.ts";
+import { type Allocate, allocated, chain, refused } from "../outcome.ts";
+import { limitRequests, type RequestLimitOptions } from "./request-limits.ts";
 
-const signal = new AbortController().signal;
-
-/** Sends a request, and resolves to its state or to the delay that its refusal asks for. */
-function sender(allocate: Allocate, holdsSeat: boolean) {
+/** Sends a request through the limits, and resolves to its state or to the delay that its refusal asks for. */
+function limited(next: Allocate, options: RequestLimitOptions, holdsSeat: boolean) {
+  const send = sender(chain([limitRequests(options)], next), options.clock);
   return (spec: GameServerAllocationSpec = {}, fleet = "arena", namespace = "default") => {
     const request = requestOf({ selectors: [{ matchLabels: { "agones.dev/fleet": fleet } }], ...spec });
-    return allocate({ ...request, metadata: { namespace } }, { signal, holdsSeat }).then(
+    return send({ ...request, metadata: { namespace } }, { holdsSeat }).then(
       ({ status }) => status?.state,
       ({ status }) => `${status.code} ${status.details.retryAfterSeconds}s`,
     );
@@ -25,21 +26,20 @@ function sender(allocate: Allocate, holdsSeat: boolean) {
 function holding(holdsSeat: boolean) {
   const held: string[] = [];
   const { promise, resolve: release } = Promise.withResolvers<void>();
-  const next: Allocate = async (request) => {
-    held.push(`${request.metadata.namespace}/${request.spec?.waitSeconds ?? 0}`);
+  const next: Allocate = async (request, call) => {
+    held.push(`${request.metadata.namespace}/${waitSecondsOf(call)}`);
     await promise;
-    return request;
+    return allocated(request);
   };
-  const allocate = limitRequests(next, { client: {} as never, clock: new FakeClock() });
-  return { held, release, send: sender(allocate, holdsSeat) };
+  return { held, release, send: limited(next, { client: {} as never, clock: new FakeClock() }, holdsSeat) };
 }
 
 /** Limits in front of a real engine, with room for four waiting requests of one fleet. */
 async function waiting() {
   const world = await openAllocationWorld();
   const { clock, api } = world;
-  const engine = fromEngine(await world.engine(), gates);
-  const send = sender(limitRequests(engine, { client: api.client, clock, maxSeatedWaits: 5 }), true);
+  const { engine } = await world.engine();
+  const send = limited(engine.allocate, { client: api.client, clock, maxSeatedWaits: 5 }, true);
   const demand = async () => {
     await clock.advance(100);
     const { items } = await api.client.list(ALLOCATIONDEMANDS);
@@ -154,13 +154,34 @@ test("callers with different waits each count once", async () => {
 });
 
 test("a request without a place to wait is told to come back if another cluster has no server", async () => {
-  const calls: CallOptions[] = [];
-  const next: Allocate = ({ spec }, call) => {
+  const calls: Call[] = [];
+  const next: Allocate = async (_, call) => {
     calls.push(call);
-    return spec?.waitSeconds ? new Promise(() => {}) : Promise.reject(new AllocationError("ResourceExhausted", "none"));
+    return call.waitUntil.hasPassed ? refused(failure("ResourceExhausted", "none")) : new Promise(() => {});
   };
-  const send = sender(limitRequests(next, { client: {} as never, clock: new FakeClock(), maxSeatedWaits: 1 }), true);
+  const send = limited(next, { client: {} as never, clock: new FakeClock(), maxSeatedWaits: 1 }, true);
   void send({ waitSeconds: 30 });
   expect(await send({ waitSeconds: 30 })).toBe("429 3s");
   expect(calls.map(({ willReturn }) => willReturn)).toEqual([undefined, true]);
+});
+
+test.each([
+  ["does not wait", 0],
+  ["finds no place to wait", 10],
+])("a request that %s is not told to come back if a cluster may have allocated for it", async (_, waitSeconds) => {
+  const { world, clock, client, endpoint, allocate } = await openFakeClusters(["us", "eu"]);
+  const throughLimits = sender(chain([limitRequests({ client, clock, maxSeatedWaits: 5 })], allocate), clock);
+  const send = (spec: GameServerAllocationSpec) =>
+    throughLimits({ ...requestOf(spec), metadata: { namespace: "default" } }, { holdsSeat: true }).then(
+      () => undefined,
+      (error: CallError) => error,
+    );
+  for (const _ of names(4)) void send({ waitSeconds: 50 });
+  await world.settle();
+
+  endpoint("us").behavior = "failing";
+  endpoint("eu").behavior = "empty";
+  const error = await world.until(send({ waitSeconds, multiClusterSetting: { enabled: true } }));
+  expect(endpoint("us").calls.length).toBeGreaterThan(0);
+  expect([error?.reported.reason, error?.retryAfterSeconds]).toEqual(["OUTCOME_UNKNOWN", undefined]);
 });

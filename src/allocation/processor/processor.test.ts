@@ -2,19 +2,18 @@ import { connect } from "node:http2";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { allocationResponse } from "#api/allocation/response.ts";
-import { statusError } from "#api/meta/status.ts";
 import { frame } from "#net/grpc/grpc-frame.ts";
 import { Processor, ProcessorMessageSchema } from "#proto/gen/allocation/processor_pb.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
+import { type CallOptions, sender } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { HeldAllocator, openTestCluster, runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
 import { resultOf, startCall } from "#tests/process-harness/raw-grpc.ts";
-import type { Allocate, CallOptions } from "../call.ts";
-import { overloadError } from "../failure.ts";
+import { noServer, overloaded, statusFailure } from "../failure.ts";
+import { type Allocate, refused } from "../outcome.ts";
 import { ProcessorClient } from "./processor-client.ts";
 import { openProcessorServer, type ProcessorServer } from "./processor-server.ts";
 
@@ -38,9 +37,9 @@ function clientOf(servers: readonly ProcessorServer[], time = clock) {
   const addresses = async (): Promise<string[]> => servers.map(({ port }) => `127.0.0.1:${port}`);
   const client = new ProcessorClient({ addresses, clientId: "test", maxBatchSize: 7, clock: time, log });
   runDuringTest(client);
-  return async (spec: GameServerAllocationSpec = {}, options: Partial<CallOptions> = {}) => {
+  return async (spec: GameServerAllocationSpec = {}, options: CallOptions = {}) => {
     const request = { ...requestOf(spec), metadata: { namespace: "default" } };
-    return (await client.allocate(request, { signal: new AbortController().signal, ...options })).status;
+    return (await sender(client.allocate, time)(request, options)).status;
   };
 }
 
@@ -51,21 +50,26 @@ test("two clients get each server once, and a dry run takes none", async () => {
   expect(await first({}, { dryRun: true })).toMatchObject({ state: "Allocated", source: "local" });
   const results = await Promise.all(names.map((_, index) => (index % 2 ? first() : second())));
   expect(results.map((status) => status?.gameServerName).sort()).toEqual(names.sort());
-  expect(await first()).toEqual({ state: "UnAllocated", gameServerName: "", source: "" });
+  expect(await first()).toEqual({
+    state: "UnAllocated",
+    gameServerName: "",
+    source: "",
+    errorInfo: { reason: "NO_SERVER" },
+  });
 });
 
 test("the caller's deadline reaches the processor, and an overload error comes back unchanged", async () => {
-  const timeouts: (number | undefined)[] = [];
-  const error = overloadError("requests");
+  const timeouts: number[] = [];
+  const outcome = refused(overloaded("requests"));
   const allocate = clientOf([
-    await openProcessor(async (_, { timeoutMs }) => {
-      timeouts.push(timeoutMs);
-      throw error;
+    await openProcessor(async (_, { deadline }) => {
+      timeouts.push(deadline.remainingMs);
+      return outcome;
     }),
   ]);
   for (const timeoutMs of [undefined, 90_000])
-    await expect(allocate({}, { timeoutMs })).rejects.toMatchObject({ ...error, message: error.message });
-  expect(timeouts.map((ms) => ms && Math.ceil(ms / 30_000))).toEqual([undefined, 3]);
+    await expect(allocate({}, { timeoutMs })).rejects.toMatchObject({ outcome });
+  expect(timeouts.map((ms) => Math.ceil(ms / 30_000))).toEqual([Number.POSITIVE_INFINITY, 3]);
 });
 
 test("every request field reaches the processor", async () => {
@@ -99,11 +103,9 @@ test("every request field reaches the processor", async () => {
 
 test("states, explanations and Kubernetes errors come back unchanged", async () => {
   const explanation = [{ candidates: 1, clauses: [{ clause: "state Ready", removed: 0 }], matched: 1 }];
-  const refusal = statusError("TooManyRequests", "full", { retryAfterSeconds: 1 });
+  const refusal = statusFailure("TooManyRequests", "full", { retryAfterSeconds: 1 });
   const processor = await openProcessor(async (request) =>
-    request.spec?.explain
-      ? allocationResponse(request, { state: "Contention", explanation }, gates)
-      : Promise.reject(refusal),
+    refused(request.spec?.explain ? { ...noServer("Contention"), explanation } : refusal),
   );
   const allocate = clientOf([processor]);
   expect(await allocate({ explain: true })).toEqual({
@@ -111,6 +113,7 @@ test("states, explanations and Kubernetes errors come back unchanged", async () 
     gameServerName: "",
     source: "",
     explanation,
+    errorInfo: { reason: "CONTENTION" },
   });
   await expect(allocate()).rejects.toMatchObject({ status: refusal.status });
 });
@@ -161,13 +164,13 @@ test("after a lost connection, only keyed requests are sent again", async () => 
 });
 
 test.each([
-  ["overload", overloadError("requests"), /^lost the connection/],
-  ["another refusal", statusError("ServiceUnavailable", "not now"), /^not now/],
+  ["overload", overloaded("requests"), /^lost the connection/],
+  ["another refusal", statusFailure("ServiceUnavailable", "not now"), /^not now/],
 ])("a keyed request that a lost leader held has an unknown outcome after %s", async (_, refusal, message) => {
   const old = new HeldAllocator();
   const [leader, standby] = [
     await openProcessor(old.allocate),
-    await openProcessor(() => Promise.reject(refusal), false),
+    await openProcessor(async () => refused(refusal), false),
   ];
   const allocate = clientOf([standby, leader]);
   const keyed = allocate({ idempotencyKey: "key" }).catch((error: unknown) => error);

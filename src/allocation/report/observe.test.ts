@@ -5,19 +5,23 @@ import { notFound, statusError } from "#api/meta/status.ts";
 import { decideRequests } from "#client/allocation-status/decide-requests.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
-import type { Runnable } from "#runtime/runnable.ts";
 import { openAllocationWorld, requestOf } from "#tests/controller-harness/allocation.ts";
-import type { CallOptions } from "../call.ts";
-import { AllocationError, overloadError, SHUTTING_DOWN, toAllocationError } from "../failure.ts";
+import { type CallOptions, callFor } from "#tests/controller-harness/calls.ts";
+import { failure, noServer, overloaded, SHUTTING_DOWN } from "../failure.ts";
+import { allocated, type Failed, outcomeOfError, refused } from "../outcome.ts";
 import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
-import { reportingRequests } from "./observe.ts";
+import { Observer } from "./observe.ts";
 import { MAX_GROUPS } from "./request-counts.ts";
 import { MAX_UNKNOWN_NAMESPACES } from "./request-reporter.ts";
 
-type Result = Partial<GameServerAllocationStatus> | AllocationError;
+type Result = Partial<GameServerAllocationStatus> | Failed;
 
-const SERVED: Result = { state: "Allocated", source: "local", metadata: { labels: { "agones.dev/fleet": "arena" } } };
-const EMPTY: Result = { state: "UnAllocated" };
+const SERVED: Partial<GameServerAllocationStatus> = {
+  state: "Allocated",
+  source: "local",
+  metadata: { labels: { "agones.dev/fleet": "arena" } },
+};
+const EMPTY = refused(noServer("UnAllocated"));
 const LEFT = { signal: AbortSignal.abort() };
 const forFleet = (name: string, labels = {}) => ({
   selectors: [{ matchLabels: { "agones.dev/fleet": name, ...labels } }],
@@ -32,26 +36,26 @@ async function open() {
     return faults.next;
   });
   const replica = () => {
-    let result = EMPTY;
-    const allocate = async (request: ReturnType<typeof requestOf>) => {
-      if (result instanceof AllocationError) throw result;
-      return { ...request, status: result as GameServerAllocationStatus };
-    };
-    const wired = reportingRequests({ allocate, runnables: [] as Runnable[] }, { client, clock, random, log });
+    const observer = new Observer({ client, clock, random, log });
     const stopping = new AbortController();
-    const running = wired.runnables[0]?.run(stopping.signal);
+    const running = observer.runnables[0]?.run(stopping.signal);
     onTestFinished(() => stopping.abort());
     const send = (
-      next: Result,
+      result: Result,
       spec: GameServerAllocationSpec = {},
       namespace = "default",
-      call: Partial<CallOptions> = {},
+      call: CallOptions = {},
     ) => {
-      result = next;
       const request = { ...requestOf(spec), metadata: { namespace } };
-      return wired.allocate(request, { signal: stopping.signal, ...call }).catch(() => {});
+      const outcome =
+        "failure" in result ? result : allocated({ ...request, status: result as GameServerAllocationStatus });
+      return observer.observe(
+        request,
+        callFor(request, clock, { signal: stopping.signal, ...call }),
+        async () => outcome,
+      );
     };
-    return { send, onOverload: wired.onOverload, stop: () => Promise.all([stopping.abort(), running]) };
+    return { send, onOverload: observer.refusedUnread, stop: () => Promise.all([stopping.abort(), running]) };
   };
   const groups = async () => decideRequests((await api.client.list(ALLOCATIONDEMANDS)).items, clock.now());
   const reported = async () =>
@@ -61,29 +65,33 @@ async function open() {
   return { clock, calls, faults, replica, groups, reported };
 }
 
-test.each<[string, string | undefined, Result, GameServerAllocationSpec?, Partial<CallOptions>?]>([
+test.each<[string, string | undefined, Result, GameServerAllocationSpec?, CallOptions?]>([
   ["an allocation", "Served", SERVED],
   ["an allocation in another cluster", "Forwarded", { ...SERVED, source: "eu.example:443" }],
   ["an empty fleet", "NoServer", EMPTY],
-  ["an empty other cluster", "NoServer", new AllocationError("ResourceExhausted", "none")],
-  ["a caller that gave up waiting", "NoServer", toAllocationError(LEFT.signal.reason), { waitSeconds: 9 }, LEFT],
-  ["a caller that left the queue", "Overloaded", toAllocationError(LEFT.signal.reason), {}, LEFT],
+  ["an empty other cluster", "NoServer", refused(failure("ResourceExhausted", "none"))],
+  ["a caller that gave up waiting", "NoServer", outcomeOfError(LEFT.signal.reason), { waitSeconds: 9 }, LEFT],
+  ["a caller that left the queue", "Overloaded", outcomeOfError(LEFT.signal.reason), {}, LEFT],
   [
     "a lobby probe",
     "NoRoom",
     EMPTY,
     { selectors: [{ ...forFleet("arena").selectors[0], gameServerState: "Allocated" }] },
   ],
-  ["a full world", "NoRoom", { ...EMPTY, errorInfo: { reason: "WORLD_FULL" } }],
-  ["an unknown region", "Failed", { ...EMPTY, errorInfo: { reason: "UNKNOWN_REGION" } }],
-  ["a latency limit", "TooFar", { ...EMPTY, errorInfo: { reason: "NO_SERVER", metadata: { maxLatencyMs: "50" } } }],
-  ["contention", "Overloaded", { state: "Contention" }],
-  ["overload", "Overloaded", overloadError("requests")],
-  ["a failed write", "Failed", new AllocationError("Unknown", "could not update")],
+  ["a full world", "NoRoom", refused(noServer("UnAllocated", { reason: "WORLD_FULL" }))],
+  ["an unknown region", "Failed", refused(noServer("UnAllocated", { reason: "UNKNOWN_REGION" }))],
+  [
+    "a latency limit",
+    "TooFar",
+    refused(noServer("UnAllocated", { reason: "NO_SERVER", metadata: { maxLatencyMs: "50" } })),
+  ],
+  ["contention", "Overloaded", refused(noServer("Contention"))],
+  ["overload", "Overloaded", refused(overloaded("requests"))],
+  ["a failed write", "Failed", refused(failure("Unknown", "could not update"))],
   ["a replay", undefined, { ...SERVED, replayed: true }],
   ["a confirmation", undefined, SERVED, { confirm: true }],
   ["a dry run", undefined, EMPTY, {}, { dryRun: true }],
-  ["a replica that stops", undefined, SHUTTING_DOWN],
+  ["a replica that stops", undefined, outcomeOfError(SHUTTING_DOWN)],
 ])("%s counts as %s", async (_, outcome, result, spec, call) => {
   const { clock, replica, reported } = await open();
   await replica().send(result, spec, "default", call);
@@ -115,7 +123,7 @@ test("replicas add up, one that stops writes its last requests, and unread reque
   const { clock, replica, reported } = await open();
   const [first, second] = [replica(), replica()];
   await first.send(EMPTY);
-  first.onOverload?.();
+  first.onOverload();
   await second.send(EMPTY);
   await second.stop();
   await clock.advance(1000);

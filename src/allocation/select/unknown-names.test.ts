@@ -1,13 +1,14 @@
 import { expect, test } from "vitest";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { FLEETS } from "#api/agones/resources.ts";
+import type { ErrorInfo } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { errorInfoOf } from "#api/allocation/response.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { names, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
+import { sender } from "#tests/controller-harness/calls.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
@@ -40,8 +41,8 @@ async function open(listFault?: Fault) {
   const { allocate, runnables } = wireAllocator({ client, gates, clock, random, log });
   runDuringTest(...runnables);
   const ask = async (spec: GameServerAllocationSpec, namespace = "default") => {
-    const sent = allocate({ ...requestOf(spec), metadata: { namespace } }, { signal: new AbortController().signal });
-    return errorInfoOf((await world.until(sent)).status);
+    const sent = sender(allocate, clock)({ ...requestOf(spec), metadata: { namespace } });
+    return (await world.until(sent)).status?.errorInfo as ErrorInfo;
   };
   return { world, lists, ask };
 }

@@ -17,8 +17,8 @@ import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-cli
 import { allocatedAs, HeldAllocator, openTestCluster } from "#tests/process-harness/allocator-fixtures.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { authority, bearer, identity, MUTUAL_TLS, openGuardedService } from "#tests/process-harness/guarded-service.ts";
-import type { Allocate } from "../call.ts";
-import { hasLeft } from "../failure.ts";
+import { hasLeft } from "../call.ts";
+import type { Allocate } from "../outcome.ts";
 import { RECHECK_MS } from "./access.ts";
 import { authenticate } from "./authenticate.ts";
 
@@ -121,7 +121,7 @@ describe.each(["revoked", "expired"])("a token that is %s", (how) => {
     await clock.advance(RECHECK_MS);
     const refused = { code: 16, details: expect.stringContaining(how) };
     expect([await waiting, await send(token), await watchEnded]).toMatchObject([refused, refused, "failed"]);
-    expect(hasLeft(ended.signal)).toBe(false);
+    expect(hasLeft(ended)).toBe(false);
     await clock.advance(3 * UNAUTHENTICATED_MS);
     running.succeed("a");
     expect(await unaffected).toMatchObject({ gameServerName: "a" });

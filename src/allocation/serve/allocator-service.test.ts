@@ -3,13 +3,11 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import { Registry } from "prom-client";
 import { describe, expect, test } from "vitest";
 import { MAX_REQUEST_BYTES, MAX_SELECTORS } from "#api/allocation/limits.ts";
-import { allocationResponse, unallocated } from "#api/allocation/response.ts";
 import { statusError } from "#api/meta/status.ts";
 import { AllocationService, SelectorExplanationSchema } from "#proto/gen/allocation/allocation_pb.ts";
 import { Health } from "#proto/gen/grpc/health/v1/health_pb.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
-import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import {
   allocatedAs,
@@ -17,12 +15,12 @@ import {
   openTestCluster,
   openTestService,
 } from "#tests/process-harness/allocator-fixtures.ts";
-import type { Allocate } from "../call.ts";
-import { AllocationError, overloadError } from "../failure.ts";
+import { failure, noServer, overloaded } from "../failure.ts";
+import { type Allocate, outcomeOfError, refused } from "../outcome.ts";
 import { grpcMetrics } from "./grpc-metrics.ts";
 
 const NO_SERVER = "there is no available GameServer to allocate";
-const empty: Allocate = async (request) => unallocated(request, "UnAllocated");
+const empty: Allocate = async () => refused(noServer("UnAllocated"));
 const connectTo = (port: number) => createGrpcTransport({ baseUrl: `http://127.0.0.1:${port}` });
 
 test("REST applies actions, keeps int64 exact and returns only Agones' fields", async () => {
@@ -68,15 +66,10 @@ test("gRPC selects by expressions and by the deprecated fields, and is counted i
 describe("error responses", () => {
   test.each<[string, Allocate, number, number]>([
     [NO_SERVER, empty, 8, 429],
-    [
-      "too many concurrent requests have overwhelmed the system",
-      async (request) => unallocated(request, "Contention"),
-      10,
-      409,
-    ],
-    ["update failed", () => Promise.reject(new AllocationError("Unknown", "update failed")), 2, 500],
-    ["key reused", () => Promise.reject(statusError("Conflict", "key reused")), 6, 409],
-    ["too many concurrent requests", () => Promise.reject(overloadError("concurrent requests")), 14, 503],
+    ["too many concurrent requests have overwhelmed the system", async () => refused(noServer("Contention")), 10, 409],
+    ["update failed", async () => refused(failure("Unknown", "update failed")), 2, 500],
+    ["key reused", async () => outcomeOfError(statusError("Conflict", "key reused")), 6, 409],
+    ["too many concurrent requests", async () => refused(overloaded("concurrent requests")), 14, 503],
   ])("have the gRPC code and HTTP status of the error %j", async (message, allocate, code, status) => {
     const { port } = await openTestService(allocate);
     using client = new GrpcClient(port);
@@ -95,9 +88,7 @@ describe("error responses", () => {
 
   test("carry the explanation in their details", async () => {
     const explanation = [{ candidates: 3, clauses: [{ clause: "state Ready", removed: 3 }], matched: 0 }];
-    const { port } = await openTestService(async (request) =>
-      allocationResponse(request, { state: "UnAllocated", explanation }, gates),
-    );
+    const { port } = await openTestService(async () => refused({ ...noServer("UnAllocated"), explanation }));
     expect((await postAllocation(port)).body.details).toMatchObject(explanation);
     const error = await createClient(AllocationService, connectTo(port))
       .allocate({})
@@ -199,8 +190,8 @@ test("both protocols pass the caller's deadline on", async () => {
   for (const [position, send] of requests.entries()) {
     const response = send();
     const call = await held.call(position);
-    expect(call.timeoutMs).toBeGreaterThan(60_000);
-    expect(call.timeoutMs).toBeLessThanOrEqual(90_000);
+    expect(call.deadline.remainingMs).toBeGreaterThan(60_000);
+    expect(call.deadline.remainingMs).toBeLessThanOrEqual(90_000);
     call.succeed("a");
     await response;
   }

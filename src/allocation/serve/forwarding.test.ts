@@ -9,11 +9,12 @@ import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { withEntrySteps } from "#tests/controller-harness/entry-steps.ts";
 import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { openTestCluster, runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { authority, bearer, identity, MUTUAL_TLS, openGuardedService } from "#tests/process-harness/guarded-service.ts";
-import { type Allocate, validating } from "../call.ts";
+import type { Allocate } from "../outcome.ts";
 import { ProcessorClient } from "../processor/processor-client.ts";
 import { openProcessorServer } from "../processor/processor-server.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
@@ -50,7 +51,7 @@ async function throughProcessor(allocate: Allocate): Promise<Allocate> {
   const addresses = async (): Promise<string[]> => [`127.0.0.1:${server.port}`];
   const client = new ProcessorClient({ addresses, clientId: "test", maxBatchSize: 10, clock, log });
   runDuringTest(client);
-  return validating(client.allocate, gates);
+  return withEntrySteps(client.allocate, clock);
 }
 
 test.each([

@@ -1,10 +1,11 @@
 import { expect, test } from "vitest";
 import { MAX_CLAUSES, MAX_SELECTORS } from "#api/allocation/limits.ts";
-import { unallocated } from "#api/allocation/response.ts";
 import { MAX_MESSAGE_VALUES } from "#api/meta/input-limits.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { openTestCluster, openTestService } from "#tests/process-harness/allocator-fixtures.ts";
+import { noServer } from "../failure.ts";
+import { refused } from "../outcome.ts";
 
 const namespace = "default";
 const on = (map: string) => ({ matchLabels: { map } });
@@ -15,7 +16,7 @@ async function decode(...bodies: object[]) {
   const seen: unknown[] = [];
   const { port } = await openTestService(async (request) => {
     seen.push(request);
-    return unallocated(request, "UnAllocated");
+    return refused(noServer("UnAllocated"));
   });
   for (const body of bodies) expect((await postAllocation(port, body)).status).toBe(429);
   return seen;

@@ -16,8 +16,8 @@ import { ErrorInfoSchema, RetryInfoSchema } from "#proto/gen/google/rpc/error_de
 import { names, serverOf } from "#tests/controller-harness/allocation.ts";
 import { GrpcClient } from "#tests/process-harness/allocator-clients.ts";
 import { openTestCluster, openTestService } from "#tests/process-harness/allocator-fixtures.ts";
-import type { Allocate } from "../call.ts";
-import { AllocationError, overloadError, SHUTTING_DOWN } from "../failure.ts";
+import { failure, overloaded, SHUTTING_DOWN } from "../failure.ts";
+import { type Allocate, type Failed, failed, outcomeOfError, refused } from "../outcome.ts";
 import { mistakeMetric } from "./request-options.ts";
 
 const namespace = "default";
@@ -159,14 +159,14 @@ test("an invalid request has code 422, with HTTP 500 by default and 400 in stric
   expect(await post({ waitSeconds: 60 }, STRICT)).toMatchObject({ ...expected, status: 400 });
 });
 
-test.each<[string, Error, number | undefined]>([
-  ["OVERLOADED", overloadError("requests", 3), 3],
-  ["UNAVAILABLE", SHUTTING_DOWN, 1],
-  ["NO_SERVER", new AllocationError("ResourceExhausted", "none"), 1],
-  ["OUTCOME_UNKNOWN", overloadError("requests").with({ outcomeUnknown: true }), undefined],
-  ["OUTCOME_UNKNOWN", new Error("anything"), undefined],
-])("both protocols give the reason %s, and a delay only if a repeat is safe", async (reason, error, seconds) => {
-  const { post, grpc } = await serve(() => Promise.reject(error));
+test.each<[string, Failed, number | undefined]>([
+  ["OVERLOADED", refused(overloaded("requests", 3)), 3],
+  ["UNAVAILABLE", outcomeOfError(SHUTTING_DOWN), 1],
+  ["NO_SERVER", refused(failure("ResourceExhausted", "none")), 1],
+  ["OUTCOME_UNKNOWN", failed(overloaded("requests"), true), undefined],
+  ["OUTCOME_UNKNOWN", outcomeOfError(new Error("anything")), undefined],
+])("both protocols give the reason %s, and a delay only if a repeat is safe", async (reason, outcome, seconds) => {
+  const { post, grpc } = await serve(async () => outcome);
   const retryAfter = seconds?.toString();
   expect(await post({}, STRICT)).toMatchObject({ reason, retryAfter, body: { details: [{ reason }] } });
   const failure = ConnectError.from(await grpc.allocate({}).catch((error) => error));

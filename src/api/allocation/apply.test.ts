@@ -1,10 +1,13 @@
 import { expect, test } from "vitest";
+import { noServer } from "#allocation/failure.ts";
+import { refused } from "#allocation/outcome.ts";
+import { unallocatedStatus } from "#allocation/protocol/rpc-failure.ts";
 import { featureGates } from "../agones/feature-gates.ts";
 import { stored } from "../agones/testing/gameserver-fixture.ts";
 import { membersOf, titled } from "../meta/testing/contract-case.ts";
 import { applyAllocation } from "./apply.ts";
 import type { GameServerAllocation } from "./gameserverallocation.ts";
-import { allocated, unallocated } from "./response.ts";
+import { allocated } from "./response.ts";
 import { effects, responses } from "./testing/effects-cases.ts";
 
 const now = Date.UTC(2030, 0, 1, 12, 0, 0, 123);
@@ -38,6 +41,8 @@ test.each(titled(responses))("the response: %s", (_name, { gates: given, state, 
     spec: { scheduling: "Packed" },
   };
   const { gameServer } = applyAllocation(server, {}, now, gates);
-  const response = state ? unallocated(request, state) : allocated(request, gameServer, gates);
+  const response = state
+    ? { ...request, status: unallocatedStatus(refused(noServer(state))) }
+    : allocated(request, gameServer, gates);
   expect(membersOf(response, expectedFields)).toEqual(expectedFields);
 });

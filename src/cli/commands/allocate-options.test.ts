@@ -1,7 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { Allocate } from "#allocation/call.ts";
+import { noServer } from "#allocation/failure.ts";
+import { type Allocate, allocated, outcomeOfError, refused } from "#allocation/outcome.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { allocationGroup } from "#extensions/allocation-group.ts";
@@ -9,23 +10,20 @@ import { aborted } from "#runtime/runnable.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { autoscalerManifest, fleetManifest, gameServerSpec, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { requestOf } from "#tests/controller-harness/allocation.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
 
 const open = (allocate: Allocate) =>
-  openCommandLine({ groups: [allocationGroup({ allocate, clock: new FakeClock() })] });
+  openCommandLine({ groups: [allocationGroup({ allocate, gates, clock: new FakeClock() })] });
 
 const explanation = [{ candidates: 3, clauses: [{ clause: "state Ready", removed: 3 }], matched: 0 }];
-const noneReady: Allocate = async (request, { dryRun }) => ({
-  ...request,
-  status: {
-    state: "UnAllocated",
-    gameServerName: "",
-    source: "",
-    ...((dryRun || request.spec?.explain) && { explanation }),
-  },
-});
+const noneReady: Allocate = async (request, { dryRun }) =>
+  refused({ ...noServer("UnAllocated"), ...((dryRun || request.spec?.explain) && { explanation }) });
+/** Its response has the spec as it was sent, without defaults. */
+const echo: Allocate = async (request) =>
+  allocated({ ...request, status: { state: "Allocated", gameServerName: "a", source: "local" } });
 
 test("--key, --wait and --claim-timeout are sent in the spec, and an invalid --wait is a usage error", async () => {
-  const { run } = await open(noneReady);
+  const { run } = await open(echo);
   const { out } = await run("allocate --key k --wait 20s --claim-timeout 2m -o json");
   expect(JSON.parse(out).spec).toEqual({ idempotencyKey: "k", waitSeconds: 20, claimTimeoutSeconds: 120 });
   const plain = await run("allocate --wait 20 --claim-timeout 120 -o json");
@@ -38,24 +36,24 @@ test("--key, --wait and --claim-timeout are sent in the spec, and an invalid --w
 });
 
 test("--exclusive-key and --confirm are sent in the spec, and an empty key is a usage error", async () => {
-  const { run } = await open(noneReady);
+  const { run } = await open(echo);
   const { out } = await run("allocate --exclusive-key castle --key k --confirm -o json");
   expect(JSON.parse(out).spec).toEqual({ exclusiveKey: "castle", idempotencyKey: "k", confirm: true });
   expect(await run("allocate --exclusive-key=")).toMatchObject({ code: 2 });
 });
 
 test("--seat holds seats, --backfill tries Allocated servers first, and their options need a seat", async () => {
-  const { run } = await open(noneReady);
+  const { run } = await open(echo);
   const plain = await run("allocate --seat ana -o json");
   expect(JSON.parse(plain.out).spec).toEqual({ lists: { players: { addValues: ["ana"], holdSeconds: 30 } } });
-  const { out, err } = await run(
-    "allocate -l mode=duel --seat a,1 --seat b --seat-list red --hold 1m --backfill -o json",
-  );
+  const party = "allocate -l mode=duel --seat a,1 --seat b --seat-list red --hold 1m --backfill -o json";
+  const { out } = await run(party);
   const matchLabels = { mode: "duel" };
   expect(JSON.parse(out).spec).toEqual({
     selectors: [{ matchLabels, gameServerState: "Allocated" }, { matchLabels }],
     lists: { red: { addValues: ["a,1", "b"], holdSeconds: 60 } },
   });
+  const { err } = await (await open(noneReady)).run(party);
   expect(err).toContain("with room for the seats in its list red");
   for (const flags of [
     "--hold 5",
@@ -69,7 +67,7 @@ test("--seat holds seats, --backfill tries Allocated servers first, and their op
 });
 
 test("--selector chooses servers, and --label sets labels", async () => {
-  const { run } = await open(noneReady);
+  const { run } = await open(echo);
   const { out } = await run(
     "allocate fleet/arena -l mode=duel,map!=dust -l agones.dev/fleet=other,!test --label a=1 --label b= -o json",
   );
@@ -142,7 +140,7 @@ test.each(["allocate", "apply"])("Ctrl-C cancels the waiting request of %s", asy
   const { start, dataDir } = await open(async (_, { signal }) => {
     received.resolve(signal);
     await aborted(signal);
-    throw signal.reason;
+    return outcomeOfError(signal.reason);
   });
   const manifest = join(dataDir, "waits.json");
   writeFileSync(manifest, JSON.stringify(requestOf({ waitSeconds: 50 })));

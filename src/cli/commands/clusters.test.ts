@@ -1,20 +1,19 @@
 import { expect, test } from "vitest";
-import type { Allocate } from "#allocation/call.ts";
-import { AllocationError } from "#allocation/failure.ts";
-import { NO_SERVER } from "#allocation/protocol/rpc-failure.ts";
+import { failure, NO_SERVER, noServer } from "#allocation/failure.ts";
+import { type Allocate, allocated, failed, refused } from "#allocation/outcome.ts";
 import { expiryLabels } from "#api/allocation/coordination.ts";
-import { unallocated } from "#api/allocation/response.ts";
 import { timeText } from "#api/meta/time.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { CLUSTERHEALTHREPORTS, type ClusterHealth } from "#api/multicluster/health-report.ts";
 import { allocationGroup } from "#extensions/allocation-group.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { policyOf } from "#tests/controller-harness/fake-clusters.ts";
 
 const cells = (text: string) => text.split("\n").map((line) => line.split(/ {2,}/));
 const open = (allocate: Allocate) =>
-  openCommandLine({ groups: [allocationGroup({ allocate, clock: new FakeClock() })] });
+  openCommandLine({ groups: [allocationGroup({ allocate, gates, clock: new FakeClock() })] });
 
 test("get clusters combines the current reports of all replicas", async () => {
   const { client, run } = await openCommandLine();
@@ -48,18 +47,20 @@ test("get clusters combines the current reports of all replicas", async () => {
 
 test("allocate sends latencies, and shows the region and each cluster", async () => {
   const clusters = [{ cluster: "west", region: "us", latencyMs: 110, result: "Allocated" }] as const;
-  const { run } = await open(async (request) => ({
-    ...request,
-    status: {
-      state: "Allocated",
-      gameServerName: "a",
-      address: "10.0.0.1",
-      nodeName: "n",
-      source: "x",
-      region: "us",
-      clusters,
-    },
-  }));
+  const { run } = await open(async (request) =>
+    allocated({
+      ...request,
+      status: {
+        state: "Allocated",
+        gameServerName: "a",
+        address: "10.0.0.1",
+        nodeName: "n",
+        source: "x",
+        region: "us",
+        clusters,
+      },
+    }),
+  );
   const flags = "--latency a:eu=18,a:us=110 --latency steam:7:eu=30 --max-latency 120";
   expect(JSON.parse((await run(`allocate ${flags} -o json`)).out).spec.multiClusterSetting).toEqual({
     enabled: true,
@@ -81,7 +82,7 @@ test("allocate sends latencies, and shows the region and each cluster", async ()
 
 test("allocate exits with 4 when another cluster has no server", async () => {
   const routing = { clusters: [{ cluster: "west", result: "NoServer" }] } as const;
-  const { run } = await open(() => Promise.reject(new AllocationError("ResourceExhausted", NO_SERVER, { routing })));
+  const { run } = await open(async () => refused(failure("ResourceExhausted", NO_SERVER, routing)));
   const { code, err } = await run("allocate arena --multi-cluster --explain");
   expect([code, err]).toEqual([4, expect.stringMatching(/cluster west: NoServer\n.*no server of fleet arena/)]);
   expect(err).not.toContain("--explain");
@@ -91,14 +92,14 @@ test("allocate exits with 4 when another cluster has no server", async () => {
 test("allocate blames the latency limit if that ruled out every region", async () => {
   const message = "no region is within maxLatencyMs 120 (eu: 130 ms)";
   const errorInfo = { reason: "NO_SERVER", metadata: { maxLatencyMs: "120", message } } as const;
-  const { run } = await open(async (request) => unallocated(request, "UnAllocated", errorInfo));
+  const { run } = await open(async () => refused(noServer("UnAllocated", errorInfo)));
   const { code, err } = await run("allocate arena --latency a:eu=130 --max-latency 120");
   expect([code, err]).toEqual([4, expect.stringContaining(`${message}\nCause: Latency limit.`)]);
 });
 
 test("allocate names the cluster that a key is stuck in, also when there is no server", async () => {
   const routing = { pinnedCluster: "west" };
-  const { run } = await open(() => Promise.reject(new AllocationError("ResourceExhausted", NO_SERVER, { routing })));
+  const { run } = await open(async () => failed(failure("ResourceExhausted", NO_SERVER, routing), true));
   const { code, err } = await run("allocate arena --multi-cluster --key k");
   expect([code, err]).toEqual([4, expect.stringContaining("the key may hold a server in cluster west")]);
 });

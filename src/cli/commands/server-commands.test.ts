@@ -2,11 +2,11 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { fromEngine, validating } from "#allocation/call.ts";
-import type { AllocationEngine } from "#allocation/write/engine.ts";
-import { featureGates } from "#api/agones/feature-gates.ts";
+import { noServer } from "#allocation/failure.ts";
+import { type Allocate, allocated, refused } from "#allocation/outcome.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS as FLEET_TYPE, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import { type AllocationResult, allocationResponse } from "#api/allocation/response.ts";
 import { CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, PODS } from "#api/core/resources.ts";
 import { parseJson } from "#api/meta/json.ts";
 import { notFound } from "#api/meta/status.ts";
@@ -15,6 +15,8 @@ import { allocationGroup } from "#extensions/allocation-group.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { withEntrySteps } from "#tests/controller-harness/entry-steps.ts";
 
 const FLEETS = "/apis/agones.dev/v1/namespaces/default/fleets";
 
@@ -31,16 +33,13 @@ function file(name: string, object: object): string {
 
 describe("allocate", () => {
   /** A cluster in which every allocation has the given result. */
-  function withResult(answer: Awaited<ReturnType<AllocationEngine["allocate"]>>) {
-    const engine = { allocate: async () => answer } as unknown as AllocationEngine;
-    return openCommandLine({
-      groups: [
-        allocationGroup({
-          allocate: validating(fromEngine(engine, featureGates()), featureGates()),
-          clock: new FakeClock(),
-        }),
-      ],
-    });
+  function withResult(result: AllocationResult) {
+    const clock = new FakeClock();
+    const allocate: Allocate = async (request) =>
+      result.state === "Allocated"
+        ? allocated(allocationResponse(request, result, gates))
+        : refused(noServer(result.state));
+    return openCommandLine({ groups: [allocationGroup({ allocate: withEntrySteps(allocate, clock), gates, clock })] });
   }
   const ALLOCATION = { apiVersion: "allocation.agones.dev/v1", kind: "GameServerAllocation" };
   const configMap = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "c" } };

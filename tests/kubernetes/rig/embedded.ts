@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { allocatorOver } from "#allocation/wire-allocator.ts";
+import { pipelineToEngine } from "#allocation/pipeline.ts";
 import { AllocationEngine } from "#allocation/write/engine.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -47,12 +47,12 @@ export async function startEmbedded(
   gameServers.addHandler(nodeCounts);
   const recorder = createEventRecorder(client, { component: "GameServerAllocation-Allocator", clock, log });
   const engine = new AllocationEngine({ client, gameServers, weightedSets, nodeCounts, gates, recorder, clock });
-  const { allocate, runnables } = allocatorOver(engine, { client, gates, clock, log });
+  const { allocate, runnables } = pipelineToEngine(engine, { client, gates, clock, log });
   const objects = await openObjectStore(new MemoryStore(), { volatile: () => false, clock, log });
   const server = createApiServer({
     objects,
     admission: [agonesAdmission({ gates, version })],
-    groups: [allocationGroup({ allocate, clock })],
+    groups: [allocationGroup({ allocate, gates, clock })],
     clock,
     log,
     version,

@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { Registry } from "prom-client";
 import { onTestFinished } from "vitest";
-import type { Allocate } from "#allocation/call.ts";
+import type { Allocate } from "#allocation/outcome.ts";
 import { openProcessorServer } from "#allocation/processor/processor-server.ts";
 import type { ApiHandler } from "#api/meta/exchange.ts";
 import { createHttpServer } from "#cluster/apiserver/http-server.ts";

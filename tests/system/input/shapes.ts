@@ -1,6 +1,6 @@
 /** Inputs that are expensive for their size. Each grows with a count, and goes through the code that serves it. */
 import { fromBinary } from "@bufbuild/protobuf";
-import { validating } from "#allocation/call.ts";
+import { allocated } from "#allocation/outcome.ts";
 import { fromRequest } from "#allocation/protocol/request.ts";
 import { parseDuration } from "#api/meta/duration.ts";
 import type { ApiHandler, Method } from "#api/meta/exchange.ts";
@@ -15,7 +15,9 @@ import { checkBinaryMessage } from "#net/grpc/message-limits.ts";
 import { type AllocationRequest, AllocationRequestSchema } from "#proto/gen/allocation/allocation_pb.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
+import { sender } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { withEntrySteps } from "#tests/controller-harness/entry-steps.ts";
 import { protobufPod } from "./protobuf-pod.ts";
 
 export interface Shape {
@@ -109,9 +111,8 @@ const manifest = (count: number, text: (count: number) => string): Shape =>
     (yaml) => parseManifests("a.yaml", yaml),
   );
 
-const allocate = validating(async (request) => request, gates);
-const validate = (message: AllocationRequest): Promise<unknown> =>
-  allocate(fromRequest(message, gates), { signal: new AbortController().signal });
+const allocate = withEntrySteps(async (request) => allocated(request), clock);
+const validate = (message: AllocationRequest): Promise<unknown> => sender(allocate, clock)(fromRequest(message, gates));
 const restAllocation = (count: number, body: (count: number) => object): Shape =>
   direct(
     count,
@@ -121,7 +122,7 @@ const restAllocation = (count: number, body: (count: number) => object): Shape =
 
 const extensions = createExtensionsHandler({
   admission: [agonesAdmission({ gates, version: "0.0.0" })],
-  groups: [allocationGroup({ allocate, clock })],
+  groups: [allocationGroup({ allocate, gates, clock })],
   log,
 });
 const review = (count: number, step: string, object: (count: number) => object): Shape => ({
