@@ -1,10 +1,12 @@
 /** Matchmakers: they send requests to the allocator replicas, leave, repeat keys, and check each response. */
-import { AllocationError, overloadError } from "#allocation/failure.ts";
+import { arrivingNow, newCall } from "#allocation/call.ts";
+import { isOverload, overloaded } from "#allocation/failure.ts";
+import { type Failed, type Outcome as Result, refused, retryAfterSeconds } from "#allocation/outcome.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import type { LatencySetting } from "#api/allocation/placement.ts";
 import type { Allocator } from "./programs.ts";
 import type { RequestRecord } from "./records.ts";
-import { fleetOf } from "./server-oracle.ts";
+import { fleetOf, NO_SERVER_IF_REFUSED } from "./server-oracle.ts";
 import type { Simulation } from "./simulation.ts";
 
 export interface RequestOptions {
@@ -31,7 +33,7 @@ export interface CallOptions {
   /** For a multi-cluster request. It may differ between the calls of one key. */
   readonly multiClusterSetting?: LatencySetting;
   /** Called if the allocator responds while the caller is there. */
-  readonly onResponse?: (response: GameServerAllocation | AllocationError) => void;
+  readonly onResponse?: (result: Result) => void;
 }
 
 /** `Overloaded` is a retryable refusal, `Failed` any other error, and `Disconnected` a killed replica or a lost response. */
@@ -40,6 +42,13 @@ export type Outcome = "Allocated" | "UnAllocated" | "Contention" | "Overloaded" 
 export interface Request {
   readonly record: RequestRecord;
   send(options?: CallOptions): Promise<Outcome>;
+}
+
+interface SentCall {
+  readonly sentAt: number;
+  /** What the replica's watch had delivered when the request arrived. */
+  readonly revision: number;
+  readonly allocator: Allocator;
 }
 
 /** The documented time for which an allocator retries, after which it may report Contention. */
@@ -64,6 +73,7 @@ export class Callers {
       multiCluster: options.multiCluster ?? false,
       claimTimeoutMs: (options.claimTimeoutSeconds ?? 0) * 1000,
       firstSentAt: timeline.now,
+      unrefusedCalls: 0,
       allocations: [],
       received: new Set(),
       sent: new Set(),
@@ -87,7 +97,7 @@ export class Callers {
   }
 
   #send(request: RequestRecord, allocation: GameServerAllocation, options: CallOptions): Promise<Outcome> {
-    const { timeline, allocators } = this.#simulation;
+    const { timeline, allocators, records } = this.#simulation;
     const { patienceMs, announcesDeadline, losesResponse, aggregated, onResponse } = options;
     const allocator = options.allocator ?? timeline.pick(allocators.filter(({ ready }) => ready));
     if (!allocator) return Promise.resolve("Disconnected");
@@ -100,29 +110,30 @@ export class Callers {
     };
     const stay = patienceMs === undefined ? undefined : timeline.after(patienceMs, leave);
     const call = { id: request.id, sentAt: timeline.now, revision: allocator.link.deliveredRevision, allocator };
-    const callOptions = {
-      signal: left.signal,
-      holdsSeat: aggregated,
-      ...(announcesDeadline && { timeoutMs: patienceMs }),
+    const { process } = allocator;
+    const allocate = (): Promise<Result | undefined> => {
+      const timing = arrivingNow(process, announcesDeadline ? patienceMs : undefined);
+      const source = { timing, signal: left.signal, caller: { viaApiServer: aggregated, holdsSeat: aggregated } };
+      return process.unlessKilled(allocator.allocate(allocation, newCall(allocation, source, process)));
     };
     this.unfinished.add(call);
-    const allocate = () => allocator.process.unlessKilled(allocator.allocate(allocation, callOptions));
+    request.unrefusedCalls++;
     void (aggregated ? this.#onSeat(allocate) : allocate())
       .then(
-        (response): Outcome => {
-          if (!response || left.signal.aborted) return "Disconnected";
-          const outcome = this.#checkResponse(request, response, call);
-          const server = response.status?.gameServerName;
-          onResponse?.(response);
-          if (server) request.sent.add(server);
+        (result): Outcome => {
+          if (result?.type === "refused") this.#noteRefusal(request, result);
+          if (!result || left.signal.aborted) return "Disconnected";
+          onResponse?.(result);
+          if (result.type !== "allocated") return this.#checkFailure(request, result, call);
+          const server = this.#checkServer(request, result.response, call);
+          request.sent.add(server);
           if (losesResponse) return "Disconnected";
-          if (server) request.received.add(server);
-          return outcome;
+          request.received.add(server);
+          return "Allocated";
         },
-        (error: unknown) => {
-          if (left.signal.aborted) return "Left";
-          if (error instanceof AllocationError) onResponse?.(error);
-          return this.#checkError(request, error, call.sentAt);
+        (error: Error): Outcome => {
+          records.violation("the pipeline never rejects", `${request.id}: ${error.stack}`);
+          return "Failed";
         },
       )
       .then((outcome) => {
@@ -135,37 +146,61 @@ export class Callers {
     return promise;
   }
 
-  #onSeat<T>(call: () => Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) =>
+  #onSeat(call: () => Promise<Result | undefined>): Promise<Result | undefined> {
+    return new Promise((resolve) =>
       this.#simulation.network.seats.take(
         "matchmaker",
         (release) => resolve(call().finally(release)),
-        () => reject(overloadError("requests for the seats of the API server")),
+        () => resolve(refused(overloaded("requests for the seats of the API server"))),
       ),
     );
   }
 
-  /** `call.revision` is what the replica's watch had delivered when the request arrived. */
-  #checkResponse(
-    request: RequestRecord,
-    { status }: GameServerAllocation,
-    call: { readonly sentAt: number; readonly revision: number; readonly allocator: Allocator },
-  ): Outcome {
+  #describe(request: RequestRecord, response: string, { allocator, sentAt }: SentCall): string {
+    const ms = Math.round(this.#simulation.timeline.now - sentAt);
+    return `${allocator.process.name} responded ${response} to ${request.id} after ${ms} ms`;
+  }
+
+  /** Returns the server's name. */
+  #checkServer(request: RequestRecord, { status }: GameServerAllocation, call: SentCall): string {
+    const { records } = this.#simulation;
+    const detail = this.#describe(request, "Allocated", call);
+    const name = status?.gameServerName ?? "";
+    const allocation = request.allocations.findLast((each) => each.server.name === name);
+    const server = allocation?.server ?? records.server(name);
+    if (status?.replayed) records.count("replays");
+    if (!allocation) records.violation("a response names the server that was allocated", detail, server);
+    else if ((allocation.reclaimedAt ?? Number.POSITIVE_INFINITY) < call.sentAt)
+      records.violation("a key repeated after its claim timed out gets a new server", detail, server);
+    return name;
+  }
+
+  /** This holds even if the caller has left. `ServerOracle` checks the commits that come later. */
+  #noteRefusal(request: RequestRecord, { failure }: Failed): void {
+    const [taken] = request.allocations;
+    if (--request.unrefusedCalls === 0 && taken)
+      this.#simulation.records.violation(NO_SERVER_IF_REFUSED, `${request.id}: ${failure.message}`, taken.server);
+  }
+
+  #checkFailure(request: RequestRecord, result: Failed, call: SentCall): Outcome {
+    const { records } = this.#simulation;
+    const { code, state, cause } = result.failure;
+    if (cause instanceof TypeError || cause instanceof RangeError)
+      records.violation("a caller sees no internal error", `${request.id}: ${cause.stack}`);
+    request.retryAfterMs = 1000 * (retryAfterSeconds(result) ?? 1);
+    if (result.type === "unknown") return "Failed";
+    // Without a state, the code is how another cluster says that it has no server.
+    if (!state && code !== "ResourceExhausted") return isOverload(result.failure) ? "Overloaded" : "Failed";
+    this.#checkNoServer(request, state ?? "UnAllocated", call);
+    return state ?? "UnAllocated";
+  }
+
+  #checkNoServer(request: RequestRecord, state: "UnAllocated" | "Contention", call: SentCall): void {
     const { records, timeline, serverOracle } = this.#simulation;
-    const state = status?.state as Outcome;
-    const detail = `${call.allocator.process.name} responded ${state} to ${request.id} after ${Math.round(timeline.now - call.sentAt)} ms`;
-    if (state === "Allocated") {
-      const name = status?.gameServerName ?? "";
-      const allocation = request.allocations.findLast((each) => each.server.name === name);
-      const server = allocation?.server ?? records.server(name);
-      if (status?.replayed) records.count("replays");
-      if (!allocation) records.violation("a response names the server that was allocated", detail, server);
-      else if ((allocation.reclaimedAt ?? Number.POSITIVE_INFINITY) < call.sentAt)
-        records.violation("a key repeated after its claim timed out gets a new server", detail, server);
-      return state;
-    }
-    this.#checkRefusal(request, call.sentAt, detail);
-    if (request.multiCluster) return state;
+    const detail = this.#describe(request, state, call);
+    const taken = request.allocations.find(({ ended, committedAt }) => !ended && committedAt < call.sentAt);
+    if (taken) records.violation("a key that has a server is not told that there is none", detail, taken.server);
+    if (request.multiCluster) return;
     const available = [...records.servers.values()].filter(
       ({ stored, availableSince }) => availableSince !== undefined && fleetOf(stored) === request.fleet,
     );
@@ -175,39 +210,8 @@ export class Callers {
     const lastTaken = serverOracle.lastTaken.get(request.fleet) ?? 0;
     if (state === "Contention" && available.length === 0 && lastTaken <= call.allocator.link.deliveredRevision)
       records.violation("Contention is reported only while a matching server exists", detail);
-    return state;
-  }
-
-  #checkRefusal(request: RequestRecord, sentAt: number, detail: string): void {
-    const taken = request.allocations.find(
-      ({ ended, committedAt }) => !ended && (!request.keyed || committedAt < sentAt),
-    );
-    if (taken && !mayLeak(request))
-      this.#simulation.records.violation("a refused request has taken no server", detail, taken.server);
-  }
-
-  #checkError(request: RequestRecord, error: unknown, sentAt: number): Outcome {
-    const { records } = this.#simulation;
-    const detail = `${request.id}: ${(error as Error).stack}`;
-    if (!(error instanceof AllocationError) || error.cause instanceof TypeError) {
-      records.violation("a caller sees only AllocationError, and no internal error", detail);
-      return "Failed";
-    }
-    // This is how another cluster says that it has no server.
-    if (error.code === "ResourceExhausted") {
-      this.#checkRefusal(request, sentAt, detail);
-      return "UnAllocated";
-    }
-    const taken = request.allocations.find(({ ended }) => !ended);
-    if (taken && !request.keyed && !mayLeak(request) && !error.outcomeUnknown)
-      records.violation("a refused request has taken no server", detail, taken.server);
-    request.retryAfterMs = 1000 * (error.status?.details?.retryAfterSeconds ?? 1);
-    return error.status?.code === 429 ? "Overloaded" : "Failed";
   }
 }
-
-/** Without a key, a request moves on from a cluster in which its outcome is unknown. */
-const mayLeak = ({ multiCluster, keyed }: RequestRecord): boolean => multiCluster && !keyed;
 
 function specOf(id: string, { fleet, keyed, multiCluster: _, ...options }: RequestOptions): GameServerAllocationSpec {
   const matchLabels = { pool: fleet };

@@ -1,6 +1,8 @@
 /** The gRPC connections from one cluster's allocators to those of another, and what can go wrong with them. */
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
+import { arrivingNow } from "#allocation/call.ts";
 import { type Connection, NOT_SENT } from "#allocation/route/remote-connection.ts";
+import { Access } from "#allocation/serve/access.ts";
 import { allocateCall } from "#allocation/serve/allocate-call.ts";
 import { timeoutMs as parseTimeout } from "#net/grpc/grpc-timeout.ts";
 import { type AllocationRequest, AllocationService } from "#proto/gen/allocation/allocation_pb.ts";
@@ -16,6 +18,8 @@ import type { Process } from "./timeline.ts";
 const CONNECT_TIMEOUT_MS = 5000;
 /** TCP, TLS and the HTTP/2 settings. */
 const HANDSHAKE_ROUND_TRIPS = 3;
+/** Replicas are only ever killed. */
+const NEVER_STOPS = new AbortController().signal;
 
 /** A scenario may change these at any time. */
 export interface PeerFaults {
@@ -148,8 +152,11 @@ class PeerConnection implements Connection {
       throw new ConnectError("internal error", Code.Internal, { "grpc-status": "13" });
     const deadline = new ConnectError("the operation timed out", Code.DeadlineExceeded);
     const cancel = timeoutMs === undefined ? undefined : process.after(timeoutMs, () => left.abort(deadline));
-    const call = allocateCall({ allocate, gates, log });
-    const { response, error } = await call({ request, signal: left.signal, timeoutMs });
+    const options = { allocate, gates, clock: process, log };
+    const call = allocateCall(options, new Access(options), NEVER_STOPS);
+    const identity = { caller: { name: this.#client.name }, address: this.#client.name };
+    const arrival = { ...arrivingNow(process, timeoutMs), identity };
+    const { response, error } = await call({ request, arrival, signal: left.signal });
     cancel?.();
     if (!error) return response;
     const { code, message, errorInfo } = error;

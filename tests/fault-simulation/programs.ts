@@ -1,6 +1,8 @@
 /** Stadion's programs, wired as in `src/bin/`, without their listeners. */
+
+import type { Pipeline } from "#allocation/pipeline.ts";
 import { RemoteEndpoint } from "#allocation/route/remote-endpoint.ts";
-import { type WiredAllocator, wireAllocator } from "#allocation/wire-allocator.ts";
+import { wireAllocator } from "#allocation/wire-allocator.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { portRanges } from "#controllers/ports/port-range.ts";
 import { createClient } from "#kube/api-client.ts";
@@ -46,7 +48,7 @@ function limited(network: Network, process: Process, link: Link, rate: RequestRa
   );
 }
 
-export interface Allocator extends Program, Pick<WiredAllocator, "allocate" | "checkApi"> {
+export interface Allocator extends Program, Pick<Pipeline, "allocate" | "checkApi"> {
   /** True once it would pass its readiness check. */
   ready: boolean;
 }

@@ -16,6 +16,8 @@ export interface RequestRecord {
   readonly firstSentAt: number;
   /** The delay that its last refusal asked for. */
   retryAfterMs?: number;
+  /** Its calls, apart from those that an allocator has reported as refused. Without any, it must have no server. */
+  unrefusedCalls: number;
   /** The commits that applied it. */
   readonly allocations: Allocation[];
   /** The servers named in responses that a caller received. */

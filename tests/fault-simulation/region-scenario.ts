@@ -1,5 +1,4 @@
 /** Multi-cluster allocation: the home cluster forwards to two others, which fail in every way and recover. */
-import { AllocationError } from "#allocation/failure.ts";
 import type { LatencySetting } from "#api/allocation/placement.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
@@ -321,9 +320,10 @@ class RegionRun {
     const outcome = await request.send({
       ...options,
       allocator,
-      onResponse: (response) => {
-        if (response instanceof AllocationError) said = { ...response.routing };
-        else said = { ...response.status, server: response.status?.gameServerName };
+      onResponse: (result) => {
+        if (result.type === "allocated")
+          said = { ...result.response.status, server: result.response.status?.gameServerName };
+        else said = { clusters: result.failure.clusters, pinnedCluster: result.failure.pinnedCluster };
       },
     });
     const call = { ...said, ...sent, outcome, endedAt: timeline.now };

@@ -7,6 +7,7 @@ import { type Allocation, INITIAL_SCORE, type Records, type ServerRecord } from 
 import type { Process, Timeline } from "./timeline.ts";
 
 export const ABANDONED_LABEL = "stadion.dev/abandoned";
+export const NO_SERVER_IF_REFUSED = "a refused request takes no server";
 
 export const stateOf = (server: GameServer | undefined): string | undefined =>
   !server || server.metadata.deletionTimestamp ? "Deleted" : server.status?.state;
@@ -112,6 +113,7 @@ export class ServerOracle {
         ({ ended, reclaimedAt, server }) => !ended || (reclaimedAt === undefined && request.received.has(server.name)),
       );
       if (earlier) records.violation("a request takes at most one server", id, earlier.server, record);
+      if (request.unrefusedCalls === 0) records.violation(NO_SERVER_IF_REFUSED, `${id}, after its refusal`, record);
       const allocation = { request, server: record, allocator, revision, fromReady, committedAt: this.#timeline.now };
       request.allocations.push(allocation);
       record.allocations.push(allocation);
