@@ -6,6 +6,7 @@ import type { AddressInfo, Server } from "node:net";
 import { join } from "node:path";
 import { createServer as createTlsServer } from "node:tls";
 import { notUpdated } from "#allocation/failure.ts";
+import { refused } from "#allocation/outcome.ts";
 import { openAllocatorService } from "#allocation/serve/allocator-service.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -175,7 +176,7 @@ async function openSilent({ key, certificate }: KeyAndCertificate, cleanUp: Asyn
 /** Passes gRPC health checks and fails every allocation, as when an admission webhook refuses all updates. */
 async function openFailing(current: KeyAndCertificate, cleanUp: AsyncDisposableStack): Promise<number> {
   const service = await openAllocatorService({
-    allocate: () => Promise.reject(notUpdated(undefined)),
+    allocate: async () => refused(notUpdated(undefined)),
     gates: featureGates(),
     host: "127.0.0.1",
     grpcPort: 0,
