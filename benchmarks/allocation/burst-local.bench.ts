@@ -1,6 +1,6 @@
 /**
  * Bursts of keyed REST allocations on one connection to `stadion start`, which has 30 Ready servers for each. Every request states a
- * deadline of 500 ms. The figure is the servers that no caller got, against 30, in the worst of three bursts of each size.
+ * deadline of 1 s. The figure is the servers that no caller got, against 30, in the worst of five bursts of each size.
  *
  * With `--baseline`, that checkout's figures follow with the prefix `baseline-`.
  */
@@ -18,7 +18,7 @@ import { benchmarkServer, msPerOperation } from "./allocator-load.ts";
 
 const SERVERS = 30;
 const CALLERS = [30, 100, 600, 2000];
-const ROUNDS = 3;
+const ROUNDS = 5;
 
 export const benchmark: Benchmark = async (report, { baseline }) => {
   const figures = await measure(ROOT, report);
@@ -51,13 +51,13 @@ const measure = (checkout: string, report: (progress: string) => void): Promise<
       while (served.length < ROUNDS) served.push(await burst(callers));
       report(`${callers} callers: served ${served.join(", ")}`);
       const value = SERVERS - Math.min(...served);
-      figures.push({ name: `burst-local-${callers}-unused`, value, unit: "servers", against: SERVERS, target: 0.3 });
+      figures.push({ name: `burst-local-${callers}-unused`, value, unit: "servers", against: SERVERS, target: 0.2 });
     }
     return figures;
   });
 
 async function isServed(session: ClientHttp2Session, matchLabels: Record<string, string>): Promise<boolean> {
-  const headers = { ":method": "POST", ":path": "/gameserverallocation", "grpc-timeout": "500m" };
+  const headers = { ":method": "POST", ":path": "/gameserverallocation", "grpc-timeout": "1S" };
   const stream = session.request({ ...headers, "idempotency-key": randomUUID() });
   stream.resume().end(JSON.stringify({ namespace: "default", gameServerSelectors: [{ matchLabels }] }));
   const [response] = await once(stream, "response");

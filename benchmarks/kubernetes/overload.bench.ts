@@ -87,7 +87,15 @@ class Rounds {
     const { leaked } = await this.#run(phase, () =>
       Promise.all(Array.from({ length: BURST }, () => this.#callers.allocate(deadline))),
     );
-    return [{ name: `${phase}-leaked`, value: leaked, unit: "servers", against: BURST, target: 0.05 }];
+    return [
+      {
+        name: `${phase}-leaked`,
+        value: leaked,
+        unit: "servers",
+        against: BURST,
+        target: (deadline.sent ? 2 : 30) / BURST,
+      },
+    ];
   }
 
   /** Returns the milliseconds per served request. */
