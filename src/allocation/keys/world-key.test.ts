@@ -7,6 +7,7 @@ import { isAbandoned } from "#api/allocation/abandoned.ts";
 import { pendingClaim } from "#api/allocation/claim.ts";
 import { ALLOCATIONDEMANDS, ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import type { AllocationResult } from "#api/allocation/response.ts";
 import { seatHolds } from "#api/allocation/seats.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
