@@ -12,7 +12,11 @@ import type { Simulation } from "./simulation.ts";
 export interface RequestOptions {
   /** A fleet whose name starts with `lobby` is shared: each request takes one room. */
   readonly fleet: string;
+  /** Every server is in `default`. */
+  readonly namespace?: string;
   readonly keyed?: boolean;
+  /** The request opens a world of its own. */
+  readonly world?: boolean;
   readonly multiCluster?: boolean;
   readonly explain?: boolean;
   readonly waitSeconds?: number;
@@ -42,6 +46,8 @@ export type Outcome = "Allocated" | "UnAllocated" | "Contention" | "Overloaded" 
 export interface Request {
   readonly record: RequestRecord;
   send(options?: CallOptions): Promise<Outcome>;
+  /** Confirms the claim of a keyed request. */
+  confirm(options?: CallOptions): Promise<Outcome>;
 }
 
 interface SentCall {
@@ -82,7 +88,7 @@ export class Callers {
     const allocation = {
       apiVersion: "allocation.agones.dev/v1",
       kind: "GameServerAllocation",
-      metadata: { namespace: "default" },
+      metadata: { namespace: options.namespace ?? "default" },
       spec: specOf(id, options),
     };
     return {
@@ -91,6 +97,11 @@ export class Callers {
         const routing = record.multiCluster && { multiClusterSetting: { enabled: true, ...call.multiClusterSetting } };
         const outcome = await this.#send(record, { ...allocation, spec: { ...allocation.spec, ...routing } }, call);
         records.count(`outcome ${outcome}`);
+        return outcome;
+      },
+      confirm: async (call = {}) => {
+        const outcome = await this.#send(record, { ...allocation, spec: { idempotencyKey: id, confirm: true } }, call);
+        if (outcome === "Allocated") for (const each of record.allocations) each.confirmedAt ??= timeline.now;
         return outcome;
       },
     };
@@ -213,9 +224,10 @@ export class Callers {
   }
 }
 
-function specOf(id: string, { fleet, keyed, multiCluster: _, ...options }: RequestOptions): GameServerAllocationSpec {
+function specOf(id: string, request: RequestOptions): GameServerAllocationSpec {
+  const { fleet, keyed, world, multiCluster: _, namespace: __, ...options } = request;
   const matchLabels = { pool: fleet };
-  const common = { ...options, ...(keyed && { idempotencyKey: id }) };
+  const common = { ...options, ...(keyed && { idempotencyKey: id }), ...(world && { exclusiveKey: id }) };
   if (!fleet.startsWith("lobby"))
     return { ...common, selectors: [{ matchLabels }], metadata: { annotations: { match: id } } };
   return {

@@ -3,7 +3,9 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import { SECRETS } from "#api/core/resources.ts";
 import { type JsonObject, parseJson, stringifyJson } from "#api/meta/json.ts";
+import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
 import { missingFromFleets } from "./final-checks.ts";
 import { INITIAL_SCORE } from "./records.ts";
@@ -83,4 +85,17 @@ export async function createPool(simulation: Simulation, pool: string, size: num
   }
   // A controller that sees a server before its Pod asks the API about it.
   await timeline.sleep(20_000);
+}
+
+/** Lets multi-cluster requests use the peer that is named after the region, or this cluster if there is no such peer. */
+export async function createPolicy({ client, peers }: Simulation, region: string, priority: number): Promise<void> {
+  const metadata = { name: region, namespace: "default", labels: { "topology.kubernetes.io/region": region } };
+  const remote = peers.has(region) && { allocationEndpoints: [region], secretName: region };
+  if (remote) await client.create(SECRETS, { apiVersion: "v1", kind: "Secret", metadata });
+  await client.create(GAMESERVERALLOCATIONPOLICIES, {
+    apiVersion: "multicluster.agones.dev/v1",
+    kind: "GameServerAllocationPolicy",
+    metadata,
+    spec: { priority, weight: 1n, connectionInfo: { clusterName: region, namespace: "default", ...remote } },
+  });
 }

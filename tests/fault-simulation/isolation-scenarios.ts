@@ -1,4 +1,5 @@
 /** Scenarios in which the trouble of one fleet must not reach another, or the controllers. */
+import { NAMESPACES } from "#api/core/resources.ts";
 import type { Outcome } from "./callers.ts";
 import { checkRecovery } from "./final-checks.ts";
 import { createFleets, createPool, patchFleet } from "./fleets.ts";
@@ -9,6 +10,12 @@ import type { Timeline } from "./timeline.ts";
 const HEALTHY = "healthy";
 const DEADLINE = { patienceMs: 2000, announcesDeadline: true };
 const SHORTAGE = { callers: 600, servers: 5, withinMs: 10_000 };
+const FLOOD = { namespace: "flooded", perSecond: 1000, warmUpMs: 500, samples: 40, intervalMs: 75, maxSlowdown: 2 };
+/** The flood exceeds either the calls that a replica makes at once, or the API server's capacity. */
+const FLOODED_API_SERVERS = [
+  { capacity: 2000, latencyMs: 25 },
+  { capacity: 500, latencyMs: 1 },
+];
 
 const settings = (timeline: Timeline): Settings => ({
   allocators: timeline.pick([1, 2]),
@@ -96,5 +103,57 @@ export const slowFleet: Scenario = {
     network.admissionDelayMs = () => 0;
     await Promise.all(calls);
     await checkRecovery(simulation);
+  },
+};
+
+/** Allocates from the healthy fleet with keys, and confirms each claim. Returns the mean time of each kind of call. */
+async function timeHealthyFleet({ timeline, callers, records }: Simulation) {
+  const meanMs = { allocations: 0, confirmations: 0 };
+  const time = async (kind: keyof typeof meanMs, call: () => Promise<Outcome>): Promise<void> => {
+    const start = timeline.now;
+    const outcome = await call();
+    meanMs[kind] += (timeline.now - start) / FLOOD.samples;
+    if (outcome === "Allocated") records.count(`healthy ${kind}`);
+    else records.violation("a healthy fleet serves every request", `one of its ${kind} ended as ${outcome}`);
+  };
+  const match = async (index: number): Promise<void> => {
+    await timeline.sleep(index * FLOOD.intervalMs);
+    const request = callers.request({ fleet: HEALTHY, keyed: true, claimTimeoutSeconds: 30 });
+    await time("allocations", () => request.send(DEADLINE));
+    await time("confirmations", () => request.confirm(DEADLINE));
+  };
+  await Promise.all(Array.from({ length: FLOOD.samples }, (_, index) => match(index)));
+  return meanMs;
+}
+
+/** Another namespace sends keyed requests for a fleet without servers. Each makes the allocator look for an earlier result. */
+export const flood: Scenario = {
+  settings: (timeline) => ({ ...settings(timeline), ...timeline.caseOf(FLOODED_API_SERVERS) }),
+  run: async (simulation) => {
+    const { timeline, callers, records, client, variant } = simulation;
+    const { namespace } = FLOOD;
+    simulation.matchesEnd = false;
+    const habits = timeline.pick([{}, DEADLINE]);
+    Object.assign(variant, habits);
+    await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } });
+    await createPool(simulation, HEALTHY, 3 * FLOOD.samples);
+    const calm = await timeHealthyFleet(simulation);
+    const calls: Promise<Outcome>[] = [];
+    const stop = timeline.repeat(1000 / FLOOD.perSecond, () =>
+      calls.push(callers.request({ namespace, fleet: "empty", keyed: true }).send(habits)),
+    );
+    await timeline.sleep(FLOOD.warmUpMs);
+    const flooded = await timeHealthyFleet(simulation);
+    stop();
+    await Promise.all(calls);
+    records.totals["flooding requests"] = calls.length;
+    for (const kind of ["allocations", "confirmations"] as const) {
+      records.totals[`percent of calm time for ${kind}`] = Math.round((100 * flooded[kind]) / calm[kind]);
+      if (flooded[kind] > FLOOD.maxSlowdown * calm[kind])
+        records.violation(
+          `during a flood in another namespace, ${kind} take at most twice as long`,
+          `${flooded[kind].toFixed(1)} ms, against ${calm[kind].toFixed(1)} ms`,
+        );
+    }
   },
 };

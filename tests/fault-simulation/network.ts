@@ -41,6 +41,8 @@ export class Network {
   downUntil = 0;
   /** The time that admission webhooks add to a request. */
   admissionDelayMs = (_request: TransportRequest): number => 0;
+  /** Chooses requests whose connection is reset before they arrive. */
+  losesRequest = (_request: TransportRequest): boolean => false;
   readonly seats: Seats;
   readonly #server: Transport;
   /** Requests in progress, by the value of `#work` at which each finishes. */
@@ -176,7 +178,7 @@ export class Link {
 
     network.totals.requests++;
     if (request.method !== "GET") for (const listener of network.onWriteSent) listener(process, request);
-    const failure = this.#chooseFailure();
+    const failure = this.#chooseFailure(request);
     if (failure) network.totals.failures++;
     const reset = (): void => fail(new TransportError("connection reset"));
     const serverError = (): void => fail(statusError("InternalError", "etcd request timed out"));
@@ -195,11 +197,11 @@ export class Link {
     });
   }
 
-  #chooseFailure(): (typeof FAILURES)[number] | "dropped" | undefined {
+  #chooseFailure(request: TransportRequest): (typeof FAILURES)[number] | "dropped" | undefined {
     const { timeline, downUntil } = this.#network;
     if (this.#process.role === "cluster") return undefined;
     if (timeline.now < this.droppedUntil) return "dropped";
-    if (timeline.now < downUntil) return "lost request";
+    if (timeline.now < downUntil || this.#network.losesRequest(request)) return "lost request";
     return timeline.chance(this.#failureRate) ? timeline.pick(FAILURES) : undefined;
   }
 

@@ -8,7 +8,15 @@ import type { Settings, Simulation } from "./simulation.ts";
 import type { Timeline } from "./timeline.ts";
 
 const PATIENCE_MS = 1000;
-const BURST = { callers: 600, maxLeaked: 30 };
+const BURST_CALLERS = 600;
+/** `announcing` is the fraction of callers that send their deadline. */
+const BURSTS = [
+  { announcing: 1, aggregated: false, maxLeaked: 2 },
+  { announcing: 0, aggregated: false, maxLeaked: 30 },
+  { announcing: 1, aggregated: true, maxLeaked: 2 },
+  { announcing: 0, aggregated: true, maxLeaked: 30 },
+  { announcing: 0.5, aggregated: false, maxLeaked: 30 },
+];
 const OVERLOAD = { factors: [2, 5, 20], durationMs: 15_000, maxLeakedFraction: 0.01, minThroughputFraction: 0.7 };
 const CALIBRATION = { callers: 16, warmUpMs: 1000, durationMs: 4000 };
 
@@ -31,18 +39,17 @@ function limitedTo(perSecond: number, timeline: Timeline): Settings {
 }
 
 /** The callers of one run all send the same kind of request, to fleets that have `servers` in all. */
-async function chooseCallers(simulation: Simulation, servers: number) {
+async function chooseCallers(simulation: Simulation, servers: number, announcing: number, aggregated = false) {
   const { timeline, callers, variant } = simulation;
   const pools = Array.from({ length: timeline.pick([1, 1, 5]) }, (_, index) => `pool${index}`);
-  const announcing = timeline.pick([0, 0.5, 1]);
   const options = timeline.pick([{}, {}, { keyed: true }, { waitSeconds: 10 }]);
-  Object.assign(variant, options, { announcing, fleets: pools.length });
+  Object.assign(variant, options, { announcing, aggregated, fleets: pools.length });
   for (const pool of pools) await createPool(simulation, pool, servers / pools.length);
   const request = () => callers.request({ ...options, fleet: timeline.pick(pools) });
   return {
     patient: (): Promise<Outcome> => request().send(),
     impatient: (): Promise<Outcome> =>
-      request().send({ patienceMs: PATIENCE_MS, announcesDeadline: timeline.chance(announcing) }),
+      request().send({ patienceMs: PATIENCE_MS, announcesDeadline: timeline.chance(announcing), aggregated }),
   };
 }
 
@@ -62,23 +69,24 @@ async function countLeaked(simulation: Simulation): Promise<number> {
 export const burst: Scenario = {
   settings: (timeline) => limitedTo(timeline.pick([100, 300]), timeline),
   run: async (simulation) => {
-    const { records } = simulation;
+    const { records, timeline } = simulation;
+    const { announcing, aggregated, maxLeaked } = timeline.caseOf(BURSTS);
     simulation.matchesEnd = false;
-    const { impatient } = await chooseCallers(simulation, BURST.callers);
-    const outcomes = await Promise.all(Array.from({ length: BURST.callers }, impatient));
+    const { impatient } = await chooseCallers(simulation, BURST_CALLERS, announcing, aggregated);
+    const outcomes = await Promise.all(Array.from({ length: BURST_CALLERS }, impatient));
     const served = outcomes.filter((outcome) => outcome === "Allocated").length;
     const leaked = await countLeaked(simulation);
-    if (leaked > BURST.maxLeaked || served === 0)
+    if (leaked > maxLeaked || served === 0)
       records.violation(
-        `a burst is served in part and leaks at most ${BURST.maxLeaked} servers`,
-        `${served} of ${BURST.callers} callers got a server, and ${leaked} servers leaked`,
+        `a burst is served in part and leaks at most ${maxLeaked} servers`,
+        `${served} of ${BURST_CALLERS} callers got a server, and ${leaked} servers leaked`,
       );
     await checkRecovery(simulation);
   },
 };
 
 /** Successful responses per second to a few patient callers, each of which sends its next request at once. */
-async function measureCapacity({ timeline }: Simulation, send: () => Promise<Outcome>): Promise<number> {
+export async function measureCapacity({ timeline }: Simulation, send: () => Promise<Outcome>): Promise<number> {
   const start = timeline.now + CALIBRATION.warmUpMs;
   const end = start + CALIBRATION.durationMs;
   let served = 0;
@@ -98,7 +106,7 @@ export const overload: Scenario = {
   run: async (simulation) => {
     const { timeline, records } = simulation;
     simulation.matchesEnd = false;
-    const { patient, impatient } = await chooseCallers(simulation, 1300);
+    const { patient, impatient } = await chooseCallers(simulation, 1300, timeline.pick([0, 0.5, 1]));
     const factor = timeline.pick(OVERLOAD.factors);
     Object.assign(simulation.variant, { factor });
     const capacity = await measureCapacity(simulation, patient);

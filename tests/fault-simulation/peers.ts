@@ -33,8 +33,9 @@ export interface PeerFaults {
   responseLoss?: number;
   /** A proxy answers every call with HTTP 503. */
   proxyFails?: boolean;
-  /** Health checks still pass. */
-  allocationsFail?: boolean;
+  /** The fractions of allocations that fail at once, and that get no response. Health checks still pass. */
+  failing?: number;
+  hanging?: number;
 }
 
 /** Another cluster, as the network shows it. */
@@ -148,7 +149,10 @@ class PeerConnection implements Connection {
         () => ({ status: Serving.SERVING }),
         () => ({ status: Serving.NOT_SERVING }),
       );
-    if (this.#peer.faults.allocationsFail)
+    const { failing, hanging } = this.#peer.faults;
+    const { timeline } = this.#peer.cluster;
+    if (hanging && timeline.chance(hanging)) return new Promise(() => {});
+    if (failing && timeline.chance(failing))
       throw new ConnectError("internal error", Code.Internal, { "grpc-status": "13" });
     const deadline = new ConnectError("the operation timed out", Code.DeadlineExceeded);
     const cancel = timeoutMs === undefined ? undefined : process.after(timeoutMs, () => left.abort(deadline));

@@ -14,7 +14,7 @@ export const FAILOVER_MS = 3000;
 /** More than a round trip and the writes of an allocation, and less than any timeout. */
 const NORMAL_MS = 500;
 const EQUAL_WITHIN_MS = 20;
-const MIN_TRIAL_INTERVAL_MS = 5000;
+export const MIN_TRIAL_INTERVAL_MS = 5000;
 
 /** One call of a request. */
 export interface Call {

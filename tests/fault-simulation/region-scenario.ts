@@ -1,9 +1,7 @@
 /** Multi-cluster allocation: the home cluster forwards to two others, which fail in every way and recover. */
 import type { LatencySetting } from "#api/allocation/placement.ts";
-import { SECRETS } from "#api/core/resources.ts";
-import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { CallOptions, Request } from "./callers.ts";
-import { createFleets, createPool, patchFleet } from "./fleets.ts";
+import { createFleets, createPolicy, createPool, patchFleet } from "./fleets.ts";
 import type { Peer } from "./peers.ts";
 import { type Call, COMMON, choseFreely, FAILOVER_MS, RARE, REGIONS, RegionOracle } from "./region-oracle.ts";
 import type { Scenario } from "./run.ts";
@@ -34,7 +32,7 @@ const OUTAGES = {
   "API server silent": ({ cluster }, until) => {
     for (const { link } of cluster.allocators) link.droppedUntil = until;
   },
-  "failing allocations": ({ faults }) => Object.assign(faults, { allocationsFail: true }),
+  "failing allocations": ({ faults }) => Object.assign(faults, { failing: 1 }),
   "slow writes": ({ cluster: { network, timeline } }) => {
     const delayMs = timeline.pick([1500, 4000]);
     network.admissionDelayMs = ({ method, path }) => (method === "PUT" && path.includes("/gameservers/") ? delayMs : 0);
@@ -51,7 +49,7 @@ function restore(peer: Peer): void {
 }
 
 const scenario = (events: (run: RegionRun) => Promise<void>): Scenario => ({
-  peers: REGIONS.slice(0, -1),
+  peers: () => REGIONS.slice(0, -1),
   settings: (timeline) => ({
     allocators: timeline.pick([2, 3]),
     allocatorRate: { perSecond: 400, burst: 500 },
@@ -133,24 +131,11 @@ class RegionRun {
   }
 
   async #setUp(region: string, cluster: Simulation): Promise<void> {
-    const { client } = this.#home;
     cluster.matchesEnd = false;
     await createPool(cluster, COMMON, POOL_SIZE, `${region}-${COMMON}`);
     if (region === RARE.region) await createPool(cluster, RARE.fleet, RARE_POOL_SIZE);
     await createFleets(cluster, { [SCARCE]: { replicas: 0 } });
-    const metadata = { name: region, namespace: "default", labels: { "topology.kubernetes.io/region": region } };
-    const remote = cluster !== this.#home && { allocationEndpoints: [region], secretName: region };
-    if (remote) await client.create(SECRETS, { apiVersion: "v1", kind: "Secret", metadata });
-    await client.create(GAMESERVERALLOCATIONPOLICIES, {
-      apiVersion: "multicluster.agones.dev/v1",
-      kind: "GameServerAllocationPolicy",
-      metadata,
-      spec: {
-        priority: (REGIONS as readonly string[]).indexOf(region),
-        weight: 1n,
-        connectionInfo: { clusterName: region, namespace: "default", ...remote },
-      },
-    });
+    await createPolicy(this.#home, region, (REGIONS as readonly string[]).indexOf(region));
     await cluster.timeline.sleep(FAILOVER_MS);
   }
 

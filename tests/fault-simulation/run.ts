@@ -1,15 +1,17 @@
 /** Runs one scenario with one seed. */
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
-import { shortage, slowFleet } from "./isolation-scenarios.ts";
+import { flood, shortage, slowFleet } from "./isolation-scenarios.ts";
 import { chaos, failover, steady } from "./mixed-scenarios.ts";
 import { burst, overload } from "./overload-scenarios.ts";
+import { partialOutage } from "./partial-outage-scenario.ts";
 import { brokenRegion, darkRegion, regionStorm } from "./region-scenario.ts";
 import { type Settings, Simulation } from "./simulation.ts";
+import { sustained } from "./sustained-scenario.ts";
 import { Process, Timeline } from "./timeline.ts";
 
 export interface Scenario {
   /** The endpoints of further clusters. */
-  readonly peers?: readonly string[];
+  peers?(timeline: Timeline): readonly string[];
   settings(timeline: Timeline): Settings;
   run(simulation: Simulation): Promise<void>;
 }
@@ -20,10 +22,13 @@ export const SCENARIOS = {
   failover,
   burst,
   overload,
+  sustained,
+  flood,
   shortage,
   "slow-fleet": slowFleet,
   "dark-region": darkRegion,
   "broken-region": brokenRegion,
+  "partial-outage": partialOutage,
   "region-storm": regionStorm,
 };
 export type ScenarioName = keyof typeof SCENARIOS;
@@ -51,7 +56,7 @@ export async function simulate(name: ScenarioName, seed: number): Promise<Result
     const openApi = () => openTestApi({ clock, random: timeline.random });
     const api = await openApi();
     const simulation = new Simulation(timeline, clock, api, settings);
-    for (const endpoint of scenario.peers ?? []) simulation.addPeer(endpoint, await openApi());
+    for (const endpoint of scenario.peers?.(timeline) ?? []) simulation.addPeer(endpoint, await openApi());
     const { records, network, digest } = simulation;
     await timeline
       .run(simulation.start().then(() => scenario.run(simulation)))

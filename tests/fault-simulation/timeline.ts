@@ -17,12 +17,14 @@ export class Timeline {
   /** True time, in milliseconds since the start. */
   now = 0;
   readonly random: () => number;
+  readonly #seed: number;
   /** A binary heap. `FakeClock` sorts all timers for each one that it fires, which is too slow for thousands. */
   readonly #timers: Timer[] = [];
   #order = 0;
 
   constructor(seed: number) {
     this.random = seededRandom(seed);
+    this.#seed = seed;
   }
 
   chance(probability: number): boolean {
@@ -40,6 +42,11 @@ export class Timeline {
 
   pick<T>(values: readonly T[]): T {
     return values[Math.floor(this.random() * values.length)] as T;
+  }
+
+  /** The same throughout a run. Seed 1 gets the first case, and consecutive seeds cover them all. */
+  caseOf<T>(cases: readonly T[]): T {
+    return cases.at((this.#seed - 1) % cases.length) as T;
   }
 
   after(ms: number, callback: () => void): () => void {
