@@ -7,6 +7,7 @@ import { SortedList } from "../select/sorted-list.ts";
 import { Departures } from "./departures.ts";
 import { fleetsOf, type Job, type Line, overloadFor, queueDeadline, RETRY_MS } from "./job.ts";
 import { Lane } from "./lane.ts";
+import { Tally } from "./tally.ts";
 
 const KINDS = {
   /** Reads and updates for a confirmation. Nothing else shares these slots, because a late confirmation ends a match. */
@@ -46,6 +47,8 @@ const NEVER_ABORTS = new AbortController().signal;
 export class Admission {
   /** Updates of game servers. The dispatcher keeps their lines, because a request selects its server only at its turn. */
   readonly updates: Lane;
+  /** The keyed requests in those lines, by `fleetsOf`. Pinning more would spend the API server's capacity on requests that are then refused. */
+  readonly awaitingUpdate = new Tally<string>();
   readonly #clock: Clock;
   readonly #departures = new Departures();
   readonly #queues = new Map<CallKind, { readonly lane: Lane; readonly lines: Map<string, Line<Queued>> }>();
@@ -142,7 +145,8 @@ export class Admission {
 
   #queueOf(kind: CallKind): { readonly lane: Lane; readonly lines: Map<string, Line<Queued>> } {
     return this.#queues.getOrInsertComputed(kind, () => {
-      const lane = new Lane({ ...KINDS[kind], departures: this.#departures, clock: this.#clock });
+      const yields = kind === "pin" ? (fleets: string) => this.awaitingUpdate.of(fleets) > 0 : undefined;
+      const lane = new Lane({ ...KINDS[kind], yields, departures: this.#departures, clock: this.#clock });
       lane.onTime = () => this.#drain(kind);
       return { lane, lines: new Map() };
     });

@@ -18,6 +18,8 @@ export interface LaneOptions {
   readonly slots: number;
   /** Its jobs finish work that is under way, so they start whenever a slot is free. */
   readonly isFinishing?: boolean;
+  /** While this is true, the fleet runs one call at a time. */
+  readonly yields?: ((fleet: string) => boolean) | undefined;
   readonly departures: Departures;
   readonly clock: Clock;
 }
@@ -90,7 +92,7 @@ export class Lane {
     // Without a current measurement of its own, a fleet adds at most one call to what has just worked.
     const worked = running > 0 && last ? Infinity : Math.max(INITIAL_SLOTS, this.#last.concurrency + 1);
     const slots = Math.min(this.#options.slots, worked);
-    if (similar >= slots) return "wait";
+    if (similar >= slots || (running > 0 && this.#options.yields?.(fleet))) return "wait";
     return decideStart(
       {
         competing,

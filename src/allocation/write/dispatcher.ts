@@ -120,7 +120,7 @@ export class Dispatcher {
 
   /** The request is dispatched again when its time is up or its signal aborts. */
   #enqueue(ticket: Ticket, need: Need): void {
-    const { onWait } = this.#options;
+    const { onWait, admission } = this.#options;
     const { signal, waitUntil, deadline } = ticket.call;
     if (need === "server") Object.assign(ticket, { hasWaited: true, startBy: deadline.earliest(ticket.retryUntil) });
     const waits = ticket.waits && ticket.hasWaited;
@@ -133,10 +133,12 @@ export class Dispatcher {
     const cancel = (waits ? waitUntil : ticket.startBy).onExpiry(expire);
     signal.addEventListener("abort", expire);
     const endWait = waits ? onWait(ticket) : undefined;
+    const uncount = need === "turn" ? admission.awaitingUpdate.add(ticket.fleets) : undefined;
     this.#cleanUps.set(ticket, () => {
       cancel();
       signal.removeEventListener("abort", expire);
       endWait?.();
+      uncount?.();
     });
   }
 
