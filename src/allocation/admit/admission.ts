@@ -7,6 +7,7 @@ import { SortedList } from "../select/sorted-list.ts";
 import { Departures } from "./departures.ts";
 import { fleetsOf, type Job, type Line, overloadFor, queueDeadline, RETRY_MS } from "./job.ts";
 import { Lane } from "./lane.ts";
+import { RecentNamespaces } from "./recent-namespaces.ts";
 import { Tally } from "./tally.ts";
 
 const KINDS = {
@@ -17,7 +18,7 @@ const KINDS = {
   /** Pins a key to a cluster. A read and the call to that cluster follow. */
   pin: { slots: 16, laterCalls: 2, isFinishing: false, outlivesCaller: false },
   /** Looks for an earlier result of a key. */
-  lookup: { slots: 16, laterCalls: 0, isFinishing: false, outlivesCaller: false },
+  lookup: { slots: 16, laterCalls: 0, isFinishing: false, isBackground: true, outlivesCaller: false },
 } as const;
 
 export type CallKind = keyof typeof KINDS;
@@ -51,12 +52,13 @@ export class Admission {
   readonly awaitingUpdate = new Tally<string>();
   readonly #clock: Clock;
   readonly #departures = new Departures();
+  readonly #namespaces = new RecentNamespaces();
   readonly #queues = new Map<CallKind, { readonly lane: Lane; readonly lines: Map<string, Line<Queued>> }>();
   #sequence = 0;
 
   constructor(maxUpdates: number, clock: Clock) {
     this.#clock = clock;
-    this.updates = new Lane({ slots: maxUpdates, departures: this.#departures, clock });
+    this.updates = new Lane({ slots: maxUpdates, namespaces: this.#namespaces, departures: this.#departures, clock });
   }
 
   /** A request that came through the API server has waited there for about as long as updates do now. */
@@ -146,7 +148,13 @@ export class Admission {
   #queueOf(kind: CallKind): { readonly lane: Lane; readonly lines: Map<string, Line<Queued>> } {
     return this.#queues.getOrInsertComputed(kind, () => {
       const yields = kind === "pin" ? (fleets: string) => this.awaitingUpdate.of(fleets) > 0 : undefined;
-      const lane = new Lane({ ...KINDS[kind], yields, departures: this.#departures, clock: this.#clock });
+      const lane = new Lane({
+        ...KINDS[kind],
+        yields,
+        namespaces: this.#namespaces,
+        departures: this.#departures,
+        clock: this.#clock,
+      });
       lane.onTime = () => this.#drain(kind);
       return { lane, lines: new Map() };
     });

@@ -3,7 +3,7 @@
 /** A job starts only if this multiple of its expected time is left, because calls vary. They vary more on a crowded API server. */
 const MARGIN = { normal: 1.5, crowded: 4 };
 /** The API server counts as crowded when a call takes this multiple of the fleet's fastest. */
-const CROWDED = 2;
+export const CROWDED = 2;
 /** Callers may leave sooner than they said, so no call is added to a crowded API server unless it suits this deadline too. */
 export const CAUTIOUS_MS = 1000;
 /** Times below this are all alike. */

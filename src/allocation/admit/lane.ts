@@ -1,9 +1,10 @@
 import { LRUCache } from "lru-cache";
 import type { Clock } from "#runtime/clock.ts";
 import { CallTimes, type Measurement, OUTDATED_MS } from "./call-times.ts";
-import { CAUTIOUS_MS, decideStart, FAST_MS, fits, isSimilar, type Verdict } from "./decide-start.ts";
+import { CAUTIOUS_MS, CROWDED, decideStart, FAST_MS, fits, isSimilar, type Verdict } from "./decide-start.ts";
 import type { Departures } from "./departures.ts";
 import { type Job, type Line, reserveMs } from "./job.ts";
+import type { RecentNamespaces } from "./recent-namespaces.ts";
 import { Tally } from "./tally.ts";
 
 /** The calls that run at once before any has been measured. */
@@ -20,6 +21,9 @@ export interface LaneOptions {
   readonly isFinishing?: boolean;
   /** While this is true, the fleet runs one call at a time. */
   readonly yields?: ((fleet: string) => boolean) | undefined;
+  /** Its jobs rarely get a server, so they must not crowd the API server while other namespaces use it. */
+  readonly isBackground?: boolean;
+  readonly namespaces: RecentNamespaces;
   readonly departures: Departures;
   readonly clock: Clock;
 }
@@ -93,6 +97,10 @@ export class Lane {
     const worked = running > 0 && last ? Infinity : Math.max(INITIAL_SLOTS, this.#last.concurrency + 1);
     const slots = Math.min(this.#options.slots, worked);
     if (similar >= slots || (running > 0 && this.#options.yields?.(fleet))) return "wait";
+    if (this.#options.isBackground && this.#options.namespaces.hasOtherThan(job.namespace, now)) {
+      const share = !last || last.ms > CROWDED * fastestMs ? 1 : last.concurrency + 1;
+      if (this.#byNamespace.of(job.namespace) >= share) return "wait";
+    }
     return decideStart(
       {
         competing,
@@ -163,6 +171,7 @@ export class Lane {
     const { start, calls } = running;
     if (isProbe) this.#pauseProbes(start);
     this.#running.add(running);
+    this.#options.namespaces.called(job.namespace, start);
     const measure = times.start(start);
     const { competing } = this.#count(times, start);
     const uncount = this.#byNamespace.add(job.namespace);

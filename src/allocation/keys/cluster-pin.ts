@@ -16,6 +16,8 @@ const PERMANENT = "*";
  * only if it certainly allocated nothing. The key can move to another cluster only when it has no senders.
  */
 export class ClusterPin {
+  /** How often this request has registered. The key may have had no pin before each time, unlike before a move. */
+  registrations = 0;
   readonly #context: KeyContext;
   readonly #record: KeyRecord;
   readonly #sender = randomUUID();
@@ -116,6 +118,7 @@ export class ClusterPin {
       });
     }
     this.#inDoubt = false;
+    this.registrations++;
     return cluster;
   }
 

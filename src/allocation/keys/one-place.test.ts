@@ -1,5 +1,6 @@
 /** A repeat may differ from the first request in `multiClusterSetting.enabled`. */
 import { expect, test } from "vitest";
+import { GAMESERVERALLOCATIONPOLICIES, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -90,4 +91,41 @@ test("a caller's key may look like one that a cluster generates", async () => {
   const { send } = await openFakeClusters(["us"]);
   await send({ idempotencyKey: "forwarded-1" });
   expect(await send({ idempotencyKey: "forwarded-1", confirm: true })).toMatchObject({ outcome: "us" });
+});
+
+test("a replica that has not listed the policies yet does not take a second server", async () => {
+  let isListing = false;
+  const listed = Promise.withResolvers<void>();
+  const { world, send, startReplica } = await openFakeClusters(["us"], (client) =>
+    withFaults(client, ({ resource }) =>
+      isListing && resource === GAMESERVERALLOCATIONPOLICIES.plural
+        ? { type: "delay", until: listed.promise }
+        : undefined,
+    ),
+  );
+  await world.make(serverOf("a"));
+  await send({ idempotencyKey: "match-1" });
+  isListing = true;
+  const second = await startReplica("second");
+  world.clock.after(100, listed.resolve);
+  expect(await second.send({ idempotencyKey: "match-1", ...LOCAL_ONLY })).toMatchObject({ outcome: "us" });
+  expect((await world.get("a")).status?.state).toBe("Ready");
+});
+
+test("a key that is used here between two of its pins does not take a second server", async () => {
+  const { world, clock, endpoint, start } = await openFakeClusters(["us", "eu"]);
+  await world.make(serverOf("a"));
+  const request = { idempotencyKey: "match-1" };
+  const onlyUs = { policySelector: { matchLabels: { [REGION_LABEL]: "us" } } };
+  const us = endpoint("us");
+  us.behavior = "overloaded";
+  const short = start({ ...request, multiClusterSetting: onlyUs }, { timeoutMs: 300 });
+  await clock.advance(1);
+  us.behavior = "empty";
+  // This one leaves "us" at once, and then polls until the other has left too.
+  const moving = start(request);
+  while (!(await Promise.race([short, false]))) await clock.advance(1);
+  const results = await world.until(Promise.all([start({ ...request, ...LOCAL_ONLY }), moving]));
+  expect(results.map(({ outcome }) => outcome)).toEqual(["local", "local"]);
+  expect(endpoint("eu").calls).toHaveLength(0);
 });

@@ -98,8 +98,9 @@ export class ClusterMonitor implements Runnable {
     return cached.length > 0 ? cached : this.#listPolicies(namespace);
   }
 
-  hasPolicies(namespace: string): boolean {
-    return this.#policies.lister.byIndex("namespace", namespace).length > 0;
+  /** Requests are served before the policies have been listed. */
+  mayHavePolicies(namespace: string): boolean {
+    return !this.#policies.synced || this.#policies.lister.byIndex("namespace", namespace).length > 0;
   }
 
   /** The same until the policy's connection changes. */

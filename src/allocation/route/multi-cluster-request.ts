@@ -54,7 +54,8 @@ export class MultiClusterRequest {
   readonly #deadline: Deadline;
   /** A step on the pin outlasted the deadline. It goes on in the background, so the request must not use the pin again. */
   #hasLostPin = false;
-  #hasLookedLocally = false;
+  /** The registration in the pin after which the request last looked for a local use of the key. */
+  #lookedAfter = 0;
   /** The same for every call, in case two of them reach the same cluster. */
   readonly #fallbackKey = FORWARDED_KEY_PREFIX + randomUUID();
   #outcome: Outcome | undefined;
@@ -176,8 +177,8 @@ export class MultiClusterRequest {
     const isHere =
       endpointsOf(policy).length === 0 &&
       policy.spec?.connectionInfo?.namespace === this.#allocation.metadata.namespace;
-    if (!key || isHere || this.#hasLookedLocally) return false;
-    this.#hasLookedLocally = true;
+    if (!key || isHere || this.#lookedAfter === key.pin.registrations) return false;
+    this.#lookedAfter = key.pin.registrations;
     const found = await this.#deadline.run(this.#call.signal, key.isUsedLocally).then(
       (isUsed) => isUsed && refused(ELSEWHERE.failure),
       (error: unknown) => (error === TIMED_OUT ? NOT_RECORDED : refused(failureOf(error))),

@@ -86,7 +86,7 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
       Boolean(spec.idempotencyKey) &&
       !call.dryRun &&
       !isForwarded(spec) &&
-      monitor.hasPolicies(metadata.namespace ?? "");
+      (enabled || monitor.mayHavePolicies(metadata.namespace ?? ""));
     // A key stays where it went first, whatever a repeat asks for.
     for (let moves = 0; ; moves++) {
       // The request is where it did not ask to go, so it only fetches the key's server.
