@@ -38,8 +38,21 @@ test("a deposed leader stops writing, and a seed determines the whole run", { ta
   expect(second).toEqual(first);
 });
 
-test("a burst of impatient callers leaks few servers", { tags: "slow" }, async () => {
-  expect(unserved(await run("burst", 1))).toBeGreaterThan(100);
+test.for([1, 2, 3, 4])("a burst of impatient callers leaks few servers (seed %i)", { tags: "slow" }, async (seed) => {
+  expect(unserved(await run("burst", seed))).toBeGreaterThan(100);
+});
+
+// Consecutive seeds take a scenario's cases in turn.
+test.for([1, 2, 3, 4, 5])("each kind of request keeps its throughput (seed %i)", { tags: "slow" }, async (seed) => {
+  expect(unserved(await run("sustained", seed))).toBeGreaterThan(500);
+});
+
+test.for([1, 2])("a flood in one namespace hardly slows another (seed %i)", { tags: "slow" }, async (seed) => {
+  expect((await run("flood", seed))["healthy confirmations"]).toBe(80);
+});
+
+test.for([1, 2])("requests leave a partly failed cluster (seed %i)", { tags: "slow" }, async (seed) => {
+  expect((await run("partial-outage", seed))["of those, moved"]).toBeGreaterThan(100);
 });
 
 test("sustained overload keeps the throughput and leaks few servers", { tags: "slow" }, async () => {

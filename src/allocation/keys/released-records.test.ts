@@ -21,11 +21,16 @@ async function openReleased() {
       ...server,
       metadata: { ...server.metadata, labels, annotations },
     });
-    // The store assigns UIDs and resource versions.
+    // The store assigns UIDs and resource versions, and a match ID starts with the UID.
+    const ownMatchId = (text: string) => text.replaceAll(`${metadata.uid}/`, `${stored.uid}/`);
+    if (state === "Allocated") {
+      const patch = { metadata: { annotations: JSON.parse(ownMatchId(JSON.stringify(annotations))) } };
+      await client.patch(GAMESERVERS, "default", name, { type: "merge", patch });
+    }
     const record = JSON.stringify(RELEASED.records.find(({ spec }) => spec?.attempt?.gameServerName === name))
       .replace(`\\"uid\\":\\"${metadata.uid}\\"`, `\\"uid\\":\\"${stored.uid}\\"`)
       .replace(`"resourceVersion":"${metadata.resourceVersion}"`, `"resourceVersion":"${stored.resourceVersion}"`);
-    await client.create(ALLOCATIONKEYS, JSON.parse(record));
+    await client.create(ALLOCATIONKEYS, JSON.parse(ownMatchId(record)));
     await world.make(serverOf(`spare-${name}`, {}, { "agones.dev/fleet": name }));
   }
   for (const pin of RELEASED.records.filter(({ spec }) => spec?.cluster)) await client.create(ALLOCATIONKEYS, pin);
