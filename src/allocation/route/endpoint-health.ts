@@ -14,8 +14,8 @@ const FAILING_MS = 1000;
 /** It takes this many allocations to make up for each failure of a run, so a run ends only if fewer than a third of calls fail. */
 const FAILURE_WEIGHT = 2;
 const MAX_DEBT = 30;
-/** After an outage in which some calls worked, one trial would prove nothing. */
-const PARTIAL_OUTAGE_TRIALS = 8;
+/** One trial would prove nothing, because an outage can be partial. */
+const TRIALS = 8;
 /** A call that is cancelled or refused earlier says nothing about the endpoint. */
 const MIN_PATIENCE_MS = 400;
 /** The time without a failure that ends an outage. It doubles with each relapse. */
@@ -60,8 +60,6 @@ export class EndpointHealth {
   #isInDoubt = false;
   /** The allocations that are needed to end the current run of failures. */
   #debt = 0;
-  /** Some calls worked during that run. */
-  #isPartial = false;
   #passedTrials = 0;
   #holdMs = FIRST_HOLD_MS;
   /** The rest are monotonic times. */
@@ -197,10 +195,9 @@ export class EndpointHealth {
     this.#allocatedAt = this.#now;
     const state = this.#advance();
     if (state === "Down") return;
-    if (state === "Recovering" && this.#isPartial && ++this.#passedTrials < PARTIAL_OUTAGE_TRIALS) return;
+    if (state === "Recovering" && ++this.#passedTrials < TRIALS) return;
     this.#state = "Healthy";
     this.#debt = Math.max(0, this.#debt - 1);
-    this.#isPartial = this.#debt > 0;
     if (this.#debt === 0) this.#failingSince = undefined;
   }
 
@@ -210,8 +207,6 @@ export class EndpointHealth {
     const state = this.#advance();
     const since = this.#now - this.#callFailedAt < RELATED_MS ? this.#failingSince : undefined;
     this.#debt = Math.min(MAX_DEBT, (since === undefined ? 0 : this.#debt) + FAILURE_WEIGHT);
-    if (since === undefined && state !== "Down" && state !== "Recovering")
-      this.#isPartial = started < this.#allocatedAt;
     this.#failingSince = since ?? Math.max(started + waitMs, this.#allocatedAt);
     this.#callFailedAt = this.#now;
     this.#note(message);
