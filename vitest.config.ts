@@ -37,11 +37,22 @@ export default defineConfig({
           isolate: false,
           include: ["tests/**/*.test.ts"],
           // Of configurations of their own: they need more than npm brings.
-          exclude: ["tests/kubernetes/**", "tests/conformance/**", "tests/package/**"],
+          exclude: ["tests/kubernetes/**", "tests/conformance/**", "tests/package/**", "tests/wire/**"],
           globalSetup: ["tests/process-harness/run-folder.ts"],
           setupFiles: ["tools/tests/no-bare-patterns.ts"],
           testTimeout: 120_000,
           hookTimeout: 60_000,
+        },
+      },
+      {
+        test: {
+          name: "wire",
+          experimental,
+          env,
+          include: ["tests/wire/*.test.ts"],
+          globalSetup: ["tests/process-harness/run-folder.ts"],
+          // It runs alone, because a timeout in one of its six programs would change a recorded response.
+          sequence: { groupOrder: 1 },
         },
       },
     ],

@@ -15,6 +15,7 @@ export const FAILOVER_MS = 3000;
 const NORMAL_MS = 500;
 const EQUAL_WITHIN_MS = 20;
 export const MIN_TRIAL_INTERVAL_MS = 5000;
+const MAX_TRIALS = 10;
 
 /** One call of a request. */
 export interface Call {
@@ -120,12 +121,23 @@ export class RegionOracle {
     }
   }
 
-  /** Once a replica has taken the region back, it keeps asking it. The region may refuse until its hung writes have timed out. */
+  /**
+   * Once a replica has taken the region back, it keeps asking it, except while one of its first calls runs as a trial.
+   * The region may refuse until its hung writes have timed out.
+   */
   checkReturn(calls: readonly Call[], region: string): void {
     for (const own of Map.groupBy(calls, ({ replica }) => replica).values()) {
       const returnedAt = own.find((call) => choseFreely(call, region))?.endedAt ?? Number.POSITIVE_INFINITY;
+      const trials = own.filter((call) => call.region === region && call.endedAt >= returnedAt).slice(0, MAX_TRIALS);
+      const isDuringTrial = ({ sentAt, endedAt }: Call): boolean =>
+        trials.some((trial) => trial.sentAt <= endedAt && sentAt <= trial.endedAt);
       for (const call of own)
-        if (call.sentAt > returnedAt && canAvoid(call, region) && bestRegion(call.setting) === region)
+        if (
+          call.sentAt > returnedAt &&
+          !isDuringTrial(call) &&
+          canAvoid(call, region) &&
+          bestRegion(call.setting) === region
+        )
           if (call.region !== region && call.clusters?.[0]?.result !== "Overloaded")
             this.#violation("a cluster that has been taken back stays in use", call, region);
     }

@@ -2,6 +2,7 @@
  * Compares every allocation response, and the API calls behind it, with the files in `record/`.
  * @module-tag slow
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { Caller, createNamespace, createPolicy, createServer, isRemote, type Place, ROUTES } from "./caller.ts";
 import { type Clusters, openClusters, type Programs, startPrograms } from "./deployment.ts";
@@ -78,11 +79,23 @@ async function runCases(cases: readonly Case[], clusters: Clusters, programs: Pr
   return results;
 }
 
+/** At their start, the programs read every policy's Secret at once. On a busy machine, a request could share a read that times out. */
+async function secretsAreRead({ home }: Clusters, cases: readonly Case[]): Promise<void> {
+  const namespaces = [...new Set(cases.map(({ namespace }) => namespace))];
+  const reads = (): number =>
+    namespaces.flatMap((each) => home.callsIn(each)).filter(({ resource }) => resource === "secrets").length;
+  for (let seconds = 0, before = -1; seconds < 6 || (reads() !== before && seconds < 20); seconds++) {
+    before = reads();
+    await sleep(1000);
+  }
+}
+
 test("responses and API calls match the record", async () => {
   const clusters = await openClusters();
   const cases = planCases(clusters);
   await createObjects(clusters, cases);
   const programs = await startPrograms(clusters);
+  await secretsAreRead(clusters, cases);
   const results: Result[] = [];
   for (const phase of PHASES) {
     const inPhase = cases.filter(({ scenario }) => (scenario.phase ?? "main") === phase);
