@@ -21,6 +21,7 @@ import { applyCounts, type CountsChange } from "./counts/decide-counts.ts";
 import type { GameServerSource } from "./game-server-source.ts";
 import { HealthCheck } from "./health-check.ts";
 import { LatestValues } from "./latest-values.ts";
+import { RecoveringGameServer } from "./lost-writes.ts";
 import { annotationChange, labelChange } from "./metadata-entries.ts";
 import { NewestGameServer } from "./newest-game-server.ts";
 import { ReserveTimer } from "./reserve-timer.ts";
@@ -77,7 +78,7 @@ const stopped = () => new RpcError("Unavailable", "the SDK server is stopping");
 
 export class GameServerSession {
   readonly #options: SessionOptions;
-  readonly #newest = new NewestGameServer();
+  readonly #newest: NewestGameServer;
   readonly #changes: ChangeWriter;
   readonly #health: HealthCheck;
   readonly #reserve: ReserveTimer;
@@ -93,6 +94,10 @@ export class GameServerSession {
   constructor(options: SessionOptions) {
     const { clock, log, resumed } = options;
     this.#options = options;
+    // In local mode, an edit of the file may take the server back on purpose.
+    this.#newest = options.endless
+      ? new NewestGameServer()
+      : new RecoveringGameServer({ ...options, writerId: options.kept.id, signal: this.#closed.signal });
     this.#countsEvents = new TokenBucket(COUNTS_EVENTS, clock);
     this.#changes = new ChangeWriter({
       ...options,
@@ -150,7 +155,7 @@ export class GameServerSession {
       this.#seats.observe(gameServer);
       this.#replyToCheck(gameServer);
     });
-    this.#unsubscribe = source.subscribe(namespace, name, (gameServer) => this.#see(gameServer));
+    this.#unsubscribe = source.subscribe(namespace, name, (gameServer, isListed) => this.#see(gameServer, isListed));
     const present = source.get(namespace, name);
     if (present) this.#see(present);
   }
@@ -334,10 +339,10 @@ export class GameServerSession {
     this.#submitInBackground(this.#stateNow("Unhealthy"));
   }
 
-  #see(gameServer: GameServer | undefined): void {
+  #see(gameServer: GameServer | undefined, isListed?: boolean): void {
     const first = this.#newest.current === undefined;
     const { uid = gameServer?.metadata.uid } = this.#options;
-    if (gameServer?.metadata.uid === uid) this.#newest.offer(gameServer);
+    if (gameServer?.metadata.uid === uid) this.#newest.offer(gameServer, isListed);
     else if (!first) this.#newest.lose();
     if (first && gameServer?.metadata.annotations?.[SDK_WRITE_ANNOTATION]) this.#health.suspend();
     if (first && !this.#changes.waitingState) this.#resumeReservation();

@@ -3,8 +3,11 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 
-/** Called with each new version in order, and with `undefined` on deletion. */
-export type GameServerListener = (gameServer: GameServer | undefined) => void;
+/**
+ * Called with each new version in order, and with `undefined` on deletion. When the cache has been listed again, it is also called
+ * with the listed version, changed or not.
+ */
+export type GameServerListener = (gameServer: GameServer | undefined, isListed?: boolean) => void;
 
 export interface GameServerSource {
   /** The newest version known; `undefined` when there is none, or before `synced`. */
@@ -29,13 +32,16 @@ export function trimGameServer(gameServer: GameServer): GameServer {
 /** Serves any number of sessions from one informer with one handler. */
 export function informerSource(informer: Informer<GameServer>): GameServerSource {
   const listeners = new Map<string, readonly GameServerListener[]>();
-  const notify = (about: GameServer, value: GameServer | undefined): void => {
-    for (const listener of listeners.get(objectKey(about)) ?? []) listener(value);
+  const notify = (about: GameServer, value: GameServer | undefined, isListed?: boolean): void => {
+    for (const listener of listeners.get(objectKey(about)) ?? []) listener(value, isListed);
   };
   informer.addHandler({
     add: (gameServer) => notify(gameServer, gameServer),
     update: (gameServer) => notify(gameServer, gameServer),
     delete: (last) => notify(last, undefined),
+    relisted: () => {
+      for (const gameServer of informer.lister.list()) notify(gameServer, gameServer, true);
+    },
   });
   return {
     synced: informer.ready(),

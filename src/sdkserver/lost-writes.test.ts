@@ -1,98 +1,206 @@
-import { expect, onTestFinished, test } from "vitest";
-import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
-import type { InformerHandler } from "#kube/runtime/informer.ts";
-import { silentLogger as log } from "#runtime/logger.ts";
-import { repeatLostWrites } from "./lost-writes.ts";
+import { describe, expect, test } from "vitest";
+import { LAST_ALLOCATED_ANNOTATION, SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
+import { ALLOCATION_WRITES_ANNOTATION } from "#api/agones/gameserver/allocation-id.ts";
+import type { GameServer, GameServerState, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
+import { CLAIM_WINDOW_ANNOTATION, CLAIMED_ANNOTATION } from "#api/allocation/claim.ts";
 import { FakeGameServerApi, gameServer } from "./testing/fake-gameserver-api.ts";
 import { startSession } from "./testing/session-fixture.ts";
 
-const allocation = (time: string) => ({
-  metadata: { annotations: { "agones.dev/last-allocated": time } },
-  status: { state: "Allocated" as const },
-});
+type Entries = Readonly<Record<string, string>>;
 
-/** A running session whose server is in `state` when the snapshot is taken. */
-function snapshotIn(state: GameServerState) {
-  const api = new FakeGameServerApi(gameServer({ state }));
-  const running = startSession(api);
-  const snapshot = api.stored;
-  let cached = snapshot;
-  const addHandler = ({ update }: InformerHandler<GameServer>) =>
-    api.subscribe("", "", (next) => {
-      const old = cached;
-      cached = next;
-      if (old && next) update?.(next, old);
-    });
-  const lister = { get: () => api.get(), list: () => [], byIndex: () => [] };
-  const stop = new AbortController();
-  onTestFinished(() => stop.abort());
-  repeatLostWrites({ addHandler, lister }, { client: api, clock: running.clock, log }, stop.signal);
-  const restore = (): void => {
-    api.stored = snapshot;
-    api.show();
-  };
-  return { ...running, restore };
+interface Edit {
+  readonly labels?: Entries;
+  readonly annotations?: Entries;
+  readonly status?: GameServerStatus;
 }
 
-test.each([undefined, "unreachable", "overtaken", "lost-response"] as const)(
-  "a match that started after the snapshot is written back, and its game can end it (fault: %s)",
-  async (fault) => {
-    const { api, clock, session, state, restore } = snapshotIn("Ready");
-    api.write(allocation("2026-01-01T00:00:00Z"));
-    await session.setLabel("map", "harbour");
-    await clock.advance(1000);
-    const { metadata, status } = api.stored as GameServer;
-
-    api.faults.push(fault);
-    restore();
-    await clock.advance(1000);
-    expect(api.stored).toMatchObject({
-      metadata: { labels: metadata.labels, annotations: metadata.annotations },
-      status,
-    });
-    await session.ready();
-    await clock.advance(1000);
-    expect(state()).toBe("RequestReady");
+/** Another client's write, which keeps the entries that it does not name. */
+const edited = (server: GameServer | undefined, { labels, annotations, status }: Edit) => ({
+  metadata: {
+    labels: { ...server?.metadata.labels, ...labels },
+    annotations: { ...server?.metadata.annotations, ...annotations },
   },
-);
+  status,
+});
 
-test("a call that was made while etcd was down is written after the lost changes", async () => {
-  const { api, clock, session, state, restore } = snapshotIn("Ready");
-  api.write(allocation("2026-01-01T00:00:00Z"));
-  api.faults.push("unreachable");
-  await session.shutdown();
-  restore();
-  await clock.advance(10_000);
-  expect(state()).toBe("Shutdown");
+const timeOf = (serial: number): string => new Date(serial * 1000).toISOString();
+
+const allocation = (serial: number, annotations?: Entries): Edit => ({
+  labels: { match: `m${serial}` },
+  annotations: {
+    [LAST_ALLOCATED_ANNOTATION]: timeOf(serial),
+    [ALLOCATION_WRITES_ANNOTATION]: `replica.${serial.toString(36)}`,
+    ...annotations,
+  },
+  status: { state: "Allocated" },
+});
+
+/** A running game. `call` waits for a call's write, and plays the controller. */
+function running(state: GameServerState = "Scheduled") {
+  const api = new FakeGameServerApi(gameServer({ state, counters: { kills: { count: 0n, capacity: 100n } } }));
+  const started = startSession(api);
+  const { clock, session } = started;
+  const write = (edit: Edit): void => api.write(edited(api.stored, edit));
+  const call = async (result: Promise<unknown>): Promise<void> => {
+    await clock.advance(1000);
+    await result;
+    if (started.state() === "RequestReady") write({ status: { state: "Ready" } });
+  };
+  const kill = () =>
+    session.count(new AbortController().signal, () => ({ change: { type: "counter", key: "kills", diff: 1n } }));
+  const restore = (snapshot: GameServer | undefined, early?: Edit): void =>
+    api.restore(snapshot, early && edited(snapshot, early));
+  return { ...started, write, call, kill, restore };
+}
+
+type Game = ReturnType<typeof running>;
+type Step = (game: Game) => unknown;
+
+const ready: Step = ({ call, session }) => call(session.ready());
+const kill: Step = (game) => game.call(game.kill());
+const allocateItself: Step = ({ call, session }) => call(session.allocate());
+const allocate =
+  (serial: number, annotations?: Entries): Step =>
+  ({ write }) =>
+    write(allocation(serial, annotations));
+const confirm: Step = ({ write }) => write({ annotations: { [CLAIMED_ANNOTATION]: "true" } });
+const CLAIM = { [CLAIM_WINDOW_ANNOTATION]: `${timeOf(1)}/${timeOf(30)}` };
+
+/** The steps before and after the snapshot. */
+const HISTORIES: Readonly<Record<string, readonly [readonly Step[], readonly Step[]]>> = {
+  "an allocation": [[ready], [allocate(1)]],
+  "a whole start": [[], [ready, allocate(1)]],
+  "the game's own allocation": [[ready], [allocateItself]],
+  "a counter": [[ready, allocate(1)], [kill]],
+  "a backfill": [[ready, allocate(1)], [allocate(2)]],
+  "a backfill of the game's own allocation": [[ready, allocateItself], [allocate(1)]],
+  "a confirmation": [[ready, allocate(1, CLAIM)], [confirm]],
+  "the end of a match": [[ready, allocate(1)], [ready]],
+  "the next match": [
+    [ready, allocate(1)],
+    [allocate(2), ready, allocate(40)],
+  ],
+  "the game's own next match": [
+    [ready, allocate(1)],
+    [ready, allocateItself],
+  ],
+  "a reservation": [[ready], [({ call, session }) => call(session.reserve(0n))]],
+};
+
+const EARLY_WRITES: Readonly<Record<string, Edit | undefined>> = {
+  "no other write": undefined,
+  "a controller's SDK check": { annotations: { [SDK_CHECK_ANNOTATION]: "100" } },
+  "another tool's label": { labels: { team: "blue" } },
+};
+
+async function played([before, after]: readonly [readonly Step[], readonly Step[]]) {
+  const game = running();
+  for (const step of before) await step(game);
+  const snapshot = game.api.stored;
+  for (const step of after) await step(game);
+  return { ...game, snapshot };
+}
+
+const matchAfterSnapshot = () => played([[ready], [allocate(1), kill]]);
+
+describe.each(Object.entries(EARLY_WRITES))("with %s after a restore", (_, early) => {
+  test.each(Object.entries(HISTORIES))("%s is written back, and the game never sees the rollback", async (_, steps) => {
+    const { api, clock, session, restore, snapshot } = await played(steps);
+    const { metadata, status } = api.stored as GameServer;
+    restore(snapshot, early);
+    expect((await session.read(new AbortController().signal)).metadata).toEqual(metadata);
+    await clock.advance(1000);
+    expect(api.stored?.status).toEqual(status);
+    expect(api.stored?.metadata.labels).toEqual({ ...metadata.labels, ...early?.labels });
+    expect(api.stored?.metadata.annotations).toEqual({
+      ...metadata.annotations,
+      "stadion.dev/recovered-version": metadata.resourceVersion,
+    });
+  });
+
+  test.each(["unreachable", "overtaken", "lost-response"] as const)(
+    "the write is repeated, and the game can end its match (fault: %s)",
+    async (fault) => {
+      const { api, clock, session, state, restore, snapshot, call } = await matchAfterSnapshot();
+      api.faults.push(fault);
+      restore(snapshot, early);
+      await clock.advance(1000);
+      expect(state()).toBe("Allocated");
+      await call(session.ready());
+      expect(state()).toBe("Ready");
+    },
+  );
+
+  test("calls that were made during the outage are written after the lost changes", async () => {
+    const { api, clock, session, kill, restore, snapshot } = await matchAfterSnapshot();
+    api.faults.push("unreachable", "unreachable");
+    await Promise.all([kill(), session.ready(), clock.advance(100)]);
+    restore(snapshot, early);
+    await clock.advance(10_000);
+    expect(api.stored?.status).toMatchObject({ state: "RequestReady", counters: { kills: { count: 2n } } });
+  });
+
+  test("a write that the watch never delivered is written back", async () => {
+    const { api, clock, session, state, call, restore, snapshot } = await played([[ready], []]);
+    api.live = false;
+    await call(session.allocate());
+    restore(snapshot, early);
+    api.relist();
+    await clock.advance(1000);
+    expect(state()).toBe("Allocated");
+  });
+
+  test("a second restore of the same snapshot is corrected too", async () => {
+    const { clock, state, restore, snapshot } = await matchAfterSnapshot();
+    for (let round = 0; round < 2; round++) {
+      restore(snapshot, early);
+      await clock.advance(1000);
+      expect(state()).toBe("Allocated");
+    }
+  });
+});
+
+test("the match is written back if the controller moves the restored server from RequestReady to Ready", async () => {
+  const { api, clock, state, write, restore } = running("RequestReady");
+  const snapshot = api.stored;
+  write(allocation(1));
+  api.faults.push("held");
+  restore(snapshot);
+  write({ status: { state: "Ready" } });
+  await clock.advance(0);
+  api.arrive();
+  await clock.advance(1000);
+  expect(state()).toBe("Allocated");
 });
 
 test.each([
-  ["an allocation", "Ready", allocation("2026-01-02T00:00:00Z")],
-  ["a backfill", "Allocated", allocation("2026-01-02T00:00:00Z")],
-  ["a scale-down", "Ready", { status: { state: "Shutdown" } }],
+  ["an allocation", [ready], allocation(9)],
+  ["a backfill", [ready, allocate(1)], allocation(9)],
+  ["a scale-down", [ready], { status: { state: "Shutdown" } }],
 ] as const)("%s after the restore is not undone", async (_, before, change) => {
-  const { api, clock, restore } = snapshotIn(before);
-  api.write({ status: { state: "Reserved" } });
+  const { api, clock, write, restore, snapshot } = await played([before, [kill, ready]]);
   api.faults.push("held");
-  restore();
-  api.write(change);
+  restore(snapshot);
+  write(change);
+  const { stored } = api;
+  await clock.advance(0);
   api.arrive();
   await clock.advance(60_000);
-  expect(api.stored).toMatchObject(change);
-  expect(api.patches).toHaveLength(1);
+  expect(api.stored).toBe(stored);
 });
 
-test("a server whose changes since the snapshot cancel out gets a newer version too", async () => {
-  const { api, clock, restore } = snapshotIn("Ready");
-  for (const state of ["Reserved", "Ready"] as const) api.write({ status: { state } });
-  restore();
-  await clock.advance(0);
-  expect(api.stored?.metadata.annotations).toEqual({ "stadion.dev/recovered-version": "102" });
-});
-
-test("newer versions cause no write", async () => {
-  const { api, clock } = snapshotIn("Ready");
-  api.write(allocation("2026-01-01T00:00:00Z"));
+test.each([
+  ["allocations", ({ write }) => [2, 3].map((serial) => write(allocation(serial)))],
+  ["a change to Ready by hand", ({ write }) => write({ status: { state: "Ready" } })],
+  ["the loss of all annotations", ({ api }) => api.write({ metadata: { annotations: {} } })],
+  ["an unchanged list", () => {}],
+] satisfies [string, Step][])("without a restore, nothing is written back after %s", async (_, step) => {
+  const game = await matchAfterSnapshot();
+  const { api, clock } = game;
+  api.patches.length = 0;
+  api.live = false;
+  step(game);
+  api.relist();
   await clock.advance(60_000);
   expect(api.patches).toEqual([]);
 });

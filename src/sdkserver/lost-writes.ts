@@ -1,70 +1,87 @@
-/** Brings GameServers up to date after etcd was restored from a snapshot. */
-import { currentAllocation } from "#api/agones/gameserver/allocation-id.ts";
+/** Brings a GameServer up to date after etcd was restored from a snapshot. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
-import { objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import { Backoff } from "#kube/backoff.ts";
 import type { Writer } from "#kube/client.ts";
-import type { Informer } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
+import { allocatorWrites, isRolledBack, recovered } from "./decide-rollback.ts";
+import { NewestGameServer } from "./newest-game-server.ts";
 
-/** Holds the resource version that was written back. A patch that changed nothing would leave the object at its older version. */
-const RECOVERED_ANNOTATION = "stadion.dev/recovered-version";
-
-export interface LostWritesOptions {
-  readonly client: Pick<Writer, "patch">;
+export interface RecoveryOptions {
+  readonly writer: Pick<Writer, "patch">;
+  /** The prefix of this SDK server's marks. */
+  readonly writerId: string;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly random: () => number;
+  readonly signal: AbortSignal;
 }
 
 /**
- * An informer's lists are consistent, so it sees an object go back to an older version only after a restore. A server in a match may
- * then be Ready again, and its session, which ignores older versions, could never write to it. This writes back the labels,
- * annotations and status that were last seen. The write also gives every other cache a newer version.
+ * Rejects a version that a restore has rolled back, and writes the newest one over it. The session and its game never see the
+ * rollback. Their writes are conditional on the newest version, so they fail until it has been written back, and are then repeated.
  */
-export function repeatLostWrites(
-  informer: Pick<Informer<GameServer>, "addHandler" | "lister">,
-  { client, clock, log }: LostWritesOptions,
-  signal: AbortSignal,
-): void {
-  const writeBack = async (restored: GameServer, seen: GameServer): Promise<void> => {
-    const key = objectKey(seen);
-    const annotations = { ...seen.metadata.annotations, [RECOVERED_ANNOTATION]: seen.metadata.resourceVersion ?? "" };
-    const wanted = writablePart({ ...seen, metadata: { ...seen.metadata, annotations } });
-    const backoff = new Backoff({ firstMs: 100, maxMs: 10_000, clock });
-    log.warn(
-      { key, stored: restored.status?.state, seen: seen.status?.state },
-      "GameServer went back to an older version; updating it",
-    );
-    for (; !signal.aborted; await backoff.wait(signal)) {
-      const stored = informer.lister.get(key);
-      if (!stored || isSuperseded(restored, stored)) return;
-      const { namespace = "", name = "", resourceVersion = "" } = stored.metadata;
-      const guard = { op: "test", path: "/metadata/resourceVersion", value: resourceVersion } as const;
-      const operations = [guard, ...diffJson(writablePart(stored), wanted)];
-      try {
-        return void (await client.patch(GAMESERVERS, namespace, name, { type: "json", operations }));
-      } catch (error) {
-        log.warn({ key, error }, "GameServer update failed, retrying");
+export class RecoveringGameServer extends NewestGameServer {
+  readonly #options: RecoveryOptions;
+  readonly #allocators = new Map<string, number>();
+  /** The stored version, while it is rolled back. */
+  #rolledBack: GameServer | undefined;
+  #isWriting = false;
+
+  constructor(options: RecoveryOptions) {
+    super();
+    this.#options = options;
+  }
+
+  override offer(offered: GameServer | undefined, isListed = false): void {
+    const seen = this.current;
+    if (offered && seen && offered.metadata.uid === seen.metadata.uid) {
+      const isOlder = isNewerVersion(seen, offered);
+      // A watch can lag behind the response to a write, but a list cannot.
+      if (isOlder && !isListed) return;
+      const memory = { seen, writerId: this.#options.writerId, allocators: this.#allocators };
+      if (isOlder || (isNewerVersion(offered, seen) && isRolledBack(offered, memory))) {
+        this.#rolledBack = offered;
+        if (!this.#isWriting) void this.#writeBack();
+        return;
       }
     }
-  };
-  informer.addHandler({
-    update: (gameServer, old) => {
-      if (isNewerVersion(old, gameServer)) void writeBack(gameServer, old);
-    },
-  });
+    this.#rolledBack = undefined;
+    for (const [replica, serial] of offered ? allocatorWrites(offered) : [])
+      this.#allocators.set(replica, Math.max(serial, this.#allocators.get(replica) ?? 0));
+    super.offer(offered);
+  }
+
+  /** The patch is conditional on the rolled-back version, so it cannot undo a write that came after it. */
+  async #writeBack(): Promise<void> {
+    const { writer, clock, log, random, signal } = this.#options;
+    const backoff = new Backoff({ firstMs: 100, maxMs: 2000, clock, random });
+    this.#isWriting = true;
+    while (this.#rolledBack && this.current && !this.gone && !signal.aborted) {
+      const [stored, seen] = [this.#rolledBack, this.current];
+      const { namespace = "", name = "", resourceVersion = "" } = stored.metadata;
+      const guard = { op: "test", path: "/metadata/resourceVersion", value: resourceVersion } as const;
+      const changes = diffJson(stored as unknown as JsonValue, recovered(stored, seen) as unknown as JsonValue);
+      try {
+        const written = await writer.patch(GAMESERVERS, namespace, name, {
+          type: "json",
+          operations: [guard, ...changes],
+        });
+        log.warn(
+          { stored: stored.status?.state, seen: seen.status?.state },
+          "GameServer was rolled back; wrote it again",
+        );
+        if (this.#rolledBack === stored) this.#rolledBack = undefined;
+        super.offer(written);
+      } catch (error) {
+        log.warn({ error }, "GameServer update failed, retrying");
+        await backoff.wait(signal);
+      }
+    }
+    this.#isWriting = false;
+  }
 }
-
-/** True if the server has been allocated or stopped since the restore. That is not undone. */
-const isSuperseded = (restored: GameServer, stored: GameServer): boolean =>
-  stored.metadata.deletionTimestamp !== undefined ||
-  stored.status?.state !== restored.status?.state ||
-  currentAllocation(stored) !== currentAllocation(restored);
-
-const writablePart = ({ metadata: { labels, annotations }, status }: GameServer): JsonValue =>
-  ({ metadata: { labels, annotations }, status }) as unknown as JsonValue;

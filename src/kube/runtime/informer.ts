@@ -10,6 +10,8 @@ export interface InformerHandler<T> {
   add?(object: T): void;
   update?(object: T, old: T): void;
   delete?(old: T): void;
+  /** Follows the differences of every list but the first. */
+  relisted?(): void;
 }
 
 /** Reads from a cache without making requests. Objects are shared and read-only. */

@@ -159,10 +159,9 @@ class SharedInformer<T extends KubeObject> implements ReconnectableInformer<T> {
     const list = await listAll(this.#client, this.#type, options, prepare);
     metrics?.listed(list.items.length, (clock.monotonic() - started) / 1000);
     this.#replace(list.items);
-    if (!this.#synced) {
-      this.#synced = true;
-      this.#firstList.resolve();
-    }
+    if (this.#synced) for (const handler of this.#handlers) handler.relisted?.();
+    this.#synced = true;
+    this.#firstList.resolve();
     return this.#reached(list.metadata.resourceVersion);
   }
 

@@ -51,9 +51,9 @@ export function earlySource({ namespace, name, source, client, clock, log }: Ear
     },
     subscribe: (_namespace, _name, listener) => {
       notify = listener;
-      const unsubscribe = source.subscribe(namespace, name, (server) => {
+      const unsubscribe = source.subscribe(namespace, name, (server, isListed) => {
         unneeded.abort();
-        listener(server);
+        listener(server, isListed);
       });
       return () => {
         unneeded.abort();

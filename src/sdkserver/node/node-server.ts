@@ -13,7 +13,6 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
 import { informerSource, trimGameServer } from "../game-server-source.ts";
-import { repeatLostWrites } from "../lost-writes.ts";
 import { detectStalledWatch } from "../stalled-watch.ts";
 import type { GameLimits } from "./call-limits.ts";
 import { ConnectionRouter } from "./connection-router.ts";
@@ -70,7 +69,6 @@ export async function runNodeServer(options: NodeServerOptions, signal: AbortSig
   const folder = join(stateDir, "games");
   const shared = { ...options, pods, createEndpoints: endpointsFactory(clock, options.maxConnections) };
   const source = informerSource(gameServers);
-  repeatLostWrites(gameServers, options, signal);
   const writer = onceScheduled(detectStalledWatch(client, gameServers, clock), source);
   const games = new NodeGames({ ...shared, folder, gameServers, source, writer, recorder });
   options.metrics?.followGames(() => games.writeDelays());

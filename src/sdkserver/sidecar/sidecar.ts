@@ -18,7 +18,6 @@ import { GameServerSession } from "../game-server-session.ts";
 import { informerSource, trimGameServer } from "../game-server-source.ts";
 import { handleProbe } from "../health-probe.ts";
 import { SdkListeners } from "../listeners.ts";
-import { repeatLostWrites } from "../lost-writes.ts";
 import { detectStalledWatch } from "../stalled-watch.ts";
 import { SidecarEnd } from "./sidecar-end.ts";
 import { openSidecarState } from "./sidecar-state-file.ts";
@@ -78,7 +77,6 @@ export async function runSidecar(
   const informer = createInformer(client, GAMESERVERS, watch);
   const recorder = createEventRecorder(client, { component: "gameserver-sidecar", clock, log });
   const source = informerSource(informer);
-  repeatLostWrites(informer, options, terminating);
   const state = await openSidecarState(options.stateFile, log);
   const end = new SidecarEnd({ ...options, source });
   const session = new GameServerSession({

@@ -96,6 +96,22 @@ export class FakeGameServerApi implements GameServerSource, Pick<Writer, "patch"
     for (const listener of this.#listeners) listener(this.stored);
   }
 
+  /** Goes back to an earlier version, as in an etcd restore. `early` is written before subscribers have listed again. */
+  restore(snapshot: GameServer | undefined, early?: Parameters<FakeGameServerApi["write"]>[0]): void {
+    const { live } = this;
+    this.live = false;
+    this.stored = snapshot;
+    if (early) this.write(early);
+    this.live = live;
+    if (live) this.relist();
+  }
+
+  /** Delivers the stored version as the result of a list, even if it has not changed. */
+  relist(): void {
+    this.#shown = this.stored;
+    for (const listener of this.#listeners) listener(this.stored, true);
+  }
+
   /** Releases the held patches. */
   arrive(): void {
     for (const release of this.#held.splice(0)) release();

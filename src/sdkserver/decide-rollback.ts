@@ -1,0 +1,85 @@
+/** Tells from its content whether a GameServer has been rolled back. Any write after a restore hides that from the resource version. */
+import {
+  ALLOCATION_WRITES_ANNOTATION,
+  allocationIdOf,
+  SDK_ALLOCATION_ANNOTATION,
+} from "#api/agones/gameserver/allocation-id.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeforePod, isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
+import { lastSdkWrite } from "#api/agones/gameserver/sdk-write.ts";
+import { CLAIMED_ANNOTATION, pendingClaim } from "#api/allocation/claim.ts";
+import { isNewerVersion } from "#api/meta/object-order.ts";
+
+/** Holds the resource version that was written back. A patch that changed nothing would leave the object at its older version. */
+const RECOVERED_ANNOTATION = "stadion.dev/recovered-version";
+
+/** What an SDK server knows about its GameServer. */
+export interface Memory {
+  /** The newest version. */
+  readonly seen: GameServer;
+  /** The prefix of the SDK server's own marks. */
+  readonly writerId: string;
+  /** For each allocator replica, the highest serial among its writes to this server, in any match. */
+  readonly allocators: ReadonlyMap<string, number>;
+}
+
+/** The allocators' marks, oldest first. */
+export function allocatorWrites({ metadata }: GameServer): (readonly [replica: string, serial: number])[] {
+  const marks = metadata.annotations?.[ALLOCATION_WRITES_ANNOTATION]?.split(",") ?? [];
+  return marks
+    .map((mark) => mark.split("."))
+    .map(([replica = "", serial = ""]) => [replica, Number.parseInt(serial, 36)]);
+}
+
+/**
+ * True if `stored`, which has a higher resource version, lacks a write that the SDK server has seen. False if the server has been
+ * allocated or stopped since the restore, because that is not undone.
+ */
+export function isRolledBack(stored: GameServer, memory: Memory): boolean {
+  const { seen } = memory;
+  if (isTerminal(stored) || isBeingDeleted(stored)) return false;
+  const order = sdkWriteOrder(stored, memory);
+  // An SDK write is conditional on the newest version, so a later one includes everything.
+  if (order > 0) return false;
+  // A server keeps the ID of its last allocation when it leaves the match, even if someone sets it to Ready by hand.
+  const isSameAllocation = allocationIdOf(stored.metadata.annotations) === allocationIdOf(seen.metadata.annotations);
+  if (stored.status?.state === "Allocated" && !isSameAllocation) return isEarlierAllocation(stored, memory, order);
+  if (order < 0) return true;
+  if (seen.status?.state !== "Allocated") return false;
+  if (!isSameAllocation) return true;
+  return pendingClaim(stored) !== undefined && seen.metadata.annotations?.[CLAIMED_ANNOTATION] !== undefined;
+}
+
+/** Negative if the SDK server's last write in `stored` is earlier than the one that it has seen, and positive if it is later. */
+function sdkWriteOrder(stored: GameServer, { seen, writerId }: Memory): number {
+  const [found, known] = [lastSdkWrite(stored), lastSdkWrite(seen)];
+  if (!known) return found ? 1 : 0;
+  // Another client may have removed the mark. But only an SDK write takes a server past Scheduled.
+  if (!found) return isBeforePod(stored) || stored.status?.state === "Scheduled" ? -1 : 0;
+  if (found.writer === known.writer) return found.serial - known.serial;
+  if (found.writer === writerId) return 1;
+  return known.writer === writerId ? -1 : 0;
+}
+
+/** In doubt, an allocation counts as new. */
+function isEarlierAllocation(stored: GameServer, { seen, allocators }: Memory, sdkOrder: number): boolean {
+  const { annotations } = stored.metadata;
+  if (annotations?.[SDK_ALLOCATION_ANNOTATION] === allocationIdOf(annotations)) return true;
+  const [last, lastSeen] = [allocatorWrites(stored).at(-1), allocatorWrites(seen).at(-1)];
+  if (!last) return false;
+  const [replica, serial] = last;
+  // Agones' allocator leaves the marks as they are.
+  if (replica === lastSeen?.[0] && serial === lastSeen[1]) return sdkOrder < 0;
+  return serial <= (allocators.get(replica) ?? -1);
+}
+
+/** `stored` with the labels, annotations and status of `seen`. Entries that other tools may have added since the restore are kept. */
+export function recovered(stored: GameServer, seen: GameServer): GameServer {
+  const merged = (field: "labels" | "annotations"): Record<string, string> => {
+    const entries = isNewerVersion(stored, seen) ? Object.entries(stored.metadata[field] ?? {}) : [];
+    const foreign = entries.filter(([key]) => !/^([^/]+\.)?(agones|stadion)\.dev\//.test(key));
+    return { ...Object.fromEntries(foreign), ...seen.metadata[field] };
+  };
+  const annotations = { ...merged("annotations"), [RECOVERED_ANNOTATION]: seen.metadata.resourceVersion ?? "" };
+  return { ...stored, metadata: { ...stored.metadata, labels: merged("labels"), annotations }, status: seen.status };
+}
