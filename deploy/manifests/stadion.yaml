@@ -106,6 +106,17 @@ type: Opaque
 data:
   {}
 ---
+# Source: stadion/templates/restore-marker.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: stadion-restore-marker
+  namespace: "agones-system"
+  labels:
+    app: agones
+    heritage: Helm
+    release: agones-manual
+---
 # Source: stadion/templates/certificates-job.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -307,6 +318,34 @@ metadata:
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create, get, update]}
 ---
+# Source: stadion/templates/restore-marker.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: "stadion-restore-marker-allocator"
+  namespace: "agones-system"
+  labels:
+    app: agones
+    chart: stadion-0.3.0
+    heritage: Helm
+    release: agones-manual
+rules:
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [stadion-restore-marker], verbs: ["list"]}
+---
+# Source: stadion/templates/restore-marker.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: "stadion-restore-marker-controller"
+  namespace: "agones-system"
+  labels:
+    app: agones
+    chart: stadion-0.3.0
+    heritage: Helm
+    release: agones-manual
+rules:
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [stadion-restore-marker], verbs: ["list","update"]}
+---
 # Source: stadion/templates/certificates-job.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -462,6 +501,46 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
   name: "agones-controller-leases"
+subjects:
+  - kind: ServiceAccount
+    name: "agones-controller"
+    namespace: "agones-system"
+---
+# Source: stadion/templates/restore-marker.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: "stadion-restore-marker-allocator"
+  namespace: "agones-system"
+  labels:
+    app: agones
+    chart: stadion-0.3.0
+    heritage: Helm
+    release: agones-manual
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: "stadion-restore-marker-allocator"
+subjects:
+  - kind: ServiceAccount
+    name: "agones-allocator"
+    namespace: "agones-system"
+---
+# Source: stadion/templates/restore-marker.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: "stadion-restore-marker-controller"
+  namespace: "agones-system"
+  labels:
+    app: agones
+    chart: stadion-0.3.0
+    heritage: Helm
+    release: agones-manual
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: "stadion-restore-marker-controller"
 subjects:
   - kind: ServiceAccount
     name: "agones-controller"

@@ -6,6 +6,7 @@ import { validateAllocation } from "#api/allocation/validate.ts";
 import { invalidObject } from "#api/meta/status.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { limitRequests, type RequestLimitOptions } from "./admit/request-limits.ts";
+import type { RestorePause } from "./admit/restore-pause.ts";
 import { type Allocate, chain, type Step } from "./outcome.ts";
 import { Observer, type ObserverOptions } from "./report/observe.ts";
 import { type ApiCheck, apiCheck } from "./route/api-check.ts";
@@ -39,7 +40,11 @@ const entrySteps = (observer: Observer, options: EntryOptions): Step[] => [
 ];
 
 /** For a process that allocates. */
-export function pipelineToEngine(engine: AllocationEngine, options: PipelineOptions): Pipeline {
+export function pipelineToEngine(
+  engine: AllocationEngine,
+  options: PipelineOptions,
+  restores?: RestorePause,
+): Pipeline {
   const observer = new Observer(options);
   const clusters = multiCluster(engine.keys, options);
   const names = new UnknownNames(options);
@@ -47,6 +52,8 @@ export function pipelineToEngine(engine: AllocationEngine, options: PipelineOpti
     ...entrySteps(observer, options),
     // Tries the clusters that policies name. For this cluster it calls the remaining steps, possibly more than once.
     clusters.route,
+    // Refuses a request for a while after an etcd restore.
+    ...(restores ? [restores.refuse] : []),
     // If no server matched, looks for a misspelled fleet or namespace.
     names.explainRefusal,
   ];

@@ -11,6 +11,7 @@ import { createEventRecorder } from "#kube/runtime/event-recorder.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import type { CacheMetrics } from "#runtime/metrics.ts";
 import type { Runnable } from "#runtime/runnable.ts";
+import { RestorePause } from "./admit/restore-pause.ts";
 import { type Pipeline, type PipelineOptions, pipelineToEngine } from "./pipeline.ts";
 import { AllocationEngine, type EngineOptions } from "./write/engine.ts";
 
@@ -23,11 +24,19 @@ export function wireAllocator(
     Pick<EngineOptions, "maxWrites" | "maxListItems"> & {
       readonly cacheMetrics?: CacheMetrics;
       readonly taints?: NodeTaints;
+      /** The namespace of the restore marker. Without it, restores are not detected. */
+      readonly systemNamespace?: string;
     },
 ): Pipeline {
   const { client, gates, metrics, maxWrites, random, clock, log } = options;
   const cache = { clock, log, random, metrics: options.cacheMetrics };
-  const gameServers = createInformer(client, GAMESERVERS, { ...cache, transform: shareEqualParts<GameServer>() });
+  const { systemNamespace: namespace } = options;
+  const restores = namespace ? new RestorePause({ client, namespace, clock, log }) : undefined;
+  const gameServers = createInformer(client, GAMESERVERS, {
+    ...cache,
+    acceptList: restores?.acceptList,
+    transform: shareEqualParts<GameServer>(),
+  });
   const nodes = createInformer(client, NODES, { ...cache, transform: trimNode });
   const weightedSets = createInformer(client, GAMESERVERSETS, { ...cache, labelSelector: ALLOCATION_WEIGHT_LABEL });
   const autoscalers = createInformer(client, FLEETAUTOSCALERS, cache);
@@ -50,7 +59,7 @@ export function wireAllocator(
     log,
     replicated: true,
   });
-  const { runnables, ...allocator } = pipelineToEngine(engine, { ...options, gameServers });
+  const { runnables, ...allocator } = pipelineToEngine(engine, { ...options, gameServers }, restores);
   // Readiness does not depend on these, so that an account that may not list them can still allocate.
   const optional: Runnable[] = [
     {

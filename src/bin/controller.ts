@@ -59,6 +59,7 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
     workers: config.numWorkers,
     taints: nodeTaints(config),
     consolidateAfterMs: config.consolidateAfter,
+    systemNamespace: config.podNamespace,
     pod: {
       version,
       product,

@@ -46,12 +46,19 @@ export const BY_FLEET = "fleet";
 export const fleetKeyOf = (server: GameServer): string | undefined =>
   server.metadata.ownerReferences?.length ? fleetKey(server) : undefined;
 
-/** Creates the informers and the indexes that the controllers use, without starting them. */
-export function createControllerInformers(client: Client, options: CacheOptions): ControllerInformers {
+/** Creates the informers and the indexes that the controllers use, without starting them. `acceptList` applies to GameServers. */
+export function createControllerInformers(
+  client: Client,
+  { acceptList, ...options }: CacheOptions,
+): ControllerInformers {
   const sharePod = shareEqualParts<Pod>(({ metadata }) => metadata.namespace);
   const shareNode = shareEqualParts<Node>();
   const informers = {
-    gameServers: createInformer(client, GAMESERVERS, { ...options, transform: shareEqualParts<GameServer>() }),
+    gameServers: createInformer(client, GAMESERVERS, {
+      ...options,
+      acceptList,
+      transform: shareEqualParts<GameServer>(),
+    }),
     gameServerSets: createInformer(client, GAMESERVERSETS, options),
     fleets: createInformer(client, FLEETS, options),
     pods: createInformer(client, PODS, {

@@ -6,6 +6,7 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { createClaimController } from "#controllers/allocation/claim-controller.ts";
 import { createExpirySweeper } from "#controllers/allocation/expiry-sweeper.ts";
 import { warnOfKeptSeats } from "#controllers/allocation/seat-warnings.ts";
+import { warnOfSplitWorlds } from "#controllers/allocation/split-worlds.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
 import { EndingObserver } from "#controllers/endings/observer.ts";
@@ -32,6 +33,7 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { CacheMetrics, CreationMetrics, WorkQueueMetrics } from "#runtime/metrics.ts";
 import type { Runnable } from "#runtime/runnable.ts";
+import { RestoreWait } from "./restore-wait.ts";
 
 export interface ControllersOptions {
   readonly client: Client;
@@ -46,6 +48,8 @@ export interface ControllersOptions {
   readonly taints?: NodeTaints;
   /** Vacates nodes that have had no match for this long. Off if 0 or absent. */
   readonly consolidateAfterMs?: number;
+  /** The namespace of the restore marker. Absent locally, where no game outlives a restore. */
+  readonly systemNamespace?: string;
   readonly metrics?: {
     readonly queues: WorkQueueMetrics;
     readonly caches: CacheMetrics;
@@ -72,7 +76,9 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
   const { client, gates, clock, log, workers, metrics, limits } = options;
   const { product } = options.pod;
   const cache = { clock, log, ...(metrics && { metrics: metrics.caches }) };
-  const informers = createControllerInformers(client, cache);
+  const { systemNamespace: namespace } = options;
+  const restores = namespace ? new RestoreWait({ client, namespace, clock, log }) : undefined;
+  const informers = createControllerInformers(client, { ...cache, acceptList: restores?.acceptList });
   const autoscalers = createInformer(client, FLEETAUTOSCALERS, cache);
   const nodeCounts = new NodeCounts(options.taints);
   nodeCounts.follow(informers);
@@ -96,6 +102,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     : undefined;
   const claimRecorder = recorderFor("claim-controller");
   warnOfKeptSeats({ ...shared, recorder: claimRecorder });
+  warnOfSplitWorlds({ ...shared, recorder: claimRecorder });
   const controllers = [
     ...createGameServerControllers({
       ...shared,
@@ -149,7 +156,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     groups: [
       [...Object.values(informers), autoscalers],
       recorders,
-      [endings, records, ...controllers, createExpirySweeper(shared), ...(consolidator ? [consolidator] : [])],
+      [endings, records, ...controllers, createExpirySweeper(shared), ...[consolidator ?? [], restores ?? []].flat()],
     ],
   };
 }

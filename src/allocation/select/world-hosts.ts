@@ -1,11 +1,12 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
+import { exclusiveKeyOf, isInMatch } from "#api/allocation/match-marks.ts";
+import { byName } from "#api/meta/object-order.ts";
 import { deleteFrom } from "./selector-watches.ts";
 
 export const worldId = (namespace: string | undefined, key: string): string => `${namespace}/${key}`;
 
-/** Finds the server of each named world. A cache that is partly out of date may show several. */
-export class WorldHosts<Entry> {
+/** Finds the server of each named world. A cache that is partly out of date may show several, and a restore can leave several. */
+export class WorldHosts<Entry extends { readonly server: GameServer }> {
   readonly #byWorld = new Map<string, Set<Entry>>();
   readonly #worlds = new Map<Entry, string>();
   readonly #listeners: ((world: string) => void)[] = [];
@@ -15,8 +16,11 @@ export class WorldHosts<Entry> {
     this.#listeners.push(listener);
   }
 
+  /** Every replica chooses the same one of several, so that new players meet. */
   of(world: string): Entry | undefined {
-    return this.#byWorld.get(world)?.values().next().value;
+    return [...(this.#byWorld.get(world) ?? [])].sort(
+      (a, b) => Number(isInMatch(b.server)) - Number(isInMatch(a.server)) || byName(a.server, b.server),
+    )[0];
   }
 
   /** `server` is undefined once it has been deleted. */

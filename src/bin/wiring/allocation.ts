@@ -27,6 +27,7 @@ interface EngineSettings extends TaintSettings {
   readonly maxWaitingAllocations?: number;
   readonly maxListItems: number;
   readonly reservedSecrets: string;
+  readonly podNamespace: string;
   readonly remoteAllocationTimeout?: number;
   readonly totalRemoteAllocationTimeout?: number;
 }
@@ -49,6 +50,7 @@ export function inProcessAllocator(
     maxSeatedWaits: config.maxWaitingAllocations,
     maxListItems: config.maxListItems,
     reservedSecrets: config.reservedSecrets.split(",").map((name) => name.trim()),
+    systemNamespace: config.podNamespace,
     replicaName: process.env.POD_NAME || undefined,
     remoteTimeouts: {
       callMs: config.remoteAllocationTimeout ?? DEFAULT_REMOTE_TIMEOUTS.callMs,

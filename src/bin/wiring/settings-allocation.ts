@@ -79,7 +79,6 @@ export const PROCESSOR = {
     }),
     "http-port": healthPort,
     "leader-election": boolean({ default: false, help: "serve only while holding the lease" }),
-    "pod-namespace": text({ default: "agones-system", help: "the namespace of the lease" }),
     "lease-duration": duration({
       default: 15_000,
       help: "how long a standby waits before it replaces a silent leader",

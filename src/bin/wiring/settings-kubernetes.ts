@@ -25,6 +25,7 @@ const listenAddress = {
 
 /** Settings common to all of these programs. */
 export const kubernetesSettings = {
+  "pod-namespace": text({ default: "agones-system", help: "the namespace that Stadion is installed in" }),
   "http-port": port({ default: 8080, help: "the port for /live, /ready and /metrics" }),
   ...listenAddress,
   kubeconfig: text({
@@ -87,7 +88,6 @@ export const CONTROLLER = {
       default: false,
       help: "enable leader election; required to run more than one replica",
     }),
-    "pod-namespace": text({ default: "agones-system", help: "the namespace of the lease" }),
     "cert-file": text({ default: "", help: NO_EFFECT }),
     "key-file": text({ default: "", help: NO_EFFECT }),
     "allocation-batch-wait-time": duration({ default: 500, help: NO_EFFECT }),

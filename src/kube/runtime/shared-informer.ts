@@ -19,6 +19,8 @@ export interface InformerOptions<T> {
   readonly fieldSelector?: string;
   /** Trims objects before caching, and must return a copy. `metadata.managedFields` is always dropped. */
   readonly transform?: (object: T) => T;
+  /** Called after each list, before the cache has it. If it resolves with false, the informer lists again. */
+  readonly acceptList?: (signal: AbortSignal) => Promise<boolean>;
   /** Freezes cached objects deeply, so that changing one throws. For tests and development. */
   readonly freeze?: boolean;
   readonly clock: Clock;
@@ -148,7 +150,7 @@ class SharedInformer<T extends KubeObject> implements ReconnectableInformer<T> {
   }
 
   async #list(signal: AbortSignal): Promise<string> {
-    const { clock, metrics, namespace, labelSelector, fieldSelector } = this.#options;
+    const { clock, metrics, namespace, labelSelector, fieldSelector, acceptList } = this.#options;
     const started = clock.monotonic();
     // Reusing unchanged objects keeps a relist from holding the cache twice.
     const prepare = (received: T): T => {
@@ -158,6 +160,7 @@ class SharedInformer<T extends KubeObject> implements ReconnectableInformer<T> {
     const options = { namespace, labelSelector, fieldSelector, limit: PAGE_SIZE, signal };
     const list = await listAll(this.#client, this.#type, options, prepare);
     metrics?.listed(list.items.length, (clock.monotonic() - started) / 1000);
+    if (acceptList && !(await acceptList(signal))) return this.#list(signal);
     this.#replace(list.items);
     if (this.#synced) for (const handler of this.#handlers) handler.relisted?.();
     this.#synced = true;

@@ -79,10 +79,10 @@ test("the roles grant exactly the permissions that the programs are tested with"
       .filter(({ namespace }) => namespace !== "kube-system")
       .flatMap(({ group, resources, verbs }) => expand(group, resources, verbs));
   const secrets = "Role/default/stadion-multicluster";
-  expect(new Set(granted("ClusterRole/agones-controller", "Role/agones-controller-leases", secrets))).toEqual(
-    new Set(needed("controller", "extensions")),
-  );
-  expect(new Set(granted("ClusterRole/agones-allocator", secrets))).toEqual(
+  const marker = "Role/stadion-restore-marker";
+  const controller = ["ClusterRole/agones-controller", "Role/agones-controller-leases", `${marker}-controller`];
+  expect(new Set(granted(...controller, secrets))).toEqual(new Set(needed("controller", "extensions")));
+  expect(new Set(granted("ClusterRole/agones-allocator", `${marker}-allocator`, secrets))).toEqual(
     new Set(needed("extensions").filter((rule) => !rule.includes("webhook"))),
   );
 });

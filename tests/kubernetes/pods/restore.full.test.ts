@@ -1,11 +1,13 @@
 /** The restores of docs/guides/production.md, with running matches. */
 import { copyFileSync, renameSync, rmSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeEach, expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { tool } from "../../../tools/kubernetes-tools.ts";
-import { PodCluster, RELEASE } from "../pod-cluster/cluster.ts";
+import { PodCluster, RELEASE, SYSTEM } from "../pod-cluster/cluster.ts";
 import { retry, run } from "../pod-cluster/commands.ts";
 import {
+  type Allocate,
   apiAllocator,
   assertPlaying,
   fleet,
@@ -33,8 +35,10 @@ function saveSnapshot(): void {
   sandbox.signalDaemon("etcd", "CONT");
 }
 
-/** Restarts the components of Kubernetes, as its documentation asks, but none of Stadion's. */
-async function restoreSnapshot(): Promise<void> {
+/** Restarts the components of Kubernetes, as its documentation asks, and the given ones of Stadion. */
+async function restoreSnapshot(...components: readonly string[]): Promise<void> {
+  const pods = (await Promise.all(components.map((component) => cluster.podsOf(component)))).flat();
+  const containers = pods.flatMap(({ status }) => status?.containerStatuses ?? []);
   await run([
     tool("etcdutl"),
     ...["snapshot", "restore", SNAPSHOT, "--bump-revision=1000000000", "--mark-compacted"],
@@ -46,6 +50,8 @@ async function restoreSnapshot(): Promise<void> {
   ]);
   const daemons = ["kube-apiserver", "etcd", "kube-controller-manager", "kube-scheduler", "kubelet"];
   for (const daemon of daemons) sandbox.signalDaemon(daemon, "STOP");
+  for (const { containerID = "" } of containers)
+    sandbox.ctr("tasks", "kill", "--signal=SIGKILL", containerID.replace("containerd://", ""));
   rmSync(sandbox.path("etcd"), { recursive: true });
   renameSync(sandbox.path("restored"), sandbox.path("etcd"));
   for (const daemon of daemons) sandbox.signalDaemon(daemon, "KILL");
@@ -99,6 +105,62 @@ test("after an etcd snapshot is restored, matches continue on every server that 
   for (const fleetName of ["arena", "no-sidecar"]) await expect(allocate(fleetName)).rejects.toThrow();
   for (const match of later) await send(match, "EXIT");
   for (const fleetName of ["arena", "no-sidecar"]) await untilReady(cluster, fleetName, 1);
+}, 900_000);
+
+test("components that restart during a restore leave matches alone until their sidecars have reported them", async () => {
+  await cluster.install(VALUES);
+  const fleets = { shrunk: 1, taken: 1, worlds: 2, idle: 1 };
+  for (const [name, replicas] of Object.entries(fleets)) await cluster.apply(fleet(name, replicas));
+  for (const [name, replicas] of Object.entries(fleets)) await untilReady(cluster, name, replicas);
+  const allocators = [await mtlsAllocator(cluster), apiAllocator(cluster)] as const;
+  const [allocate] = allocators;
+  // The snapshot lacks the sidecars' role binding, so the test decides when they can report.
+  const binding = JSON.parse(await cluster.kubectl("get", "rolebinding/agones-sdk-access", "--output=json"));
+  const admitSidecars = () => cluster.apply({ ...binding, metadata: { name: binding.metadata.name } });
+  await cluster.kubectl("delete", "rolebinding/agones-sdk-access");
+  await sleep(1000);
+  saveSnapshot();
+  await admitSidecars();
+
+  const world = { exclusiveKey: "harbour" };
+  const host = await allocate("worlds", world);
+  const matches = [await allocate("shrunk"), await allocate("taken"), host];
+  for (const match of matches) await assertPlaying(cluster, match);
+  await restoreSnapshot("controller", "extensions", "allocator");
+  const restoredAt = Date.now();
+
+  await retry(() => cluster.kubectl("label", "gameservers", "--all", "--overwrite", "team=blue"));
+  await cluster.kubectl("scale", "fleet/shrunk", "--replicas=0");
+  for (const match of matches) expect((await stored(match)).status?.state).toBe("Ready");
+  const admitted = sleep(25_000).then(admitSidecars);
+  const refusals = new Set<string>();
+  const given = new Set<string>();
+  const request = async (allocate: Allocate, ...args: Parameters<Allocate>): Promise<void> => {
+    await allocate(...args).then(
+      ({ gameServerName }) => given.add(gameServerName),
+      ({ message }: Error) => refusals.add(message),
+    );
+  };
+  while (!given.has(host.gameServerName) && Date.now() - restoredAt < 180_000) {
+    await Promise.all(allocators.flatMap((each) => [request(each, "taken"), request(each, "worlds", world)]));
+    await sleep(200);
+  }
+  console.log(`Allocation resumed ${Math.round((Date.now() - restoredAt) / 1000)} s after the API server was ready`);
+  await admitted;
+  expect([...given]).toEqual([host.gameServerName]);
+  expect([...refusals].join()).toContain("etcd was restored");
+  for (const match of matches) {
+    await assertPlaying(cluster, match);
+    expect((await stored(match)).metadata.labels).toMatchObject({ team: "blue" });
+  }
+
+  // The restore is over, so the next start does not wait.
+  await retry(async () => expect(await cluster.logsOf("allocator")).toContain("Allocating again"));
+  await cluster.kubectl("rollout", "restart", "deployment", `--namespace=${SYSTEM}`);
+  await cluster.untilServing();
+  await assertPlaying(cluster, await retry(() => allocate("idle"), 10_000));
+  for (const component of ["controller", "extensions", "allocator"])
+    expect(await cluster.logsOf(component)).not.toContain("etcd");
 }, 900_000);
 
 test("a reinstall in the same cluster keeps the matches and the idle servers", async () => {

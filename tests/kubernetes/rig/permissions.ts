@@ -112,10 +112,11 @@ export function notPermitted(metrics: string, program: Program): readonly string
       const [resource, name, subresource] = rest
         .slice(api === "apis" ? 2 : 1)
         .filter((part, place, all) => part !== "namespaces" && all[place - 1] !== "namespaces");
-      // The metrics do not distinguish a list from a watch. Allocation keys, health reports, revisions and records are never watched.
+      // The metrics do not distinguish a list from a watch. These resources are never watched.
       const collection = [
         "allocationkeys",
         "clusterhealthreports",
+        "configmaps",
         "controllerrevisions",
         "gameserverrecords",
       ].includes(resource ?? "")

@@ -1,0 +1,33 @@
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { exclusiveKeyOf, isInMatch } from "#api/allocation/match-marks.ts";
+import { quoted } from "#api/meta/quote.ts";
+import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import type { Informer } from "#kube/runtime/informer.ts";
+
+export interface SplitWorldOptions {
+  readonly informers: { readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "addIndex" | "lister"> };
+  readonly recorder: EventRecorder;
+}
+
+const BY_WORLD = "world";
+
+function worldOf(server: GameServer): string | undefined {
+  const key = isInMatch(server) && exclusiveKeyOf(server);
+  return key ? `${server.metadata.namespace}/${key}` : undefined;
+}
+
+/** Warns when a world runs on two servers, as when an SDK server reports it late after an etcd restore. Both matches go on. */
+export function warnOfSplitWorlds({ informers: { gameServers }, recorder }: SplitWorldOptions): void {
+  gameServers.addIndex(BY_WORLD, (server) => [worldOf(server)].filter((world) => world !== undefined));
+  const check = (server: GameServer, old?: GameServer): void => {
+    const world = worldOf(server);
+    if (!world || (old && worldOf(old) === world)) return;
+    const other = gameServers.lister
+      .byIndex(BY_WORLD, world)
+      .find(({ metadata }) => metadata.uid !== server.metadata.uid);
+    if (!other) return;
+    const message = `World ${quoted(exclusiveKeyOf(server) ?? "")} also runs on game server ${other.metadata.name}`;
+    recorder.event(server, "Warning", "WorldSplit", message);
+  };
+  gameServers.addHandler({ add: check, update: check });
+}
