@@ -15,6 +15,7 @@ const RESTORED = refused(
 export class RestorePause {
   readonly #options: MarkerOptions;
   #pause: { readonly restore: string; readonly until: Deadline } | undefined;
+  #isFirstList = true;
 
   constructor(options: MarkerOptions) {
     this.#options = options;
@@ -24,14 +25,19 @@ export class RestorePause {
   readonly acceptList = async (signal: AbortSignal): Promise<boolean> => {
     const { clock, log } = this.#options;
     const restore = (await readMarker(this.#options, signal))?.restore;
-    if (restore && restore !== this.#pause?.restore) {
-      log.warn({}, "etcd was restored; refusing allocations until SDK servers have reported their matches");
-      this.#pause = { restore, until: Deadline.after(clock, MAX_PAUSE_MS) };
-      this.#awaitRenewal(signal).catch((error: unknown) => {
-        if (!signal.aborted) log.error({ error }, "Cannot read the restore marker");
-      });
-    }
-    return true;
+    const isFirst = this.#isFirstList;
+    this.#isFirstList = false;
+    if (!restore || restore === this.#pause?.restore) return true;
+    log.warn({}, "etcd was restored; refusing allocations until SDK servers have reported their matches");
+    this.#pause = { restore, until: Deadline.after(clock, MAX_PAUSE_MS) };
+    const over = this.#awaitRenewal(signal).catch((error: unknown) => {
+      if (!signal.aborted) log.error({ error }, "Cannot read the restore marker");
+    });
+    // A new replica has to become ready, because extensions also serves the webhooks.
+    if (isFirst) return true;
+    // Requests that are already waiting for a server would take a restored one.
+    await over;
+    return false;
   };
 
   readonly refuse: Step = async (request, call, next) => (this.#isPaused ? RESTORED : next(request, call));

@@ -1,0 +1,198 @@
+/** The controllers and an allocator around an etcd restore, of which only the jump in revisions is simulated. */
+import { expect, onTestFinished, test } from "vitest";
+import { MAX_PAUSE_MS } from "#allocation/admit/restore-pause.ts";
+import { wireAllocator } from "#allocation/wire-allocator.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { CONFIG_MAPS } from "#api/core/resources.ts";
+import { statusError } from "#api/meta/status.ts";
+import { portRanges } from "#controllers/ports/port-range.ts";
+import type { Client } from "#kube/client.ts";
+import { RESTORE_MARKER } from "#kube/restore-marker.ts";
+import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
+import { silentLogger as log } from "#runtime/logger.ts";
+import { type Runnable, runGroups } from "#runtime/runnable.ts";
+import { change, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
+import { type CallError, sender } from "#tests/controller-harness/calls.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { wireControllers } from "./controllers.ts";
+import { SDK_SERVERS_WAIT_MS } from "./restore-wait.ts";
+
+const HOUR_MS = 3_600_000;
+
+async function open() {
+  const world = await openAllocationWorld();
+  const { api, clock, random } = world;
+  const metadata = { namespace: "default", name: RESTORE_MARKER };
+  await api.client.create(CONFIG_MAPS, { apiVersion: "v1", kind: "ConfigMap", metadata });
+  await world.make(serverOf("a"));
+  const store = { base: 0, jump: 0, markerFault: undefined as Fault | undefined, writes: [] as string[] };
+  let watches = new AbortController();
+
+  const observed = withFaults(api.client, ({ verb, resource }) => {
+    if (!["get", "list", "watch"].includes(verb)) store.writes.push(resource);
+    return resource === "configmaps" ? store.markerFault : undefined;
+  });
+  const client: Client = {
+    ...observed,
+    list: async (type, options) => {
+      const list = await observed.list(type, options);
+      if (type.kind !== "ConfigMap") return list;
+      const resourceVersion = String(Number(list.metadata.resourceVersion) + store.base + store.jump);
+      return { ...list, metadata: { resourceVersion } };
+    },
+    update: async (type, object, options) => {
+      const stored = await observed.update(type, object, options);
+      if (type.kind === "ConfigMap") store.jump = 0;
+      return stored;
+    },
+    watch: async (type, options) => {
+      const compacted = watches.signal;
+      const signal = AbortSignal.any([compacted, options.signal ?? compacted]);
+      const batches = await observed.watch(type, { ...options, signal });
+      return (async function* () {
+        try {
+          yield* batches;
+        } catch (error) {
+          if (!compacted.aborted) throw error;
+        }
+        if (compacted.aborted) throw statusError("Expired", "too old resource version");
+      })();
+    },
+  };
+  const shared = { client, gates, clock, random, log, systemNamespace: "default" };
+  const run = (groups: readonly (readonly Runnable[])[]): void => {
+    const stop = new AbortController();
+    onTestFinished(() => stop.abort());
+    void runGroups(groups, stop.signal, log);
+  };
+
+  return {
+    world,
+    clock,
+    store,
+    restore: (): void => {
+      store.jump = 1e9;
+      watches.abort();
+      watches = new AbortController();
+    },
+    startControllers: (): void => {
+      const pod = { version: "0.0.0", sidecar: { image: "sdk", requestsRateLimit: "500ms" } };
+      run(wireControllers({ ...shared, ranges: portRanges({ min: 7000, max: 7099 }), workers: 1, pod }).groups);
+    },
+    /** Resolves once the replica is ready, with a function that resolves to a server's name or the reason for a refusal. */
+    startAllocator: async () => {
+      const { allocate, runnables } = wireAllocator(shared);
+      run([runnables]);
+      await world.until(Promise.all(runnables.map((each) => each.ready?.())));
+      return (spec: GameServerAllocationSpec = {}, dryRun = true): Promise<string | undefined> =>
+        sender(allocate, clock)({ ...requestOf(spec), metadata: { namespace: "default" } }, { dryRun }).then(
+          ({ status }) => status?.gameServerName || status?.errorInfo?.reason,
+          ({ reported }: CallError) => reported.reason,
+        );
+    },
+  };
+}
+
+test("controllers that start after a restore write nothing until the SDK servers have had their time", async () => {
+  const { clock, store, restore, startControllers } = await open();
+  restore();
+  startControllers();
+  await clock.advance(SDK_SERVERS_WAIT_MS - 1);
+  expect(store.writes).toEqual([]);
+  await clock.advance(1000);
+  expect(store.writes).toContain(GAMESERVERS.plural);
+});
+
+test("controllers act on what the SDK servers wrote during the wait", async () => {
+  const { world, clock, restore, startControllers } = await open();
+  await change(world, "a", { state: "Shutdown" });
+  restore();
+  startControllers();
+  await clock.advance(SDK_SERVERS_WAIT_MS - 1);
+  await change(world, "a", { state: "Allocated" });
+  await clock.advance(1000);
+  expect((await world.get("a")).metadata.deletionTimestamp).toBeUndefined();
+});
+
+test.each(["before", "after"])("an allocator that starts %s a restore waits for the controller", async (start) => {
+  const { world, clock, restore, startAllocator, startControllers } = await open();
+  if (start === "after") restore();
+  const allocate = await startAllocator();
+  if (start === "before") restore();
+  await clock.advance(1000);
+  startControllers();
+  for (let waited = 0; waited <= SDK_SERVERS_WAIT_MS; waited += 5000) {
+    expect(await world.until(allocate())).toBe("UNAVAILABLE");
+    await clock.advance(4900);
+  }
+  await clock.advance(5000);
+  await world.make(serverOf("b"));
+  expect(await world.until(allocate())).not.toBe("UNAVAILABLE");
+});
+
+test("without a controller, allocation resumes after a limit", async () => {
+  const { world, clock, restore, startAllocator } = await open();
+  restore();
+  const allocate = await startAllocator();
+  await clock.advance(MAX_PAUSE_MS - 1000);
+  expect(await world.until(allocate())).toBe("UNAVAILABLE");
+  await clock.advance(1000);
+  expect(await world.until(allocate())).toBe("a");
+});
+
+test("a request that was waiting before the restore does not get a server that looks Ready", async () => {
+  const { world, clock, restore, startAllocator } = await open();
+  await change(world, "a", { state: "Allocated" });
+  const allocate = await startAllocator();
+  const waiting = allocate({ waitSeconds: 20 }, false);
+  await clock.advance(1000);
+  restore();
+  await change(world, "a", { state: "Ready" });
+  expect(await world.until(waiting)).toBe("NO_SERVER");
+});
+
+test("an allocator that cannot reach the marker at first still notices the restore", async () => {
+  const { world, clock, store, restore, startAllocator } = await open();
+  restore();
+  store.markerFault = { type: "refuse" };
+  clock.after(3000, () => {
+    store.markerFault = undefined;
+  });
+  expect(await world.until((await startAllocator())())).toBe("UNAVAILABLE");
+});
+
+test("a second restore of the same snapshot makes a running controller wait again", async () => {
+  const { clock, store, restore, startControllers } = await open();
+  startControllers();
+  for (let round = 0; round < 2; round++) {
+    await clock.advance(10_000);
+    restore();
+    await clock.advance(SDK_SERVERS_WAIT_MS);
+    expect(store.jump).toBeGreaterThan(0);
+    await clock.advance(15_000);
+    expect(store.jump).toBe(0);
+  }
+});
+
+test.each([
+  ["a busy cluster", { jump: 1e7 }],
+  ["a store whose versions are times", { base: 1.8e18, jump: 1e12 }],
+  ["roles without the marker", { markerFault: { type: "refuse", error: statusError("Forbidden", "forbidden") } }],
+] as const)("nothing waits at a start with %s", async (_, conditions) => {
+  const { world, clock, store, startAllocator, startControllers } = await open();
+  Object.assign(store, conditions);
+  const started = clock.monotonic();
+  expect(await world.until((await startAllocator())())).toBe("a");
+  startControllers();
+  await clock.advance(100);
+  expect(store.writes).toContain(GAMESERVERS.plural);
+  expect(clock.monotonic() - started).toBeLessThan(500);
+});
+
+test("the marker is renewed about once an hour", async () => {
+  const { clock, store, startControllers } = await open();
+  startControllers();
+  await clock.advance(1.5 * HOUR_MS);
+  expect(store.writes.filter((resource) => resource === "configmaps")).toHaveLength(2);
+});
