@@ -19,6 +19,10 @@ export interface Memory {
   readonly seen: GameServer;
   /** The prefix of the SDK server's own marks. */
   readonly writerId: string;
+  /** The highest serial that they can have. */
+  readonly lastSerial: number;
+  /** The allocation ID that the server had when it was last seen outside a match. */
+  readonly idleId: string | undefined;
   /** For each allocator replica, the highest serial among its writes to this server, in any match. */
   readonly allocators: ReadonlyMap<string, number>;
 }
@@ -42,18 +46,19 @@ export function isRolledBack(stored: GameServer, memory: Memory): boolean {
   // An SDK write is conditional on the newest version, so a later one includes everything.
   if (order > 0) return false;
   // A server keeps the ID of its last allocation when it leaves the match, even if someone sets it to Ready by hand.
-  const isSameAllocation = allocationIdOf(stored.metadata.annotations) === allocationIdOf(seen.metadata.annotations);
+  const id = allocationIdOf(stored.metadata.annotations);
+  const isSameAllocation = id === allocationIdOf(seen.metadata.annotations);
   if (stored.status?.state === "Allocated" && !isSameAllocation) return isEarlierAllocation(stored, memory, order);
   if (order < 0) return true;
   if (seen.status?.state !== "Allocated") return false;
-  if (!isSameAllocation) return true;
+  if (!isSameAllocation) return id === (memory.idleId ?? id) || isEarlierAllocation(stored, memory, order);
   return pendingClaim(stored) !== undefined && seen.metadata.annotations?.[CLAIMED_ANNOTATION] !== undefined;
 }
 
 /** Negative if the SDK server's last write in `stored` is earlier than the one that it has seen, and positive if it is later. */
-function sdkWriteOrder(stored: GameServer, { seen, writerId }: Memory): number {
+function sdkWriteOrder(stored: GameServer, { seen, writerId, lastSerial }: Memory): number {
   const [found, known] = [lastSdkWrite(stored), lastSdkWrite(seen)];
-  if (!known) return found ? 1 : 0;
+  if (!known || (known.writer === writerId && known.serial > lastSerial)) return found ? 1 : 0;
   // Another client may have removed the mark. But only an SDK write takes a server past Scheduled.
   if (!found) return isBeforePod(stored) || stored.status?.state === "Scheduled" ? -1 : 0;
   if (found.writer === known.writer) return found.serial - known.serial;

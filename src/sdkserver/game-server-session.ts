@@ -97,7 +97,12 @@ export class GameServerSession {
     // In local mode, an edit of the file may take the server back on purpose.
     this.#newest = options.endless
       ? new NewestGameServer()
-      : new RecoveringGameServer({ ...options, writerId: options.kept.id, signal: this.#closed.signal });
+      : new RecoveringGameServer({
+          ...options,
+          writerId: options.kept.id,
+          lastSerial: () => this.#changes.lastSerial,
+          signal: this.#closed.signal,
+        });
     this.#countsEvents = new TokenBucket(COUNTS_EVENTS, clock);
     this.#changes = new ChangeWriter({
       ...options,

@@ -69,6 +69,7 @@ const CLAIM = { [CLAIM_WINDOW_ANNOTATION]: `${timeOf(1)}/${timeOf(30)}` };
 /** The steps before and after the snapshot. */
 const HISTORIES: Readonly<Record<string, readonly [readonly Step[], readonly Step[]]>> = {
   "an allocation": [[ready], [allocate(1)]],
+  "a server's second match": [[ready, allocate(1), ready], [allocate(2)]],
   "a whole start": [[], [ready, allocate(1)]],
   "the game's own allocation": [[ready], [allocateItself]],
   "a counter": [[ready, allocate(1)], [kill]],
@@ -192,6 +193,7 @@ test.each([
 test.each([
   ["allocations", ({ write }) => [2, 3].map((serial) => write(allocation(serial)))],
   ["a change to Ready by hand", ({ write }) => write({ status: { state: "Ready" } })],
+  ["a backfill and a change by hand", ({ write }) => write({ ...allocation(2), status: { state: "Ready" } })],
   ["the loss of all annotations", ({ api }) => api.write({ metadata: { annotations: {} } })],
   ["an unchanged list", () => {}],
 ] satisfies [string, Step][])("without a restore, nothing is written back after %s", async (_, step) => {

@@ -1,4 +1,5 @@
 /** Brings a GameServer up to date after etcd was restored from a snapshot. */
+import { allocationIdOf } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
@@ -15,6 +16,7 @@ export interface RecoveryOptions {
   readonly writer: Pick<Writer, "patch">;
   /** The prefix of this SDK server's marks. */
   readonly writerId: string;
+  readonly lastSerial: () => number;
   readonly clock: Clock;
   readonly log: Logger;
   readonly random: () => number;
@@ -30,6 +32,7 @@ export class RecoveringGameServer extends NewestGameServer {
   readonly #allocators = new Map<string, number>();
   /** The stored version, while it is rolled back. */
   #rolledBack: GameServer | undefined;
+  #idleId: string | undefined;
   #isWriting = false;
 
   constructor(options: RecoveryOptions) {
@@ -43,7 +46,8 @@ export class RecoveringGameServer extends NewestGameServer {
       const isOlder = isNewerVersion(seen, offered);
       // A watch can lag behind the response to a write, but a list cannot.
       if (isOlder && !isListed) return;
-      const memory = { seen, writerId: this.#options.writerId, allocators: this.#allocators };
+      const { writerId, lastSerial } = this.#options;
+      const memory = { seen, writerId, lastSerial: lastSerial(), idleId: this.#idleId, allocators: this.#allocators };
       if (isOlder || (isNewerVersion(offered, seen) && isRolledBack(offered, memory))) {
         this.#rolledBack = offered;
         if (!this.#isWriting) void this.#writeBack();
@@ -51,9 +55,14 @@ export class RecoveringGameServer extends NewestGameServer {
       }
     }
     this.#rolledBack = undefined;
-    for (const [replica, serial] of offered ? allocatorWrites(offered) : [])
-      this.#allocators.set(replica, Math.max(serial, this.#allocators.get(replica) ?? 0));
+    if (offered) this.#remember(offered);
     super.offer(offered);
+  }
+
+  #remember(server: GameServer): void {
+    if (server.status?.state !== "Allocated") this.#idleId = allocationIdOf(server.metadata.annotations);
+    for (const [replica, serial] of allocatorWrites(server))
+      this.#allocators.set(replica, Math.max(serial, this.#allocators.get(replica) ?? 0));
   }
 
   /** The patch is conditional on the rolled-back version, so it cannot undo a write that came after it. */

@@ -130,6 +130,10 @@ export class ChangeWriter {
     return this.#pending.state;
   }
 
+  get lastSerial(): number {
+    return this.#lastSerial;
+  }
+
   get delayMs(): number {
     return this.#pending.isEmpty ? 0 : this.#options.clock.monotonic() - this.#waitingSince;
   }

@@ -116,7 +116,8 @@ test("components that restart during a restore leave matches alone until their s
   const [allocate] = allocators;
   // The snapshot lacks the sidecars' role binding, so the test decides when they can report.
   const binding = JSON.parse(await cluster.kubectl("get", "rolebinding/agones-sdk-access", "--output=json"));
-  const admitSidecars = () => cluster.apply({ ...binding, metadata: { name: binding.metadata.name } });
+  const { name, labels } = binding.metadata;
+  const admitSidecars = () => cluster.apply({ ...binding, metadata: { name, labels } });
   await cluster.kubectl("delete", "rolebinding/agones-sdk-access");
   await sleep(1000);
   saveSnapshot();
