@@ -3,6 +3,8 @@ import { copyFileSync, renameSync, rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeEach, expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { CONFIG_MAPS } from "#api/core/resources.ts";
+import { RESTORE_MARKER } from "#kube/restore-marker.ts";
 import { tool } from "../../../tools/kubernetes-tools.ts";
 import { PodCluster, RELEASE, SYSTEM } from "../pod-cluster/cluster.ts";
 import { retry, run } from "../pod-cluster/commands.ts";
@@ -163,6 +165,15 @@ test("components that restart during a restore leave matches alone until their s
   for (const component of ["controller", "extensions", "allocator"])
     expect(await cluster.logsOf(component)).not.toContain("etcd");
 }, 900_000);
+
+test("a Helm upgrade leaves the restore marker as it is, because a write would hide a restore", async () => {
+  await cluster.install(VALUES);
+  const marker = () => client.get(CONFIG_MAPS, SYSTEM, RESTORE_MARKER);
+  await retry(async () => expect((await marker()).data).toHaveProperty("renewed"));
+  const before = await marker();
+  await cluster.install(VALUES, "agones.allocator.logLevel=debug");
+  expect(await marker()).toEqual(before);
+});
 
 test("a reinstall in the same cluster keeps the matches and the idle servers", async () => {
   await cluster.install(VALUES);
