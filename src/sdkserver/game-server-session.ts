@@ -25,9 +25,11 @@ import { RecoveringGameServer } from "./lost-writes.ts";
 import { annotationChange, labelChange } from "./metadata-entries.ts";
 import { NewestGameServer } from "./newest-game-server.ts";
 import { ReserveTimer } from "./reserve-timer.ts";
+import { Departures } from "./seats/departures.ts";
 import { ListAppender } from "./seats/list-appender.ts";
 import { SeatTimers } from "./seats/seat-timers.ts";
 import { ChangeWriter } from "./writes/change-writer.ts";
+import { isClosedToPlayers } from "./writes/decide-state.ts";
 import type { Change, StateChange } from "./writes/decide-write.ts";
 import type { StoredChanges } from "./writes/stored-changes.ts";
 
@@ -84,6 +86,7 @@ export class GameServerSession {
   readonly #reserve: ReserveTimer;
   readonly #seats: SeatTimers;
   readonly #appender: ListAppender;
+  readonly #departures = new Departures();
   readonly #closed = new AbortController();
   readonly #countsEvents: TokenBucket;
   #unhealthy: boolean;
@@ -134,6 +137,8 @@ export class GameServerSession {
       ...options,
       newest: this.#newest,
       usesSeats: () => this.#seats.isUsed,
+      departures: this.#departures,
+      isClosed: (list) => isClosedToPlayers(this.#newest.current as GameServer, this.#changes.pending, list),
       counted: () => this.#counted(),
       submit: (change) => this.#note(change),
       written: (ms) => this.#changes.whenSettled(ms),
@@ -217,8 +222,9 @@ export class GameServerSession {
     const decision = decide(seen);
     if ("refused" in decision) throw new RpcError("Unknown", decision.refused);
     if (!decision.change) return { gameServer: seen, changed: false };
-    await this.#note(decision.change);
-    return { gameServer: applyCounts(seen, [decision.change]), changed: true };
+    const change = decision.change.type === "list" ? this.#departures.record(decision.change) : decision.change;
+    await this.#note(change);
+    return { gameServer: applyCounts(seen, [change]), changed: true };
   }
 
   /** Adds a list value, or confirms its seat, and returns the resulting object. Rejects like `count`. */

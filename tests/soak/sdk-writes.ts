@@ -8,6 +8,7 @@ import { JOURNAL_TRIALS } from "#sdkserver/testing/change-journal-model.ts";
 import { WRITER_TRIALS } from "#sdkserver/testing/change-writer-model.ts";
 import { COUNTS_TRIALS } from "#sdkserver/testing/counts-model.ts";
 import { RESPONSE_TRIALS } from "#sdkserver/testing/counts-responses-model.ts";
+import { RULES_TRIAL } from "#sdkserver/testing/sdk-rules-scenario.ts";
 
 /** Scenarios per seed and per progress line. */
 const SLICE = 1000;
@@ -15,7 +16,7 @@ const SLICE = 1000;
 const { values } = parseArgs({ options: { lives: { type: "string" }, seed: { type: "string" } } });
 const wanted = Number(values.lives ?? 100_000);
 const first = Number(values.seed ?? Date.now() % 1_000_000_000);
-const trials = [...WRITER_TRIALS, ...JOURNAL_TRIALS, ...COUNTS_TRIALS, ...RESPONSE_TRIALS];
+const trials = [...WRITER_TRIALS, ...JOURNAL_TRIALS, ...COUNTS_TRIALS, ...RESPONSE_TRIALS, RULES_TRIAL];
 
 let completed = 0;
 for (let seed = first; completed < wanted; seed++) {

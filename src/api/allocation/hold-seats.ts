@@ -4,7 +4,7 @@ import type { GameServer } from "../agones/gameserver/gameserver.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "../meta/object.ts";
 import type { Clause } from "./explain.ts";
 import type { GameServerAllocationSpec } from "./gameserverallocation.ts";
-import { type SeatHold, seatHolds, withoutHeld, withSeatHolds } from "./seats.ts";
+import { allHolds, type SeatHold, withoutHeld, withSeatHolds } from "./seats.ts";
 
 type Request = Pick<GameServerAllocationSpec, "lists" | "metadata">;
 
@@ -93,37 +93,45 @@ function roomClause({ name, seats, own, capacity }: ListNeed): Clause {
 }
 
 /**
- * Updates the record of `after`, which is `before` with the request's list actions applied. A confirmed value stays
- * confirmed, and adding a held value without `holdSeconds` confirms it.
+ * Updates the record of `after`, which is `before` with the request's list actions applied. Adding a held value without
+ * `holdSeconds` confirms it.
  */
 export function withRequestedHolds(before: GameServer, after: GameServer, { lists }: Request): GameServer {
-  let holds = seatHolds(before);
+  let holds = allHolds(before);
   // An update replaces one version, and merged requests continue each other's numbers.
   const prefix = `${before.metadata.resourceVersion ?? ""}.`;
   let serial = Math.max(0, ...holds.map(({ id }) => (id.startsWith(prefix) && Number(id.slice(prefix.length))) || 0));
   for (const [list, { addValues = [], holdSeconds }] of Object.entries(lists ?? {})) {
     if (!holdSeconds && holds.length === 0) continue;
-    const groups = holdSeconds ? valuesBySeconds(before, holds, list, addValues, holdSeconds) : [];
-    const added = [...groups].map(([seconds, values]) => ({ id: prefix + ++serial, list, seconds, values }));
+    const groups = holdSeconds ? newHolds(before, holds, list, addValues, holdSeconds) : [];
+    const added = groups.map((hold) => ({ id: prefix + ++serial, list, ...hold }));
     holds = [...withoutHeld(holds, list, addValues), ...added];
   }
   return withSeatHolds(after, holds);
 }
 
-/** A value that is held again starts over with the longer of its two times, which keeps the promise to both callers. */
-function valuesBySeconds(
+/**
+ * A value that is held again starts over with the longer of its two times, which keeps the promise to both callers. A confirmed
+ * value gets a hold too, because the game may be about to delete it.
+ */
+function newHolds(
   { status }: GameServer,
   holds: readonly SeatHold[],
   name: string,
   addValues: readonly string[],
   holdSeconds: number,
-): Map<number, string[]> {
-  const present = new Set(status?.lists?.[name]?.values);
+): Omit<SeatHold, "id" | "list">[] {
+  const listed = new Set(status?.lists?.[name]?.values);
   const held = new Map(
-    holds.flatMap(({ list, seconds, values }) =>
-      list === name ? values.map((value) => [value, seconds] as const) : [],
-    ),
+    holds.flatMap((hold) => (hold.list === name ? hold.values.map((value) => [value, hold] as const) : [])),
   );
-  const unconfirmed = [...new Set(addValues)].filter((value) => held.has(value) || !present.has(value));
-  return Map.groupBy(unconfirmed, (value) => Math.max(holdSeconds, held.get(value) ?? 0));
+  const groups = new Map<string, Pick<SeatHold, "seconds" | "earlierVisit"> & { values: string[] }>();
+  for (const value of new Set(addValues)) {
+    const hold = held.get(value);
+    const seconds = Math.max(holdSeconds, hold?.seconds ?? 0);
+    const earlierVisit = !hold && listed.has(value) ? "open" : hold?.earlierVisit;
+    const group = { seconds, values: [], ...(earlierVisit && { earlierVisit }) };
+    groups.getOrInsert(`${seconds} ${earlierVisit}`, group).values.push(value);
+  }
+  return [...groups.values()];
 }

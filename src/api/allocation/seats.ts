@@ -1,5 +1,5 @@
 /**
- * The record of held seats: the list values that an allocation added with `holdSeconds` and the game has not confirmed.
+ * The record of held seats: the list values that an allocation named with `holdSeconds`, and whose players have not arrived since.
  * It contains no times, because only the SDK server's clock decides when a hold ends.
  */
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
@@ -8,21 +8,45 @@ import { lastSdkWrite, SEATS_WRITER_PREFIX } from "../agones/gameserver/sdk-writ
 
 /** A JSON array of `SeatHold`. Absent if no seat is held. */
 export const HELD_SEATS_ANNOTATION = "stadion.dev/held-seats";
-/** How many seats have expired on the server since it started. */
+/**
+ * The same for values that are still confirmed from an earlier visit. It is separate because an SDK server of 0.3.0 removes
+ * every value in the other record when its time is up.
+ */
+export const RETURNING_SEATS_ANNOTATION = "stadion.dev/returning-seats";
+/** How many seats have expired on the server since it started. It is set once any hold has ended. */
 export const EXPIRED_SEATS_ANNOTATION = "stadion.dev/expired-seats";
 
 /** Values of one list that expire together. A value is in at most one hold. */
 export interface SeatHold {
-  /** Never reused on a server, so an expiry cannot affect a later hold of the same value. */
+  /** Never reused by another request, so a change to this hold cannot affect a later hold of the same value. */
   readonly id: string;
   readonly list: string;
   readonly seconds: number;
   readonly values: readonly string[];
+  /**
+   * Set if the players were here before. While that visit is `open`, the values outlast the hold. Deleting one only makes
+   * its visit `ended`.
+   */
+  readonly earlierVisit?: "open" | "ended";
 }
 
-/** The server's holds, without values that have left their list. A malformed record holds nothing, so its seats are kept. */
-export function seatHolds(server: GameServer): readonly SeatHold[] {
-  const text = server.metadata.annotations?.[HELD_SEATS_ANNOTATION];
+/** The holds of unconfirmed values that are in their list. A malformed record holds nothing, so its seats are kept. */
+export const seatHolds = (server: GameServer): readonly SeatHold[] => recorded(server, HELD_SEATS_ANNOTATION);
+
+/** `seatHolds`, and the holds of values that are confirmed from an earlier visit. */
+export function allHolds(server: GameServer): readonly SeatHold[] {
+  const unconfirmed = seatHolds(server);
+  const returning = recorded(server, RETURNING_SEATS_ANNOTATION);
+  if (returning.length === 0) return unconfirmed;
+  // Components of 0.3.0 leave this record as it is, so the other one is newer.
+  const held = new Map(returning.map(({ list }) => [list, new Set<string>()]));
+  for (const { list, values } of unconfirmed) for (const value of values) held.get(list)?.add(value);
+  const open = filterValues(returning, (list, value) => !held.get(list)?.has(value));
+  return [...unconfirmed, ...open.map((hold): SeatHold => ({ ...hold, earlierVisit: "open" }))];
+}
+
+function recorded(server: GameServer, annotation: string): SeatHold[] {
+  const text = server.metadata.annotations?.[annotation];
   if (!text) return [];
   try {
     const parsed: unknown = JSON.parse(text);
@@ -43,13 +67,19 @@ function isSeatHold(value: Partial<SeatHold> | null): value is SeatHold {
   );
 }
 
-/** Replaces the record, leaving out values that are not in their list. Returns the same object if nothing changes. */
+/** Replaces all holds, leaving out values that are not in their list. Returns the same object if nothing changes. */
 export function withSeatHolds(server: GameServer, holds: readonly SeatHold[]): GameServer {
-  const kept = stillListed(server, holds);
-  const text = kept.length > 0 ? JSON.stringify(kept) : undefined;
-  if (text === server.metadata.annotations?.[HELD_SEATS_ANNOTATION]) return server;
-  const { [HELD_SEATS_ANNOTATION]: _, ...others } = server.metadata.annotations ?? {};
-  const annotations = text ? { ...others, [HELD_SEATS_ANNOTATION]: text } : others;
+  const { open, other } = Object.groupBy(stillListed(server, holds), ({ earlierVisit }) =>
+    earlierVisit === "open" ? "open" : "other",
+  );
+  return withRecord(withRecord(server, HELD_SEATS_ANNOTATION, other), RETURNING_SEATS_ANNOTATION, open);
+}
+
+function withRecord(server: GameServer, annotation: string, holds: readonly SeatHold[] | undefined): GameServer {
+  const text = holds && JSON.stringify(holds);
+  if (text === server.metadata.annotations?.[annotation]) return server;
+  const { [annotation]: _, ...others } = server.metadata.annotations ?? {};
+  const annotations = text ? { ...others, [annotation]: text } : others;
   return { ...server, metadata: { ...server.metadata, annotations } };
 }
 
@@ -81,6 +111,10 @@ export function expiredSeats({ metadata }: GameServer): number {
   const count = Number(metadata.annotations?.[EXPIRED_SEATS_ANNOTATION]);
   return Number.isSafeInteger(count) && count > 0 ? count : 0;
 }
+
+/** True if the server is known to have had a held seat. */
+export const hasHadSeats = ({ metadata: { annotations = {} } }: GameServer): boolean =>
+  [HELD_SEATS_ANNOTATION, RETURNING_SEATS_ANNOTATION, EXPIRED_SEATS_ANNOTATION].some((key) => key in annotations);
 
 /** Why the server's held seats will not expire, if that is so. Every game writes through its SDK server to become Ready. */
 export function whySeatsAreKept(server: GameServer): string | undefined {

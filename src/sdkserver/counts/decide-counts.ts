@@ -13,12 +13,19 @@ export type CountsChange = CounterChange | ListChange | PlayersChange;
 export const isCountsChange = <T extends { readonly type: string }>(change: T): change is T & CountsChange =>
   change.type === "counter" || change.type === "list" || change.type === "players";
 
-/** Applies the changes in order, skipping counters and lists that do not exist. */
-export function applyCounts(gameServer: GameServer, changes: readonly CountsChange[]): GameServer {
-  return changes.reduce(applyOne, gameServer);
+/**
+ * Applies the changes in order, skipping counters and lists that do not exist. `later` are acknowledged changes that follow them
+ * and are not applied.
+ */
+export function applyCounts(
+  gameServer: GameServer,
+  changes: readonly CountsChange[],
+  later: readonly CountsChange[] = [],
+): GameServer {
+  return changes.reduce((server, change, at) => applyOne(server, change, [...changes.slice(at + 1), ...later]), gameServer);
 }
 
-function applyOne(gameServer: GameServer, change: CountsChange): GameServer {
+function applyOne(gameServer: GameServer, change: CountsChange, later: readonly CountsChange[]): GameServer {
   const { status } = gameServer;
   switch (change.type) {
     case "counter": {
@@ -27,13 +34,14 @@ function applyOne(gameServer: GameServer, change: CountsChange): GameServer {
       const counters = { ...status?.counters, [change.key]: applyToCounter(counter, change) };
       return withStatus(gameServer, { counters });
     }
-    case "list":
-      return applyWithSeats(gameServer, change, (server) => {
-        const list = listOf(server, change.key);
-        return list
-          ? withStatus(server, { lists: { ...server.status?.lists, [change.key]: applyToList(list, change) } })
-          : server;
-      });
+    case "list": {
+      const list = listOf(gameServer, change.key);
+      if (!list) return gameServer;
+      const deletedLater = later.flatMap((each) => (each.type === "list" && each.key === change.key ? each.remove : []));
+      return applyWithSeats(gameServer, change, deletedLater, (remove) =>
+        withStatus(gameServer, { lists: { ...status?.lists, [change.key]: applyToList(list, { ...change, remove }) } }),
+      );
+    }
     case "players":
       return withStatus(gameServer, { players: applyToPlayers(status?.players ?? {}, change) });
   }

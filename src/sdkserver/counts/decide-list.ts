@@ -4,7 +4,7 @@ import type { ListStatus } from "#api/agones/common.ts";
 import { LIST_MAX_ITEMS } from "#api/agones/constants.ts";
 import { withoutValues, withValues } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { heldValues, seatHolds } from "#api/allocation/seats.ts";
+import { allHolds, type SeatHold } from "#api/allocation/seats.ts";
 import { mergeValuesChanges, NO_VALUES, type ValuesChange, valuesChange } from "./decide-values.ts";
 
 export interface ListChange extends ValuesChange {
@@ -12,9 +12,26 @@ export interface ListChange extends ValuesChange {
   readonly key: string;
   /** The additions that confirm a held seat. Those values are stored already, so a later removal does not cancel out. */
   readonly confirm?: readonly string[];
+  /** The seats that the game confirmed or canceled. A hold that the SDK server had not seen at the call is not among them. */
+  readonly release?: readonly Seat[];
   /** The IDs of holds whose time is up. */
   readonly expire?: readonly string[];
+  /** In a merged change, the serial of the last call that added a value, or 0. */
+  readonly addedAt?: number;
 }
+
+interface Seat {
+  /** The ID of the hold. */
+  readonly id: string;
+  readonly value: string;
+}
+
+/** A later call has a higher serial. */
+export type Ordered<T> = T & { readonly serial?: number };
+
+/** The serial of the change's last addition, even if the value was deleted again. 0 if there was none. */
+export const lastAddition = ({ addedAt, add, serial = 0 }: Ordered<ListChange>): number =>
+  addedAt ?? (add.length > 0 ? serial : 0);
 
 type Refusal = { readonly refused: string };
 type Decision = { readonly change?: ListChange } | Refusal;
@@ -41,6 +58,23 @@ export const confirmation = (key: string, values: readonly string[]): ListChange
   confirm: values,
 });
 
+function seatsOf(holds: readonly SeatHold[], name: string, values: readonly string[]): Seat[] {
+  const wanted = new Set(values);
+  return holds.flatMap(({ id, list, values }) =>
+    list === name ? values.filter((value) => wanted.has(value)).map((value) => ({ id, value })) : [],
+  );
+}
+
+/** Deleting a held value cancels its seat, unless the deletion may be meant for an earlier visit. */
+function cancellation(gameServer: GameServer, name: string, values: readonly string[]): Pick<ListChange, "release"> {
+  const firstVisits = allHolds(gameServer).filter(({ earlierVisit }) => !earlierVisit);
+  const release = seatsOf(firstVisits, name, values);
+  return release.length > 0 ? { release } : {};
+}
+
+export const noRoom = (capacity: bigint, size: number): string =>
+  `out of range. No available capacity. Current Capacity: ${capacity}, List Size: ${size}`;
+
 /** Adding a held value confirms its seat. */
 export function decideAddition(
   gameServer: GameServer,
@@ -49,12 +83,10 @@ export function decideAddition(
 ): { readonly change: ListChange } | Refusal {
   const list = listOf(gameServer, name);
   if (!list) return { refused: `list not found: ${name}` };
-  if (heldValues(seatHolds(gameServer), name).includes(value)) return { change: confirmation(name, [value]) };
+  const release = seatsOf(allHolds(gameServer), name, [value]);
+  if (release.length > 0) return { change: { ...confirmation(name, [value]), release } };
   const { capacity = 0n, values = [] } = list;
-  if (BigInt(values.length) >= capacity)
-    return {
-      refused: `out of range. No available capacity. Current Capacity: ${capacity}, List Size: ${values.length}`,
-    };
+  if (BigInt(values.length) >= capacity) return { refused: noRoom(capacity, values.length) };
   if (values.includes(value)) return { refused: `already exists. Value: ${value} already in List: ${name}` };
   return { change: { type: "list", key: name, ...NO_VALUES, add: [value] } };
 }
@@ -63,7 +95,7 @@ export function decideRemoval(gameServer: GameServer, name: string, value: strin
   const list = listOf(gameServer, name);
   if (!list) return { refused: `list not found: ${name}` };
   if (!list.values?.includes(value)) return { refused: `not found: value ${value} not in list ${name}` };
-  return { change: { type: "list", key: name, ...NO_VALUES, remove: [value] } };
+  return { change: { type: "list", key: name, ...NO_VALUES, remove: [value], ...cancellation(gameServer, name, [value]) } };
 }
 
 /**
@@ -103,12 +135,14 @@ export function decideList(
     masked.has("values") ? list.values : [],
   );
   const dropped = (masked.has("values") ? asked : new Set(before)).size - after.length;
+  const values = valuesChange(before, after);
   return {
     ...(dropped > 0 && { dropped }),
     change: {
       type: "list",
       key: list.name,
-      ...valuesChange(before, after),
+      ...values,
+      ...cancellation(gameServer, list.name, values.remove),
       ...(capacity !== undefined && { capacity }),
     },
   };
@@ -119,13 +153,16 @@ export function applyToList(list: ListStatus, { capacity, remove, add }: ListCha
 }
 
 /** Merges two consecutive changes of one list. */
-export function mergeListChanges(older: ListChange, newer: ListChange): Omit<ListChange, "type" | "key"> {
+export function mergeListChanges(older: Ordered<ListChange>, newer: Ordered<ListChange>): Omit<ListChange, "type" | "key"> {
   const union = (a: readonly string[] = [], b: readonly string[] = []): string[] => [...new Set([...a, ...b])];
   const merged = mergeValuesChanges(older, newer);
   const [confirm, expire] = [union(older.confirm, newer.confirm), union(older.expire, newer.expire)];
   const departed = newer.remove.filter((value) => older.confirm?.includes(value));
+  const release = [...(older.release ?? []), ...(newer.release ?? [])];
   return {
     ...merged,
+    addedAt: Math.max(lastAddition(older), lastAddition(newer)),
+    ...(release.length > 0 && { release }),
     remove: union(merged.remove, departed),
     ...(confirm.length > 0 && { confirm }),
     ...(expire.length > 0 && { expire }),

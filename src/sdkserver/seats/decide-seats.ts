@@ -1,44 +1,70 @@
 /** How a game's changes and the end of a hold affect the record of held seats. */
-import { withoutValues } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isAbandoned, withAbandoned } from "#api/allocation/abandoned.ts";
 import { CLAIMED_ANNOTATION, pendingClaim } from "#api/allocation/claim.ts";
-import {
-  countSeats,
-  EXPIRED_SEATS_ANNOTATION,
-  expiredSeats,
-  type SeatHold,
-  seatHolds,
-  withoutHeld,
-  withSeatHolds,
-} from "#api/allocation/seats.ts";
+import { allHolds, EXPIRED_SEATS_ANNOTATION, expiredSeats, type SeatHold, withSeatHolds } from "#api/allocation/seats.ts";
 import type { ListChange } from "../counts/decide-list.ts";
 
+/** What becomes of a held value. The first three end its hold, and the others are its `earlierVisit` from now on. */
+type Fate = "confirmed" | "canceled" | "expired" | "open" | "ended" | "first";
+
 /**
- * Applies a list change together with its effect on seats; `changeList` applies the rest. Confirmations come before
- * expiries. An addition confirms too, because the game may have made it before the watch showed the hold.
+ * Applies a list change together with its effect on seats. `changeList` applies the rest, with the values to remove.
+ * `deletedLater` are the values that the game has deleted since the change.
  */
 export function applyWithSeats(
   gameServer: GameServer,
-  { key, add, confirm = [], expire = [] }: ListChange,
-  changeList: (gameServer: GameServer) => GameServer,
+  change: ListChange,
+  deletedLater: readonly string[],
+  changeList: (remove: readonly string[]) => GameServer,
 ): GameServer {
-  const before = seatHolds(gameServer);
-  const unconfirmed = withoutHeld(before, key, [...confirm, ...add]);
-  const ended = unconfirmed.filter(({ id }) => expire.includes(id));
-  let changed = withSeatHolds(changeList(withoutSeats(gameServer, ended)), unconfirmed);
-  if (ended.length > 0)
-    changed = annotated(changed, EXPIRED_SEATS_ANNOTATION, String(expiredSeats(gameServer) + countSeats(ended)));
+  const fateOf = decideFates(change, deletedLater);
+  const remove = new Set(change.remove);
+  const holds: SeatHold[] = [];
+  const held = new Set<string>();
+  let expired = expiredSeats(gameServer);
+  for (const hold of allHolds(gameServer)) {
+    if (hold.list !== change.key) {
+      holds.push(hold);
+      continue;
+    }
+    for (const [fate, values] of Map.groupBy(hold.values, (value) => fateOf(hold, value))) {
+      if (fate === "expired") expired += values.length;
+      if (fate === "first") holds.push({ ...hold, values });
+      if (fate === "open" || fate === "ended") holds.push({ ...hold, values, earlierVisit: fate });
+      for (const value of values) {
+        held.add(value);
+        if (fate === "canceled" || fate === "expired") remove.add(value);
+        else remove.delete(value);
+      }
+    }
+  }
+  const listed = withSeatHolds(changeList([...remove]), holds);
+  const changed = held.size > 0 ? annotated(listed, EXPIRED_SEATS_ANNOTATION, String(expired)) : listed;
+  const { add, confirm = [] } = change;
   // A player who comes after the expiry is added as a new value.
-  const hasArrival = countSeats(unconfirmed) < countSeats(before) || (add.length > 0 && expiredSeats(gameServer) > 0);
+  const hasArrival = [...confirm, ...add].some((value) => held.has(value)) || (add.length > 0 && expired > 0);
   return hasArrival ? withMatchConfirmed(changed) : changed;
 }
 
-function withoutSeats(gameServer: GameServer, holds: readonly SeatHold[]): GameServer {
-  if (holds.length === 0) return gameServer;
-  const lists = { ...gameServer.status?.lists };
-  for (const { list, values } of holds) lists[list] = withoutValues(lists[list] ?? {}, values);
-  return { ...gameServer, status: { ...gameServer.status, lists } };
+/**
+ * A change ends only the holds that it names, so it cannot cancel a request that came after the call. The exception is a player
+ * who was faster than the watch: an addition that saw no hold confirms any, unless the player has left again.
+ */
+function decideFates(
+  { add, remove, confirm, release = [], expire = [] }: ListChange,
+  deletedLater: readonly string[],
+): (hold: SeatHold, value: string) => Fate {
+  const [added, removed] = [new Set(add), new Set(remove)];
+  const confirmsAny = added.difference(new Set(confirm)).difference(new Set(deletedLater));
+  const released = new Set(release.map(({ id, value }) => `${id} ${value}`));
+  return ({ id, earlierVisit }, value) => {
+    const isPresent = added.has(value) || (earlierVisit === "open" && !removed.has(value));
+    if (released.has(`${id} ${value}`) || confirmsAny.has(value)) return isPresent ? "confirmed" : "canceled";
+    if (expire.includes(id)) return isPresent ? "confirmed" : "expired";
+    if (isPresent) return "open";
+    return earlierVisit || removed.has(value) ? "ended" : "first";
+  };
 }
 
 /** A player has arrived, so a claim timeout must not end the server. */

@@ -4,13 +4,17 @@
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { isBetweenMatches, isInMatch } from "#api/allocation/match-marks.ts";
+import { heldValues, seatHolds } from "#api/allocation/seats.ts";
 import type { Writer } from "#kube/client.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { applyCounts } from "../counts/decide-counts.ts";
-import { decideAddition, listOf } from "../counts/decide-list.ts";
+import { decideAddition, listOf, noRoom } from "../counts/decide-list.ts";
+import { NO_VALUES } from "../counts/decide-values.ts";
 import type { NewestGameServer } from "../newest-game-server.ts";
 import type { Change } from "../writes/decide-write.ts";
+import type { Departures } from "./departures.ts";
 
 export interface ListAppenderOptions {
   readonly namespace: string;
@@ -20,6 +24,9 @@ export interface ListAppenderOptions {
   readonly intervalMs: number;
   readonly newest: NewestGameServer;
   readonly usesSeats: () => boolean;
+  readonly departures: Departures;
+  /** True while a postponed call can no longer be canceled by an addition to the list. */
+  readonly isClosed: (list: string) => boolean;
   /** The stored object with pending changes applied. */
   readonly counted: () => GameServer;
   /** Resolves once the change is durable. */
@@ -30,6 +37,8 @@ export interface ListAppenderOptions {
 
 /** After this time, and the pause between writes, the cached list decides. An API outage must not keep players out. */
 const PATIENCE_MS = 1500;
+
+const LEAVING = "the server is leaving its match: the game called Ready() or Reserve(), and no seat is held any more";
 
 export class ListAppender {
   readonly #options: ListAppenderOptions;
@@ -43,25 +52,34 @@ export class ListAppender {
 
   /** Returns the resulting object, or rejects with `Unknown`. The GameServer must have loaded. */
   async append(name: string, value: string): Promise<GameServer> {
-    const { counted, usesSeats, submit, written, intervalMs } = this.#options;
+    const { counted, usesSeats, isClosed, departures, submit, written, intervalMs } = this.#options;
     let seen = counted();
     let decision = decideAddition(seen, name, value);
+    const wasClosed = isClosed(name);
     // A list may get its capacity from the allocation that holds its first seats.
-    if ("refused" in decision && (usesSeats() || listOf(seen, name)?.capacity === 0n)) {
+    if (wasClosed || ("refused" in decision && (usesSeats() || listOf(seen, name)?.capacity === 0n))) {
+      const wasInMatch = isInMatch(seen);
       await this.#refresh();
       seen = counted();
-      decision = decideAddition(seen, name, value);
+      const hasLeft = wasInMatch && isBetweenMatches(seen);
+      decision = hasLeft || isClosed(name) ? { refused: LEAVING } : decideAddition(seen, name, value);
     }
     if ("refused" in decision) throw new RpcError("Unknown", decision.refused);
     const { change } = decision;
     // A held seat is certain. A free place is not, because a party may get it first.
     const isCertain = change.confirm !== undefined || !usesSeats();
+    const isDeleted = departures.watch(name, value);
     await Promise.all([submit(change), isCertain || written(intervalMs + PATIENCE_MS)]);
     if (isCertain) return applyCounts(seen, [change]);
     const result = counted();
-    const again = listOf(result, name)?.values?.includes(value) ? {} : decideAddition(result, name, value);
-    if ("refused" in again) throw new RpcError("Unknown", String(again.refused));
-    return result;
+    const { capacity = 0n, values = [] } = listOf(result, name) ?? {};
+    if (isDeleted()) return result;
+    // The list was full, and a request has held a seat for the value since.
+    if (heldValues(seatHolds(result), name).includes(value)) return this.append(name, value);
+    if (values.includes(value)) return result;
+    // The addition may still be pending, and must not take a place that becomes free.
+    await submit({ type: "list", key: name, ...NO_VALUES, remove: [value] });
+    throw new RpcError("Unknown", noRoom(capacity, Number(capacity)));
   }
 
   /** Reads the object, at most as often as it may be written. Never rejects. */

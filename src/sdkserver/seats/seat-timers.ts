@@ -1,10 +1,11 @@
 /** Times each hold from the moment this process first sees it. A restart therefore gives it its full time again. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { lastSdkWrite, SEATS_WRITER_PREFIX } from "#api/agones/gameserver/sdk-write.ts";
-import { expiredSeats, HELD_SEATS_ANNOTATION, seatHolds } from "#api/allocation/seats.ts";
+import { allHolds, hasHadSeats, seatHolds } from "#api/allocation/seats.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { confirmation, type ListChange } from "../counts/decide-list.ts";
 import { NO_VALUES } from "../counts/decide-values.ts";
+import { isPostponedCallDue } from "../writes/decide-state.ts";
 
 export interface SeatTimersOptions {
   readonly clock: Clock;
@@ -17,6 +18,9 @@ export interface SeatTimersOptions {
 
 /** Node.js timers fire immediately if the delay exceeds 31 bits. */
 const MAX_MS = 2 ** 31 - 1;
+
+/** Causes a write, which carries out a postponed call. */
+const NO_CHANGE: ListChange = { type: "list", key: "", ...NO_VALUES };
 
 export class SeatTimers {
   readonly #options: SeatTimersOptions;
@@ -40,19 +44,21 @@ export class SeatTimers {
     const { clock, writerId, submit, onKept } = this.#options;
     const keepsAll = this.#isFirst && mayHaveLostConfirmations(gameServer, writerId);
     this.#isFirst = false;
-    this.#isUsed ||= HELD_SEATS_ANNOTATION in (gameServer.metadata.annotations ?? {}) || expiredSeats(gameServer) > 0;
+    this.#isUsed ||= hasHadSeats(gameServer);
     if (!this.#isUsed || this.#isStopped) return;
     const before = this.#timers;
-    const holds = seatHolds(gameServer);
+    const kept = keepsAll ? seatHolds(gameServer) : [];
+    // Their holds go on, so that players who are still on the way can append their values.
+    for (const { list, values } of kept) submit(confirmation(list, values));
     this.#timers = new Map();
-    for (const { id, list, seconds, values } of holds) {
-      if (keepsAll) submit(confirmation(list, values));
+    for (const { id, list, seconds } of allHolds(gameServer)) {
       const expiry: ListChange = { type: "list", key: list, ...NO_VALUES, expire: [id] };
       const start = () => clock.after(Math.min(seconds * 1000, MAX_MS), () => submit(expiry));
       this.#timers.getOrInsertComputed(id, () => before.get(id) ?? start());
     }
     for (const [id, cancel] of before) if (!this.#timers.has(id)) cancel();
-    if (keepsAll && holds.length > 0) onKept();
+    if (kept.length > 0) onKept();
+    if (isPostponedCallDue(gameServer)) submit(NO_CHANGE);
   }
 
   stop(): void {

@@ -256,13 +256,13 @@ describe("leaving the match while seats are held", () => {
     expect([stored().status?.state, seats()]).toEqual(["Allocated", ["a"]]);
   });
 
-  test.each([false, true])("happens in the write of the expiry if nobody arrives (restart: %s)", async (restarts) => {
+  test.each([false, true])("follows the expiry if nobody arrives (restart: %s)", async (restarts) => {
     const { sdk, api, clock, stored, summary } = await joinedLate();
     if (restarts) sdk.restart();
     const writes = api.effects.length;
-    await clock.advance(30_000);
+    await clock.advance(30_500);
     expect(summary()).toEqual(["RequestReady", undefined, []]);
-    expect(api.effects.length).toBe(writes + 1);
+    expect(api.effects.length).toBe(writes + 2);
     expect(stored().metadata.annotations).not.toHaveProperty(["stadion.dev/postponed-state"]);
   });
 

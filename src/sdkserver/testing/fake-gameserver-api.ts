@@ -38,6 +38,8 @@ export class FakeGameServerApi implements GameServerSource, Pick<Writer, "patch"
   readonly patches: Patch[] = [];
   /** Every patch of the session that took effect. */
   readonly effects: { readonly before: GameServer; readonly after: GameServer }[] = [];
+  /** Called with the result of each patch, before its response. */
+  onPatched = (_stored: GameServer): void => {};
   /** While true, new versions reach subscribers at once; otherwise with `show`. */
   live = true;
   stored: GameServer | undefined;
@@ -132,6 +134,7 @@ export class FakeGameServerApi implements GameServerSource, Pick<Writer, "patch"
     this.#store(changed);
     const after = this.stored as unknown as GameServer;
     this.effects.push({ before: stored, after });
+    this.onPatched(after);
     if (fault === "lost-response") throw new TransportError("socket hang up");
     return after as T;
   }

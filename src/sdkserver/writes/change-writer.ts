@@ -30,14 +30,8 @@ import {
   type SizeSnapshot,
   spaceFreeingChanges,
 } from "./decide-size-limit.ts";
-import {
-  type Change,
-  decideState,
-  decideWrite,
-  type StateChange,
-  type Write,
-  type WriteEvent,
-} from "./decide-write.ts";
+import { decideState } from "./decide-state.ts";
+import { type Change, decideWrite, type StateChange, type Write, type WriteEvent } from "./decide-write.ts";
 import { type PendingChange, PendingChanges, type PendingState, slotOf } from "./pending-changes.ts";
 import type { StoredChanges } from "./stored-changes.ts";
 import { classifyFailure, type WriteFailure } from "./write-failure.ts";
@@ -132,6 +126,10 @@ export class ChangeWriter {
 
   get lastSerial(): number {
     return this.#lastSerial;
+  }
+
+  get pending(): readonly PendingChange[] {
+    return this.#pending.all;
   }
 
   get delayMs(): number {
@@ -244,12 +242,13 @@ export class ChangeWriter {
     const inDoubt = state.phase === "in-doubt";
     const serial = inDoubt && this.#pending.hasSealed ? state.serial : this.#lastSerial;
     const changes = this.#changesUpTo(serial, base);
+    const later = this.#pending.all.filter((change) => change.serial > serial);
     const force = inDoubt || this.#replayWouldChange(base);
-    const context = { mark: this.#mark(serial), now: clock.now(), force, endless };
+    const context = { mark: this.#mark(serial), now: clock.now(), force, endless, later };
     const write = changes.length > 0 ? decideWrite(base, changes, context) : undefined;
     this.#logSkippedState(base, write, changes);
     if (!write) {
-      const { event } = decideState(base, changes, endless);
+      const { event } = decideState(base, changes, later, endless);
       if (event?.reason === "SDKChangeDropped") this.#options.onDropped(event);
       this.#settle(serial);
       return "done";

@@ -1,27 +1,21 @@
 /** Turns pending changes into one JSON patch, guarded by the resourceVersion. */
 
 import { END_REASON_ANNOTATION } from "#api/agones/constants.ts";
-import {
-  allocationIdOf,
-  hasUnseenAllocation,
-  SDK_ALLOCATION_ANNOTATION,
-} from "#api/agones/gameserver/allocation-id.ts";
+import { allocationIdOf, SDK_ALLOCATION_ANNOTATION } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer, GameServerState, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
-import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { SDK_WRITE_ANNOTATION } from "#api/agones/gameserver/sdk-write.ts";
 import { allocationTimes } from "#api/agones/gameserver/state-times.ts";
 import { withAbandoned } from "#api/allocation/abandoned.ts";
 import { CLAIMED_ANNOTATION } from "#api/allocation/claim.ts";
 import { withoutMatchMarks } from "#api/allocation/match-marks.ts";
-import { seatHolds } from "#api/allocation/seats.ts";
 import type { EventType } from "#api/core/event.ts";
-import { formatDuration } from "#api/meta/duration.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
 import { timeText } from "#api/meta/time.ts";
 import { applyCounts, type CountsChange, countsEvents, isCountsChange } from "../counts/decide-counts.ts";
+import { decideState, POSTPONED_STATE_ANNOTATION } from "./decide-state.ts";
 
 export interface StateChange {
   readonly type: "state";
@@ -74,24 +68,8 @@ export interface ChangeContext {
   readonly force: boolean;
   /** Allows leaving Shutdown and Unhealthy, as local mode does. */
   readonly endless?: boolean;
-}
-
-/** `STATE,RESERVED_MS,ALLOCATION_ID`: a `Ready()` or `Reserve()` that waits for the held seats to expire. */
-const POSTPONED_STATE_ANNOTATION = "stadion.dev/postponed-state";
-
-/** States that take a server out of its match. */
-const FREEING: ReadonlySet<GameServerState> = new Set(["RequestReady", "Reserved"]);
-
-/** A later call has a higher serial. */
-type Ordered<T> = T & { readonly serial?: number };
-
-interface StateDecision {
-  readonly state?: StateChange;
-  /** The write ends the server's match, and may start another. */
-  readonly endsMatch?: boolean;
-  /** The value for `POSTPONED_STATE_ANNOTATION`. */
-  readonly postponed?: string;
-  readonly event?: WriteEvent;
+  /** Pending changes that must wait for the next write. They are not written, but the decision takes them into account. */
+  readonly later?: readonly Change[];
 }
 
 /**
@@ -101,9 +79,9 @@ interface StateDecision {
 export function decideWrite(
   gameServer: GameServer,
   changes: readonly Change[],
-  { mark, now, force, endless = false }: ChangeContext,
+  { mark, now, force, endless = false, later = [] }: ChangeContext,
 ): Write | undefined {
-  const { state, endsMatch, postponed, event } = decideState(gameServer, changes, endless);
+  const { state, endsMatch, postponed, event } = decideState(gameServer, changes, later, endless);
   const reservedUntil = state?.reservedForMs === undefined ? undefined : now + state.reservedForMs;
   const confirms = state?.state === "Allocated" || entries(changes, "annotation")[CLAIMED_ANNOTATION] !== undefined;
   const base = confirms ? withAbandoned(gameServer, false) : gameServer;
@@ -126,6 +104,7 @@ export function decideWrite(
       status: state ? withState(status, state.state, reservedUntil) : status,
     },
     counts,
+    later.filter(isCountsChange),
   );
   // A stale copy may still show the confirmation of the previous match, so a confirmation is always written.
   // So is a timed reservation, because its write starts the timer.
@@ -165,66 +144,6 @@ const healthTimeoutStamp = ({ metadata }: GameServer): Entries =>
   entriesBytes(metadata.annotations ?? {}) < ANNOTATIONS_MAX_BYTES - 1024
     ? { [END_REASON_ANNOTATION]: "HealthTimeout" }
     : {};
-
-/** Decides whether a write sets the requested state, or without a request, the one that an earlier write postponed. */
-export function decideState(
-  gameServer: GameServer,
-  changes: readonly Ordered<Change>[],
-  endless = false,
-): StateDecision {
-  const requested = changes.find((change) => change.type === "state");
-  const asked = requested ?? postponedState(gameServer);
-  const stored = gameServer.status?.state;
-  if (!asked || (asked.onlyFrom ?? stored) !== stored) return {};
-  const frees = FREEING.has(asked.state);
-  const call = asked.state === "Reserved" ? "Reserve()" : "Ready()";
-  const objection = objectionTo(asked, gameServer, changes);
-  if (frees && objection)
-    return { event: { type: "Warning", reason: "SDKChangeDropped", message: `${call} was ignored: ${objection}` } };
-  if (!endless && (isBeingDeleted(gameServer) || stored === "Unhealthy")) return {};
-  const mayEnd = frees || asked.startsMatch === true;
-  const awaitsPlayers =
-    mayEnd && stored === "Allocated" && seatHolds(applyCounts(gameServer, changes.filter(isCountsChange))).length > 0;
-  if (!frees || !awaitsPlayers)
-    return { state: asked, endsMatch: mayEnd && !objection && !awaitsPlayers, event: eventOf(asked) };
-  const message = `${call} takes effect when the held seats expire, unless a player arrives`;
-  return {
-    postponed: [asked.state, asked.reservedForMs, asked.seenAllocation].join(),
-    ...(requested && { event: { type: "Normal", reason: "SDKChangePostponed", message } }),
-  };
-}
-
-/** What the game could not know when it asked to leave its match, if anything. */
-function objectionTo(
-  { seenAllocation, serial: askedAt = 0 }: Ordered<StateChange>,
-  gameServer: GameServer,
-  changes: readonly Ordered<Change>[],
-): string | undefined {
-  if (hasUnseenAllocation(gameServer, seenAllocation))
-    return "the server was allocated, and the SDK server had not seen that at the time of the call";
-  const holds = gameServer.status?.state === "Allocated" ? seatHolds(gameServer) : [];
-  const hasArrival = changes.some(
-    (change) =>
-      change.type === "list" &&
-      change.add.length > 0 &&
-      (change.serial ?? 0) > askedAt &&
-      holds.some(({ list }) => list === change.key),
-  );
-  return hasArrival ? "seats were held, and a player has arrived since the call" : undefined;
-}
-
-function postponedState({ metadata, status }: GameServer): StateChange | undefined {
-  const [state, ms, seenAllocation] = metadata.annotations?.[POSTPONED_STATE_ANNOTATION]?.split(",") ?? [];
-  if (status?.state !== "Allocated" || (state !== "RequestReady" && state !== "Reserved")) return undefined;
-  const reservation = /^\d{1,13}$/.test(ms ?? "") && { reservedForMs: Number(ms) };
-  return { type: "state", state, at: 0, ...reservation, ...(seenAllocation && { seenAllocation }) };
-}
-
-function eventOf({ state, reservedForMs }: StateChange): WriteEvent {
-  if (state === "Unhealthy") return { type: "Warning", reason: state, message: "Health check failure" };
-  const duration = reservedForMs === undefined ? "" : `, for ${formatDuration(reservedForMs)}`;
-  return { type: "Normal", reason: state, message: `SDK state change${duration}` };
-}
 
 /** Removes the metadata that describes only the match that is ending. */
 function withoutMatch(gameServer: GameServer): GameServer {

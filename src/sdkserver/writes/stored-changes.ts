@@ -79,7 +79,11 @@ function isPendingChange(value: JsonValue): value is JsonObject {
       );
     case "list":
       return (
-        typeof key === "string" && isValues(value) && [value.confirm ?? [], value.expire ?? []].every(isStringArray)
+        typeof key === "string" &&
+        isValues(value) &&
+        [value.confirm ?? [], value.expire ?? []].every(isStringArray) &&
+        isSeats(value.release ?? []) &&
+        isSerial(value.addedAt ?? 0)
       );
     case "players":
       return isValues(value);
@@ -107,6 +111,9 @@ const isValues = ({ capacity, remove, add }: JsonObject): boolean =>
 
 const isStringArray = (value: JsonValue | undefined): boolean =>
   Array.isArray(value) && value.every((item) => typeof item === "string");
+
+const isSeats = (seats: JsonValue): boolean =>
+  Array.isArray(seats) && seats.every((seat) => isJsonObject(seat) && isStringArray([seat.id ?? null, seat.value ?? null]));
 
 const isSerial = (value: JsonValue | undefined): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 

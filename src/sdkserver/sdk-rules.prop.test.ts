@@ -1,0 +1,8 @@
+/** A failure prints its shortest scenario. Try more scenarios with `RULES_RUNS=…`, and others with `STADION_SEED=…`. */
+import fc from "fast-check";
+import { test } from "vitest";
+import { RULES_TRIAL } from "./testing/sdk-rules-scenario.ts";
+
+const { invariant, property, runs } = RULES_TRIAL;
+
+test(invariant, () => fc.assert(property, { numRuns: Number(process.env.RULES_RUNS ?? runs) }));

@@ -1,0 +1,238 @@
+/** Plays random evenings on one server against the real SDK server and allocation code, and checks them with `SdkRules`. */
+import fc from "fast-check";
+import { expect } from "vitest";
+import { featureGates } from "#api/agones/feature-gates.ts";
+import { allocationIdOf } from "#api/agones/gameserver/allocation-id.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { applyAllocation } from "#api/allocation/apply.ts";
+import { seatsMatcher } from "#api/allocation/hold-seats.ts";
+import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
+import { allHolds, hasHadSeats, heldValues, seatHolds } from "#api/allocation/seats.ts";
+import { decideCounter } from "../counts/decide-counter.ts";
+import { decideList, decideRemoval } from "../counts/decide-list.ts";
+import type { Fault } from "./fake-gameserver-api.ts";
+import { RestartableSdkServer } from "./restart-fixture.ts";
+import { type Observed, SdkRules } from "./sdk-rules.ts";
+import type { Trial } from "./trial.ts";
+
+const CAPACITY = 3n;
+/** After this time, an append no longer waits for its write. */
+const PATIENCE_MS = 2000;
+
+/** Few names, so that players return often. */
+const name = fc.constantFrom("ana", "ana", "bo", "bo", "cy", "di");
+const party = fc.uniqueArray(name, { minLength: 1, maxLength: 2 });
+const kind = <const T extends string>(...kinds: T[]) => fc.constantFrom(...kinds);
+const weighted = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, arbitrary });
+
+const step = fc.oneof(
+  weighted(5, fc.record({ do: kind("request"), party, seconds: fc.constantFrom(1, 1, 3, 30) })),
+  weighted(6, fc.record({ do: kind("arrive"), name })),
+  weighted(4, fc.record({ do: kind("leave"), name })),
+  weighted(1, fc.record({ do: kind("replace"), keep: fc.uniqueArray(name, { maxLength: 1 }) })),
+  weighted(3, fc.record({ do: kind("ready") })),
+  weighted(1, fc.record({ do: kind("score", "map") })),
+  weighted(
+    2,
+    fc.record({
+      do: kind("fault"),
+      fault: kind("lost-response", "unreachable", "overtaken", "held"),
+      after: fc.constantFrom(0, 0, 1, 2),
+      times: fc.constantFrom(1, 1, 5),
+    }),
+  ),
+  weighted(2, fc.record({ do: kind("lag", "catch-up", "deliver", "recover") })),
+  weighted(1, fc.record({ do: kind("restart") })),
+  weighted(5, fc.record({ do: kind("wait"), ms: fc.constantFrom(0, 100, 500, 1000, 1500, 3000) })),
+);
+type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
+
+const playersOf = ({ status }: GameServer): readonly string[] => status?.lists?.players?.values ?? [];
+
+const observe = (server: GameServer): Observed => ({
+  isAllocated: server.status?.state === "Allocated",
+  hasWorld: exclusiveKeyOf(server) !== undefined,
+  players: playersOf(server),
+  score: Number(server.status?.counters?.score?.count),
+  map: server.metadata.labels?.["agones.dev/sdk-map"],
+});
+
+class Evening {
+  readonly broken: string[] = [];
+  readonly #sdk: RestartableSdkServer;
+  readonly #rules: SdkRules;
+  /** One signal per scenario, so that the listeners of killed sessions are collected with it. */
+  readonly #signal = new AbortController().signal;
+  /** The players whose append has not returned. */
+  #appending = new Set<string>();
+  /** The players whose append may have seen no hold, and may not be written yet. */
+  readonly #unwritten = new Set<string>();
+
+  constructor(diskMs: number) {
+    const counters = { score: { count: 0n, capacity: 1000n } };
+    const status = { state: "Ready", lists: { players: { capacity: CAPACITY } }, counters } as const;
+    this.#sdk = new RestartableSdkServer({ diskMs, status });
+    this.#rules = new SdkRules(() => this.#sdk.clock.monotonic());
+    this.#sdk.api.onPatched = (server) => this.broken.push(...this.#rules.brokenBy(observe(server)));
+  }
+
+  get #stored(): GameServer {
+    return this.#sdk.api.stored as GameServer;
+  }
+
+  async take(step: Step): Promise<void> {
+    const { api, clock, session } = this.#sdk;
+    await clock.advance(1);
+    if (session.writeDelayMs === 0 && this.#sdk.waiting.length === 0 && this.#appending.size === 0)
+      this.#unwritten.clear();
+    // In place of the controller.
+    if (this.#sdk.state === "RequestReady") api.write({ status: { state: "Ready" } });
+    await this.#act(step);
+    this.broken.push(...this.#rules.brokenByList(playersOf(await this.#sdk.session.readCounts(this.#signal))));
+  }
+
+  async end(): Promise<void> {
+    this.#sdk.api.faults.length = 0;
+    await this.#sdk.endErrors();
+    this.broken.push(...this.#rules.brokenAtEnd(observe(this.#stored)));
+    if (allHolds(this.#stored).length > 0) this.broken.push("a hold never ended");
+    if (this.#sdk.waiting.length + this.#appending.size > 0) this.broken.push("a call never finished");
+  }
+
+  async #act(step: Step): Promise<void> {
+    const { api, clock, session } = this.#sdk;
+    switch (step.do) {
+      case "request":
+        return this.#request(step.party, step.seconds);
+      case "arrive":
+        return this.#arrive(step.name);
+      case "leave":
+        return this.#delete((seen) => decideRemoval(seen, "players", step.name));
+      case "replace":
+        return this.#delete((seen) => {
+          const kept = new Set([...step.keep, ...this.#appending]);
+          const list = { name: "players", capacity: 0n, values: playersOf(seen).filter((each) => kept.has(each)) };
+          return decideList(seen, { list, mask: ["values"] });
+        });
+      case "ready":
+        this.#rules.askedToLeave(await this.#isInformed(), this.#appending.size > 0);
+        return this.#finish(session.ready());
+      case "score":
+        this.#rules.scored();
+        return this.#finish(session.count(this.#signal, (seen) => decideCounter(seen, { name: "score", countDiff: 1n })));
+      case "map":
+        this.#rules.choseMap(`at-${clock.monotonic()}`);
+        return this.#finish(session.setLabel("map", `at-${clock.monotonic()}`));
+      case "fault":
+        return void api.faults.push(...Array(step.after).fill(undefined), ...Array<Fault>(step.times).fill(step.fault));
+      case "lag":
+        api.live = false;
+        return;
+      case "catch-up":
+        return api.show();
+      case "deliver":
+        return api.arrive();
+      case "recover":
+        api.faults.length = 0;
+        api.live = true;
+        return api.show();
+      case "restart":
+        return this.#restart();
+      case "wait":
+        return clock.advance(step.ms);
+    }
+  }
+
+  #request(addValues: readonly string[], holdSeconds: number): void {
+    const before = this.#stored;
+    const lists = { players: { addValues, holdSeconds } };
+    if (!seatsMatcher({ lists })?.(before)) return;
+    const spec = { lists, exclusiveKey: "castle", counters: { score: { action: "Increment", amount: 1n } } };
+    const held = heldValues(seatHolds(before), "players");
+    this.#rules.scored();
+    for (const each of addValues) {
+      this.#rules.granted(each, holdSeconds, playersOf(before).includes(each) && !held.includes(each));
+      const isHere = this.#appending.has(each) || this.#rules.player(each).isIn !== "no";
+      if (this.#appending.has(each) || (isHere && this.#unwritten.has(each))) this.#rules.countsAsArrived(each);
+    }
+    this.#sdk.api.create(applyAllocation(before, spec, this.#sdk.clock.now(), featureGates()).gameServer);
+  }
+
+  /** Does not wait for the response, so that other steps happen during the call. */
+  async #arrive(player: string): Promise<void> {
+    const { api, session, clock } = this.#sdk;
+    const appending = this.#appending;
+    if (appending.has(player)) return;
+    const seen = await session.read(this.#signal);
+    const isInformed = await this.#isInformed();
+    const expected = this.#rules.expectedResponse(player, isInformed);
+    const [startedAt, allocation] = [clock.monotonic(), allocationIdOf(this.#stored.metadata.annotations)];
+    const continueMatch = this.#rules.appending();
+    appending.add(player);
+    if (expected !== "ok") this.#unwritten.add(player);
+    const respond = (response: "ok" | "refused", result?: GameServer): void => {
+      if (appending !== this.#appending) return;
+      appending.delete(player);
+      const isAlone = allocation === allocationIdOf(api.stored?.metadata.annotations);
+      if (expected && response !== expected && (isAlone || expected === "ok"))
+        this.broken.push(`the append of ${player} must be ${expected}`);
+      if (!result) return;
+      if (!playersOf(result).includes(player)) this.broken.push(`${player} was admitted to a list without them`);
+      const isCertain = expected === "ok" || (hasHadSeats(seen) && clock.monotonic() - startedAt < PATIENCE_MS);
+      this.#rules.admitted(player, isCertain, isInformed && isAlone);
+      if (seen.status?.state === "Allocated") continueMatch();
+    };
+    session.append(this.#signal, "players", player).then(
+      (result) => respond("ok", result),
+      () => respond("refused"),
+    );
+    await clock.advance(0);
+  }
+
+  /** The game does not delete a player whom it is still admitting. */
+  #delete(decide: (seen: GameServer) => ReturnType<typeof decideRemoval>): Promise<void> {
+    return this.#finish(
+      this.#sdk.session
+        .count(this.#signal, (seen) => {
+          const decision = decide(seen);
+          const { remove = [] } = ("change" in decision && decision.change) || {};
+          if (remove.some((each) => this.#appending.has(each))) return {};
+          for (const each of remove) this.#rules.deleted(each);
+          return decision;
+        })
+        .catch(() => {}),
+    );
+  }
+
+  /** A new process lists the object before it serves. */
+  #restart(): void {
+    for (const each of this.#appending) this.#rules.unanswered(each);
+    this.#appending = new Set();
+    this.#rules.restarted();
+    this.#sdk.kill();
+    this.#sdk.api.show();
+    this.#sdk.restart();
+  }
+
+  async #isInformed(): Promise<boolean> {
+    const { metadata } = await this.#sdk.session.read(this.#signal);
+    return allocationIdOf(metadata.annotations) === allocationIdOf(this.#stored.metadata.annotations);
+  }
+
+  /** Runs the clock until the call has returned. */
+  async #finish(call: Promise<unknown>): Promise<void> {
+    const done = call.then(() => true);
+    for (let ms = 0; !(await Promise.race([done, false])); ms = 20) await this.#sdk.clock.advance(ms);
+  }
+}
+
+export const RULES_TRIAL: Trial = {
+  invariant: "the SDK server follows its rules through returning players, outages, lost responses, restores and restarts",
+  runs: 300,
+  property: fc.asyncProperty(fc.array(step, { maxLength: 60, size: "max" }), fc.constantFrom(0, 20), async (steps, diskMs) => {
+    const evening = new Evening(diskMs);
+    for (const each of steps) await evening.take(each);
+    await evening.end();
+    expect(evening.broken).toEqual([]);
+  }),
+};
