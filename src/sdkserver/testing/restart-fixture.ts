@@ -91,7 +91,7 @@ export class RestartableSdkServer {
       synced: this.api.synced,
       get: () => this.api.get(),
       subscribe: (namespace, name, listener) =>
-        this.api.subscribe(namespace, name, (seen) => alive.is && listener(seen)),
+        this.api.subscribe(namespace, name, (...event) => alive.is && listener(...event)),
     };
     const clock: Clock = {
       now: () => this.clock.now(),

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
-import { allocationIdOf } from "#api/agones/gameserver/allocation-id.ts";
+import { ALLOCATION_WRITES_ANNOTATION, allocationIdOf } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { applyAllocation } from "#api/allocation/apply.ts";
 import { seatsMatcher } from "#api/allocation/hold-seats.ts";
@@ -43,6 +43,7 @@ const step = fc.oneof(
   ),
   weighted(2, fc.record({ do: kind("lag", "catch-up", "deliver", "recover") })),
   weighted(1, fc.record({ do: kind("restart") })),
+  weighted(1, fc.record({ do: kind("restore"), stepsAgo: fc.nat(20), isWrittenEarly: fc.boolean() })),
   weighted(5, fc.record({ do: kind("wait"), ms: fc.constantFrom(0, 100, 500, 1000, 1500, 3000) })),
 );
 type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
@@ -67,13 +68,21 @@ class Evening {
   #appending = new Set<string>();
   /** The players whose append may have seen no hold, and may not be written yet. */
   readonly #unwritten = new Set<string>();
+  /** The stored version at each step. */
+  readonly #snapshots: GameServer[] = [];
+  /** From a restore until the SDK server has caught up. Allocation pauses meanwhile, and a restart would forget the match. */
+  #isRestoring = false;
+  /** The ID of the last allocation. */
+  #allocation = allocationIdOf({});
 
   constructor(diskMs: number) {
     const counters = { score: { count: 0n, capacity: 1000n } };
-    const status = { state: "Ready", lists: { players: { capacity: CAPACITY } }, counters } as const;
+    const status = { state: "Scheduled", lists: { players: { capacity: CAPACITY } }, counters } as const;
     this.#sdk = new RestartableSdkServer({ diskMs, status });
     this.#rules = new SdkRules(() => this.#sdk.clock.monotonic());
-    this.#sdk.api.onPatched = (server) => this.broken.push(...this.#rules.brokenBy(observe(server)));
+    this.#sdk.api.onPatched = (server) => {
+      if (!this.#isRestoring) this.broken.push(...this.#rules.brokenBy(observe(server)));
+    };
   }
 
   get #stored(): GameServer {
@@ -85,6 +94,9 @@ class Evening {
     await clock.advance(1);
     if (session.writeDelayMs === 0 && this.#sdk.waiting.length === 0 && this.#appending.size === 0)
       this.#unwritten.clear();
+    const { metadata } = await session.read(this.#signal);
+    this.#isRestoring &&= metadata.resourceVersion !== this.#stored.metadata.resourceVersion;
+    this.#snapshots.push(this.#stored);
     // In place of the controller.
     if (this.#sdk.state === "RequestReady") api.write({ status: { state: "Ready" } });
     await this.#act(step);
@@ -92,7 +104,7 @@ class Evening {
   }
 
   async end(): Promise<void> {
-    this.#sdk.api.faults.length = 0;
+    this.#recover();
     await this.#sdk.endErrors();
     this.broken.push(...this.#rules.brokenAtEnd(observe(this.#stored)));
     if (allHolds(this.#stored).length > 0) this.broken.push("a hold never ended");
@@ -129,13 +141,13 @@ class Evening {
         api.live = false;
         return;
       case "catch-up":
-        return api.show();
+        return this.#isRestoring ? api.relist() : api.show();
       case "deliver":
         return api.arrive();
       case "recover":
-        api.faults.length = 0;
-        api.live = true;
-        return api.show();
+        return this.#recover();
+      case "restore":
+        return this.#restore(step.stepsAgo, step.isWrittenEarly);
       case "restart":
         return this.#restart();
       case "wait":
@@ -146,8 +158,9 @@ class Evening {
   #request(addValues: readonly string[], holdSeconds: number): void {
     const before = this.#stored;
     const lists = { players: { addValues, holdSeconds } };
-    if (!seatsMatcher({ lists })?.(before)) return;
-    const spec = { lists, exclusiveKey: "castle", counters: { score: { action: "Increment", amount: 1n } } };
+    if (this.#isRestoring || !seatsMatcher({ lists })?.(before)) return;
+    const metadata = { annotations: { [ALLOCATION_WRITES_ANNOTATION]: `replica.${this.#snapshots.length.toString(36)}` } };
+    const spec = { lists, metadata, exclusiveKey: "castle", counters: { score: { action: "Increment", amount: 1n } } };
     const held = heldValues(seatHolds(before), "players");
     this.#rules.scored();
     for (const each of addValues) {
@@ -155,25 +168,27 @@ class Evening {
       const isHere = this.#appending.has(each) || this.#rules.player(each).isIn !== "no";
       if (this.#appending.has(each) || (isHere && this.#unwritten.has(each))) this.#rules.countsAsArrived(each);
     }
-    this.#sdk.api.create(applyAllocation(before, spec, this.#sdk.clock.now(), featureGates()).gameServer);
+    const { gameServer } = applyAllocation(before, spec, this.#sdk.clock.now(), featureGates());
+    this.#allocation = allocationIdOf(gameServer.metadata.annotations);
+    this.#sdk.api.create(gameServer);
   }
 
   /** Does not wait for the response, so that other steps happen during the call. */
   async #arrive(player: string): Promise<void> {
-    const { api, session, clock } = this.#sdk;
+    const { session, clock } = this.#sdk;
     const appending = this.#appending;
     if (appending.has(player)) return;
     const seen = await session.read(this.#signal);
     const isInformed = await this.#isInformed();
     const expected = this.#rules.expectedResponse(player, isInformed);
-    const [startedAt, allocation] = [clock.monotonic(), allocationIdOf(this.#stored.metadata.annotations)];
+    const [startedAt, allocation] = [clock.monotonic(), this.#allocation];
     const continueMatch = this.#rules.appending();
     appending.add(player);
     if (expected !== "ok") this.#unwritten.add(player);
     const respond = (response: "ok" | "refused", result?: GameServer): void => {
       if (appending !== this.#appending) return;
       appending.delete(player);
-      const isAlone = allocation === allocationIdOf(api.stored?.metadata.annotations);
+      const isAlone = allocation === this.#allocation;
       if (expected && response !== expected && (isAlone || expected === "ok"))
         this.broken.push(`the append of ${player} must be ${expected}`);
       if (!result) return;
@@ -204,8 +219,27 @@ class Evening {
     );
   }
 
+  #recover(): void {
+    const { api } = this.#sdk;
+    api.faults.length = 0;
+    api.live = true;
+    api.relist();
+  }
+
+  /** Requests in flight end before the restore. An allocation that the SDK server has not seen could not be recovered. */
+  async #restore(stepsAgo: number, isWrittenEarly: boolean): Promise<void> {
+    const { api, clock } = this.#sdk;
+    if (!(await this.#isInformed())) api.show();
+    api.arrive();
+    await clock.advance(0);
+    this.#isRestoring = true;
+    const snapshot = this.#snapshots.at(-1 - Math.min(stepsAgo, this.#snapshots.length - 1));
+    api.restore(snapshot, isWrittenEarly ? { metadata: { generation: 3 } } : undefined);
+  }
+
   /** A new process lists the object before it serves. */
   #restart(): void {
+    if (this.#isRestoring) return;
     for (const each of this.#appending) this.#rules.unanswered(each);
     this.#appending = new Set();
     this.#rules.restarted();
@@ -216,7 +250,7 @@ class Evening {
 
   async #isInformed(): Promise<boolean> {
     const { metadata } = await this.#sdk.session.read(this.#signal);
-    return allocationIdOf(metadata.annotations) === allocationIdOf(this.#stored.metadata.annotations);
+    return allocationIdOf(metadata.annotations) === this.#allocation;
   }
 
   /** Runs the clock until the call has returned. */
@@ -231,7 +265,7 @@ export const RULES_TRIAL: Trial = {
   runs: 300,
   property: fc.asyncProperty(fc.array(step, { maxLength: 60, size: "max" }), fc.constantFrom(0, 20), async (steps, diskMs) => {
     const evening = new Evening(diskMs);
-    for (const each of steps) await evening.take(each);
+    for (const each of [{ do: "ready" } as const, ...steps]) await evening.take(each);
     await evening.end();
     expect(evening.broken).toEqual([]);
   }),
