@@ -13,7 +13,7 @@ export const HELD_SEATS_ANNOTATION = "stadion.dev/held-seats";
  * every value in the other record when its time is up.
  */
 export const RETURNING_SEATS_ANNOTATION = "stadion.dev/returning-seats";
-/** How many seats have expired on the server since it started. It is set once any hold has ended. */
+/** How many seats have expired on the server since it started. It is 0 after the first confirmation. */
 export const EXPIRED_SEATS_ANNOTATION = "stadion.dev/expired-seats";
 
 /** Values of one list that expire together. A value is in at most one hold. */

@@ -159,7 +159,7 @@ class Evening {
     const before = this.#stored;
     const lists = { players: { addValues, holdSeconds } };
     if (this.#isRestoring || !seatsMatcher({ lists })?.(before)) return;
-    const metadata = { annotations: { [ALLOCATION_WRITES_ANNOTATION]: `replica.${this.#snapshots.length.toString(36)}` } };
+    const metadata = { annotations: { [ALLOCATION_WRITES_ANNOTATION]: `replica.${this.#sdk.clock.monotonic().toString(36)}` } };
     const spec = { lists, metadata, exclusiveKey: "castle", counters: { score: { action: "Increment", amount: 1n } } };
     const held = heldValues(seatHolds(before), "players");
     this.#rules.scored();
@@ -233,8 +233,9 @@ class Evening {
     api.arrive();
     await clock.advance(0);
     this.#isRestoring = true;
-    const snapshot = this.#snapshots.at(-1 - Math.min(stepsAgo, this.#snapshots.length - 1));
-    api.restore(snapshot, isWrittenEarly ? { metadata: { generation: 3 } } : undefined);
+    // Snapshots of the history that this discards are not restored later.
+    this.#snapshots.length = Math.max(1, this.#snapshots.length - stepsAgo);
+    api.restore(this.#snapshots.at(-1), isWrittenEarly ? { metadata: { generation: 3 } } : undefined);
   }
 
   /** A new process lists the object before it serves. */

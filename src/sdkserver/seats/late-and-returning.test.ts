@@ -1,0 +1,83 @@
+import { describe, expect, test } from "vitest";
+import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
+import { HELD_SEATS_ANNOTATION } from "#api/allocation/seats.ts";
+import { decideList } from "../counts/decide-list.ts";
+import { openLobby, signal } from "../testing/lobby-fixture.ts";
+
+describe("a returning player", () => {
+  /** The pause between writes has just begun. */
+  async function playing() {
+    const lobby = await openLobby();
+    lobby.hold(["a"]);
+    await lobby.append("a");
+    await lobby.clock.advance(1000);
+    await lobby.call(lobby.sdk.session.setLabel("round", "1"));
+    return lobby;
+  }
+
+  test.each([0, 1000])("keeps a seat granted %i ms after leaving, through a cleared list and Ready()", async (ms) => {
+    const { sdk, clock, call, hold, append, remove, seats } = await playing();
+    await remove("a");
+    await clock.advance(ms);
+    hold(["a"]);
+    const list = { name: "players", capacity: 0n, values: [] };
+    await call(sdk.session.count(signal, (seen) => decideList(seen, { list, mask: ["values"] })));
+    await call(sdk.session.ready());
+    await clock.advance(29_000);
+    expect([sdk.state, seats()]).toEqual(["Allocated", ["a?"]]);
+    expect(await append("a")).toBe("ok");
+    await clock.advance(60_000);
+    expect([sdk.state, seats()]).toEqual(["Allocated", ["a"]]);
+  });
+
+  test("who asks before the game notices the drop has the seat until the hold ends", async () => {
+    const { sdk, clock, call, hold, remove, seats } = await playing();
+    hold(["a"]);
+    await remove("a");
+    await call(sdk.session.ready());
+    await clock.advance(29_000);
+    expect([sdk.state, seats()]).toEqual(["Allocated", ["a?"]]);
+    await clock.advance(2000);
+    expect([sdk.state, seats()]).toEqual(["RequestReady", []]);
+  });
+
+  test("who is still listed is admitted once more, and is not in the record that 0.3.0 expires", async () => {
+    const { stored, hold, append } = await playing();
+    hold(["a"]);
+    expect(stored().metadata.annotations).not.toHaveProperty([HELD_SEATS_ANNOTATION]);
+    expect(await append("a")).toBe("ok");
+    expect(await append("a")).toMatch(/^already exists/);
+  });
+});
+
+describe.each(["unreachable", "held", "lost-response"] as const)("after a postponed Ready(), with the fault %s", (fault) => {
+  test.each([
+    ["the expiry is admitted, and keeps the world", [fault], "ok", ["Allocated", "castle", ["a"]]],
+    ["Ready() is refused", [undefined, fault], "the server is leaving", ["RequestReady", undefined, []]],
+  ])("a player who comes during the write of %s", async (_, faults, response, end) => {
+    const { sdk, api, clock, stored, call, allocate, append, seats } = await openLobby();
+    allocate({ addValues: ["a"], holdSeconds: 30 }, { exclusiveKey: "castle" });
+    await call(sdk.session.ready());
+    api.live = false;
+    api.faults.push(...faults, ...Array(20).fill("unreachable"));
+    await clock.advance(35_000);
+    expect(await append("a")).toContain(response);
+    await sdk.endErrors();
+    expect([sdk.state, exclusiveKeyOf(stored()), seats()]).toEqual(end);
+  });
+});
+
+test("an append fails if a party took the last place, even if another player has left since", async () => {
+  const { sdk, api, clock, call, hold, remove, seats } = await openLobby();
+  hold(["a", "b"]);
+  await clock.advance(1000);
+  api.faults.push("overtaken", "held");
+  const appended = sdk.session.append(signal, "players", "late");
+  hold(["c"]);
+  await clock.advance(0);
+  await remove("a");
+  api.arrive();
+  expect(await call(appended)).toMatch(/^out of range/);
+  await clock.advance(1000);
+  expect(seats()).toEqual(["b?", "c?"]);
+});
