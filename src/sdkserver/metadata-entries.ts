@@ -2,7 +2,7 @@
 import { SDK_PREFIX } from "#api/agones/constants.ts";
 import { isLabelValue, isQualifiedName } from "#api/meta/names.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
-import type { EntryChange } from "./writes/decide-write.ts";
+import type { EntryChange } from "./writes/decide-types.ts";
 
 /** Returns the prefixed label. Throws `InvalidArgument`. */
 export function labelChange(key: string, value: string): EntryChange {

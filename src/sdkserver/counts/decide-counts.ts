@@ -22,7 +22,10 @@ export function applyCounts(
   changes: readonly CountsChange[],
   later: readonly CountsChange[] = [],
 ): GameServer {
-  return changes.reduce((server, change, at) => applyOne(server, change, [...changes.slice(at + 1), ...later]), gameServer);
+  return changes.reduce(
+    (server, change, at) => applyOne(server, change, [...changes.slice(at + 1), ...later]),
+    gameServer,
+  );
 }
 
 function applyOne(gameServer: GameServer, change: CountsChange, later: readonly CountsChange[]): GameServer {
@@ -37,7 +40,9 @@ function applyOne(gameServer: GameServer, change: CountsChange, later: readonly 
     case "list": {
       const list = listOf(gameServer, change.key);
       if (!list) return gameServer;
-      const deletedLater = later.flatMap((each) => (each.type === "list" && each.key === change.key ? each.remove : []));
+      const deletedLater = later.flatMap((each) =>
+        each.type === "list" && each.key === change.key ? each.remove : [],
+      );
       return applyWithSeats(gameServer, change, deletedLater, (remove) =>
         withStatus(gameServer, { lists: { ...status?.lists, [change.key]: applyToList(list, { ...change, remove }) } }),
       );

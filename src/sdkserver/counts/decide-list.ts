@@ -95,7 +95,9 @@ export function decideRemoval(gameServer: GameServer, name: string, value: strin
   const list = listOf(gameServer, name);
   if (!list) return { refused: `list not found: ${name}` };
   if (!list.values?.includes(value)) return { refused: `not found: value ${value} not in list ${name}` };
-  return { change: { type: "list", key: name, ...NO_VALUES, remove: [value], ...cancellation(gameServer, name, [value]) } };
+  return {
+    change: { type: "list", key: name, ...NO_VALUES, remove: [value], ...cancellation(gameServer, name, [value]) },
+  };
 }
 
 /**
@@ -153,7 +155,10 @@ export function applyToList(list: ListStatus, { capacity, remove, add }: ListCha
 }
 
 /** Merges two consecutive changes of one list. */
-export function mergeListChanges(older: Ordered<ListChange>, newer: Ordered<ListChange>): Omit<ListChange, "type" | "key"> {
+export function mergeListChanges(
+  older: Ordered<ListChange>,
+  newer: Ordered<ListChange>,
+): Omit<ListChange, "type" | "key"> {
   const union = (a: readonly string[] = [], b: readonly string[] = []): string[] => [...new Set([...a, ...b])];
   const merged = mergeValuesChanges(older, newer);
   const [confirm, expire] = [union(older.confirm, newer.confirm), union(older.expire, newer.expire)];

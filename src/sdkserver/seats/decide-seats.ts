@@ -2,7 +2,13 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isAbandoned, withAbandoned } from "#api/allocation/abandoned.ts";
 import { CLAIMED_ANNOTATION, pendingClaim } from "#api/allocation/claim.ts";
-import { allHolds, EXPIRED_SEATS_ANNOTATION, expiredSeats, type SeatHold, withSeatHolds } from "#api/allocation/seats.ts";
+import {
+  allHolds,
+  EXPIRED_SEATS_ANNOTATION,
+  expiredSeats,
+  type SeatHold,
+  withSeatHolds,
+} from "#api/allocation/seats.ts";
 import type { ListChange } from "../counts/decide-list.ts";
 
 /** What becomes of a held value. The first three end its hold, and the others are its `earlierVisit` from now on. */

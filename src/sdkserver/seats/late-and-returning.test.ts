@@ -50,30 +50,35 @@ describe("a returning player", () => {
   });
 });
 
-describe.each(["unreachable", "held", "lost-response"] as const)("after a postponed Ready(), with the fault %s", (fault) => {
-  test.each([
-    ["the expiry is admitted, and keeps the world", [fault], "ok", ["Allocated", "castle", ["a"]]],
-    ["Ready() is refused", [undefined, fault], "the server is leaving", ["RequestReady", undefined, []]],
-  ])("a player who comes during the write of %s", async (_, faults, response, end) => {
-    const { sdk, api, clock, stored, call, allocate, append, seats } = await openLobby();
-    allocate({ addValues: ["a"], holdSeconds: 30 }, { exclusiveKey: "castle" });
-    await call(sdk.session.ready());
-    api.live = false;
-    api.faults.push(...faults, ...Array(20).fill("unreachable"));
-    await clock.advance(35_000);
-    expect(await append("a")).toContain(response);
-    await sdk.endErrors();
-    expect([sdk.state, exclusiveKeyOf(stored()), seats()]).toEqual(end);
-  });
-});
+describe.each(["unreachable", "held", "lost-response"] as const)(
+  "after a postponed Ready(), with the fault %s",
+  (fault) => {
+    test.each([
+      ["the expiry is admitted, and keeps the world", [fault], "ok", ["Allocated", "castle", ["a"]]],
+      ["Ready() is refused", [undefined, fault], "the server is leaving", ["RequestReady", undefined, []]],
+    ])("a player who comes during the write of %s", async (_, faults, response, end) => {
+      const { sdk, api, clock, stored, call, allocate, append, seats } = await openLobby();
+      allocate({ addValues: ["a"], holdSeconds: 30 }, { exclusiveKey: "castle" });
+      await call(sdk.session.ready());
+      api.live = false;
+      api.faults.push(...faults, ...Array(20).fill("unreachable"));
+      await clock.advance(35_000);
+      expect(await append("a")).toContain(response);
+      await sdk.endErrors();
+      expect([sdk.state, exclusiveKeyOf(stored()), seats()]).toEqual(end);
+    });
+  },
+);
 
 test("an append fails if a party took the last place, even if another player has left since", async () => {
   const { sdk, api, clock, call, hold, remove, seats } = await openLobby();
   hold(["a", "b"]);
   await clock.advance(1000);
-  api.faults.push("overtaken", "held");
+  api.faults.push("held", "held");
   const appended = sdk.session.append(signal, "players", "late");
+  await call(sdk.session.setLabel("round", "1"));
   hold(["c"]);
+  api.arrive();
   await clock.advance(0);
   await remove("a");
   api.arrive();

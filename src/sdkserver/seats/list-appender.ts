@@ -13,7 +13,7 @@ import { applyCounts } from "../counts/decide-counts.ts";
 import { decideAddition, listOf, noRoom } from "../counts/decide-list.ts";
 import { NO_VALUES } from "../counts/decide-values.ts";
 import type { NewestGameServer } from "../newest-game-server.ts";
-import type { Change } from "../writes/decide-write.ts";
+import type { Change } from "../writes/decide-types.ts";
 import type { Departures } from "./departures.ts";
 
 export interface ListAppenderOptions {

@@ -131,7 +131,9 @@ class Evening {
         return this.#finish(session.ready());
       case "score":
         this.#rules.scored();
-        return this.#finish(session.count(this.#signal, (seen) => decideCounter(seen, { name: "score", countDiff: 1n })));
+        return this.#finish(
+          session.count(this.#signal, (seen) => decideCounter(seen, { name: "score", countDiff: 1n })),
+        );
       case "map":
         this.#rules.choseMap(`at-${clock.monotonic()}`);
         return this.#finish(session.setLabel("map", `at-${clock.monotonic()}`));
@@ -159,7 +161,9 @@ class Evening {
     const before = this.#stored;
     const lists = { players: { addValues, holdSeconds } };
     if (this.#isRestoring || !seatsMatcher({ lists })?.(before)) return;
-    const metadata = { annotations: { [ALLOCATION_WRITES_ANNOTATION]: `replica.${this.#sdk.clock.monotonic().toString(36)}` } };
+    const metadata = {
+      annotations: { [ALLOCATION_WRITES_ANNOTATION]: `replica.${this.#sdk.clock.monotonic().toString(36)}` },
+    };
     const spec = { lists, metadata, exclusiveKey: "castle", counters: { score: { action: "Increment", amount: 1n } } };
     const held = heldValues(seatHolds(before), "players");
     this.#rules.scored();
@@ -262,12 +266,17 @@ class Evening {
 }
 
 export const RULES_TRIAL: Trial = {
-  invariant: "the SDK server follows its rules through returning players, outages, lost responses, restores and restarts",
+  invariant:
+    "the SDK server follows its rules through returning players, outages, lost responses, restores and restarts",
   runs: 300,
-  property: fc.asyncProperty(fc.array(step, { maxLength: 60, size: "max" }), fc.constantFrom(0, 20), async (steps, diskMs) => {
-    const evening = new Evening(diskMs);
-    for (const each of [{ do: "ready" } as const, ...steps]) await evening.take(each);
-    await evening.end();
-    expect(evening.broken).toEqual([]);
-  }),
+  property: fc.asyncProperty(
+    fc.array(step, { maxLength: 60, size: "max" }),
+    fc.constantFrom(0, 20),
+    async (steps, diskMs) => {
+      const evening = new Evening(diskMs);
+      for (const each of [{ do: "ready" } as const, ...steps]) await evening.take(each);
+      await evening.end();
+      expect(evening.broken).toEqual([]);
+    },
+  ),
 };

@@ -49,7 +49,14 @@ export class SdkRules {
   }
 
   player(name: string): Player {
-    const player = { isIn: "no", isUntracked: false, seatUntil: 0, isReturning: false, hasLeft: false, isInvited: false } as const;
+    const player = {
+      isIn: "no",
+      isUntracked: false,
+      seatUntil: 0,
+      isReturning: false,
+      hasLeft: false,
+      isInvited: false,
+    } as const;
     return this.#players.getOrInsert(name, { ...player });
   }
 

@@ -21,6 +21,7 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { applyCounts, isCountsChange } from "../counts/decide-counts.ts";
 import type { NewestGameServer } from "../newest-game-server.ts";
+import type { Change, StateChange, WriteEvent } from "./decide-types.ts";
 import { ChangeJournal } from "./change-journal.ts";
 import {
   allocationStampError,
@@ -31,7 +32,7 @@ import {
   spaceFreeingChanges,
 } from "./decide-size-limit.ts";
 import { decideState } from "./decide-state.ts";
-import { type Change, decideWrite, type StateChange, type Write, type WriteEvent } from "./decide-write.ts";
+import { decideWrite, type Write } from "./decide-write.ts";
 import { type PendingChange, PendingChanges, type PendingState, slotOf } from "./pending-changes.ts";
 import type { StoredChanges } from "./stored-changes.ts";
 import { classifyFailure, type WriteFailure } from "./write-failure.ts";

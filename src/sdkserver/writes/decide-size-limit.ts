@@ -8,7 +8,8 @@ import { SDK_WRITE_ANNOTATION } from "#api/agones/gameserver/sdk-write.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { applyCounts, isCountsChange } from "../counts/decide-counts.ts";
-import { allocationStamp, type Change, entries, type StateChange } from "./decide-write.ts";
+import type { Change, StateChange } from "./decide-types.ts";
+import { allocationStamp, entries } from "./decide-write.ts";
 
 /** The fields that a game can grow, with the changes applied. */
 function contentOf(stored: GameServer | undefined, changes: readonly Change[], mark: string) {

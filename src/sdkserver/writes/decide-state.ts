@@ -10,7 +10,7 @@ import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { allHolds } from "#api/allocation/seats.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { lastAddition, type Ordered } from "../counts/decide-list.ts";
-import type { Change, StateChange, WriteEvent } from "./decide-write.ts";
+import type { Change, StateChange, WriteEvent } from "./decide-types.ts";
 
 /** `STATE,RESERVED_MS,ALLOCATION_ID,LISTS`: a postponed call. `LISTS` is a JSON array of the lists that have had holds since. */
 export const POSTPONED_STATE_ANNOTATION = "stadion.dev/postponed-state";

@@ -6,7 +6,8 @@ import { storedEndReason } from "#api/endings/end-reason.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { ANNOTATIONS_MAX_BYTES } from "#api/meta/object.ts";
 import { applyJsonPatch } from "#api/meta/patch/json-patch.ts";
-import { type Change, decideWrite, type StateChange } from "./decide-write.ts";
+import type { Change, StateChange } from "./decide-types.ts";
+import { decideWrite } from "./decide-write.ts";
 
 const allocated = (annotations: Record<string, string> = {}): GameServer =>
   stored({ state: "Allocated" }, { resourceVersion: "1", annotations });

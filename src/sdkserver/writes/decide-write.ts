@@ -8,45 +8,14 @@ import { allocationTimes } from "#api/agones/gameserver/state-times.ts";
 import { withAbandoned } from "#api/allocation/abandoned.ts";
 import { CLAIMED_ANNOTATION } from "#api/allocation/claim.ts";
 import { withoutMatchMarks } from "#api/allocation/match-marks.ts";
-import type { EventType } from "#api/core/event.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
 import { timeText } from "#api/meta/time.ts";
-import { applyCounts, type CountsChange, countsEvents, isCountsChange } from "../counts/decide-counts.ts";
+import { applyCounts, countsEvents, isCountsChange } from "../counts/decide-counts.ts";
+import type { Change, EntryChange, StateChange, WriteEvent } from "./decide-types.ts";
 import { decideState, POSTPONED_STATE_ANNOTATION } from "./decide-state.ts";
-
-export interface StateChange {
-  readonly type: "state";
-  readonly state: Extract<GameServerState, "RequestReady" | "Allocated" | "Reserved" | "Shutdown" | "Unhealthy">;
-  /** Request time in milliseconds since the epoch. It is the time stamp of a change to Allocated, and orders nothing. */
-  readonly at: number;
-  /** The ID of the allocation that the SDK server had seen at the request. Absent if there was none, and in older journals. */
-  readonly seenAllocation?: string;
-  /** Duration of a reservation in milliseconds, counted from the write. Absent means indefinite. */
-  readonly reservedForMs?: number;
-  /** An allocation that replaced a pending Ready or Reserved, and so starts another match. */
-  readonly startsMatch?: boolean;
-  /** Written only while this is the stored state. */
-  readonly onlyFrom?: GameServerState;
-}
-
-/** A label or an annotation; the key carries its prefix. */
-export interface EntryChange {
-  readonly type: "label" | "annotation";
-  readonly key: string;
-  readonly value: string;
-}
-
-/** A change requested through the SDK. */
-export type Change = StateChange | EntryChange | CountsChange;
-
-export interface WriteEvent {
-  readonly type: EventType;
-  readonly reason: string;
-  readonly message: string;
-}
 
 export interface Write {
   readonly operations: readonly JsonPatchOperation[];

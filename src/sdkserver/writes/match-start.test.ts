@@ -6,7 +6,8 @@ import { allocationTimes, matchStart, readyTime } from "#api/agones/gameserver/s
 import { withAbandoned } from "#api/allocation/abandoned.ts";
 import { applyAllocation } from "#api/allocation/apply.ts";
 import { buildGameServer } from "#controllers/testing/fixtures.ts";
-import { allocationStamp, decideWrite, type StateChange } from "#sdkserver/writes/decide-write.ts";
+import type { StateChange } from "#sdkserver/writes/decide-types.ts";
+import { allocationStamp, decideWrite } from "#sdkserver/writes/decide-write.ts";
 import { PendingChanges } from "#sdkserver/writes/pending-changes.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 

@@ -1,6 +1,6 @@
 /** Changes waiting to be written, merged into one per type and key, plus those sealed in an outstanding write. */
 import { type CountsChange, isCountsChange, mergeCounts } from "../counts/decide-counts.ts";
-import type { Change } from "./decide-write.ts";
+import type { Change } from "./decide-types.ts";
 
 type WithSerial<T> = T & { readonly serial: number };
 

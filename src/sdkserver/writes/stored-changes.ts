@@ -4,7 +4,7 @@ import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { SEATS_WRITER_PREFIX } from "#api/agones/gameserver/sdk-write.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { Logger } from "#runtime/logger.ts";
-import type { Change, StateChange } from "./decide-write.ts";
+import type { Change, StateChange } from "./decide-types.ts";
 import type { PendingChange } from "./pending-changes.ts";
 
 export interface StoredChanges {
@@ -113,7 +113,8 @@ const isStringArray = (value: JsonValue | undefined): boolean =>
   Array.isArray(value) && value.every((item) => typeof item === "string");
 
 const isSeats = (seats: JsonValue): boolean =>
-  Array.isArray(seats) && seats.every((seat) => isJsonObject(seat) && isStringArray([seat.id ?? null, seat.value ?? null]));
+  Array.isArray(seats) &&
+  seats.every((seat) => isJsonObject(seat) && isStringArray([seat.id ?? null, seat.value ?? null]));
 
 const isSerial = (value: JsonValue | undefined): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 
