@@ -28,9 +28,9 @@ import { ReserveTimer } from "./reserve-timer.ts";
 import { Departures } from "./seats/departures.ts";
 import { ListAppender } from "./seats/list-appender.ts";
 import { SeatTimers } from "./seats/seat-timers.ts";
-import type { Change, StateChange } from "./writes/decide-types.ts";
 import { ChangeWriter } from "./writes/change-writer.ts";
 import { isClosedToPlayers } from "./writes/decide-state.ts";
+import type { Change, StateChange } from "./writes/decide-types.ts";
 import type { StoredChanges } from "./writes/stored-changes.ts";
 
 export interface SessionOptions {

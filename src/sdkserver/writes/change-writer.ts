@@ -21,7 +21,6 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { applyCounts, isCountsChange } from "../counts/decide-counts.ts";
 import type { NewestGameServer } from "../newest-game-server.ts";
-import type { Change, StateChange, WriteEvent } from "./decide-types.ts";
 import { ChangeJournal } from "./change-journal.ts";
 import {
   allocationStampError,
@@ -32,6 +31,7 @@ import {
   spaceFreeingChanges,
 } from "./decide-size-limit.ts";
 import { decideState } from "./decide-state.ts";
+import type { Change, StateChange, WriteEvent } from "./decide-types.ts";
 import { decideWrite, type Write } from "./decide-write.ts";
 import { type PendingChange, PendingChanges, type PendingState, slotOf } from "./pending-changes.ts";
 import type { StoredChanges } from "./stored-changes.ts";

@@ -14,8 +14,8 @@ import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
 import { timeText } from "#api/meta/time.ts";
 import { applyCounts, countsEvents, isCountsChange } from "../counts/decide-counts.ts";
-import type { Change, EntryChange, StateChange, WriteEvent } from "./decide-types.ts";
 import { decideState, POSTPONED_STATE_ANNOTATION } from "./decide-state.ts";
+import type { Change, EntryChange, StateChange, WriteEvent } from "./decide-types.ts";
 
 export interface Write {
   readonly operations: readonly JsonPatchOperation[];

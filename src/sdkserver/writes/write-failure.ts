@@ -1,7 +1,7 @@
 /** Classifies a failed GameServer write. */
 import { isObjectNotFound, StatusError } from "#api/meta/status.ts";
-import type { Change } from "./decide-types.ts";
 import { hasVariableSize } from "./decide-size-limit.ts";
+import type { Change } from "./decide-types.ts";
 
 export type WriteFailure =
   /** The object does not exist any more. */
