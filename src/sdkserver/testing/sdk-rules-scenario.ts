@@ -127,7 +127,7 @@ class Evening {
           return decideList(seen, { list, mask: ["values"] });
         });
       case "ready":
-        this.#rules.askedToLeave(await this.#isInformed(), this.#appending.size > 0);
+        this.#rules.askedToLeave(await this.#isInformed(), this.#appending);
         return this.#finish(session.ready());
       case "score":
         this.#rules.scored();

@@ -117,11 +117,13 @@ export class SdkRules {
   }
 
   /** The game called `Ready()`. The call is dropped if the SDK server has missed an allocation, and waits for held seats. */
-  askedToLeave(isInformed: boolean, isAppending: boolean): void {
+  askedToLeave(isInformed: boolean, appending: ReadonlySet<string>): void {
     if (!isInformed) return;
     this.#lastCall++;
-    this.#match = [...this.#players.keys()].some((name) => this.hasSeat(name)) ? "postponed" : "leaving";
-    this.#mayBeCanceled = isAppending;
+    // An append that has not returned may have confirmed its seat already.
+    const isHeld = [...this.#players.keys()].some((name) => this.hasSeat(name) && !appending.has(name));
+    this.#match = isHeld ? "postponed" : "leaving";
+    this.#mayBeCanceled = appending.size > 0;
   }
 
   restarted(): void {
