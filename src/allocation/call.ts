@@ -33,6 +33,8 @@ export interface Call extends Timing {
   readonly willReturn?: boolean;
   /** A multi-cluster request may have taken the idempotency key to another cluster. */
   readonly mayBePinned?: boolean;
+  /** A multi-cluster request is looking for a named match, so any other selector is skipped. */
+  readonly isSearch?: boolean;
 }
 
 export interface CallSource {

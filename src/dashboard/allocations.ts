@@ -15,7 +15,7 @@ import {
 } from "#api/allocation/gameserverallocation.ts";
 import { seatClauses } from "#api/allocation/hold-seats.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
-import { nameTest, type Peers } from "#api/allocation/match.ts";
+import { nameTest, type Peers } from "#api/allocation/named-match.ts";
 import { exclusiveKeyOf, isInMatch } from "#api/allocation/match-marks.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";

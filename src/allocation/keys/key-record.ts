@@ -23,7 +23,7 @@ import { TokenBucket } from "#runtime/token-bucket.ts";
 import type { Admission, CallKind, Requester } from "../admit/admission.ts";
 import { failure, overloaded, Refusal } from "../failure.ts";
 import { retryDelayMs } from "../write/guarded-write.ts";
-import { requestHash } from "./request-hash.ts";
+import { isRepeat, type RequestHashes, requestHashes } from "./request-hash.ts";
 
 export interface KeyContext {
   readonly client: Client;
@@ -70,7 +70,7 @@ export class KeyRecord {
   readonly #name: string;
   readonly #key: string;
   /** Undefined if any request may use the record. */
-  readonly #requestHash: string | undefined;
+  readonly #hashes: RequestHashes | undefined;
   readonly #retentionMs: number;
   #stored: AllocationKey | undefined;
   /** The attempt that was last seen, and the monotonic time from which it may be cancelled. */
@@ -84,7 +84,7 @@ export class KeyRecord {
     this.#purpose = purpose;
     this.#key = (isWorld ? spec.exclusiveKey : spec.idempotencyKey) ?? "";
     this.#name = keyRecordName(purpose, this.#key);
-    this.#requestHash = isWorld || spec.confirm ? undefined : requestHash(spec);
+    this.#hashes = isWorld || spec.confirm ? undefined : requestHashes(spec);
     // A confirmation needs the record for as long as its claim can be pending.
     const claimMs = isWorld ? 0 : (spec.claimTimeoutSeconds ?? 0) * 1000;
     this.#retentionMs = Math.max(KEY_RETENTION_MS, claimMs + CLAIM_MARGIN_MS);
@@ -111,7 +111,7 @@ export class KeyRecord {
     if (isDns1123Label(this.#requester.namespace).length > 0) return undefined;
     const { namespace } = this.#requester;
     this.#stored = await this.#call(kind, (client) => unlessDeleted(client.get(ALLOCATIONKEYS, namespace, this.#name)));
-    if (this.state && this.#requestHash && this.state.requestHash !== this.#requestHash)
+    if (this.state && this.#hashes && !isRepeat(this.#requester.spec, this.state))
       throw statusError(
         "Conflict",
         `spec.idempotencyKey: ${quoted(this.#key)} was already used with a different request`,
@@ -144,14 +144,14 @@ export class KeyRecord {
     await this.updateServer(fenced(state.server));
   }
 
-  async write(state: Omit<AllocationKeySpec, "key" | "requestHash">, kind: CallKind = "record"): Promise<void> {
+  async write(state: Omit<AllocationKeySpec, "key" | keyof RequestHashes>, kind: CallKind = "record"): Promise<void> {
     const { clock, limits } = this.#context;
     const labels = expiryLabels(clock.now() + this.#retentionMs);
     const record: AllocationKey = {
       apiVersion: COORDINATION_API_VERSION,
       kind: ALLOCATIONKEYS.kind,
       metadata: { ...this.#stored?.metadata, namespace: this.#requester.namespace, name: this.#name, labels },
-      spec: { key: this.#key, requestHash: this.#requestHash ?? "", ...state },
+      spec: { key: this.#key, requestHash: "", ...this.#hashes, ...state },
     };
     if (this.#stored) {
       this.#stored = await this.#call(kind, (client) => client.update(ALLOCATIONKEYS, record), true);

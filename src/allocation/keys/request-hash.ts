@@ -1,10 +1,47 @@
 /** Identifies a request in the record of its idempotency key. Stored records hold this value, so it must never change. */
 import { hash } from "node:crypto";
+import type { AllocationKeySpec } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { searchOf } from "#api/allocation/named-match.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { order } from "#api/meta/object-order.ts";
+import { mapValues } from "../protocol/fields.ts";
 
 const digest = (text: string): string => hash("sha256", text).slice(0, 40);
+
+export type RequestHashes = Pick<AllocationKeySpec, "requestHash" | "unorderedHash">;
+
+/** Earlier releases read only `requestHash`, which depends on the order of values. */
+export function requestHashes(spec: GameServerAllocationSpec): RequestHashes {
+  const [ordered, unordered] = [requestHash(spec), requestHash(withSortedValues(spec))];
+  return { requestHash: ordered, ...(unordered !== ordered && { unorderedHash: unordered }) };
+}
+
+/** Whether the request made the record. Its search for a named match, which has fewer selectors, may have done so. */
+export function isRepeat(spec: GameServerAllocationSpec, stored: RequestHashes): boolean {
+  const isSame = (selectors: GameServerAllocationSpec["selectors"]): boolean =>
+    Object.values(requestHashes({ ...spec, selectors })).some(
+      (each) => each === stored.requestHash || each === stored.unorderedHash,
+    );
+  if (isSame(spec.selectors)) return true;
+  const search = searchOf(spec);
+  return search !== undefined && isSame(search.selectors);
+}
+
+const withSortedValues = (spec: GameServerAllocationSpec): GameServerAllocationSpec => ({
+  ...spec,
+  selectors: spec.selectors?.map((selector) => ({
+    ...selector,
+    matchExpressions: selector.matchExpressions
+      ?.map((each) => ({ ...each, values: each.values?.toSorted() }))
+      .sort((a, b) => order(stringifyJson([a.key, a.operator, a.values ?? []]), stringifyJson([b.key, b.operator, b.values ?? []]))),
+  })),
+  lists: mapValues(spec.lists, (action) => ({
+    ...action,
+    addValues: action.addValues?.toSorted(),
+    deleteValues: action.deleteValues?.toSorted(),
+  })),
+});
 
 /** Covers what selects and changes a server. It ignores map order and the zero values that protocols add, so a repeat may use another protocol. */
 export function requestHash(spec: GameServerAllocationSpec): string {

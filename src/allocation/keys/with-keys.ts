@@ -1,5 +1,7 @@
 /** A request with keys records them, makes one conditional write, and then stores the result. */
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
+import { statusError } from "#api/meta/status.ts";
 import { overloadFor } from "../admit/job.ts";
 import type { AllocationCache } from "../select/allocation-cache.ts";
 import type { Dispatcher } from "../write/dispatcher.ts";
@@ -21,7 +23,7 @@ export async function allocateWithKeys({ clock, dispatcher }: KeyedContext, tick
   const pass = async (isRetry: boolean, waits: boolean): Promise<AllocationResult> => {
     for (const key of keys) {
       const earlier = await key.check?.(isRetry);
-      if (earlier) return earlier;
+      if (earlier) return unlessExcluded(earlier, spec);
     }
     ticket.waits = waits;
     const result = await dispatcher.submit(ticket);
@@ -45,4 +47,10 @@ export async function allocateWithKeys({ clock, dispatcher }: KeyedContext, tick
     else if (!ticket.isInDoubt && !call.signal.aborted) for (const key of keys) await key.withdraw?.().catch(() => {});
     throw error;
   }
+}
+
+function unlessExcluded(earlier: AllocationResult, { excludeServers }: GameServerAllocationSpec): AllocationResult {
+  const name = earlier.state === "Allocated" ? earlier.gameServer.metadata.name : undefined;
+  if (!name || !excludeServers?.includes(name)) return earlier;
+  throw statusError("Conflict", `spec.idempotencyKey: the key's server ${name} is in spec.excludeServers: use a new key`);
 }

@@ -46,7 +46,7 @@ export class WorldKey implements Key {
   }
 
   async finish(result: AllocationResult): Promise<void> {
-    if (result.state !== "UnAllocated" || result.errorInfo) return;
+    if (result.state !== "UnAllocated" || !this.#world.opens) return;
     // The cache may not show the world's server yet.
     await this.#inspect();
     if (this.#isHosted) throw this.#record.stale("the world has a server");

@@ -23,12 +23,22 @@ import {
 } from "#proto/gen/allocation/allocation_pb.ts";
 import { fieldsOf, mapValues, withoutEmpty } from "./fields.ts";
 
+/**
+ * No server has this label. An allocator that ignores `excludeServers` therefore finds no running match, and so avoids a lost one.
+ * Other allocators remove it.
+ */
+const EXCLUSION_GUARD = "stadion.dev/forwarded-exclusion";
+
 /** Fields whose feature gate is off are dropped, as in Agones. */
 export function fromRequest(request: AllocationRequest, gates: FeatureGates): GameServerAllocation {
   const { multiClusterSetting: multiCluster, requiredGameServerSelector: required } = request;
-  const { explain, idempotencyKey, waitSeconds, claimTimeoutSeconds, exclusiveKey, confirm } = request;
+  const { explain, idempotencyKey, waitSeconds, claimTimeoutSeconds, exclusiveKey, excludeServers, confirm } = request;
   const metadata = request.metadata ?? request.metaPatch;
-  const selector = (message: SelectorMessage): GameServerSelector => fromSelector(message, gates);
+  const selector = (message: SelectorMessage): GameServerSelector => {
+    if (excludeServers.length === 0) return fromSelector(message, gates);
+    const { [EXCLUSION_GUARD]: _guard, ...matchLabels } = message.matchLabels;
+    return fromSelector({ ...message, matchLabels }, gates);
+  };
   return {
     apiVersion: `${GROUP}/${VERSION}`,
     kind: "GameServerAllocation",
@@ -63,6 +73,7 @@ export function fromRequest(request: AllocationRequest, gates: FeatureGates): Ga
       waitSeconds,
       claimTimeoutSeconds,
       exclusiveKey,
+      excludeServers,
       confirm,
     }),
   };
@@ -110,7 +121,7 @@ export function toRequest({ metadata, spec = {} }: GameServerAllocation): Alloca
       latencies: multiCluster?.latencies?.slice(),
       maxLatencyMs: multiCluster?.maxLatencyMs,
     },
-    gameServerSelectors: spec.selectors?.map(toSelector),
+    gameServerSelectors: spec.selectors?.map((each) => toSelector(spec.excludeServers?.length ? guarded(each) : each)),
     scheduling: Scheduling[spec.scheduling ?? "Packed"],
     metadata: spec.metadata,
     priorities: spec.priorities?.map(({ type = "Counter", key, order = "Ascending" }) => ({
@@ -130,9 +141,15 @@ export function toRequest({ metadata, spec = {} }: GameServerAllocation): Alloca
     waitSeconds,
     claimTimeoutSeconds,
     exclusiveKey: spec.exclusiveKey,
+    excludeServers: spec.excludeServers?.slice(),
     confirm: spec.confirm,
   });
 }
+
+const guarded = (selector: GameServerSelector): GameServerSelector =>
+  selector.gameServerState === "Allocated"
+    ? { ...selector, matchLabels: { ...selector.matchLabels, [EXCLUSION_GUARD]: "true" } }
+    : selector;
 
 function toSelector(selector: GameServerSelector): MessageInitShape<typeof GameServerSelectorSchema> {
   const { gameServerState, players, counters, lists } = selector;

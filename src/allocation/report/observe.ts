@@ -78,8 +78,8 @@ function kindOf(spec: GameServerAllocationSpec, outcome: Outcome, call: Call): R
 function withoutServer(info: ErrorInfo, spec: GameServerAllocationSpec): RequestKind {
   if (info.reason === "CONTENTION") return refused("Overloaded", spec);
   if (isTooFar(info)) return refused("TooFar", spec);
-  // A world that takes no players is no sign of a shortage.
-  if (info.reason === "WORLD_FULL" || info.reason === "WORLD_UNAVAILABLE") return refused("NoRoom", spec);
+  // A world that takes no players, or a mistyped room code, is no sign of a shortage.
+  if (info.reason.startsWith("WORLD_")) return refused("NoRoom", spec);
   if (info.reason !== "UNKNOWN_REGION") return refused("NoServer", spec);
   return { ...refused("Failed", spec), message: (info.metadata?.message ?? info.reason).slice(0, MAX_MESSAGE_LENGTH) };
 }

@@ -10,15 +10,15 @@ import type {
 import type { AllocationRequest } from "#proto/gen/allocation/allocation_pb.ts";
 import { toRequest } from "../protocol/request.ts";
 
-/** No server has this label, so a cluster that takes a confirmation for an allocation finds none. */
+/** No server has this label, so a cluster that does not understand a confirmation or a world finds none. */
 const CONFIRMATION_LABEL = "stadion.dev/forwarded-confirmation";
 
 /** In the policy selector of a setting that is not enabled, which every version ignores. */
 const FORWARDED_LABEL = "stadion.dev/forwarded";
-const FORWARDED: GameServerAllocationSpec["multiClusterSetting"] = {
-  enabled: false,
-  policySelector: { matchLabels: { [FORWARDED_LABEL]: "true" } },
-};
+const SEARCH = "search";
+
+export const isForwardedSearch = ({ multiClusterSetting }: GameServerAllocationSpec): boolean =>
+  multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL] === SEARCH;
 
 /** Such a request follows no pin, because two clusters can each pin one key to the other. Earlier releases mark only confirmations. */
 export const isForwarded = ({ selectors, multiClusterSetting }: GameServerAllocationSpec): boolean =>
@@ -26,11 +26,12 @@ export const isForwarded = ({ selectors, multiClusterSetting }: GameServerAlloca
   multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL] !== undefined;
 
 /** With multi-cluster allocation off, which prevents loops, and with the deprecated fields, which old Agones versions read. */
-export function forwardedRequest(allocation: GameServerAllocation, namespace: string): AllocationRequest {
+export function forwardedRequest(allocation: GameServerAllocation, namespace: string, isSearch = false): AllocationRequest {
   const { spec = {} } = allocation;
+  const policySelector = { matchLabels: { [FORWARDED_LABEL]: isSearch ? SEARCH : "true" } };
   const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>
-    toRequest({ ...allocation, spec: { ...spec, selectors, multiClusterSetting: FORWARDED } });
-  const guarded = spec.confirm ? [{ matchLabels: { [CONFIRMATION_LABEL]: randomUUID() } }] : withRoomForSeats(spec);
+    toRequest({ ...allocation, spec: { ...spec, selectors, multiClusterSetting: { enabled: false, policySelector } } });
+  const guarded = spec.confirm || spec.exclusiveKey ? [{ matchLabels: { [CONFIRMATION_LABEL]: randomUUID() } }] : withRoomForSeats(spec);
   const request = messageWith(guarded ?? spec.selectors);
   return {
     ...request,

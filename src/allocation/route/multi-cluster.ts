@@ -1,4 +1,5 @@
 /** Sends requests with `multiClusterSetting.enabled` to the clusters that GameServerAllocationPolicies name. */
+import { LRUCache } from "lru-cache";
 import { type GameServerAllocation, GROUP } from "#api/allocation/gameserverallocation.ts";
 import { invalid } from "#api/meta/field.ts";
 import { labelSelectorMatcher, SelectorError } from "#api/meta/label-selector.ts";
@@ -15,8 +16,8 @@ import { type Allocate, type Outcome, refused, type Step } from "../outcome.ts";
 import { shown } from "../protocol/mistakes.ts";
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
-import { decideClusters } from "./decide-clusters.ts";
-import { isForwarded } from "./forwarded-request.ts";
+import { type Choice, decideClusters } from "./decide-clusters.ts";
+import { isForwarded, isForwardedSearch } from "./forwarded-request.ts";
 import { MultiClusterRequest } from "./multi-cluster-request.ts";
 import { policyScope } from "./policy-scope.ts";
 import { routeConfirmation } from "./route-confirmation.ts";
@@ -24,6 +25,7 @@ import { routeConfirmation } from "./route-confirmation.ts";
 const NO_REMOTE_DRY_RUN = "a dry run cannot be sent to another cluster";
 /** How often a request follows its key between this cluster and its pin. */
 const MAX_MOVES = 4;
+const MAX_NOT_NAMES = 4096;
 
 export interface MultiCluster {
   /** Other requests go straight to the local cluster. */
@@ -38,6 +40,7 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
   const checkApi = apiCheck(client, clock);
   const monitor = new ClusterMonitor(checkApi, options);
   const inScope = policyScope(log);
+  const notNames = new LRUCache<string, true>({ max: MAX_NOT_NAMES });
 
   const policiesOf = async (allocation: GameServerAllocation, call: Call) => {
     const matches = policyMatcher(allocation);
@@ -63,13 +66,16 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
       const message = `no GameServerAllocationPolicy matches in namespace ${shown(allocation.metadata.namespace ?? "")}`;
       throw badPolicy("no multi-cluster allocation policy is specified", { message });
     }
-    const choices = decideClusters(policies, allocation.spec?.multiClusterSetting ?? {}, random);
+    const { multiClusterSetting = {}, exclusiveKey } = allocation.spec ?? {};
+    const all = decideClusters(policies, multiClusterSetting, random);
+    const choices = exclusiveKey && multiClusterSetting.enabled ? [homeOfWorld(all)] : all;
     const isRemote = choices.some((each) => each.explanation.result === "NotTried" && endpointsOf(each.policy).length);
     if (call.dryRun && isRemote) throw badRequest(NO_REMOTE_DRY_RUN);
     const requester = allocation.spec?.idempotencyKey && !call.dryRun ? requesterOf(allocation, call) : undefined;
     const context = {
       local,
       key: requester && { pin: new ClusterPin(keys, requester), isUsedLocally: () => isUsedLocally(keys, requester) },
+      notNames,
       metrics: options.metrics?.clusters,
       clock,
       log,
@@ -81,6 +87,7 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
   const route: Step = async (request, call, local) => {
     const { spec = {}, metadata } = request;
     if (spec.confirm) return confirm(request, call, local);
+    if (isForwardedSearch(spec)) return local(request, { ...call, isSearch: true });
     const { enabled = false } = spec.multiClusterSetting ?? {};
     const mayBePinned =
       Boolean(spec.idempotencyKey) &&
@@ -102,6 +109,16 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
     }
   };
   return { route, checkApi, monitor };
+}
+
+/** A world is unique only within a cluster, so it has no other to fall back on. Its players still join at a weight of 0. */
+function homeOfWorld(choices: readonly Choice[]): Choice {
+  const [{ policy, explanation }] = choices as [Choice];
+  if (choices.length === 1)
+    return { policy, explanation: explanation.result === "ZeroWeight" ? { ...explanation, result: "NotTried" } : explanation };
+  const names = choices.map((each) => each.explanation.cluster).sort().slice(0, 5).map(shown);
+  const message = `a world needs exactly one cluster, but the policySelector selects ${choices.length}: ${names.join(", ")}`;
+  throw badPolicy(message, { message });
 }
 
 function policyMatcher({ metadata, spec }: GameServerAllocation): ReturnType<typeof labelSelectorMatcher> {

@@ -2,7 +2,7 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { fleetOf } from "#api/agones/fleet/children.ts";
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { NameTest } from "#api/allocation/match.ts";
+import type { NameTest } from "#api/allocation/named-match.ts";
 import { Bucket, type Query } from "./bucket.ts";
 import type { RankingContext } from "./ranking.ts";
 import { deleteFrom, MAX_FEW, SelectorWatches } from "./selector-watches.ts";

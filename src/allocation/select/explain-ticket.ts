@@ -5,7 +5,7 @@ import type { SelectorExplanation } from "#api/allocation/gameserverallocation.t
 import { seatClauses } from "#api/allocation/hold-seats.ts";
 import { canOpen, fits, type Ticket } from "../write/ticket.ts";
 import type { AllocationCache } from "./allocation-cache.ts";
-import type { Selected } from "./precedence.ts";
+import { type Selected, usableSelectors } from "./precedence.ts";
 import type { Matcher } from "./ranking.ts";
 
 interface ExplainContext {
@@ -32,11 +32,16 @@ export function explainTicket(
     return [{ candidates, clauses, matched: selected ? 1 : 0 }];
   }
   const chosen = selected && cache.eligibilityOf(selected.server);
+  const isAllowed: Matcher = ({ metadata }) => !spec.excludeServers?.includes(metadata.name ?? "");
+  const usable = usableSelectors(ticket, cache.index);
+  const isFree: Matcher = (server) => usable.some(({ matches }) => matches(server));
   const extra: Clause[] = [
     ...seatClauses(ticket.spec, maxListItems),
+    ...(spec.excludeServers?.length ? [{ clause: "is not in excludeServers", matches: isAllowed }] : []),
     ...eligibilityClauses(cache.eligibilityOf, chosen),
     { clause: "process is running", matches: isLiving },
     { clause: "has room, and hosts no other world", matches: (server) => canOpen(ticket, server) },
+    ...(world ? [{ clause: "has no match, or one that the request names", matches: isFree }] : []),
     { clause: "accepts the update", matches: (server) => fits(ticket, server) },
   ];
   const turn = selected?.turn;

@@ -1,7 +1,7 @@
 /** The order in which a request's selectors, the servers' eligibility and a canary's weight decide. */
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { Peers } from "#api/allocation/match.ts";
+import type { Peers } from "#api/allocation/named-match.ts";
 import type { Ticket } from "../write/ticket.ts";
 import type { CandidateIndex, CompiledSelector } from "./candidate-index.ts";
 import { narrowed, type Turn, type VersionWeights } from "./version-weights.ts";
@@ -17,6 +17,21 @@ export interface Selected {
 /** Finds the best match among the servers of one eligibility. */
 type Find = (selector: CompiledSelector, eligibility: Eligibility) => Selected | undefined;
 
+const peersIn = (index: CandidateIndex, namespace: string): Peers => ({
+  isShared: (key, value) => !index.withLabel(namespace, key, value).drop(1).next().done,
+  idle: () => index.oneReadyOfEachFleet(namespace),
+});
+
+/** A world opens on a running match only if the request names it. A search takes nothing else either. */
+export function usableSelectors(
+  { namespace, selectors, world, call }: Ticket,
+  index: CandidateIndex,
+): readonly CompiledSelector[] {
+  if (!world && !call.isSearch) return selectors;
+  const peers = peersIn(index, namespace);
+  return selectors.filter(({ state, namesMatch }) => state === "Ready" || namesMatch(peers));
+}
+
 /** Tries every selector on normal servers before any on a last resort, except that a named match is taken wherever it runs. */
 export function selectServer(
   ticket: Ticket,
@@ -24,11 +39,8 @@ export function selectServer(
   weights: VersionWeights,
   find: Find,
 ): Selected | undefined {
-  const { namespace, selectors } = ticket;
-  const peers: Peers = {
-    isShared: (key, value) => !index.withLabel(namespace, key, value).drop(1).next().done,
-    idle: () => index.oneReadyOfEachFleet(namespace),
-  };
+  const peers = peersIn(index, ticket.namespace);
+  const selectors = usableSelectors(ticket, index);
   for (const eligibility of ALLOCATABLE)
     for (const selector of selectors) {
       if (selector.namesMatch(peers)) {

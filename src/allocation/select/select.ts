@@ -5,8 +5,9 @@ import { ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibilit
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { needMatcher, seatsNeeded } from "#api/allocation/hold-seats.ts";
-import { nameTest, selectorMatcher } from "#api/allocation/match.ts";
+import { selectorMatcher } from "#api/allocation/match.ts";
 import { avoidsWorlds, exclusiveKeyOf } from "#api/allocation/match-marks.ts";
+import { nameTest } from "#api/allocation/named-match.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import type { Bucket, Query } from "./bucket.ts";
 import { type CandidateIndex, type CompiledSelector, labelTerms, scopeName } from "./candidate-index.ts";
@@ -20,6 +21,9 @@ export function keyOf(value: object): string {
   const json = stringifyJson(value);
   return json.length > 512 ? hash("sha256", json) : json;
 }
+
+const both = (first: Matcher, second: Matcher | undefined): Matcher =>
+  second ? (server) => first(server) && second(server) : first;
 
 export function compileSelectors(
   namespace: string,
@@ -45,7 +49,9 @@ export function compileSelectors(
   // Parties of one size get equal keys, and so share their place in the queue, unless a candidate already has one of their values.
   const need = seatsNeeded(spec, maxListItems, serversWith && ((value) => serversWith(value).some(isSelected)));
   const hasSeats = need && needMatcher(need);
-  const seatsKey = need ? keyOf(need) : "";
+  const excluded = new Set(spec.excludeServers);
+  const isAllowed: Matcher | undefined = excluded.size > 0 ? ({ metadata }) => !excluded.has(metadata.name ?? "") : undefined;
+  const requestKey = (need ? keyOf(need) : "") + (isAllowed ? keyOf([...excluded]) : "");
   return selectors.map(({ selector, state, matches }) => {
     const scope = scopeName(namespace, state);
     return {
@@ -54,8 +60,8 @@ export function compileSelectors(
       labels: labelTerms(scope, selector.matchLabels),
       namesMatch: nameTest(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
-      matches: hasSeats ? (server) => matches(server) && hasSeats(server) : matches,
-      selectorKey: keyOf(selector) + seatsKey,
+      matches: both(both(matches, hasSeats), isAllowed),
+      selectorKey: keyOf(selector) + requestKey,
       preference,
       preferenceKey,
     };

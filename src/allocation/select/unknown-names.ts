@@ -2,9 +2,9 @@
 import { fleetOf } from "#api/agones/fleet/children.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS } from "#api/agones/resources.ts";
-import type { ErrorInfo } from "#api/allocation/error-info.ts";
-import type { GameServerAllocation, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
-import { namedFleets } from "#api/allocation/match.ts";
+import type { ErrorInfo, Reason } from "#api/allocation/error-info.ts";
+import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
+import { fleetsNamedBy } from "#api/allocation/match.ts";
 import { NAMESPACES } from "#api/core/resources.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
@@ -18,6 +18,7 @@ import { whySeatsNeverFit } from "./seat-capacity.ts";
 /** A request that names more is not looked into. */
 const MAX_FLEETS = 10;
 const MAX_COMPARED_FLEETS = 100;
+const UNEXPLAINED: readonly Reason[] = ["NO_SERVER", "WORLD_NOT_FOUND"];
 
 export interface UnknownNamesOptions extends ExistenceOptions {
   /** Without it, only Fleet objects count, and not servers that merely have a fleet's label. */
@@ -50,7 +51,7 @@ export class UnknownNames {
     const outcome = await next(request, call);
     if (outcome.type === "allocated") return outcome;
     const { failure } = outcome;
-    if (failure.state !== "UnAllocated" || failure.info.reason !== "NO_SERVER") return outcome;
+    if (failure.state !== "UnAllocated" || !UNEXPLAINED.includes(failure.info.reason) || call.isSearch) return outcome;
     const info = await this.#find(request, () => call.deadline.remainingMs / 2);
     return info ? { ...outcome, failure: { ...failure, info } } : outcome;
   };
@@ -59,7 +60,8 @@ export class UnknownNames {
     const { namespace = "" } = metadata;
     if (namespace === TEST_NAMESPACE) return undefined;
     if (isDns1123Label(namespace).length > 0) return unknownNamespace(namespace);
-    const fleets = fleetsOf(spec?.selectors ?? []);
+    const named = fleetsNamedBy(spec?.selectors ?? []) ?? [];
+    const fleets = named.length > MAX_FLEETS ? [] : named;
     const hasServers = (): boolean => fleets.some((fleet) => this.#servers.get(namespace)?.has(fleet));
     if (hasServers()) return whySeatsNeverFit(spec ?? {}, fleets, this.#servers.get(namespace));
     const missing = await Promise.all(fleets.map((fleet) => this.#fleets.isMissing(namespace, fleet, limitMs())));
@@ -86,17 +88,6 @@ export class UnknownNames {
     if (servers?.delete(name) && servers.size === 0) fleets?.delete(fleetOf(server));
     if (fleets?.size === 0) this.#servers.delete(namespace);
   }
-}
-
-/** Empty unless every selector is limited to fleets that it names. */
-function fleetsOf(selectors: readonly GameServerSelector[]): string[] {
-  const fleets = new Set<string>();
-  for (const selector of selectors) {
-    const named = namedFleets(selector);
-    for (const fleet of named?.slice(0, MAX_FLEETS + 1) ?? []) fleets.add(fleet);
-    if (!named || fleets.size > MAX_FLEETS) return [];
-  }
-  return [...fleets];
 }
 
 /** No other name is suggested, because the caller may have no access to it. */

@@ -2,6 +2,7 @@ import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { applyAllocation } from "#api/allocation/apply.ts";
+import { type ErrorInfo, isRetryable, NOT_A_NAME } from "#api/allocation/error-info.ts";
 import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
 import type { AllocationResult } from "#api/allocation/response.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
@@ -13,8 +14,8 @@ import { notUpdated, Refusal } from "../failure.ts";
 import type { Entry } from "../select/allocation-cache.ts";
 import type { CompiledSelector } from "../select/candidate-index.ts";
 import { explainTicket } from "../select/explain-ticket.ts";
-import { refusalOf } from "../select/join-world.ts";
-import { type Selected, selectServer } from "../select/precedence.ts";
+import { notFound, refusalOf } from "../select/join-world.ts";
+import { type Selected, selectServer, usableSelectors } from "../select/precedence.ts";
 import type { Matcher } from "../select/ranking.ts";
 import { select } from "../select/select.ts";
 import type { TieBreaker } from "../select/tie-breaker.ts";
@@ -154,7 +155,7 @@ export class Dispatcher {
     const { outcome, call } = ticket;
     if (call.signal.aborted) return void outcome.reject(call.signal.reason);
     const selected = this.#select(ticket);
-    if (!selected && ticket.waits) return "server";
+    if (!selected && ticket.waits && !this.#isHopeless(ticket)) return "server";
     if (!selected && !this.#mayBeReleased(ticket)) return void this.#refuse(ticket);
     const isBusy = !selected || selected.busy;
     if (ticket.startBy.hasPassed) return void this.#giveUp(ticket, isBusy);
@@ -186,10 +187,23 @@ export class Dispatcher {
     else ticket.outcome.resolve(result);
   }
 
-  #unallocated({ world }: Ticket): AllocationResult & { readonly state: "UnAllocated" } {
-    const host = world && this.#options.cache.hosts.of(world.id);
-    const errorInfo = host && refusalOf(world, host, this.#options);
+  #unallocated(ticket: Ticket): AllocationResult & { readonly state: "UnAllocated" } {
+    const errorInfo = this.#whyNoServer(ticket);
     return { state: "UnAllocated", ...(errorInfo && { errorInfo }) };
+  }
+
+  #whyNoServer(ticket: Ticket): ErrorInfo | undefined {
+    const { world } = ticket;
+    const { hosts, index } = this.#options.cache;
+    if (!world) return usableSelectors(ticket, index).length === 0 && ticket.call.isSearch ? NOT_A_NAME : undefined;
+    const host = hosts.of(world.id);
+    return host ? refusalOf(ticket, world, host, this.#options) : notFound(ticket, world);
+  }
+
+  /** Waiting cannot help the request. */
+  #isHopeless(ticket: Ticket): boolean {
+    const errorInfo = this.#whyNoServer(ticket);
+    return errorInfo !== undefined && !isRetryable(errorInfo);
   }
 
   /** A server matches, but the request has run out of time. */
@@ -217,7 +231,7 @@ export class Dispatcher {
 
   #join(ticket: Ticket, world: World, host: Entry): Selected | undefined {
     const server = host.projected ?? host.server;
-    if (refusalOf(world, host, this.#options) || !fits(ticket, server)) return undefined;
+    if (refusalOf(ticket, world, host, this.#options) || !fits(ticket, server)) return undefined;
     return { server, busy: !host.indexed || this.#busy.get(host)?.accepts(ticket) === false };
   }
 

@@ -5,6 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { roomMatcher } from "#api/allocation/decide-world.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
+import { fleetsNamedBy } from "#api/allocation/match.ts";
 import { type AllocationResult, allocationResponse, type ServerResult } from "#api/allocation/response.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
@@ -224,7 +225,7 @@ export class AllocationEngine {
       const isRefused = result
         ? result.state === "UnAllocated"
         : (ticket.hasWaited || ticket.foundNoServer) && !ticket.taken;
-      if (isRefused && !call.willReturn && needsServer(ticket, context.cache))
+      if (isRefused && !call.willReturn && !call.isSearch && needsServer(ticket, context.cache))
         this.#refusals.refused(ticket.namespace, spec);
       this.#ended(ticket, result);
     }
@@ -252,7 +253,7 @@ export class AllocationEngine {
       spec,
       call,
       selectors,
-      world: key ? { id: worldId(namespace, key), key, hasRoom: roomMatcher(spec, gates, maxListItems) } : undefined,
+      world: key ? { id: worldId(namespace, key), key, fleets: fleetsNamedBy(spec.selectors ?? []), hasRoom: roomMatcher(spec, gates, maxListItems) } : undefined,
       keys: [],
       calls: 1,
       // The result of an idempotency key is stored after the slot is given back.

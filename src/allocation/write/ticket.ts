@@ -15,6 +15,8 @@ export interface World {
   /** From `worldId`. */
   readonly id: string;
   readonly key: string;
+  /** The fleets that the request is limited to, if it is. */
+  readonly fleets: readonly string[] | undefined;
   /** Whether the world's server can take the request. */
   readonly hasRoom: (server: GameServer) => boolean;
   /** The world had no server when the request last selected one. */

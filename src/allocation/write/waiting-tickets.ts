@@ -6,8 +6,9 @@ import { deleteFrom } from "../select/selector-watches.ts";
 import type { Ticket } from "./ticket.ts";
 import { keyTag, newKeyTags } from "./write-marks.ts";
 
-/** False while the request's world is running, because no new server can help it. */
-export function needsServer({ world }: Ticket, cache: AllocationCache): boolean {
+/** False if no new server can help the request: its world is running, or it only joins one. */
+export function needsServer({ world, selectors }: Ticket, cache: AllocationCache): boolean {
+  if (world && selectors.every(({ state }) => state === "Allocated")) return false;
   const host = world && cache.hosts.of(world.id);
   return !host || !isInMatch(host.server);
 }

@@ -7,13 +7,14 @@ const ADDED = ["explain", "idempotencyKey", "waitSeconds", "claimTimeoutSeconds"
 /** Whether a request, as a spec or as a protobuf message, has any field that Agones lacks. */
 export function usesAdditions(
   request: Pick<GameServerAllocationSpec, (typeof ADDED)[number] | "lists"> & {
+    readonly excludeServers?: readonly string[];
     readonly multiClusterSetting?: { readonly latencies?: readonly unknown[]; readonly maxLatencyMs?: number };
   },
 ): boolean {
   const { latencies, maxLatencyMs } = request.multiClusterSetting ?? {};
   return (
     ADDED.some((name) => request[name]) ||
-    Boolean(latencies?.length || maxLatencyMs) ||
+    Boolean(latencies?.length || maxLatencyMs || request.excludeServers?.length) ||
     Object.values(request.lists ?? {}).some((list) => list?.holdSeconds)
   );
 }

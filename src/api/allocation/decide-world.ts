@@ -2,9 +2,10 @@
 import type { FeatureGates } from "../agones/feature-gates.ts";
 import { INT64_MAX } from "../agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
+import { quoted } from "../meta/quote.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "./gameserverallocation.ts";
 import { seatsMatcher } from "./hold-seats.ts";
-import { selectorMatcher } from "./match.ts";
+import { own, selectorMatcher } from "./match.ts";
 
 /** False if a counter or list of the server would drop some of what the request adds. Held seats have a test of their own. */
 export function takesAll({ status }: GameServer, { counters = {}, lists = {} }: GameServerAllocationSpec): boolean {
@@ -30,11 +31,41 @@ export function roomMatcher(
   gates: FeatureGates,
   maxListItems?: number,
 ): (server: GameServer) => boolean {
-  const all = spec.selectors ?? [];
-  const forAllocated = all.filter(({ gameServerState }) => gameServerState === "Allocated");
-  const tests = (forAllocated.length > 0 ? forAllocated : all).map((each) => selectorMatcher(onlyRoom(each), gates));
+  const tests = roomSelectors(spec).map((each) => selectorMatcher(each, gates));
   const hasSeats = seatsMatcher(spec, maxListItems) ?? (() => true);
   return (server) => takesAll(server, spec) && hasSeats(server) && tests.some((matches) => matches(server));
+}
+
+/** Why the server would lack room for the request even if it were empty. Undefined if it is only full. */
+export function whyNeverRoom(spec: GameServerAllocationSpec, { status }: GameServer): string | undefined {
+  const lacks = (kind: "counter" | "list", name: string, needed: bigint, newCapacity?: bigint): string | undefined => {
+    const found = own<{ readonly capacity?: bigint }>(status?.[`${kind}s`], name);
+    if (!found) return `has no ${kind} ${quoted(name)}`;
+    const capacity = newCapacity ?? found.capacity ?? 0n;
+    if (needed <= capacity) return undefined;
+    return `holds at most ${capacity} in the ${kind} ${quoted(name)}, but the request needs ${needed}`;
+  };
+  const ofSelectors = roomSelectors(spec).map(({ counters, lists }) =>
+    [
+      ...Object.entries(counters ?? {}).map(([name, { minAvailable = 0n }]) => lacks("counter", name, minAvailable)),
+      ...Object.entries(lists ?? {}).map(([name, { minAvailable = 0n }]) => lacks("list", name, minAvailable)),
+    ].find(Boolean),
+  );
+  // Only held seats need their list to exist. Other changes to a missing list or counter are skipped.
+  return [
+    ...Object.entries(spec.lists ?? {})
+      .filter(([name, { holdSeconds }]) => holdSeconds || own(status?.lists, name))
+      .map(([name, { addValues, capacity }]) => lacks("list", name, BigInt(new Set(addValues).size), capacity)),
+    ...Object.entries(spec.counters ?? {})
+      .filter(([name, { action }]) => action === "Increment" && own(status?.counters, name))
+      .map(([name, { amount = 0n, capacity }]) => lacks("counter", name, amount, capacity)),
+    ofSelectors.every(Boolean) ? ofSelectors[0] : undefined,
+  ].find(Boolean);
+}
+
+function roomSelectors({ selectors = [] }: GameServerAllocationSpec): GameServerSelector[] {
+  const forAllocated = selectors.filter(({ gameServerState }) => gameServerState === "Allocated");
+  return (forAllocated.length > 0 ? forAllocated : selectors).map(onlyRoom);
 }
 
 function onlyRoom({ counters, lists, players }: GameServerSelector): GameServerSelector {

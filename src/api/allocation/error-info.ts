@@ -7,10 +7,12 @@ const RETRYABLE = {
   NO_SERVER: true,
   WORLD_FULL: true,
   WORLD_UNAVAILABLE: true,
+  WORLD_NOT_FOUND: true,
   CONTENTION: true,
   OVERLOADED: true,
   UNAVAILABLE: true,
   OUTCOME_UNKNOWN: false,
+  WORLD_IN_OTHER_FLEET: false,
   UNKNOWN_NAMESPACE: false,
   UNKNOWN_FLEET: false,
   UNKNOWN_REGION: false,
@@ -53,6 +55,11 @@ export const isRetryable = ({ reason }: ErrorInfo): boolean => RETRYABLE[reason]
 
 /** The request's latency limit ruled out every region. */
 export const isTooFar = ({ metadata }: ErrorInfo): boolean => metadata?.maxLatencyMs !== undefined;
+
+/** Refuses the search for a named match, if its selectors describe a kind of server instead. */
+export const NOT_A_NAME: ErrorInfo = { reason: "NO_SERVER", metadata: { namesMatch: "false" } };
+
+export const isNotAName = ({ metadata }: ErrorInfo): boolean => metadata?.namesMatch === "false";
 
 /** `cluster` is the one that the request's idempotency key is pinned to. */
 export const outcomeUnknown = (cluster?: string): ErrorInfo => ({

@@ -14,7 +14,7 @@ import type { NodeAddress } from "../core/node.ts";
 import type { LabelSelector } from "../meta/label-selector.ts";
 import type { KubeObject } from "../meta/object.ts";
 import { ErrorInfo } from "./error-info.ts";
-import { MAX_CLAIM_TIMEOUT_SECONDS, MAX_HOLD_SECONDS, MAX_KEY_LENGTH, MAX_WAIT_SECONDS } from "./limits.ts";
+import { MAX_CLAIM_TIMEOUT_SECONDS, MAX_EXCLUDED_SERVERS, MAX_HOLD_SECONDS, MAX_KEY_LENGTH, MAX_WAIT_SECONDS } from "./limits.ts";
 import { LatencySetting, Routing } from "./placement.ts";
 
 export const GROUP = "allocation.agones.dev";
@@ -185,6 +185,11 @@ export const GameServerAllocationSpec = Type.Object({
   exclusiveKey: Type.Optional(
     Type.String({
       description: `Names a world that at most one server in the namespace hosts. The first request takes a server, and the others join it. Up to ${MAX_KEY_LENGTH} visible ASCII characters. Stadion only.`,
+    }),
+  ),
+  excludeServers: Type.Optional(
+    ArrayOf(Type.String(), {
+      description: `The names of up to ${MAX_EXCLUDED_SERVERS} game servers that the request must not get, such as one that has crashed. Stadion only.`,
     }),
   ),
   confirm: Type.Optional(

@@ -33,3 +33,5 @@ export const DEFAULT_MAX_WRITES = 10;
 export const KEY_RETENTION_MS = 600_000;
 /** New idempotency keys that one process accepts in a burst, and on average within the retention time. */
 export const MAX_KEYS = 100_000;
+
+export const MAX_EXCLUDED_SERVERS = 100;

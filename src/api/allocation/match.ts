@@ -6,12 +6,10 @@ import type { GameServer } from "../agones/gameserver/gameserver.ts";
 import { labelSelectorMatcher } from "../meta/label-selector.ts";
 import type {
   CounterSelector,
-  GameServerAllocationSpec,
   GameServerSelector,
   ListSelector,
 } from "./gameserverallocation.ts";
 
-type Bounds = Partial<Record<keyof CounterSelector, unknown>>;
 type Test = (gameServer: GameServer) => boolean;
 
 /** The fleets that a selector is limited to. Undefined if it names none. */
@@ -19,6 +17,12 @@ export function namedFleets({ matchLabels, matchExpressions }: GameServerSelecto
   const label = matchLabels?.[FLEET_LABEL];
   if (label !== undefined) return [label];
   return matchExpressions?.find((each) => each?.key === FLEET_LABEL && each.operator === "In")?.values ?? undefined;
+}
+
+/** The fleets that a request is limited to. Undefined unless every selector names its own. */
+export function fleetsNamedBy(selectors: readonly GameServerSelector[]): string[] | undefined {
+  const named = selectors.map(namedFleets);
+  return named.includes(undefined) ? undefined : [...new Set(named.flatMap((each) => each ?? []))];
 }
 
 /**
@@ -44,42 +48,6 @@ export function selectorMatcher(selector: GameServerSelector, gates: FeatureGate
     }
   }
   return (gameServer) => tests.every((test) => test(gameServer));
-}
-
-/** The servers among which a selector may name one. */
-export interface Peers {
-  /** True if several servers have the label. */
-  isShared(key: string, value: string): boolean;
-  /** Ready servers, which show what a server has before any match. One of each fleet is enough. */
-  idle(): readonly GameServer[];
-}
-
-/** Tells whether a selector names one running match. */
-export type NameTest = (peers: Peers) => boolean;
-
-/**
- * A selector names a match by a list value that idle servers lack, such as a player, or by a label that no other server has.
- * Games show room through capacity or a flag, so a label names nothing if it is a boolean or the request changes it. Beside a
- * condition on capacity, it names a match only if the request would give it to a new one.
- */
-export function nameTest(selector: GameServerSelector, spec: GameServerAllocationSpec): NameTest {
-  const { gameServerState, matchLabels, counters, lists, players } = selector;
-  if (gameServerState !== "Allocated") return () => false;
-  const members = Object.entries(lists ?? {}).flatMap(([key, { containsValue }]) =>
-    containsValue ? [({ status }: GameServer) => own(status?.lists, key)?.values?.includes(containsValue)] : [],
-  );
-  const bounds = [...Object.values(counters ?? {}), ...Object.values(lists ?? {}), players ?? {}];
-  const asksForRoom = bounds.some(({ minAvailable, maxAvailable, minCount, maxCount }: Bounds) =>
-    Boolean(minAvailable || maxAvailable || minCount || maxCount),
-  );
-  const labels = Object.entries(matchLabels ?? {}).filter(([key, value]) => {
-    const written = own(spec.metadata?.labels, key);
-    if (key === FLEET_LABEL || /^(true|false)$/i.test(value)) return false;
-    return written === undefined ? !asksForRoom : written === value;
-  });
-  return (peers) =>
-    members.some((isMember) => !peers.idle().some(isMember)) ||
-    labels.some(([key, value]) => !peers.isShared(key, value));
 }
 
 function playersTest({ minAvailable, maxAvailable }: NonNullable<GameServerSelector["players"]>): Test {
@@ -112,6 +80,6 @@ function within(value: bigint, min: bigint | undefined, max: bigint | undefined)
   return value >= (min ?? 0n) && (!max || value <= max);
 }
 
-function own<T>(map: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {
+export function own<T>(map: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {
   return map && Object.hasOwn(map, name) ? map[name] : undefined;
 }

@@ -15,6 +15,7 @@ import {
   tooLong,
   tooMany,
 } from "../meta/field.ts";
+import { isDns1123Subdomain } from "../meta/names.ts";
 import type {
   CounterAction,
   GameServerAllocation,
@@ -24,6 +25,7 @@ import type {
 import {
   MAX_CLAIM_TIMEOUT_SECONDS,
   MAX_CLAUSES,
+  MAX_EXCLUDED_SERVERS,
   MAX_HELD_BYTES,
   MAX_HOLD_SECONDS,
   MAX_KEY_LENGTH,
@@ -55,6 +57,9 @@ export function validateAllocation({ spec = {} }: GameServerAllocation, gates: F
     ...validateLatencies(spec.multiClusterSetting),
     ...validateKey(spec.idempotencyKey, "spec.idempotencyKey"),
     ...validateKey(spec.exclusiveKey, "spec.exclusiveKey"),
+    ...(spec.excludeServers ?? []).flatMap((name, at) =>
+      isDns1123Subdomain(name).map((rule) => invalid(index("spec.excludeServers", at), name, rule)),
+    ),
     ...validateCombinations(spec),
     ...validateSeconds(spec.waitSeconds, MAX_WAIT_SECONDS, "spec.waitSeconds"),
     ...validateSeconds(spec.claimTimeoutSeconds, MAX_CLAIM_TIMEOUT_SECONDS, "spec.claimTimeoutSeconds"),
@@ -63,11 +68,12 @@ export function validateAllocation({ spec = {} }: GameServerAllocation, gates: F
 
 function validateSize(spec: GameServerAllocationSpec): readonly FieldError[] {
   const size = (collection: object | undefined): number => Object.keys(collection ?? {}).length;
-  const limit = (max: number) => (name: "selectors" | "preferred" | "priorities" | "counters" | "lists") =>
+  const limit = (max: number) => (name: "selectors" | "preferred" | "priorities" | "counters" | "lists" | "excludeServers") =>
     size(spec[name]) > max ? [tooMany(`spec.${name}`, size(spec[name]), max)] : [];
   const errors = [
     ...(["selectors", "preferred", "priorities"] as const).flatMap(limit(MAX_SELECTORS)),
     ...(["counters", "lists"] as const).flatMap(limit(MAX_CLAUSES)),
+    ...limit(MAX_EXCLUDED_SERVERS)("excludeServers"),
   ];
   if (errors.length > 0) return errors;
   let clauses = 0;
@@ -82,11 +88,13 @@ function validateCombinations(spec: GameServerAllocationSpec): readonly FieldErr
   const errors: FieldError[] = [];
   if (spec.confirm && !spec.idempotencyKey)
     errors.push(required("spec.idempotencyKey", "spec.confirm needs the key of the request that it confirms"));
-  if (spec.exclusiveKey && spec.multiClusterSetting?.enabled)
+  const { enabled, policySelector: policies } = spec.multiClusterSetting ?? {};
+  const namesCluster = Object.keys(policies?.matchLabels ?? {}).length > 0 || policies?.matchExpressions?.length;
+  if (spec.exclusiveKey && enabled && !namesCluster)
     errors.push(
       forbidden(
         "spec.exclusiveKey",
-        "cannot be combined with spec.multiClusterSetting.enabled: send the request to the cluster that hosts the world",
+        "cannot be combined with spec.multiClusterSetting.enabled unless its policySelector selects the world's cluster, for example by region",
       ),
     );
   return errors;
