@@ -15,8 +15,8 @@ import {
 } from "#api/allocation/gameserverallocation.ts";
 import { seatClauses } from "#api/allocation/hold-seats.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
-import { nameTest, type Peers } from "#api/allocation/named-match.ts";
 import { exclusiveKeyOf, isInMatch } from "#api/allocation/match-marks.ts";
+import { nameTest, type Peers } from "#api/allocation/named-match.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
 import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";

@@ -73,7 +73,7 @@ export const testEngine = (engine: AllocationEngine, clock: Clock): TestEngine =
     if (outcome.type === "allocated") return outcome.response;
     const { state, info, explanation } = outcome.failure;
     if (!state) throw new CallError(outcome);
-    const isImplied = info.reason === "NO_SERVER" || info.reason === "CONTENTION";
+    const isImplied = !info.metadata && (info.reason === "NO_SERVER" || info.reason === "CONTENTION");
     return { state, ...(!isImplied && { errorInfo: info }), ...(explanation && { explanation }) };
   },
 });

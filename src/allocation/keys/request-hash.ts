@@ -34,7 +34,9 @@ const withSortedValues = (spec: GameServerAllocationSpec): GameServerAllocationS
     ...selector,
     matchExpressions: selector.matchExpressions
       ?.map((each) => ({ ...each, values: each.values?.toSorted() }))
-      .sort((a, b) => order(stringifyJson([a.key, a.operator, a.values ?? []]), stringifyJson([b.key, b.operator, b.values ?? []]))),
+      .sort((a, b) =>
+        order(stringifyJson([a.key, a.operator, a.values ?? []]), stringifyJson([b.key, b.operator, b.values ?? []])),
+      ),
   })),
   lists: mapValues(spec.lists, (action) => ({
     ...action,

@@ -52,5 +52,8 @@ export async function allocateWithKeys({ clock, dispatcher }: KeyedContext, tick
 function unlessExcluded(earlier: AllocationResult, { excludeServers }: GameServerAllocationSpec): AllocationResult {
   const name = earlier.state === "Allocated" ? earlier.gameServer.metadata.name : undefined;
   if (!name || !excludeServers?.includes(name)) return earlier;
-  throw statusError("Conflict", `spec.idempotencyKey: the key's server ${name} is in spec.excludeServers: use a new key`);
+  throw statusError(
+    "Conflict",
+    `spec.idempotencyKey: the key's server ${name} is in spec.excludeServers: use a new key`,
+  );
 }

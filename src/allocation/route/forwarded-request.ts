@@ -26,12 +26,19 @@ export const isForwarded = ({ selectors, multiClusterSetting }: GameServerAlloca
   multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL] !== undefined;
 
 /** With multi-cluster allocation off, which prevents loops, and with the deprecated fields, which old Agones versions read. */
-export function forwardedRequest(allocation: GameServerAllocation, namespace: string, isSearch = false): AllocationRequest {
+export function forwardedRequest(
+  allocation: GameServerAllocation,
+  namespace: string,
+  isSearch = false,
+): AllocationRequest {
   const { spec = {} } = allocation;
   const policySelector = { matchLabels: { [FORWARDED_LABEL]: isSearch ? SEARCH : "true" } };
   const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>
     toRequest({ ...allocation, spec: { ...spec, selectors, multiClusterSetting: { enabled: false, policySelector } } });
-  const guarded = spec.confirm || spec.exclusiveKey ? [{ matchLabels: { [CONFIRMATION_LABEL]: randomUUID() } }] : withRoomForSeats(spec);
+  const guarded =
+    spec.confirm || spec.exclusiveKey
+      ? [{ matchLabels: { [CONFIRMATION_LABEL]: randomUUID() } }]
+      : withRoomForSeats(spec);
   const request = messageWith(guarded ?? spec.selectors);
   return {
     ...request,

@@ -115,8 +115,15 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
 function homeOfWorld(choices: readonly Choice[]): Choice {
   const [{ policy, explanation }] = choices as [Choice];
   if (choices.length === 1)
-    return { policy, explanation: explanation.result === "ZeroWeight" ? { ...explanation, result: "NotTried" } : explanation };
-  const names = choices.map((each) => each.explanation.cluster).sort().slice(0, 5).map(shown);
+    return {
+      policy,
+      explanation: explanation.result === "ZeroWeight" ? { ...explanation, result: "NotTried" } : explanation,
+    };
+  const names = choices
+    .map((each) => each.explanation.cluster)
+    .sort()
+    .slice(0, 5)
+    .map(shown);
   const message = `a world needs exactly one cluster, but the policySelector selects ${choices.length}: ${names.join(", ")}`;
   throw badPolicy(message, { message });
 }

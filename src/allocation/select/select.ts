@@ -50,7 +50,8 @@ export function compileSelectors(
   const need = seatsNeeded(spec, maxListItems, serversWith && ((value) => serversWith(value).some(isSelected)));
   const hasSeats = need && needMatcher(need);
   const excluded = new Set(spec.excludeServers);
-  const isAllowed: Matcher | undefined = excluded.size > 0 ? ({ metadata }) => !excluded.has(metadata.name ?? "") : undefined;
+  const isAllowed: Matcher | undefined =
+    excluded.size > 0 ? ({ metadata }) => !excluded.has(metadata.name ?? "") : undefined;
   const requestKey = (need ? keyOf(need) : "") + (isAllowed ? keyOf([...excluded]) : "");
   return selectors.map(({ selector, state, matches }) => {
     const scope = scopeName(namespace, state);

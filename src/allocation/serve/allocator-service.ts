@@ -54,7 +54,8 @@ type Handler = (request: HttpRequest, response: HttpResponse, arrival: Arrival) 
 const DRAIN_MS = 5000;
 const NOT_READ = overloaded("requests for this replica to read this one in time: send it again, unchanged");
 /** What Agones' allocator and earlier releases would silently ignore. */
-const FEATURES = "idempotency-key, wait, claim, confirm, holds, exclusive-key, latencies, dry-run, strict, exclude, world-region";
+const FEATURES =
+  "idempotency-key, wait, claim, confirm, holds, exclusive-key, latencies, dry-run, strict, exclude, world-region";
 
 /** Rejects with `PortInUseError` or the system's error. */
 export async function openAllocatorService(options: AllocatorServiceOptions): Promise<AllocatorService> {

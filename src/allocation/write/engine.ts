@@ -253,7 +253,14 @@ export class AllocationEngine {
       spec,
       call,
       selectors,
-      world: key ? { id: worldId(namespace, key), key, fleets: fleetsNamedBy(spec.selectors ?? []), hasRoom: roomMatcher(spec, gates, maxListItems) } : undefined,
+      world: key
+        ? {
+            id: worldId(namespace, key),
+            key,
+            fleets: fleetsNamedBy(spec.selectors ?? []),
+            hasRoom: roomMatcher(spec, gates, maxListItems),
+          }
+        : undefined,
       keys: [],
       calls: 1,
       // The result of an idempotency key is stored after the slot is given back.

@@ -38,7 +38,9 @@ const text = (description: string) => Type.String({ description });
 const AllocationKeySpec = Type.Object({
   key: text("The idempotency key or exclusive key."),
   requestHash: text("Identifies the request that first used an idempotency key."),
-  unorderedHash: Type.Optional(text("Identifies that request whatever the order of its values, if they were not sorted.")),
+  unorderedHash: Type.Optional(
+    text("Identifies that request whatever the order of its values, if they were not sorted."),
+  ),
   attempt: Type.Optional(
     Type.Object(
       {

@@ -14,7 +14,13 @@ import type { NodeAddress } from "../core/node.ts";
 import type { LabelSelector } from "../meta/label-selector.ts";
 import type { KubeObject } from "../meta/object.ts";
 import { ErrorInfo } from "./error-info.ts";
-import { MAX_CLAIM_TIMEOUT_SECONDS, MAX_EXCLUDED_SERVERS, MAX_HOLD_SECONDS, MAX_KEY_LENGTH, MAX_WAIT_SECONDS } from "./limits.ts";
+import {
+  MAX_CLAIM_TIMEOUT_SECONDS,
+  MAX_EXCLUDED_SERVERS,
+  MAX_HOLD_SECONDS,
+  MAX_KEY_LENGTH,
+  MAX_WAIT_SECONDS,
+} from "./limits.ts";
 import { LatencySetting, Routing } from "./placement.ts";
 
 export const GROUP = "allocation.agones.dev";

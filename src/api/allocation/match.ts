@@ -4,11 +4,7 @@ import { FLEET_LABEL } from "../agones/constants.ts";
 import type { FeatureGates } from "../agones/feature-gates.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
 import { labelSelectorMatcher } from "../meta/label-selector.ts";
-import type {
-  CounterSelector,
-  GameServerSelector,
-  ListSelector,
-} from "./gameserverallocation.ts";
+import type { CounterSelector, GameServerSelector, ListSelector } from "./gameserverallocation.ts";
 
 type Test = (gameServer: GameServer) => boolean;
 

@@ -54,8 +54,9 @@ function namesIn(selector: GameServerSelector, spec: GameServerAllocationSpec): 
 export function nameTest(selector: GameServerSelector, spec: GameServerAllocationSpec): NameTest {
   const { members, labels } = namesIn(selector, spec);
   return (peers) =>
-    members.some(([key, value]) => !peers.idle().some(({ status }) => own(status?.lists, key)?.values?.includes(value))) ||
-    labels.some(([key, value]) => !peers.isShared(key, value));
+    members.some(
+      ([key, value]) => !peers.idle().some(({ status }) => own(status?.lists, key)?.values?.includes(value)),
+    ) || labels.some(([key, value]) => !peers.isShared(key, value));
 }
 
 /** The part of a request that every cluster is asked before any takes a fallback. */

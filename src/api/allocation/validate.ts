@@ -68,8 +68,9 @@ export function validateAllocation({ spec = {} }: GameServerAllocation, gates: F
 
 function validateSize(spec: GameServerAllocationSpec): readonly FieldError[] {
   const size = (collection: object | undefined): number => Object.keys(collection ?? {}).length;
-  const limit = (max: number) => (name: "selectors" | "preferred" | "priorities" | "counters" | "lists" | "excludeServers") =>
-    size(spec[name]) > max ? [tooMany(`spec.${name}`, size(spec[name]), max)] : [];
+  const limit =
+    (max: number) => (name: "selectors" | "preferred" | "priorities" | "counters" | "lists" | "excludeServers") =>
+      size(spec[name]) > max ? [tooMany(`spec.${name}`, size(spec[name]), max)] : [];
   const errors = [
     ...(["selectors", "preferred", "priorities"] as const).flatMap(limit(MAX_SELECTORS)),
     ...(["counters", "lists"] as const).flatMap(limit(MAX_CLAUSES)),

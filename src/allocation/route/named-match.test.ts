@@ -1,0 +1,68 @@
+/** Requests that belong in one cluster: those for a named match, and those for a world. */
+import { expect, test } from "vitest";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { names, serverOf } from "#tests/controller-harness/allocation.ts";
+import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
+
+const LOCAL_ONLY = { multiClusterSetting: { enabled: false } };
+const orNew = (labels: Record<string, string>): GameServerAllocationSpec => ({
+  selectors: [{ gameServerState: "Allocated", matchLabels: labels }, { gameServerState: "Ready" }],
+  metadata: { labels },
+});
+const inRegion = (...values: string[]) => ({
+  multiClusterSetting: {
+    policySelector: { matchExpressions: [{ key: REGION_LABEL, operator: "In" as const, values }] },
+  },
+});
+
+async function open() {
+  const clusters = await openFakeClusters(["local", "far"]);
+  await clusters.world.make(...names(5).map((name) => serverOf(name)));
+  return { ...clusters, far: clusters.endpoint("far") };
+}
+
+test("a match is found in a cluster beyond the latency limit, before the nearest starts a new one", async () => {
+  const { send } = await open();
+  const latencies = Object.entries({ local: 10, far: 200 }).map(([region, ms]) => ({ player: "ana", region, ms }));
+  const request = { ...orNew({ match: "m1" }), multiClusterSetting: { latencies, maxLatencyMs: 100 } };
+  expect(await send({ ...request, idempotencyKey: "k" })).toMatchObject({ outcome: "far" });
+});
+
+test.each(["empty", "refusing", "overloaded"] as const)(
+  "the fallback runs in the first cluster if the other is %s, and a repeat gets the same server",
+  async (behavior) => {
+    const { send, far } = await open();
+    far.behavior = behavior;
+    const request = { ...orNew({ match: "m1" }), idempotencyKey: "k" };
+    const { status } = await send(request);
+    expect(status?.source).toBe("local");
+    far.behavior = "working";
+    expect((await send(request)).status).toMatchObject({ gameServerName: status?.gameServerName, replayed: true });
+  },
+);
+
+test("a key that found a named match replays, also without the multi-cluster setting", async () => {
+  const { send } = await open();
+  const { status } = await send({ ...orNew({ match: "m1" }), ...LOCAL_ONLY });
+  const request = { ...orNew({ match: "m1" }), idempotencyKey: "k" };
+  await send(request);
+  for (const repeat of [request, { ...request, ...LOCAL_ONLY }])
+    expect((await send(repeat)).status).toMatchObject({ gameServerName: status?.gameServerName, replayed: true });
+});
+
+test("a label that several lobbies share keeps the request in its best cluster", async () => {
+  const { send, far } = await open();
+  for (const _ of names(2)) await send({ metadata: { labels: { mode: "duel" } }, ...LOCAL_ONLY });
+  expect(await send({ ...orNew({ mode: "duel" }), idempotencyKey: "k" })).toMatchObject({ outcome: "local" });
+  expect(far.calls).toEqual([]);
+});
+
+test("a world stays in the one cluster that its request selects", async () => {
+  const { send, far } = await open();
+  expect(await send({ exclusiveKey: "guild", ...inRegion("far") })).toMatchObject({ outcome: "far" });
+  far.behavior = "refusing";
+  expect((await send({ exclusiveKey: "guild", ...inRegion("far") })).error?.reported.reason).toBe("UNAVAILABLE");
+  const { error } = await send({ exclusiveKey: "guild", ...inRegion("far", "local") });
+  expect(error?.reported.reason).toBe("BAD_POLICY");
+});
