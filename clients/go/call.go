@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -19,6 +20,8 @@ const (
 	afterWait = 500 * time.Millisecond
 	maxWait   = 50 * time.Second
 	maxTurn   = 8 * time.Second
+	// readyOnly ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.
+	readyOnly = "-ready"
 )
 
 // precedence orders the errors of endpoints that fail in different ways.
@@ -31,6 +34,8 @@ type call struct {
 	endpoints         []*endpoint
 	timeout           time.Duration
 	deadline, waitEnd time.Time
+	// sameCluster says that every endpoint leads to the same cluster.
+	sameCluster bool
 	// open lists the endpoints that are worth another attempt.
 	open   []*endpoint
 	errors map[*endpoint]*Error
@@ -110,14 +115,14 @@ func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 		hasResponse = hasResponse || err.is(ErrNoServer, ErrOverloaded)
 		// The allocator has asked the other clusters, and asking them again would only delay the wait.
 		waitsHere := c.round == 0 && c.isMultiCluster && c.canWaitAt(e)
-		if waitsHere || (err.is(ErrNoServer) && c.client.sameCluster) {
+		if waitsHere || (err.is(ErrNoServer) && c.sameCluster) {
 			break
 		}
 	}
 	isRefused := slices.ContainsFunc(c.endpoints, func(e *endpoint) bool { return c.errors[e].is(ErrNoServer) })
 	if isRefused && !time.Now().Before(c.waitEnd) {
 		for _, e := range queue {
-			if isUndecided := c.unknown[e] != nil || c.errors[e].is(ErrOverloaded); !isUndecided || c.client.sameCluster {
+			if isUndecided := c.unknown[e] != nil || c.errors[e].is(ErrOverloaded); !isUndecided || c.sameCluster {
 				c.giveUpOn(e)
 			}
 		}
@@ -147,10 +152,14 @@ func (c *call) prepare(ctx context.Context, e *endpoint, isLast bool) *Error {
 		}
 	}
 	if i := slices.IndexFunc(c.needs, lacks); i >= 0 {
-		message := fmt.Sprintf("the allocator lacks the feature %q, and would ignore that part of the request", c.needs[i])
-		return &Error{Kind: ErrInvalidRequest, Reason: "UNSUPPORTED", Message: message, Endpoint: e.url}
+		return unsupported(e, c.needs[i], "would ignore that part of the request")
 	}
 	return nil
+}
+
+func unsupported(e *endpoint, feature, effect string) *Error {
+	message := fmt.Sprintf("the allocator lacks the feature %q, and %s", feature, effect)
+	return &Error{Kind: ErrInvalidRequest, Reason: "UNSUPPORTED", Message: message, Endpoint: e.url}
 }
 
 func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*responseBody, *Error) {
@@ -159,18 +168,25 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 		if hasKeys {
 			limit = wait + c.limit(limit-wait, isLast)
 		}
-		started := time.Now()
-		body, err := c.post(ctx, e, hasKeys, wait, limit)
+		started, excludes := time.Now(), c.replaces != "" && e.has("exclude")
+		body, err := c.post(ctx, e, hasKeys, excludes, wait, limit)
 		elapsed := time.Since(started)
 		switch {
 		case body != nil && c.confirms != "" && c.confirms != body.GameServerName:
 			// After a claim has timed out, its key can get another server.
 			return nil, e.error(ErrServerEnded, "the server has ended")
-		case body != nil && !body.Ended:
+		case body != nil && !body.Ended && body.GameServerName != c.replaces:
 			return body, nil
 		case body != nil:
-			c.changeKey(body.GameServerName)
 			c.resolve(e)
+			switch {
+			case body.GameServerName != c.replaces:
+				c.changeKey(body.GameServerName)
+			case c.readySelectors != nil && !strings.HasSuffix(c.key, readyOnly):
+				c.key += readyOnly
+			default:
+				return nil, unsupported(e, "exclude", "chose the server that the request replaces")
+			}
 			if c.remaining() <= 0 {
 				return nil, e.error(ErrNoServer, "the match's server has ended")
 			}
@@ -185,13 +201,16 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 				c.endWait(e)
 			}
 			return nil, err
+		case err.is(ErrInvalidRequest) && excludes && !e.has("exclude") && c.remaining() > 0:
+			// During an upgrade, an older replica behind the same URL refuses excludeServers.
+			continue
 		case !err.is(ErrOutcomeUnknown) || isCanceled(ctx):
 			return nil, err
 		case !hasKeys:
 			c.isOver = true
 			return nil, err
-		case err.Cluster != "":
-			// The key is stuck in a cluster that does not respond. Another key can go elsewhere.
+		case err.Cluster != "" && !c.isWorld:
+			// The key is stuck in a cluster that does not respond. Another key can go elsewhere, except for a world.
 			c.unknown[nil] = err
 			c.changeKey(err.Cluster)
 			if c.passed[err.Cluster] > 1 || c.remaining() < minRetry {
@@ -212,12 +231,18 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 	}
 }
 
-func (c *call) post(ctx context.Context, e *endpoint, hasKeys bool, wait, limit time.Duration) (*responseBody, *Error) {
+func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wait, limit time.Duration) (*responseBody, *Error) {
 	body, query := maps.Clone(c.body), "?fieldValidation=Strict"
 	if c.isDryRun {
 		query += "&dryRun=All"
 	} else if hasKeys {
 		body["idempotencyKey"] = encode(c.key)
+	}
+	if excludes {
+		body["excludeServers"] = encode([]string{c.replaces})
+	}
+	if c.readySelectors != nil && strings.HasSuffix(c.key, readyOnly) {
+		body["gameServerSelectors"] = c.readySelectors
 	}
 	if wait > 0 {
 		body["waitSeconds"] = encode(seconds(wait))
@@ -270,7 +295,7 @@ func (c *call) isEmpty(e *endpoint) bool { return !e.isDown() && c.errors[e].is(
 func (c *call) canWaitAt(e *endpoint) bool { return e.has("wait") && c.isEmpty(e) && c.waitAt(e) > 0 }
 
 func (c *call) endWait(e *endpoint) {
-	if c.client.sameCluster {
+	if c.sameCluster {
 		c.waitEnd = time.Now()
 	}
 	c.giveUpOn(e)
@@ -281,7 +306,7 @@ func (c *call) endWait(e *endpoint) {
 func (c *call) resolve(e *endpoint) bool {
 	before := len(c.unknown)
 	maps.DeleteFunc(c.unknown, func(each *endpoint, _ *Error) bool {
-		return each == e || (each != nil && c.client.sameCluster)
+		return each == e || (each != nil && c.sameCluster)
 	})
 	return len(c.unknown) < before
 }

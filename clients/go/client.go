@@ -7,20 +7,25 @@ package allocator
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"net"
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
 const maxTimeout = 24 * time.Hour
 
+const worldWithoutRegion = "stadion: a world without a region uses only the first URL, so a client with another order would split it: " +
+	"set Region in the request, or SameCluster if the URLs are replicas of one cluster"
+
 // Options configure a Client. Only URLs is required.
 type Options struct {
 	// URLs has the allocator's URL, or several in order of preference.
 	URLs []string
-	// SameCluster says that all URLs are replicas of one cluster. Otherwise, worlds use only the first.
+	// SameCluster says that all URLs are replicas of one cluster. Otherwise, a world without a Region uses only the first.
 	SameCluster bool
 	// Namespace defaults to "default".
 	Namespace string
@@ -42,6 +47,7 @@ type Client struct {
 	timeout     time.Duration
 	budget      *retryBudget
 	matches     *recentMatches
+	warning     *sync.Once
 }
 
 // NewClient fails with ErrInvalidRequest for bad options. It does not connect yet.
@@ -62,6 +68,7 @@ func NewClient(options Options) (*Client, error) {
 		timeout:     cmp.Or(options.Timeout, 10*time.Second),
 		budget:      &retryBudget{},
 		matches:     &recentMatches{},
+		warning:     &sync.Once{},
 	}
 	for _, each := range options.URLs {
 		if err := checkURL(each, options); err != nil {
@@ -79,16 +86,18 @@ func (c *Client) Allocate(ctx context.Context, request Request) (*Allocation, er
 	if err != nil {
 		return nil, err
 	}
-	endpoints := c.endpoints
-	// Another cluster would start a second server for the world.
-	if request.World != "" && !c.sameCluster {
+	// Every URL forwards a world to the one cluster of its region.
+	endpoints, sameCluster := c.endpoints, c.sameCluster || (p.isWorld && request.Region != "")
+	if p.isWorld && !sameCluster && len(endpoints) > 1 {
+		// Another cluster would start a second server for the world.
 		endpoints = endpoints[:1]
+		c.warning.Do(func() { slog.Warn(worldWithoutRegion, "url", endpoints[0].url) })
 	}
 	if last := c.matches.get(p.identity); last != nil {
 		i := slices.Index(endpoints, last.endpoint)
 		p.key, endpoints = last.key, slices.Concat(endpoints[i:i+1], endpoints[:i], endpoints[i+1:])
 	}
-	call := c.newCall(ctx, p, endpoints)
+	call := c.newCall(ctx, p, endpoints, sameCluster)
 	body, source, err := call.run(ctx)
 	if err != nil {
 		return nil, err
@@ -103,7 +112,7 @@ func (c *Client) Allocate(ctx context.Context, request Request) (*Allocation, er
 			endpoints = []*endpoint{source}
 		}
 		allocation.confirm = func(ctx context.Context) error {
-			_, _, err := c.newCall(ctx, p, endpoints).run(ctx)
+			_, _, err := c.newCall(ctx, p, endpoints, sameCluster).run(ctx)
 			return err
 		}
 	}
@@ -117,14 +126,14 @@ func (c *Client) Close() {
 	}
 }
 
-func (c *Client) newCall(ctx context.Context, p plan, endpoints []*endpoint) *call {
+func (c *Client) newCall(ctx context.Context, p plan, endpoints []*endpoint, sameCluster bool) *call {
 	now, wait := time.Now(), min(p.wait, maxTimeout)
 	deadline := now.Add(min(c.timeout+wait, maxTimeout))
 	if given, ok := ctx.Deadline(); ok && given.Before(deadline) {
 		deadline = given
 	}
 	call := &call{
-		plan: p, client: c, endpoints: endpoints, open: slices.Clone(endpoints),
+		plan: p, client: c, endpoints: endpoints, sameCluster: sameCluster, open: slices.Clone(endpoints),
 		timeout: deadline.Sub(now), deadline: deadline, waitEnd: now.Add(wait),
 		errors: map[*endpoint]*Error{}, unknown: map[*endpoint]*Error{}, passed: map[string]int{},
 	}

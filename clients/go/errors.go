@@ -8,7 +8,7 @@ import (
 
 // The kinds of Error. Test for them with errors.Is.
 var (
-	// ErrNoServer means that no server matches, or that the world cannot take the players.
+	// ErrNoServer means that no server matches, or that the world does not exist or cannot take the players.
 	ErrNoServer = errors.New("no server")
 	// ErrOverloaded means that the allocator was too busy until the deadline. Nothing was allocated.
 	ErrOverloaded = errors.New("overloaded")

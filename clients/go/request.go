@@ -8,13 +8,15 @@ import (
 	"encoding/json"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
 
 const (
-	fleetLabel = "agones.dev/fleet"
-	matchLabel = "match"
+	fleetLabel  = "agones.dev/fleet"
+	regionLabel = "topology.kubernetes.io/region"
+	matchLabel  = "match"
 )
 
 var labelValue = regexp.MustCompile(`^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$`)
@@ -28,11 +30,13 @@ type plan struct {
 	// key is the one to start with.
 	key      string
 	replaces string
+	// readySelectors cannot match a running server. It is nil if there are none, and for a world, because a join ignores them.
+	readySelectors json.RawMessage
 	// needs lists the features without which an endpoint would ignore a part of the request.
 	needs []string
 	wait  time.Duration
 	// isMatch says that later calls have the same identity.
-	isMatch, isMultiCluster, isDryRun bool
+	isMatch, isWorld, isMultiCluster, isDryRun bool
 	// confirms is set for a confirmation: the name of the server.
 	confirms string
 }
@@ -69,8 +73,6 @@ func (r Request) validate() error {
 	switch _, hasLabel := r.Labels[matchLabel]; {
 	case r.Fleet == "" && len(r.Selectors) == 0:
 		return invalid("the request needs a Fleet or Selectors")
-	case r.Replaces != "" && (r.MatchID == "" || r.World != ""):
-		return invalid("Replaces needs a MatchID, and cannot be used with a World")
 	case r.Wait < 0 || r.ClaimTimeout < 0:
 		return invalid("Wait and ClaimTimeout must be 0 or more: %v, %v", r.Wait, r.ClaimTimeout)
 	case r.MatchID != "" && hasLabel:
@@ -95,8 +97,12 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 	}
 	r.Namespace = cmp.Or(r.Namespace, defaultNamespace)
 	p := plan{body: r.selection(), identity: r.Namespace + "\n" + r.Fleet + "\n" + r.MatchID, replaces: r.Replaces, isDryRun: r.DryRun}
+	p.isWorld = r.World != ""
+	if ready := slices.DeleteFunc(r.selectors(), func(s Selector) bool { return s.State == "ALLOCATED" }); len(ready) > 0 && !p.isWorld {
+		p.readySelectors = encode(ready)
+	}
 	// Players may come back to a world, and a replay would not admit them again.
-	if p.isMatch = r.MatchID != "" && r.World == "" && !r.DryRun; !p.isMatch {
+	if p.isMatch = r.MatchID != "" && !p.isWorld && !r.DryRun; !p.isMatch {
 		random := make([]byte, 16)
 		if _, err := rand.Read(random); err != nil {
 			return plan{}, &Error{Kind: ErrUnavailable, Message: "cannot make a key: " + err.Error()}
@@ -107,7 +113,7 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 	if !r.DryRun {
 		p.wait = r.Wait
 	}
-	p.isMultiCluster = r.MultiCluster || r.PolicySelector != nil || len(r.Latencies) > 0
+	p.isMultiCluster = r.MultiCluster || r.Region != "" || r.PolicySelector != nil || len(r.Latencies) > 0
 	if p.isMultiCluster {
 		p.body["multiClusterSetting"] = encode(r.multiClusterSetting())
 	}
@@ -117,23 +123,29 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 		}
 	}
 	need("holds", r.Seats != nil)
-	need("exclusive-key", r.World != "")
+	need("exclusive-key", p.isWorld)
+	need("world-region", p.isWorld && p.isMultiCluster)
+	need("exclude", p.isWorld && r.Replaces != "")
 	need("claim", r.ClaimTimeout > 0)
 	need("latencies", len(r.Latencies) > 0)
 	need("dry-run", r.DryRun)
 	return p, nil
 }
 
-func (r Request) selection() map[string]json.RawMessage {
-	match := r.MatchID
-	if match != "" && !labelValue.MatchString(match) {
-		match = digest(match)
-	}
+func (r Request) selectors() []Selector {
 	selectors := make([]Selector, max(1, len(r.Selectors)))
 	copy(selectors, r.Selectors)
 	for i, selector := range selectors {
 		selectors[i].MatchLabels = with(selector.MatchLabels, fleetLabel, r.Fleet)
 		selectors[i].State = State(strings.ToUpper(string(selector.State)))
+	}
+	return selectors
+}
+
+func (r Request) selection() map[string]json.RawMessage {
+	match := r.MatchID
+	if match != "" && !labelValue.MatchString(match) {
+		match = digest(match)
 	}
 	lists := map[string]heldList{}
 	for name, action := range r.Lists {
@@ -147,7 +159,7 @@ func (r Request) selection() map[string]json.RawMessage {
 	body := map[string]json.RawMessage{}
 	for name, value := range map[string]any{
 		"namespace":           r.Namespace,
-		"gameServerSelectors": selectors,
+		"gameServerSelectors": r.selectors(),
 		"metadata": map[string]any{
 			"labels":      with(r.Labels, matchLabel, match),
 			"annotations": with(r.Annotations, matchLabel, r.MatchID),
@@ -175,8 +187,10 @@ func (r Request) multiClusterSetting() map[string]any {
 		latencies = append(latencies, map[string]any{"player": each.Player, "region": each.Region, "ms": milliseconds(each.RTT)})
 	}
 	setting := map[string]any{"enabled": true, "latencies": latencies, "maxLatencyMs": milliseconds(r.MaxLatency)}
-	if r.PolicySelector != nil {
-		setting["policySelector"] = r.PolicySelector
+	if r.PolicySelector != nil || r.Region != "" {
+		policies := *cmp.Or(r.PolicySelector, &LabelSelector{})
+		policies.MatchLabels = with(policies.MatchLabels, regionLabel, r.Region)
+		setting["policySelector"] = policies
 	}
 	return setting
 }

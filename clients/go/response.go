@@ -22,21 +22,23 @@ const (
 )
 
 var kindByReason = map[string]error{
-	"NO_SERVER":         ErrNoServer,
-	"WORLD_FULL":        ErrNoServer,
-	"WORLD_UNAVAILABLE": ErrNoServer,
-	"OVERLOADED":        ErrOverloaded,
-	"CONTENTION":        ErrOverloaded,
-	"UNAVAILABLE":       ErrUnavailable,
-	"INVALID_REQUEST":   ErrInvalidRequest,
-	"UNKNOWN_NAMESPACE": ErrInvalidRequest,
-	"UNKNOWN_FLEET":     ErrInvalidRequest,
-	"UNKNOWN_REGION":    ErrInvalidRequest,
-	"BAD_POLICY":        ErrInvalidRequest,
-	"KEY_REUSED":        ErrInvalidRequest,
-	"KEYS_UNAVAILABLE":  ErrInvalidRequest,
-	"OUTCOME_UNKNOWN":   ErrOutcomeUnknown,
-	"SERVER_ENDED":      ErrServerEnded,
+	"NO_SERVER":            ErrNoServer,
+	"WORLD_FULL":           ErrNoServer,
+	"WORLD_UNAVAILABLE":    ErrNoServer,
+	"WORLD_NOT_FOUND":      ErrNoServer,
+	"OVERLOADED":           ErrOverloaded,
+	"CONTENTION":           ErrOverloaded,
+	"UNAVAILABLE":          ErrUnavailable,
+	"INVALID_REQUEST":      ErrInvalidRequest,
+	"UNKNOWN_NAMESPACE":    ErrInvalidRequest,
+	"UNKNOWN_FLEET":        ErrInvalidRequest,
+	"UNKNOWN_REGION":       ErrInvalidRequest,
+	"WORLD_IN_OTHER_FLEET": ErrInvalidRequest,
+	"BAD_POLICY":           ErrInvalidRequest,
+	"KEY_REUSED":           ErrInvalidRequest,
+	"KEYS_UNAVAILABLE":     ErrInvalidRequest,
+	"OUTCOME_UNKNOWN":      ErrOutcomeUnknown,
+	"SERVER_ENDED":         ErrServerEnded,
 }
 
 type response struct {

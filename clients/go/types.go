@@ -15,16 +15,18 @@ type Request struct {
 	Namespace string
 	// MatchID is any text, unique to the match. For 10 minutes, a repeat of the call gets the same server, and a different request is refused.
 	MatchID string
-	// Replaces names the match's previous server, to get another even if Stadion has not noticed its crash yet.
+	// Replaces names a server that the players have lost. It is never the result, even if Stadion has not noticed its crash yet.
 	Replaces string
 	// World sends every request with this name to the same server, for as long as it runs.
 	World string
 	Seats *Seats
+	// Region uses only this region's multi-cluster policies. With it, a world has the same server through any URL.
+	Region string
 	// Wait is how long to wait if no server is available. It is shortened to fit the deadline.
 	Wait time.Duration
 	// ClaimTimeout shuts the server down unless the game or Confirm confirms the match within this time.
 	ClaimTimeout time.Duration
-	// MultiCluster uses the namespace's multi-cluster policies. Latencies and PolicySelector imply it.
+	// MultiCluster uses the namespace's multi-cluster policies. Region, Latencies and PolicySelector imply it.
 	MultiCluster   bool
 	PolicySelector *LabelSelector
 	Latencies      []Latency

@@ -24,10 +24,12 @@ interface GameServer {
 
 const { PORT = "7654", LISTEN_ADDRESS = "127.0.0.1" } = process.env;
 const sdk = new (AgonesSDK as unknown as new () => Sdk)();
-const players = new Set<Socket>();
+/** The ticket of each connection, also while it is being checked. A player who returns can have two connections. */
+const tickets = new Map<Socket, string>();
+const players = new Map<string, Socket>();
 let room = "";
 
-/** Confirms the ticket's seat. A second append fails, so a ticket admits one player. */
+/** Confirms the ticket's seat. A second append fails until the matchmaker holds the seat again, so a ticket admits one player. */
 async function admit(ticket: string): Promise<void> {
   // A player can arrive before the SDK server has seen the allocation.
   for (let tries = 0; !(await sdk.beta.listContains("players", ticket)); tries++) {
@@ -38,21 +40,25 @@ async function admit(ticket: string): Promise<void> {
 }
 
 async function serve(socket: Socket): Promise<void> {
-  let ticket: string | undefined;
   try {
     for await (const line of createInterface({ input: socket })) {
-      if (ticket === undefined) {
+      if (!tickets.has(socket)) {
+        tickets.set(socket, line);
         await admit(line);
-        ticket = line;
-        players.add(socket);
+        players.get(line)?.end();
+        players.set(line, socket);
         socket.write(`Welcome to ${room}\n`);
-      } else for (const player of players) player.write(`${line}\n`);
+      } else for (const player of players.values()) player.write(`${line}\n`);
     }
   } catch {
-    if (ticket === undefined) socket.write("Refused\n");
+    socket.write("Refused\n");
   }
   socket.end();
-  if (ticket !== undefined && players.delete(socket)) await sdk.beta.deleteListValue("players", ticket);
+  const ticket = tickets.get(socket) ?? "";
+  tickets.delete(socket);
+  // The seat is freed with the player's last connection.
+  if (![...tickets.values()].includes(ticket) && players.delete(ticket))
+    await sdk.beta.deleteListValue("players", ticket);
 }
 
 function onChange({ objectMeta, status }: GameServer): void {

@@ -1,29 +1,56 @@
 /**
- * A matchmaker for the lobby game. `POST /join?size=3` seats a party in a public lobby, and `&world=NAME` in a named world.
- * It responds with the address and a ticket for each player.
+ * A matchmaker for the lobby game. `POST /join?size=3` seats a party in a public lobby, and responds with the server and a ticket
+ * for each player. These parameters change the request:
+ *
+ *     world=NAME    opens or joins a named world
+ *     code=NAME     only joins it
+ *     region=NAME   chooses the region
+ *     ticket=VALUE  replaces `size` for players who return, once for each
+ *     lost=SERVER   avoids a server that no longer responds
  */
 import { randomUUID } from "node:crypto";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { AllocatorClient, AllocatorError, InvalidRequestError, type Selector } from "../../clients/node/src/index.ts";
+import {
+  type AllocateRequest,
+  AllocatorClient,
+  AllocatorError,
+  InvalidRequestError,
+  type Selector,
+} from "../../clients/node/src/index.ts";
+
+type Query = Partial<Record<"world" | "code" | "region" | "ticket" | "lost", string>>;
 
 const { ALLOCATOR_URL = "http://127.0.0.1:8743", ALLOCATOR_TOKEN, ALLOCATOR_CA_FILE } = process.env;
-const { PORT = "8002", HOLD_SECONDS = "60" } = process.env;
-const stadion = new AllocatorClient({ url: ALLOCATOR_URL, token: ALLOCATOR_TOKEN, caFile: ALLOCATOR_CA_FILE });
+const { PORT = "8002", HOLD_SECONDS = "60", MULTI_CLUSTER } = process.env;
+const stadion = new AllocatorClient({
+  url: ALLOCATOR_URL.split(","),
+  token: ALLOCATOR_TOKEN,
+  caFile: ALLOCATOR_CA_FILE,
+});
 
-/** A running lobby, or else a new one. Named worlds do not match. */
-const PUBLIC_LOBBY: readonly Selector[] = [{ gameServerState: "Allocated" }, { gameServerState: "Ready" }];
+const RUNNING: Selector = { gameServerState: "Allocated" };
+const NEW: Selector = { gameServerState: "Ready" };
 
-async function join(size: number, world: string | undefined): Promise<object> {
-  const tickets = Array.from({ length: size }, () => randomUUID());
-  const { address, port } = await stadion.allocate({
+function destination({ world, code, ticket }: Query): AllocateRequest {
+  if (code !== undefined) return { world: code, selectors: [RUNNING] };
+  if (world !== undefined) return { world, waitSeconds: 5 };
+  // The player's own lobby, another that is running, or a new one. Named worlds do not match.
+  const own = ticket ? [{ ...RUNNING, lists: { players: { containsValue: ticket } } }] : [];
+  return { selectors: [...own, RUNNING, NEW], waitSeconds: 5 };
+}
+
+async function join(tickets: readonly string[], query: Query): Promise<object> {
+  const { name, region, address, port } = await stadion.allocate({
     fleet: "lobby",
-    ...(world ? { world } : { selectors: PUBLIC_LOBBY }),
+    ...destination(query),
+    multiCluster: MULTI_CLUSTER === "true",
+    region: query.region,
+    replaces: query.lost,
     seats: { players: tickets, holdSeconds: Number(HOLD_SECONDS) },
-    waitSeconds: 5,
   });
   // The rest of the result has the other players' tickets.
-  return { address, port, tickets };
+  return { name, region, address, port, tickets };
 }
 
 const server = createServer(async (request, response) => {
@@ -34,8 +61,10 @@ const server = createServer(async (request, response) => {
     return respond(404, { error: "use POST /join?size=N&world=NAME" });
   const size = url.searchParams.get("size") ?? "1";
   if (!/^[1-4]$/.test(size)) return respond(400, { error: "size must be from 1 to 4" });
+  const returning = url.searchParams.getAll("ticket");
+  const tickets = returning.length > 0 ? returning : Array.from({ length: Number(size) }, () => randomUUID());
   try {
-    respond(200, await join(Number(size), url.searchParams.get("world") ?? undefined));
+    respond(200, await join(tickets, Object.fromEntries(url.searchParams)));
   } catch (error) {
     if (!(error instanceof AllocatorError)) throw error;
     respond(error instanceof InvalidRequestError ? 400 : 503, { error: error.message, reason: error.reason });

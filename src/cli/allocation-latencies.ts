@@ -2,12 +2,14 @@
 import { InvalidArgumentError } from "commander";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import type { PlayerLatency } from "#api/allocation/placement.ts";
+import { inRegion } from "#client/clusters.ts";
 import { StadionError } from "#client/errors.ts";
 
 type Setting = GameServerAllocationSpec["multiClusterSetting"];
 
 export interface ClusterFlags {
   readonly multiCluster?: boolean;
+  readonly region?: string;
   readonly latency?: readonly PlayerLatency[];
   readonly maxLatency?: number;
 }
@@ -23,12 +25,15 @@ export function addLatencies(text: string, earlier: readonly PlayerLatency[] = [
 }
 
 /** The setting with the flags applied. Undefined if none was given. */
-export function withClusterFlags(setting: Setting, { multiCluster, latency, maxLatency }: ClusterFlags): Setting {
+export function withClusterFlags(
+  setting: Setting,
+  { multiCluster, region, latency, maxLatency }: ClusterFlags,
+): Setting {
   if (maxLatency !== undefined && !latency && !setting?.latencies)
     throw new StadionError("Usage", "--max-latency needs --latency");
-  if (!multiCluster && !latency && maxLatency === undefined) return undefined;
+  if (!multiCluster && !region && !latency && maxLatency === undefined) return undefined;
   return {
-    ...setting,
+    ...(region ? inRegion(setting, region) : setting),
     enabled: true,
     ...(latency && { latencies: latency }),
     ...(maxLatency !== undefined && { maxLatencyMs: maxLatency }),

@@ -1,16 +1,25 @@
 /** Multi-cluster policies with their health, and the errors of multi-cluster allocations. */
 import { EXPIRES_LABEL } from "#api/allocation/coordination.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { order } from "#api/meta/object-order.ts";
 import { StatusError } from "#api/meta/status.ts";
 import {
   clusterNameOf,
   endpointsOf,
   type GameServerAllocationPolicy,
+  REGION_LABEL,
   regionOf,
 } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { CLUSTER_STATES, type ClusterHealth, type ClusterHealthReport } from "#api/multicluster/health-report.ts";
 
 type Health = Omit<ClusterHealth, "policy">;
+type Setting = GameServerAllocationSpec["multiClusterSetting"];
+
+/** Enables the setting, and limits its policies to one region. */
+export function inRegion(setting: Setting, region: string): Setting {
+  const matchLabels = { ...setting?.policySelector?.matchLabels, [REGION_LABEL]: region };
+  return { ...setting, enabled: true, policySelector: { ...setting?.policySelector, matchLabels } };
+}
 
 /** The state is the worst of any replica, the round-trip time their median, and the error their latest. */
 export interface ClusterSummary extends Health {

@@ -11,7 +11,7 @@ import { INCLUDE_REASON } from "#api/allocation/status-causes.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { errorInfoIn, failureOf, reasonLines } from "#client/allocation-failure.ts";
 import { ApplyBatch } from "#client/apply-batch.ts";
-import { clusterLinesOf, isEmptyElsewhere } from "#client/clusters.ts";
+import { clusterLinesOf, inRegion, isEmptyElsewhere } from "#client/clusters.ts";
 import { StadionError } from "#client/errors.ts";
 import { waitForFleet as waitForServers } from "#client/fleet-progress.ts";
 import { checkManifests, parseManifests } from "#client/manifests.ts";
@@ -105,6 +105,8 @@ export async function allocate(
     claimTimeoutSeconds: SECONDS,
     confirm: BOOLEAN,
     world: NAME,
+    region: NAME,
+    excludeServers: ARRAY,
     seats: OBJECT,
     backfill: BOOLEAN,
     latencies: ARRAY,
@@ -115,6 +117,7 @@ export async function allocate(
     namespace = "default",
     spec: base = {},
     world,
+    region,
     seats,
     backfill,
     latencies,
@@ -124,6 +127,8 @@ export async function allocate(
   if (backfill && !seats) throw new StadionError("Usage", "options.backfill needs options.seats");
   const given = { ...base, ...fields, ...(world && { exclusiveKey: world }) } as JsonObject;
   const spec: Record<string, JsonValue | undefined> = seats ? withSeats(given, checkSeats(seats), backfill) : given;
+  if (region)
+    spec.multiClusterSetting = inRegion(spec.multiClusterSetting as JsonObject | undefined, region) as JsonObject;
   if (latencies || maxLatencyMs !== undefined)
     spec.multiClusterSetting = {
       ...(spec.multiClusterSetting as JsonObject | undefined),

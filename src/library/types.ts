@@ -47,6 +47,10 @@ export interface AllocateOptions {
   readonly confirm?: boolean;
   /** Names a world. The first request takes a server, and the others join it. Sets `spec.exclusiveKey`. */
   readonly world?: string;
+  /** Allocates only in the clusters of this region, by the namespace's policies. */
+  readonly region?: string;
+  /** The names of servers that must not be the result. */
+  readonly excludeServers?: readonly string[];
   /** Holds a seat for each player, on a server that has room for all. By default in the list `players`, for 30 seconds. */
   readonly seats?: { readonly players: readonly string[]; readonly list?: string; readonly holdSeconds?: number };
   /** Prefers an Allocated server that has room for the `seats`. */

@@ -20,6 +20,8 @@ type Result = Omit<Allocation, "confirm"> & { confirm(options?: { timeoutMs: num
 export interface Client {
   /** Without a fleet or selectors, the request is for the fleet `arena`. */
   allocate(request?: Request): Promise<Result> & { cancel(): Promise<unknown> };
+  /** What the process has written to standard error since the client was opened. */
+  stderr(): string;
   close(): Promise<unknown>;
 }
 
@@ -27,16 +29,25 @@ export class Driver {
   readonly #process;
   readonly #pending = new Map<number, (reply: Reply) => void>();
   #lastId = 0;
+  #stderr = "";
 
   constructor([file, ...args]: Command) {
-    this.#process = spawn(file, args, { stdio: ["pipe", "pipe", "inherit"] });
+    this.#process = spawn(file, args, { stdio: "pipe" });
+    this.#process.stderr.on("data", (text) => {
+      this.#stderr += text;
+    });
     createInterface(this.#process.stdout).on("line", (line) => {
       const reply = JSON.parse(line) as Reply;
       this.#pending.get(reply.id)?.(reply);
       this.#pending.delete(reply.id);
     });
-    this.#process.on("exit", (code) => {
-      const error = { kind: "Exited", reason: "", message: `the driver exited with ${code}`, text: "" };
+    this.#process.on("close", (code) => {
+      const error = {
+        kind: "Exited",
+        reason: "",
+        message: `the driver exited with ${code}: ${this.#stderr}`,
+        text: "",
+      };
       for (const [id, settle] of this.#pending) settle({ id, error });
     });
   }
@@ -45,7 +56,9 @@ export class Driver {
     const opened = this.#send({ op: "open", options: { ...options, url: [options.url].flat() } });
     await opened;
     const calls: number[] = [];
+    const stderrStart = this.#stderr.length;
     return {
+      stderr: () => this.#stderr.slice(stderrStart),
       // The calls of a failed scenario would otherwise keep the process alive.
       close: async () => {
         await Promise.all(calls.filter((id) => this.#pending.has(id)).map((of) => this.#send({ op: "cancel", of })));

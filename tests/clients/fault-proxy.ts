@@ -20,6 +20,7 @@ interface Post {
 
 const STADION_HEADERS = ["stadion-features", "stadion-reason", "retry-after"];
 const STADION_FIELDS = ["idempotencyKey", "waitSeconds", "claimTimeoutSeconds", "exclusiveKey", "confirm"];
+const FEATURES_AFTER_030 = ["exclude", "world-region"];
 
 export class FaultProxy {
   /** For the next allocation requests, one each. */
@@ -30,6 +31,8 @@ export class FaultProxy {
   isSilent = false;
   /** Hides Stadion's headers and ignores its additions to a request, as Agones does. */
   isAgones = false;
+  /** Hides the later features and refuses `excludeServers` as an unknown field, as Stadion 0.3.0 does. */
+  is030 = false;
   /** Allocation requests are held until this resolves. */
   gate: Promise<void> | undefined;
   readonly posts: Post[] = [];
@@ -79,6 +82,7 @@ export class FaultProxy {
       this.posts.push({ body: JSON.parse(body), url, timeoutMs, at: performance.now() });
       fault = this.faults.shift() ?? this.always;
       if (this.isAgones) body = body.replace(new RegExp(`"(${STADION_FIELDS.join("|")})"`, "g"), '"ignored-$1"');
+      if (this.is030) body = body.replace('"excludeServers"', '"unknown-excludeServers"');
       await this.gate;
     }
     if (this.isSilent) return;
@@ -96,6 +100,11 @@ export class FaultProxy {
     if (fault === "unanswered") return;
     const { connection: _connection, ...replyHeaders } = reply.headers;
     if (this.isAgones) for (const name of STADION_HEADERS) delete replyHeaders[name];
+    if (this.is030)
+      replyHeaders["stadion-features"] = String(replyHeaders["stadion-features"])
+        .split(",")
+        .filter((feature) => !FEATURES_AFTER_030.includes(feature.trim()))
+        .join(",");
     response.writeHead(reply.statusCode ?? 502, replyHeaders).end(replyBody);
   }
 }

@@ -6,7 +6,9 @@ import { type Client, Driver } from "./driver.ts";
 import { CREDENTIALS } from "./scenarios/credentials.ts";
 import { FAILURES, SLOW_FAILURES } from "./scenarios/failures.ts";
 import { MATCHES } from "./scenarios/matches.ts";
+import { REPLACEMENTS } from "./scenarios/replacements.ts";
 import { REQUESTS, SLOW_REQUESTS } from "./scenarios/requests.ts";
+import { WORLDS } from "./scenarios/worlds.ts";
 
 export type Scenarios = Readonly<Record<string, (open: (options: ClientOptions) => Promise<Client>) => Promise<void>>>;
 
@@ -22,8 +24,8 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     onTestFinished(async () => void (await client.close()));
     return client;
   };
-  for (const [name, scenario] of Object.entries({ ...REQUESTS, ...MATCHES, ...FAILURES, ...CREDENTIALS }))
-    test(name, () => scenario(open));
+  const fast = { ...REQUESTS, ...MATCHES, ...REPLACEMENTS, ...WORLDS, ...FAILURES, ...CREDENTIALS };
+  for (const [name, scenario] of Object.entries(fast)) test(name, () => scenario(open));
   for (const [name, scenario] of Object.entries({ ...SLOW_REQUESTS, ...SLOW_FAILURES }))
     test(name, { tags: [...slowTags] }, () => scenario(open));
 }

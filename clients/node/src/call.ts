@@ -25,11 +25,14 @@ const FAIR_TIMEOUT_MS = 500;
 const AFTER_WAIT_MS = 500;
 const MAX_WAIT_SECONDS = 50;
 const MAX_TURN_SECONDS = 8;
+/** Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request. */
+const READY_ONLY = "-ready";
 /** When endpoints fail in different ways, the caller gets the first of these. */
 const PRECEDENCE = [NoServerError, OverloadedError, UnavailableError, InvalidRequestError, NotAuthorizedError];
 
 export interface CallContext {
   readonly endpoints: readonly Endpoint[];
+  /** Every endpoint leads to the same cluster. */
   readonly sameCluster: boolean;
   readonly budget: RetryBudget;
   readonly timeoutMs: number;
@@ -44,6 +47,12 @@ export interface Result {
 
 const isOneOf = (error: Error, ...kinds: (typeof AllocatorError)[]): boolean =>
   kinds.some((kind) => error instanceof kind);
+
+const unsupported = (endpoint: Endpoint, feature: string | undefined, effect: string): AllocatorError =>
+  new InvalidRequestError(`the allocator lacks the feature "${feature}", and ${effect}`, {
+    reason: "UNSUPPORTED",
+    endpoint: endpoint.url,
+  });
 
 export class Call {
   readonly #plan: Plan;
@@ -129,16 +138,14 @@ export class Call {
       signal?.throwIfAborted();
       if (error) return error;
     }
-    if (!missing()) return undefined;
-    const message = `the allocator lacks the feature "${missing()}", and would ignore that part of the request`;
-    return new InvalidRequestError(message, { reason: "UNSUPPORTED", endpoint: endpoint.url });
+    return missing() ? unsupported(endpoint, missing(), "would ignore that part of the request") : undefined;
   }
 
   async #attempt(endpoint: Endpoint, isLast: boolean): Promise<Body | AllocatorError> {
-    const { isDryRun, confirms } = this.#plan;
+    const { isDryRun, isWorld, confirms, replaces, readySelectors } = this.#plan;
     const details = { endpoint: endpoint.url };
     for (let hasRepeated = false; ; ) {
-      const { hasKeys } = endpoint;
+      const { hasKeys, canExclude } = endpoint;
       const waitSeconds = this.#waitSeconds(endpoint);
       const waitMs = waitSeconds * 1000;
       const limitMs = hasKeys ? waitMs + this.#limitMs(this.#remainingMs - waitMs, isLast) : this.#remainingMs;
@@ -149,9 +156,12 @@ export class Call {
         // After a claim has timed out, its key can get another server.
         if (confirms && confirms !== outcome.gameServerName)
           return new ServerEndedError("the server has ended", details);
-        if (!outcome.ended) return outcome;
-        this.#changeKey(outcome.gameServerName ?? "");
+        const isLost = outcome.gameServerName === replaces;
+        if (!outcome.ended && !isLost) return outcome;
         this.#resolve(endpoint);
+        if (!isLost) this.#changeKey(outcome.gameServerName ?? "");
+        else if (readySelectors.length > 0 && !this.#key.endsWith(READY_ONLY)) this.#key += READY_ONLY;
+        else return unsupported(endpoint, "exclude", "chose the server that the request replaces");
         if (this.#remainingMs <= 0) return new NoServerError("the match's server has ended", details);
       } else if (outcome instanceof NoServerError) {
         // A lost attempt leaves the key stuck in an empty cluster. Otherwise, another call for the match holds it there.
@@ -163,12 +173,14 @@ export class Call {
         if (endpoint.canWait && elapsedMs < waitMs / 2) this.#endWait(endpoint);
         return outcome;
       } else if (!(outcome instanceof OutcomeUnknownError)) {
-        return outcome;
+        // During an upgrade, an older replica behind the same URL refuses `excludeServers`.
+        const isOlder = outcome instanceof InvalidRequestError && replaces && canExclude && !endpoint.canExclude;
+        if (!isOlder || this.#remainingMs <= 0) return outcome;
       } else if (!hasKeys) {
         this.#markDown(endpoint, started);
         throw outcome;
-      } else if (outcome.cluster) {
-        // The key is stuck in a cluster that does not respond. Another key can go elsewhere.
+      } else if (outcome.cluster && !isWorld) {
+        // The key is stuck in a cluster that does not respond. Another key can go elsewhere, except for a world.
         this.#unknown.set(outcome.cluster, outcome);
         const isNew = !this.#passed.includes(outcome.cluster);
         this.#changeKey(outcome.cluster);
@@ -185,8 +197,10 @@ export class Call {
 
   async #post(endpoint: Endpoint, waitSeconds: number, limitMs: number): Promise<Body | AllocatorError> {
     const { signal } = this.#context;
-    const { body, isDryRun, confirms } = this.#plan;
+    const { body, isDryRun, confirms, replaces, readySelectors } = this.#plan;
     const additions = {
+      ...(this.#key.endsWith(READY_ONLY) && readySelectors.length > 0 && { gameServerSelectors: readySelectors }),
+      excludeServers: replaces && endpoint.canExclude ? [replaces] : undefined,
       idempotencyKey: endpoint.hasKeys && !isDryRun ? this.#key : undefined,
       waitSeconds: waitSeconds || undefined,
       confirm: confirms ? true : undefined,

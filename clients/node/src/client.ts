@@ -13,7 +13,7 @@ const MAX_MATCHES = 10_000;
 export interface ClientOptions extends CredentialOptions {
   /** The allocator's URL, or several in order of preference. */
   readonly url: string | readonly string[];
-  /** Set it if all URLs are replicas of one cluster. Otherwise, worlds use only the first. */
+  /** Set it if all URLs are replicas of one cluster. Otherwise, a world without a region uses only the first. */
   readonly sameCluster?: boolean;
   /** Default: `default`. */
   readonly namespace?: string;
@@ -30,6 +30,7 @@ export class AllocatorClient {
   readonly #budget = new RetryBudget();
   /** Where recent matches got their servers, oldest first. Starting elsewhere, a repeat could take a second one. */
   readonly #matches = new Map<string, Omit<Result, "body">>();
+  #hasWarned = false;
 
   /** Throws `InvalidRequestError` for bad options. It does not connect yet. */
   constructor(options: ClientOptions) {
@@ -50,18 +51,20 @@ export class AllocatorClient {
   /** Gets a game server. Rejects with an `AllocatorError`, or with the reason of the request's signal. */
   async allocate(request: AllocateRequest): Promise<Allocation> {
     const plan = toPlan(request, this.#namespace);
-    // Another cluster would start a second server for the world.
-    const allowed = request.world && !this.#sameCluster ? this.#endpoints.slice(0, 1) : this.#endpoints;
+    // Every URL forwards a world to the one cluster of its region.
+    const sameCluster = this.#sameCluster || Boolean(request.world && request.region);
+    const allowed = request.world && !sameCluster ? this.#firstEndpoint() : this.#endpoints;
     const last = this.#matches.get(plan.identity);
     const endpoints = last ? [...new Set([last.endpoint, ...allowed])] : allowed;
-    const { body, endpoint, key } = await this.#call({ ...plan, key: last?.key ?? plan.key }, endpoints, request);
+    const resumed = { ...plan, key: last?.key ?? plan.key };
+    const { body, endpoint, key } = await this.#call(resumed, endpoints, sameCluster, request);
     if (plan.isMatch && this.#matches.set(plan.identity, { endpoint, key }).size > MAX_MATCHES)
       this.#matches.delete(this.#matches.keys().next().value ?? "");
     return toAllocation(body, endpoint.url, async (options = {}) => {
       if (!plan.needs.includes("claim") || plan.isDryRun) return;
       const confirms = body.gameServerName;
       const confirmation = { ...plan, key, confirms, needs: ["confirm"], replaces: undefined, waitSeconds: 0 };
-      await this.#call(confirmation, this.#sameCluster ? this.#endpoints : [endpoint], options);
+      await this.#call(confirmation, this.#sameCluster ? this.#endpoints : [endpoint], sameCluster, options);
     });
   }
 
@@ -70,10 +73,28 @@ export class AllocatorClient {
     for (const endpoint of this.#endpoints) endpoint.close();
   }
 
-  #call(plan: Plan, endpoints: readonly Endpoint[], { timeoutMs, signal }: CallOptions): Promise<Result> {
+  /** For a world without a region, to which another cluster would give a second server. */
+  #firstEndpoint(): readonly Endpoint[] {
+    if (this.#endpoints.length > 1 && !this.#hasWarned) {
+      this.#hasWarned = true;
+      process.emitWarning(
+        `a world without a region uses only the first URL, ${this.#endpoints[0]?.url}, so a client with another order would split it: ` +
+          "set region in the request, or sameCluster if the URLs are replicas of one cluster",
+        { code: "STADION_WORLD_WITHOUT_REGION" },
+      );
+    }
+    return this.#endpoints.slice(0, 1);
+  }
+
+  #call(
+    plan: Plan,
+    endpoints: readonly Endpoint[],
+    sameCluster: boolean,
+    { timeoutMs, signal }: CallOptions,
+  ): Promise<Result> {
     timeoutMs ??= this.#timeoutMs + plan.waitSeconds * 1000;
     checkTimeout(timeoutMs);
-    return new Call(plan, { endpoints, sameCluster: this.#sameCluster, budget: this.#budget, timeoutMs, signal }).run();
+    return new Call(plan, { endpoints, sameCluster, budget: this.#budget, timeoutMs, signal }).run();
   }
 }
 

@@ -40,6 +40,10 @@ export class Endpoint {
     return this.features.includes("wait");
   }
 
+  get canExclude(): boolean {
+    return this.features.includes("exclude");
+  }
+
   get failedRecently(): boolean {
     return this.isDown && performance.now() - this.#failedAt < RECENT_MS;
   }

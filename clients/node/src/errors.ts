@@ -25,7 +25,7 @@ export class AllocatorError extends Error {
   }
 }
 
-/** No server matches, or the world cannot take the players. */
+/** No server matches, or the world does not exist or cannot take the players. */
 export class NoServerError extends AllocatorError {
   override readonly name = "NoServerError";
 }

@@ -11,11 +11,14 @@ export interface Plan {
   /** The key to start with. */
   readonly key: string;
   readonly replaces: string | undefined;
+  /** The selectors that cannot match a running server. A world has none, because a join ignores them. */
+  readonly readySelectors: readonly object[];
   /** Features that an endpoint must have, because it would otherwise ignore a part of the request. */
   readonly needs: readonly string[];
   readonly waitSeconds: number;
   /** Later calls have the same identity. */
   readonly isMatch: boolean;
+  readonly isWorld: boolean;
   readonly isMultiCluster: boolean;
   readonly isDryRun: boolean;
   /** Set for a confirmation: the name of the server. */
@@ -23,6 +26,7 @@ export interface Plan {
 }
 
 const FLEET_LABEL = "agones.dev/fleet";
+const REGION_LABEL = "topology.kubernetes.io/region";
 const MATCH = "match";
 const LABEL_VALUE = /^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/;
 
@@ -38,20 +42,22 @@ export function refuseUnknown(rest: object, of: string): void {
 }
 
 export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan {
-  const { fleet, selectors, namespace = defaultNamespace, matchId, replaces, world, seats, ...rest1 } = request;
+  const { fleet, selectors, namespace = defaultNamespace, matchId, replaces, world, region, seats, ...rest1 } = request;
   const { multiCluster, policySelector, latencies, maxLatencyMs, waitSeconds = 0, dryRun = false, ...rest2 } = rest1;
   const { labels, annotations, counters, lists, scheduling, priorities, claimTimeoutSeconds, ...rest3 } = rest2;
   const { timeoutMs: _timeoutMs, signal: _signal, ...unknown } = rest3;
   refuseUnknown(unknown, "the request");
-  for (const [name, value] of Object.entries({ fleet, namespace, matchId, replaces, world }))
+  for (const [name, value] of Object.entries({ fleet, namespace, matchId, replaces, world, region }))
     check(value === undefined || (typeof value === "string" && value), `${name} must be a non-empty string: ${value}`);
   check(fleet || selectors?.length, "the request needs a fleet or selectors");
-  check(!replaces || (matchId && !world), "replaces needs a matchId, and cannot be used with a world");
   check(Number.isFinite(waitSeconds) && waitSeconds >= 0, `waitSeconds must be 0 or more: ${waitSeconds}`);
 
   const match = matchId && { [MATCH]: LABEL_VALUE.test(matchId) ? matchId : digest(matchId) };
   check(!match || labels?.[MATCH] === undefined, `matchId sets the label "${MATCH}", so labels must not`);
-  const isMultiCluster = Boolean(multiCluster || policySelector || latencies?.length);
+  const policies = region
+    ? { ...policySelector, matchLabels: { ...policySelector?.matchLabels, [REGION_LABEL]: region } }
+    : policySelector;
+  const isMultiCluster = Boolean(multiCluster || policies || latencies?.length);
   const rounded = latencies?.map((latency) => ({ ...latency, ms: Math.round(latency.ms) }));
   const body = {
     namespace,
@@ -68,7 +74,7 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     claimTimeoutSeconds,
     exclusiveKey: world,
     multiClusterSetting: isMultiCluster
-      ? { enabled: true, policySelector, latencies: rounded, maxLatencyMs }
+      ? { enabled: true, policySelector: policies, latencies: rounded, maxLatencyMs }
       : undefined,
   };
   // Players may come back to a world, and a replay would not admit them again.
@@ -77,19 +83,24 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
   const uses = {
     holds: Object.values(body.lists ?? {}).some((list) => "holdSeconds" in list),
     "exclusive-key": world,
+    "world-region": world && isMultiCluster,
+    exclude: world && replaces,
     claim: claimTimeoutSeconds,
     latencies: latencies?.length,
     "dry-run": dryRun,
   };
+  // Retries and the confirmation must not see later changes by the caller.
+  const copy: typeof body = JSON.parse(toJson(body));
   return {
-    // A copy, so that retries and the confirmation do not see later changes by the caller.
-    body: JSON.parse(toJson(body)),
+    body: copy,
     identity,
     key: digest(identity),
     replaces,
+    readySelectors: world ? [] : copy.gameServerSelectors.filter((each) => each.gameServerState !== "ALLOCATED"),
     needs: Object.entries(uses).flatMap(([feature, isUsed]) => (isUsed ? [feature] : [])),
     waitSeconds: dryRun ? 0 : waitSeconds,
     isMatch,
+    isWorld: Boolean(world),
     isMultiCluster,
     isDryRun: dryRun,
   };

@@ -57,16 +57,18 @@ export interface AllocateRequest extends CallOptions {
   readonly namespace?: string;
   /** Any text, unique to the match. For 10 minutes, a repeat of the call gets the same server, and a different request is refused. */
   readonly matchId?: string;
-  /** The name of the match's previous server, to get another even if Stadion has not noticed its crash yet. */
+  /** The name of a server that the players have lost. It is never the result, even if Stadion has not noticed its crash yet. */
   readonly replaces?: string;
   /** Every request with this name goes to the same server, for as long as it runs. */
   readonly world?: string;
+  /** Uses only this region's multi-cluster policies. With it, a world has the same server through any URL. */
+  readonly region?: string;
   readonly seats?: Seats;
   /** How long to wait if no server is available. It is shortened to fit the deadline. */
   readonly waitSeconds?: number;
   /** Shuts the server down unless the game or `confirm()` confirms the match within this time. */
   readonly claimTimeoutSeconds?: number;
-  /** Uses the namespace's multi-cluster policies. `latencies` and `policySelector` imply it. */
+  /** Uses the namespace's multi-cluster policies. `region`, `latencies` and `policySelector` imply it. */
   readonly multiCluster?: boolean;
   readonly policySelector?: LabelSelector;
   readonly latencies?: readonly Latency[];

@@ -42,6 +42,17 @@ test("--exclusive-key and --confirm are sent in the spec, and an empty key is a 
   expect(await run("allocate --exclusive-key=")).toMatchObject({ code: 2 });
 });
 
+test("--exclude and --region are sent in the spec, and neither can be empty", async () => {
+  const { run } = await open(echo);
+  const { out } = await run("allocate --exclude a --exclude gameservers/b --exclusive-key castle --region eu -o json");
+  expect(JSON.parse(out).spec).toEqual({
+    excludeServers: ["a", "b"],
+    exclusiveKey: "castle",
+    multiClusterSetting: { enabled: true, policySelector: { matchLabels: { "topology.kubernetes.io/region": "eu" } } },
+  });
+  for (const flag of ["--exclude=", "--region="]) expect(await run(`allocate ${flag}`)).toMatchObject({ code: 2 });
+});
+
 test("--seat holds seats, --backfill tries Allocated servers first, and their options need a seat", async () => {
   const { run } = await open(echo);
   const plain = await run("allocate --seat ana -o json");

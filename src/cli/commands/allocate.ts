@@ -21,7 +21,7 @@ import { pathOf } from "#kube/resource.ts";
 import { addLabel, addRequirements, checkLabelsAreNew, type Requirements, selectorOf } from "../allocation-labels.ts";
 import { addLatencies, type ClusterFlags, withClusterFlags } from "../allocation-latencies.ts";
 import { addSeat, type SeatFlags, withSeatFlags } from "../allocation-seats.ts";
-import { durationMs, FLEET_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
+import { durationMs, FLEET_KINDS, GAME_SERVER_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat, type Terminal, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 import { explainRefusal } from "../status/refusal-cause.ts";
@@ -38,6 +38,7 @@ interface AllocateOptions extends ClusterFlags, SeatFlags {
   readonly claimTimeout?: number;
   readonly confirm?: boolean;
   readonly exclusiveKey?: string;
+  readonly exclude?: readonly string[];
   readonly explain?: boolean;
   readonly dryRun?: boolean;
 }
@@ -76,7 +77,17 @@ export function addAllocate(program: Command, session: Session): void {
     )
     .option("--confirm", "confirm the match of the earlier command with the same --key, instead of allocating")
     .option("--exclusive-key <key>", "name a world: the first command takes a server, and later ones join it", nonEmpty)
+    .option(
+      "--exclude <server>",
+      "never choose this server, such as one that the players have lost; can be repeated",
+      (name: string, earlier: readonly string[] = []) => [...earlier, withoutKind(nonEmpty(name), GAME_SERVER_KINDS)],
+    )
     .option("--multi-cluster", "allocate in the clusters that the namespace's policies name")
+    .option(
+      "--region <region>",
+      "allocate only in this region, such as a world's home; implies --multi-cluster",
+      nonEmpty,
+    )
     .option(
       "--latency <player:region=ms>",
       "choose the region by the players' latencies, separated by commas; can be repeated; implies --multi-cluster",
@@ -96,7 +107,7 @@ Exit code 4 means that no server was available. Examples:
   npx stadion allocate --selector mode=duel --label match=17
   npx stadion allocate arena --key match-17 --wait 20s --claim-timeout 60s
   npx stadion allocate --key match-17 --confirm
-  npx stadion allocate worlds --exclusive-key castle
+  npx stadion allocate worlds --exclusive-key castle --region eu
   npx stadion allocate lobby --backfill --seat ana --seat ben --hold 30s
   npx stadion allocate arena --latency ana:eu=18,ana:us=110 --max-latency 120
   npx stadion allocate -f allocation.yaml`,
@@ -141,6 +152,7 @@ function withFlags(
     claimTimeoutSeconds: claimTimeout,
     confirm: options.confirm,
     exclusiveKey: options.exclusiveKey,
+    excludeServers: options.exclude,
     explain,
     metadata,
     multiClusterSetting,

@@ -156,7 +156,6 @@ export const REQUESTS: Scenarios = {
       await expect(client.allocate(request)).rejects.toMatchObject({ kind: "InvalidRequest", ...error });
     const refusedUnsent: Request[] = [
       { selectors: [] },
-      { replaces: "a" },
       { seats: { players: [] } },
       { seats: { players: ["p"], holdSeconds: -1 } },
       { seats: { players: ["p"] }, lists: { players: { addValues: ["q"] } } },

@@ -88,7 +88,7 @@ test("a named world is shared by every protocol, and starts again after its game
   expect((await cluster.allocate(world)).gameServerName).not.toBe(gameServerName);
 });
 
-test("the library passes latencies, and gets the region", async () => {
+test("the library chooses a region by latency or by name, and excludes servers", async () => {
   await cluster.apply({
     apiVersion: "multicluster.agones.dev/v1",
     kind: "GameServerAllocationPolicy",
@@ -101,6 +101,13 @@ test("the library passes latencies, and gets the region", async () => {
     message: expect.stringContaining("cluster home (eu, 40 ms): TooFar"),
   });
   expect(await cluster.allocate(request)).toMatchObject({ source: "local", region: "eu" });
+  const castle = { fleet: "duel", world: "castle", region: "eu" };
+  const { gameServerName, region } = await cluster.allocate({ ...castle, waitSeconds: 30 });
+  expect(region).toBe("eu");
+  await expect(cluster.allocate({ ...castle, excludeServers: [gameServerName] })).rejects.toMatchObject({
+    code: "NotAllocated",
+    reason: "WORLD_UNAVAILABLE",
+  });
 });
 
 test.each(["", "absent", "Not/Valid"])("a keyed request in namespace %j matches no server", async (namespace) => {

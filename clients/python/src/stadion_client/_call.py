@@ -34,10 +34,17 @@ FAIR_TIMEOUT = 0.5
 AFTER_WAIT = 0.5
 MAX_WAIT = 50
 MAX_TURN = 8
+# Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.
+READY_ONLY = "-ready"
 # When endpoints fail in different ways, the caller gets the first of these.
 PRECEDENCE = (NoServerError, OverloadedError, UnavailableError, InvalidRequestError, NotAuthorizedError)
 
 Body = dict[str, Any]
+
+
+def _unsupported(endpoint: Endpoint, feature: str, effect: str) -> AllocatorError:
+    message = f'the allocator lacks the feature "{feature}", and {effect}'
+    return InvalidRequestError(message, endpoint.url, reason="UNSUPPORTED")
 
 
 class Call:
@@ -130,8 +137,7 @@ class Call:
         if is_in_doubt and (error := endpoint.probe(self._limit(self._remaining, is_last), self._cancel)):
             return error
         if feature := missing():
-            message = f'the allocator lacks the feature "{feature}", and would ignore that part of the request'
-            return InvalidRequestError(message, endpoint.url, reason="UNSUPPORTED")
+            return _unsupported(endpoint, feature, "would ignore that part of the request")
         return None
 
     def _attempt(self, endpoint: Endpoint, is_last: bool) -> Body | AllocatorError:
@@ -139,17 +145,23 @@ class Call:
         while True:
             has_keys, wait = endpoint.has_keys, self._wait_at(endpoint)
             limit = wait + self._limit(self._remaining - wait, is_last) if has_keys else self._remaining
-            started = time.monotonic()
-            outcome = self._post(endpoint, has_keys, wait, max(0, limit))
+            started, excludes = time.monotonic(), bool(plan.replaces) and endpoint.can_exclude
+            outcome = self._post(endpoint, has_keys, excludes, wait, max(0, limit))
             elapsed = time.monotonic() - started
             if isinstance(outcome, dict):
                 # After a claim has timed out, its key can get another server.
                 if plan.confirms not in (None, outcome["gameServerName"]):
                     return ServerEndedError("the server has ended", endpoint.url)
-                if not outcome.get("ended"):
+                is_lost = outcome["gameServerName"] == plan.replaces
+                if not outcome.get("ended") and not is_lost:
                     return outcome
-                self._change_key(outcome["gameServerName"])
                 self._resolve(endpoint)
+                if not is_lost:
+                    self._change_key(outcome["gameServerName"])
+                elif plan.ready_selectors and not self.key.endswith(READY_ONLY):
+                    self.key += READY_ONLY
+                else:
+                    return _unsupported(endpoint, "exclude", "chose the server that the request replaces")
                 if self._remaining <= 0:
                     return NoServerError("the match's server has ended", endpoint.url)
             elif isinstance(outcome, NoServerError):
@@ -162,12 +174,15 @@ class Call:
                     self._end_wait(endpoint)
                 return outcome
             elif not isinstance(outcome, OutcomeUnknownError):
-                return outcome
+                # During an upgrade, an older replica behind the same URL refuses `excludeServers`.
+                is_older = isinstance(outcome, InvalidRequestError) and excludes and not endpoint.can_exclude
+                if not is_older or self._remaining <= 0:
+                    return outcome
             elif not has_keys:
                 self._mark_down(endpoint, started)
                 raise outcome
-            elif outcome.cluster:
-                # The key is stuck in a cluster that does not respond. Another key can go elsewhere.
+            elif outcome.cluster and not plan.is_world:
+                # The key is stuck in a cluster that does not respond. Another key can go elsewhere, except for a world.
                 self._unknown[outcome.cluster] = outcome
                 self._change_key(outcome.cluster)
                 if self._passed.count(outcome.cluster) > 1 or self._remaining < MIN_RETRY:
@@ -180,12 +195,16 @@ class Call:
                     return UnavailableError(str(outcome)) if plan.is_dry_run else outcome
                 has_repeated = True
 
-    def _post(self, endpoint: Endpoint, has_keys: bool, wait: int, limit: float) -> Body | AllocatorError:
+    def _post(self, endpoint: Endpoint, has_keys: bool, excludes: bool, wait: int, limit: float) -> Body | AllocatorError:
         body, query = dict(self._plan.body), "?fieldValidation=Strict"
         if self._plan.is_dry_run:
             query += "&dryRun=All"
         elif has_keys:
             body["idempotencyKey"] = self.key
+        if excludes:
+            body["excludeServers"] = [self._plan.replaces]
+        if self._plan.ready_selectors and self.key.endswith(READY_ONLY):
+            body["gameServerSelectors"] = self._plan.ready_selectors
         if wait:
             body["waitSeconds"] = wait
         if self._plan.confirms:

@@ -43,6 +43,10 @@ class Endpoint:
         return "wait" in self.features
 
     @property
+    def can_exclude(self) -> bool:
+        return "exclude" in self.features
+
+    @property
     def failed_recently(self) -> bool:
         return self.is_down and time.monotonic() - self._failed_at < RECENT
 

@@ -12,6 +12,7 @@ from .errors import check
 from .model import Request, Seats, Selector
 
 FLEET_LABEL = "agones.dev/fleet"
+REGION_LABEL = "topology.kubernetes.io/region"
 MATCH = "match"
 LABEL_VALUE = re.compile(r"[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?", re.ASCII)
 
@@ -26,11 +27,14 @@ class Plan:
     key: str
     """The key to start with."""
     replaces: str | None
+    ready_selectors: Sequence[Mapping[str, Any]]
+    """The selectors that cannot match a running server. A world has none, because a join ignores them."""
     needs: Sequence[str]
     """Features that an endpoint must have, because it would otherwise ignore a part of the request."""
     wait_seconds: float
     is_match: bool
     """Later calls have the same identity."""
+    is_world: bool
     is_multi_cluster: bool
     is_dry_run: bool
     confirms: str | None = None
@@ -78,11 +82,15 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
     # Players may come back to a world, and a replay would not admit them again.
     is_match = bool(match_id and not world and not is_dry_run)
     identity = f"{namespace}\n{fleet}\n{match_id}" if is_match else uuid.uuid4().hex
-    is_multi_cluster = bool(request.get("multi_cluster") or request.get("policy_selector") or latencies)
+    policies = _to_json(request.get("policy_selector"))
+    if region := request.get("region"):
+        policies = policies or {}
+        policies["matchLabels"] = _with(policies.get("matchLabels"), REGION_LABEL, region)
+    is_multi_cluster = bool(request.get("multi_cluster") or request.get("policy_selector") or region or latencies)
     if is_multi_cluster:
         setting = {
             "enabled": True,
-            "policySelector": request.get("policy_selector"),
+            "policySelector": policies,
             "latencies": [{**_to_json(each), "ms": round(each.ms)} for each in latencies or ()],
             "maxLatencyMs": request.get("max_latency_ms"),
         }
@@ -90,18 +98,23 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
     uses = {
         "holds": seats,
         "exclusive-key": world,
+        "world-region": world and is_multi_cluster,
+        "exclude": world and replaces,
         "claim": request.get("claim_timeout_seconds"),
         "latencies": latencies,
         "dry-run": is_dry_run,
     }
+    ready_selectors = [each for each in body["gameServerSelectors"] if each["gameServerState"] != "ALLOCATED"]
     return Plan(
         body=body,
         identity=identity,
         key=digest(identity),
         replaces=replaces,
+        ready_selectors=[] if world else ready_selectors,
         needs=[feature for feature, is_used in uses.items() if is_used],
         wait_seconds=0 if is_dry_run else request.get("wait_seconds") or 0,
         is_match=is_match,
+        is_world=bool(world),
         is_multi_cluster=is_multi_cluster,
         is_dry_run=is_dry_run,
     )
@@ -111,7 +124,7 @@ def _validate(request: Request) -> None:
     for name in request:
         if name not in Request.__annotations__:
             raise TypeError(f"allocate() got an unexpected keyword argument {name!r}")
-    for name in ("fleet", "namespace", "match_id", "replaces", "world"):
+    for name in ("fleet", "namespace", "match_id", "replaces", "world", "region"):
         value = request.get(name)
         check(value is None or (isinstance(value, str) and value), f"{name} must be a non-empty string: {value!r}")
     match_id, seats, wait = request.get("match_id"), request.get("seats"), request.get("wait_seconds") or 0
@@ -119,8 +132,6 @@ def _validate(request: Request) -> None:
     check(
         all(isinstance(each, Selector) for each in request.get("selectors") or ()), "selectors must be Selector objects"
     )
-    if request.get("replaces"):
-        check(match_id and not request.get("world"), "replaces needs a match_id, and cannot be used with a world")
     check(0 <= wait < math.inf, f"wait_seconds must be 0 or more: {wait}")
     if match_id:
         check(MATCH not in (request.get("labels") or {}), f'match_id sets the label "{MATCH}", so labels must not')

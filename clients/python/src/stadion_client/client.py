@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 import threading
+import warnings
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
@@ -80,7 +81,8 @@ class AllocatorClient:
 
         Args:
             url: The allocator's URL, or several in order of preference.
-            same_cluster: Set it if all URLs are replicas of one cluster. Otherwise, worlds use only the first.
+            same_cluster: Set it if all URLs are replicas of one cluster. Otherwise, a world without a region uses
+                only the first.
             timeout: The seconds for a call, not counting its `wait_seconds`.
             token: From `stadion token create`. It needs an https URL, except on loopback.
             ca: The PEM certificates that sign the allocator's certificate. Default: the system's authorities.
@@ -97,6 +99,7 @@ class AllocatorClient:
         self._budget = RetryBudget()
         # Where recent matches got their servers, oldest first. Starting elsewhere, a repeat could take a second one.
         self._matches: dict[str, tuple[Endpoint, str]] = {}
+        self._has_warned = False
         self._lock = threading.Lock()
 
     def allocate(
@@ -107,11 +110,12 @@ class AllocatorClient:
         `timeout` is the seconds for the whole call. Default: the client's, plus `wait_seconds`.
         """
         plan = to_plan(request, self._namespace)
-        # Another cluster would start a second server for the world.
-        endpoints = self._endpoints[:1] if request.get("world") and not self._same_cluster else self._endpoints
+        # Every URL forwards a world to the one cluster of its region.
+        same_cluster = self._same_cluster or bool(plan.is_world and request.get("region"))
+        endpoints = self._first_endpoint() if plan.is_world and not same_cluster else self._endpoints
         first, key = self._matches.get(plan.identity, (None, plan.key))
         endpoints = sorted(endpoints, key=lambda each: each is not first)
-        call = self._call(replace(plan, key=key), endpoints, timeout, cancel)
+        call = self._call(replace(plan, key=key), endpoints, same_cluster, timeout, cancel)
         body, source = call.run()
         if plan.is_match:
             with self._lock:
@@ -129,7 +133,8 @@ class AllocatorClient:
                     replaces=None,
                     wait_seconds=0,
                 )
-                self._call(confirmation, endpoints if self._same_cluster else [source], timeout, cancel).run()
+                allowed = endpoints if self._same_cluster else [source]
+                self._call(confirmation, allowed, same_cluster, timeout, cancel).run()
 
         return _to_allocation(body, source.url, confirm)
 
@@ -148,12 +153,30 @@ class AllocatorClient:
     def __exit__(self, *_: object) -> None:
         self.close()
 
+    def _first_endpoint(self) -> list[Endpoint]:
+        """For a world without a region, to which another cluster would give a second server."""
+        with self._lock:
+            has_warned, self._has_warned = self._has_warned, True
+        if len(self._endpoints) > 1 and not has_warned:
+            warnings.warn(
+                f"a world without a region uses only the first URL, {self._endpoints[0].url}, so a client with another "
+                "order would split it: set region in the request, or same_cluster if the URLs are replicas of one "
+                "cluster",
+                stacklevel=3,
+            )
+        return self._endpoints[:1]
+
     def _call(
-        self, plan: Plan, endpoints: Sequence[Endpoint], timeout: float | None, cancel: Cancellation | None
+        self,
+        plan: Plan,
+        endpoints: Sequence[Endpoint],
+        same_cluster: bool,
+        timeout: float | None,
+        cancel: Cancellation | None,
     ) -> Call:
         timeout = self._timeout + plan.wait_seconds if timeout is None else timeout
         _check_timeout(timeout)
-        return Call(plan, endpoints, self._same_cluster, self._budget, timeout, cancel or Cancellation())
+        return Call(plan, endpoints, same_cluster, self._budget, timeout, cancel or Cancellation())
 
 
 def _to_allocation(body: Body, endpoint: str, confirm: _Confirm) -> Allocation:

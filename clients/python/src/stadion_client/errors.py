@@ -19,7 +19,7 @@ class AllocatorError(Exception):
 
 
 class NoServerError(AllocatorError):
-    """No server matches, or the world cannot take the players."""
+    """No server matches, or the world does not exist or cannot take the players."""
 
 
 class OverloadedError(AllocatorError):

@@ -96,16 +96,18 @@ class Request(TypedDict, total=False):
     match_id: str
     """Any text, unique to the match. For 10 minutes, a repeat gets the same server, and a different request fails."""
     replaces: str | None
-    """The name of the match's previous server, to get another even if Stadion has not noticed its crash yet."""
+    """The name of a server that the players have lost. It is never the result, even if it still looks healthy."""
     world: str
     """Every request with this name goes to the same server, for as long as it runs."""
+    region: str
+    """Uses only this region's multi-cluster policies. With it, a world has the same server through any URL."""
     seats: Seats
     wait_seconds: float
     """How long to wait if no server is available. It is shortened to fit the deadline."""
     claim_timeout_seconds: int
     """Shuts the server down unless the game or `confirm()` confirms the match within this time."""
     multi_cluster: bool
-    """Uses the namespace's multi-cluster policies. `latencies` and `policy_selector` imply it."""
+    """Uses the namespace's multi-cluster policies. `region`, `latencies` and `policy_selector` imply it."""
     policy_selector: LabelSelector
     latencies: Sequence[Latency]
     max_latency_ms: int

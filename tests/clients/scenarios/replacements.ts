@@ -1,0 +1,95 @@
+/** A call never returns the server that it replaces, whatever the allocator's version. */
+import { expect } from "vitest";
+import { arenaServer, Cluster, POLL } from "../clusters.ts";
+import type { Request } from "../driver.ts";
+import type { Scenarios } from "../scenarios.ts";
+
+const RUNNING = { gameServerState: "Allocated" } as const;
+const LOBBY: Request = { fleet: "arena", selectors: [RUNNING, { gameServerState: "Ready" }] };
+const UNSUPPORTED = { kind: "InvalidRequest", reason: "UNSUPPORTED", message: expect.stringContaining('"exclude"') };
+
+const running = (name: string, rooms = 1n) =>
+  arenaServer(name, { state: "Allocated", counters: { rooms: { count: rooms, capacity: 5n } } });
+
+export const REPLACEMENTS: Scenarios = {
+  async "a party that lost its lobby gets another, and the lost one is left unchanged"(open) {
+    const cluster = await Cluster.open(running("lost"), "a", "b");
+    const client = await open({ url: await cluster.serve() });
+    const ask = (player: string) => client.allocate({ ...LOBBY, replaces: "lost", seats: { players: [player] } });
+    const { name } = await ask("p");
+    expect(await ask("q")).toMatchObject({ name, lists: { players: { values: ["p", "q"] } } });
+    expect((await cluster.get("lost")).status?.lists?.players?.values ?? []).toEqual([]);
+  },
+
+  async "a match that lost its room gets one on another running server, and keeps that"(open) {
+    const cluster = await Cluster.open(running("a"), running("b"));
+    const client = await open({ url: await cluster.serve() });
+    const request: Request = {
+      matchId: "m",
+      selectors: [RUNNING],
+      counters: { rooms: { action: "Increment", amount: 1 } },
+    };
+    const lost = await client.allocate(request);
+    const { name } = await client.allocate({ ...request, replaces: lost.name });
+    expect(name).not.toBe(lost.name);
+    expect(await client.allocate(request)).toMatchObject({ name, replayed: true });
+    for (const each of ["a", "b"]) expect((await cluster.get(each)).status?.counters?.rooms?.count).toBe(2n);
+  },
+
+  async "a world that lost its server opens anew once that is gone, and no sooner"(open) {
+    const cluster = await Cluster.open("a", "b");
+    const client = await open({ url: await cluster.serve() });
+    const lost = await client.allocate({ world: "w" });
+    const request = { world: "w", replaces: lost.name };
+    await expect(client.allocate(request)).rejects.toMatchObject({ kind: "NoServer", reason: "WORLD_UNAVAILABLE" });
+    const waiting = client.allocate({ ...request, waitSeconds: 30 });
+    await expect.poll(() => cluster.waiting, POLL).toBe(1);
+    await cluster.end(lost.name);
+    const { name } = await waiting;
+    expect(await cluster.allocated()).toEqual([name]);
+    expect(await client.allocate(request)).toMatchObject({ name });
+  },
+
+  async "if 0.3.0 or Agones chooses the lost server, the call takes a Ready one"(open) {
+    for (const version of [{ is030: true }, { isAgones: true }]) {
+      const endpoint = await (await Cluster.open(running("lost"), "a")).endpoint(version);
+      const client = await open({ url: endpoint.url });
+      expect(await client.allocate({ ...LOBBY, replaces: "lost" })).toMatchObject({ name: "a" });
+      for (const { body } of endpoint.posts) expect(body).not.toHaveProperty("excludeServers");
+    }
+  },
+
+  async "a match keeps the replacement that it got from 0.3.0"(open) {
+    const cluster = await Cluster.open("a", "b", "c");
+    const { url } = await cluster.endpoint({ is030: true });
+    const client = await open({ url });
+    const request = { ...LOBBY, matchId: "m", claimTimeoutSeconds: 60 };
+    const replaces = (await client.allocate(request)).name;
+    const { name, confirm } = await client.allocate({ ...request, replaces });
+    expect(name).not.toBe(replaces);
+    await confirm();
+    expect(await client.allocate(request)).toMatchObject({ name, replayed: true });
+    expect(await (await open({ url })).allocate({ ...request, replaces })).toMatchObject({ name, replayed: true });
+    await cluster.end(replaces);
+    expect(await (await open({ url })).allocate({ ...request, replaces })).toMatchObject({ name, replayed: true });
+  },
+
+  async "0.3.0 can still choose another running server, and the call fails where it cannot avoid the lost one"(open) {
+    const endpoint = await (await Cluster.open(running("a"))).endpoint({ is030: true });
+    const client = await open({ url: endpoint.url });
+    await expect(client.allocate({ world: "w", replaces: "gone" })).rejects.toMatchObject(UNSUPPORTED);
+    expect(endpoint.posts).toEqual([]);
+    const request = { matchId: "m", selectors: [RUNNING] };
+    expect(await client.allocate({ ...request, replaces: "gone" })).toMatchObject({ name: "a" });
+    await expect(client.allocate({ ...request, replaces: "a" })).rejects.toMatchObject(UNSUPPORTED);
+    await expect(client.allocate({ ...LOBBY, replaces: "a" })).rejects.toMatchObject({ kind: "NoServer" });
+  },
+
+  async "a replacement works when it reaches an older replica during an upgrade"(open) {
+    const endpoint = await (await Cluster.open("a", "b")).endpoint();
+    const client = await open({ url: endpoint.url });
+    const lost = await client.allocate({ matchId: "m" });
+    endpoint.is030 = true;
+    expect((await client.allocate({ matchId: "m", replaces: lost.name })).name).not.toBe(lost.name);
+  },
+};
