@@ -5,6 +5,7 @@ import { build } from "esbuild";
 import { afterAll, beforeAll, test } from "vitest";
 import { PODS } from "#api/core/resources.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
+import { playEvening, policyOf, SERVERS_PER_REGION } from "#tests/process-harness/lobby-evening.ts";
 import { LOBBY_EXAMPLE, playLobbies } from "#tests/process-harness/lobby-example.ts";
 import { createLayer } from "../../../tools/images/archive.ts";
 import { runtimeFiles } from "../../../tools/images/images.ts";
@@ -13,10 +14,12 @@ import { mtlsAllocator, serversOf, untilReady } from "../pod-cluster/games.ts";
 import { loadImages } from "../pod-cluster/start.ts";
 
 const cluster = await PodCluster.connect();
-beforeAll(() => cluster.reset());
-afterAll(() => cluster.reset());
 
 const ADDRESS = "10.96.0.77";
+const US = "lobby-us";
+/** Each region is a namespace. Requests for `us` are forwarded through the allocator's Service. */
+const NAMESPACES: Readonly<Record<string, string>> = { eu: "default", us: US };
+let env: Readonly<Record<string, string>>;
 
 async function loadGameImage() {
   const { outputFiles } = await build({
@@ -30,27 +33,53 @@ async function loadGameImage() {
   ]);
 }
 
-test("parties and worlds stay together, and unused seats are freed", async () => {
+beforeAll(async () => {
+  await cluster.reset();
   await loadGameImage();
+  await cluster.apply({ apiVersion: "v1", kind: "Namespace", metadata: { name: US } });
   await cluster.install(
     "agones.allocator.replicas=3",
     `agones.allocator.service.clusterIP=${ADDRESS}`,
     `stadion.certificates.allocatorHosts={${ADDRESS}}`,
     "stadion.allocator.tokens.enabled=true",
+    `gameservers.namespaces={${Object.values(NAMESPACES)}}`,
   );
   const kubeconfig = cluster.sandbox.path("kubeconfig");
   const token = await startCommand(`--kubeconfig ${kubeconfig} token create lobby --namespace default`).ended;
   const caFile = cluster.sandbox.path("allocator-ca.crt");
   writeFileSync(caFile, (await cluster.secret("allocator-tls-ca"))["tls-ca.crt"]!);
+  env = { ALLOCATOR_URL: `https://${ADDRESS}`, ALLOCATOR_TOKEN: token.out.trim(), ALLOCATOR_CA_FILE: caFile };
   await cluster.kubectl("apply", "--filename", join(LOBBY_EXAMPLE, "fleet.yaml"));
   await untilReady(cluster, "lobby", 4);
   // This waits until the Service is routed.
   await mtlsAllocator(cluster);
+});
+afterAll(async () => {
+  await cluster.reset();
+  await cluster.kubectl("delete", "namespace", US, "--ignore-not-found", "--wait=false");
+});
 
+test("parties and worlds stay together, and unused seats are freed", async () => {
   await playLobbies({
-    env: { ALLOCATOR_URL: `https://${ADDRESS}`, ALLOCATOR_TOKEN: token.out.trim(), ALLOCATOR_CA_FILE: caFile },
+    env,
     servers: () => serversOf(cluster, "lobby"),
     killSdkServer: async ({ metadata }) =>
       cluster.killContainer(await cluster.client.get(PODS, "default", metadata.name!), "agones-gameserver-sidecar"),
+  });
+});
+
+test("in two regions, no player with a seat is turned away or meets strangers", { timeout: 900_000 }, async () => {
+  const serverCa = btoa((await cluster.secret("allocator-tls-ca"))["tls-ca.crt"]!);
+  const remote = { allocationEndpoints: [`${ADDRESS}:443`], secretName: "allocator-client.default", serverCa };
+  await cluster.apply(policyOf("eu", {}), policyOf("us", { ...remote, namespace: US }));
+  for (const namespace of Object.values(NAMESPACES)) {
+    await cluster.kubectl("apply", `--namespace=${namespace}`, "--filename", join(LOBBY_EXAMPLE, "fleet.yaml"));
+    await cluster.kubectl("scale", `--namespace=${namespace}`, "fleet/lobby", `--replicas=${SERVERS_PER_REGION}`);
+  }
+  await untilReady(cluster, "lobby", 2 * SERVERS_PER_REGION);
+  await playEvening({
+    matchmakers: [env, env, env],
+    servers: () => serversOf(cluster, "lobby"),
+    kill: async ({ name, region }) => cluster.killContainer(await cluster.client.get(PODS, NAMESPACES[region]!, name)),
   });
 });
