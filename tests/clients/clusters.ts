@@ -134,6 +134,14 @@ export class Cluster {
     await this.api.client.delete(GAMESERVERS, namespace, name);
   }
 
+  /** Lets a server that has ended disappear, as when its game has stopped. */
+  async finalize(name: string): Promise<void> {
+    await this.api.client.patch(GAMESERVERS, namespace, name, {
+      type: "merge",
+      patch: { metadata: { finalizers: null } },
+    });
+  }
+
   /** The names of the Allocated servers. */
   async allocated(): Promise<readonly string[]> {
     const { items } = await listAll(this.api.client, GAMESERVERS, {});

@@ -45,6 +45,7 @@ export const REPLACEMENTS: Scenarios = {
     const waiting = client.allocate({ ...request, waitSeconds: 30 });
     await expect.poll(() => cluster.waiting, POLL).toBe(1);
     await cluster.end(lost.name);
+    await cluster.finalize(lost.name);
     const { name } = await waiting;
     expect(await cluster.allocated()).toEqual([name]);
     expect(await client.allocate(request)).toMatchObject({ name });
