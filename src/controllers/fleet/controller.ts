@@ -14,13 +14,13 @@ import { OwnWrites } from "../own-writes.ts";
 import { AllocationTotals } from "./allocation-totals.ts";
 import { decideConditions } from "./decide-conditions.ts";
 import { decideOldServers } from "./decide-old-servers.ts";
-import { decideRelease, type Release, withRejection } from "./decide-release.ts";
 import { decideRevision } from "./decide-revision.ts";
+import { decideRollout, type RolloutPlan, withRejection } from "./decide-rollout.ts";
 import { decideSets } from "./decide-sets.ts";
 import { decideStatus } from "./decide-status.ts";
 import type { MatchCounts } from "./decide-verdict.ts";
 import { eventsFor } from "./events.ts";
-import { ReleaseObserver } from "./release-observer.ts";
+import { RolloutObserver } from "./rollout-observer.ts";
 import { type SetRequestOptions, SetRequests } from "./set-requests.ts";
 
 export interface FleetOptions extends SetRequestOptions {
@@ -37,7 +37,7 @@ export function createFleetController(options: FleetOptions): Controller {
   const { informers, clock, log, metrics, workers } = options;
   // The status update of a set normally causes a pass sooner.
   const totals = new AllocationTotals(informers, (key) => controller.enqueueAfter(key, LATE_MS));
-  const observer = new ReleaseObserver(options, (key, ms) => controller.enqueueAfter(key, ms));
+  const observer = new RolloutObserver(options, (key, ms) => controller.enqueueAfter(key, ms));
   const fleets = new FleetReconciler(options, totals, observer);
   const controller = createController({
     name: "agones.dev.FleetController",
@@ -87,11 +87,11 @@ const decisionsIn = ({ revision, stableGameServerSet, abort, canary }: RolloutSt
 class FleetReconciler {
   readonly #options: FleetOptions;
   readonly #totals: AllocationTotals;
-  readonly #observer: ReleaseObserver;
+  readonly #observer: RolloutObserver;
   readonly #sets: SetRequests;
   readonly #own: OwnWrites<Fleet>;
 
-  constructor(options: FleetOptions, totals: AllocationTotals, observer: ReleaseObserver) {
+  constructor(options: FleetOptions, totals: AllocationTotals, observer: RolloutObserver) {
     this.#options = options;
     this.#totals = totals;
     this.#observer = observer;
@@ -106,7 +106,7 @@ class FleetReconciler {
     const sets = await this.#sets.setsOf(fleet);
     const revisions = decideRevision(fleet, sets, clock.now());
     const observation = this.#observer.observe(fleet, revisions);
-    const release = decideRelease({
+    const plan = decideRollout({
       fleet,
       revisions,
       observation,
@@ -116,26 +116,26 @@ class FleetReconciler {
     let uncounted = observation?.ended;
 
     // A decision is stored before it takes effect, so it survives a crash, and a controller with a stale fleet makes none.
-    if (revisions.inactive.length > 0 && !deepEqual(decisionsIn(fleet.status?.rollout), decisionsIn(release.rollout))) {
-      fleet = await this.#writeStatus(fleet, release, uncounted);
+    if (revisions.old.length > 0 && !deepEqual(decisionsIn(fleet.status?.rollout), decisionsIn(plan.rollout))) {
+      fleet = await this.#writeStatus(fleet, plan, uncounted);
       uncounted = undefined;
     }
-    const awaited = fleet.spec.strategy?.type === "Recreate" ? release.inactive : [];
-    const old = decideOldServers(
+    const awaited = fleet.spec.strategy?.type === "Recreate" ? plan.old : [];
+    const stopping = decideOldServers(
       awaited.flatMap(({ metadata }) => informers.gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "")),
       clock.now(),
     );
     // Autoscalers read the status, so it is updated even if a set could not be.
-    const [outcome] = await Promise.allSettled([this.#carryOut(fleet, release, sets, old.running)]);
+    const [outcome] = await Promise.allSettled([this.#carryOut(fleet, plan, sets, stopping.running)]);
     const error: unknown = outcome.status === "rejected" ? outcome.reason : undefined;
     const rejection = isForbidden(error) || isInvalid(error) ? error.message : undefined;
-    await this.#writeStatus(fleet, withRejection(release, rejection), uncounted);
+    await this.#writeStatus(fleet, withRejection(plan, rejection), uncounted);
     if (outcome.status === "rejected") throw error;
 
     const waits = [
       outcome.value ? undefined : LATE_MS,
-      release.recheckAfterMs,
-      old.recheckAfterMs,
+      plan.recheckAfterMs,
+      stopping.recheckAfterMs,
       this.#sets.recheckAfter(fleet),
     ];
     const waitMs = Math.min(...waits.map((ms) => ms ?? Infinity));
@@ -145,29 +145,29 @@ class FleetReconciler {
   /** Returns false if the fleet must be polled, because servers that never reach the cache produce no events. */
   async #carryOut(
     fleet: Fleet,
-    release: Release,
+    plan: RolloutPlan,
     known: readonly GameServerSet[],
     oldRunning: number,
   ): Promise<boolean> {
-    const { active, inactive, change, rejected, allocationWeight: weight } = release;
-    const { rollout, remove } = decideSets(fleet, release, this.#options.gates.RollingUpdateFix, oldRunning);
-    for (const set of inactive)
-      await this.#sets.scale(fleet, set, rollout.inactive.get(set) ?? set.spec.replicas, rejected.includes(set));
-    if (active) await this.#sets.follow(fleet, active, rollout.active, weight);
-    else if (change !== "Held") await this.#sets.create(fleet, known, rollout.active, weight);
+    const { current, old, change, rejected, weight } = plan;
+    const { sizes, remove } = decideSets(fleet, plan, this.#options.gates.RollingUpdateFix, oldRunning);
+    for (const set of old)
+      await this.#sets.scale(fleet, set, sizes.old.get(set) ?? set.spec.replicas, rejected.includes(set));
+    if (current) await this.#sets.follow(fleet, current, sizes.current, weight);
+    else if (change !== "Held") await this.#sets.create(fleet, known, sizes.current, weight);
     let isRemoved = true;
     for (const set of remove) if (!(await this.#sets.remove(fleet, set))) isRemoved = false;
     return isRemoved;
   }
 
   /** Returns the stored fleet. `uncounted` are the matches that this status adds. */
-  async #writeStatus(fleet: Fleet, release: Release, uncounted: MatchCounts | undefined): Promise<Fleet> {
+  async #writeStatus(fleet: Fleet, plan: RolloutPlan, uncounted: MatchCounts | undefined): Promise<Fleet> {
     const { client, clock, gates, recorder } = this.#options;
-    const { active, inactive, rollout } = release;
+    const { current, old, rollout } = plan;
     const status = {
-      ...decideStatus(fleet, [...(active ? [active] : []), ...inactive], gates),
+      ...decideStatus(fleet, [...(current ? [current] : []), ...old], gates),
       allocations: this.#totals.totalOf(fleet),
-      conditions: decideConditions({ fleet, release, now: clock.now() }),
+      conditions: decideConditions({ fleet, plan, now: clock.now() }),
       rollout,
     };
     if (fleet.status && deepEqual(fleet.status, status)) return fleet;

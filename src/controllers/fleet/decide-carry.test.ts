@@ -225,9 +225,23 @@ describe("after an abort, the new version's idle servers", () => {
 
 describe("if a rejected version's matches fill the fleet, the stable version", () => {
   const full = { v1: {}, v2: { allocated: 20, wants: 0 } };
+  const earlierRevisions = [{ revision: 2, gameServerSet: "v2", outcome: "Aborted" } as const];
+  const next = { revision: 3, gameServerSet: "v3", earlierRevisions };
   sizesAre([
     ["gets one server after an abort", full, { v1: 1, v2: 0 }, { status: ABORTED }],
     ["gets one server after an undo", full, { v1: 1, v2: 0 }, { template: "v1" }],
+    [
+      "gets one server if the next release is aborted too",
+      { ...full, v3: {} },
+      { v1: 1, v2: 0, v3: 0 },
+      { status: { ...next, ...ABORTED } },
+    ],
+    [
+      "gets one server if the next release fails",
+      { ...full, v3: { starting: 1, problem: "crashing" } },
+      { v1: 1, v2: 0, v3: 1 },
+      { status: next },
+    ],
     ["gets no second server", { ...full, v1: { allocated: 1 } }, { v1: 1, v2: 0 }, { status: ABORTED }],
   ]);
 });

@@ -4,13 +4,13 @@ import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { lacksNodes } from "#api/agones/fleet/set-conditions.ts";
 import { type Condition, conditionOf } from "#api/meta/conditions.ts";
 import { type Verdict as AnyVerdict, withVerdicts } from "../decide-conditions.ts";
-import type { Release } from "./decide-release.ts";
-import { troubleOf, waitingOf } from "./decide-set-health.ts";
+import { troubleOf, waitingOf } from "./decide-health.ts";
+import type { RolloutPlan } from "./decide-rollout.ts";
 import { type ReplicaCounts, replicaCounts, sum } from "./decide-shrink.ts";
 
 export interface ConditionsSnapshot {
   readonly fleet: Fleet;
-  readonly release: Pick<Release, "active" | "inactive" | "carrier" | "trouble" | "rollout">;
+  readonly plan: RolloutPlan;
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
@@ -38,18 +38,20 @@ interface View {
 
 /** Computes a fleet's conditions. Returns the existing array if nothing changed. */
 export function decideConditions(snapshot: ConditionsSnapshot): readonly Condition[] {
-  const { fleet, release, now } = snapshot;
-  const { active, inactive, carrier, trouble, rollout } = release;
-  const rest = inactive.map(replicaCounts);
+  const { fleet, plan, now } = snapshot;
+  const { current, old, health, sizing, rollout } = plan;
+  const { trouble } = health;
+  const carrier = "carrier" in sizing ? sizing.carrier : undefined;
+  const rest = old.map(replicaCounts);
   const view: View = {
     wanted: fleet.spec.replicas ?? 0,
-    now: replicaCounts(active),
+    now: replicaCounts(current),
     rest,
     rollout,
     trouble,
-    stall: trouble ?? (lacksNodes(active) ? troubleOf(active) : undefined),
+    stall: trouble ?? (lacksNodes(current) ? troubleOf(current) : undefined),
     carrierTrouble: troubleOf(carrier) ?? waitingOf(carrier),
-    waiting: waitingOf(active),
+    waiting: waitingOf(current),
     rolling: carrier !== undefined || rest.some(({ spec, replicas, busy }) => spec > busy || replicas > busy),
     busyInOld: sum(rest, ({ busy }) => busy),
   };
@@ -57,7 +59,7 @@ export function decideConditions(snapshot: ConditionsSnapshot): readonly Conditi
     Available: available(view),
     Progressing: progressing(view),
     RolloutBlocked: rolloutBlocked(view),
-    ReplacementBlocked: replacementBlocked([...(active ? [active] : []), ...inactive]),
+    ReplacementBlocked: replacementBlocked([...(current ? [current] : []), ...old]),
   };
   return withVerdicts(fleet, verdicts, now);
 }

@@ -1,12 +1,11 @@
-/** Decides how the current revision's servers are doing, and whether a problem is the build's or the cluster's. */
-
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { lacksNodes } from "#api/agones/fleet/set-conditions.ts";
+/** Decides how a revision's servers are doing, whether it has passed its probation, and whose fault a problem is. */
+import { defaultHealth } from "#api/agones/defaults.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import { availability, lacksNodes } from "#api/agones/fleet/set-conditions.ts";
+import { conditionOf } from "#api/meta/conditions.ts";
 import { STUCK_MS } from "../gameserverset/decide-conditions.ts";
 import type { CanarySnapshot } from "./decide-canary.ts";
-import { minReadyMs, probationMs } from "./decide-probation.ts";
 import type { Revisions } from "./decide-revision.ts";
-import { failureOf, isServing, type Shortage, shortageOf, troubleOf } from "./decide-set-health.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
 /** How long the scheduler may take to use a node that has returned. */
@@ -41,6 +40,8 @@ export interface Health {
   /** Deleting idle servers may free no room, because they are on a node that is out of service. */
   readonly isDraining: boolean;
   readonly probationPassed: boolean;
+  /** A server has been available, and they are not failing. */
+  readonly started: boolean;
   /** The Ready servers that may replace old ones. */
   readonly available: number;
   /** The servers in use that count as available. */
@@ -53,13 +54,15 @@ export interface Health {
 
 /** `observation` is undefined once the rollout is over. */
 export function decideHealth(fleet: Fleet, revisions: Revisions, observation: Observation | undefined): Health {
-  const { active, fallback, rollout } = revisions;
-  const { ready, busy } = replicaCounts(active);
+  const { current, fallback, rollout } = revisions;
+  const { ready, busy } = replicaCounts(current);
   if (!observation) {
     const counts = { available: ready, availableInUse: busy, replacing: 0 };
+    const trouble = troubleOf(current);
     return {
       ...counts,
-      trouble: troubleOf(active),
+      trouble,
+      started: !trouble && (!!rollout.started || ready + busy > 0),
       shortage: undefined,
       isDraining: false,
       probationPassed: true,
@@ -75,13 +78,13 @@ export function decideHealth(fleet: Fleet, revisions: Revisions, observation: Ob
     : undefined;
   // A wait for nodes counts against a template only if it has never fitted, and nothing else explains that.
   const doubtMs = suspicion === undefined ? STUCK_MS - sinceShortage : 0;
-  const fits = probationPassed || isServing(active) || doubtMs > 0;
+  const fits = probationPassed || isServing(current) || doubtMs > 0;
   // Slow servers do not count against a working revision while others keep becoming Ready.
   const patienceMs = probationPassed ? STUCK_MS - sinceLastStart : 0;
-  const isExcused = patienceMs > 0 || (fits && lacksNodes(active));
-  const trouble = (isExcused ? failureOf(active) : troubleOf(active)) ?? suspicion;
+  const isExcused = patienceMs > 0 || (fits && lacksNodes(current));
+  const trouble = (isExcused ? failureOf(current) : troubleOf(current)) ?? suspicion;
 
-  const probation = probationMs(fleet, active);
+  const probation = probationMs(fleet, current);
   const isRestored = rollout.restoredRevision !== undefined;
   const requiredMs = fallback && trouble ? probation : isRestored ? 0 : minReadyMs(fleet);
   const upFor = [...readyFor, ...busyFor];
@@ -89,15 +92,100 @@ export function decideHealth(fleet: Fleet, revisions: Revisions, observation: Ob
   const untilNext = (ageMs: number): number =>
     upFor.reduce((soonest, ms) => (ms < ageMs && (soonest === 0 || ageMs - ms < soonest) ? ageMs - ms : soonest), 0);
   const drainMs = RESCHEDULE_MS - sinceDrain;
+  // In a busy fleet Ready servers are allocated while they are young, so older ones in use vouch for them.
+  const available = requiredMs === 0 ? ready : Math.min(ready, mature(upFor) + completed);
+  const availableInUse = requiredMs === 0 ? busy : Math.min(busy, mature(busyFor) + completed);
   return {
     trouble,
-    shortage: shortageOf(active, fits),
+    shortage: shortageOf(current, fits),
     isDraining: drainMs > 0,
     probationPassed,
-    // In a busy fleet Ready servers are allocated while they are young, so older ones in use vouch for them.
-    available: requiredMs === 0 ? ready : Math.min(ready, mature(upFor) + completed),
-    availableInUse: requiredMs === 0 ? busy : Math.min(busy, mature(busyFor) + completed),
+    started: !trouble && (!!rollout.started || available + availableInUse > 0),
+    available,
+    availableInUse,
     replacing: probationPassed && !trouble ? observation.replacing : 0,
     waits: [untilNext(requiredMs), isOnProbation ? untilNext(probation) : 0, patienceMs, doubtMs, drainMs],
   };
+}
+
+/** Why a set's servers are failing or cannot be created, if so. */
+export function failureOf(set: GameServerSet | undefined): string | undefined {
+  const backingOff = conditionOf(set?.status?.conditions, "BackingOff");
+  if (backingOff?.status === "True") return backingOff.message;
+  const { reason, message } = availability(set) ?? {};
+  return reason === "CreationRefused" ? message : undefined;
+}
+
+export const failsAfterReady = (set: GameServerSet | undefined): boolean =>
+  conditionOf(set?.status?.conditions, "BackingOff")?.reason === "FailsAfterReady";
+
+/** Like `failureOf`, but also reports servers that take too long to start. */
+export function troubleOf(set: GameServerSet | undefined): string | undefined {
+  const { reason, message } = availability(set) ?? {};
+  return failureOf(set) ?? (reason === "ServersStuck" ? message : undefined);
+}
+
+/** A start-up blocker that may clear soon, such as a node being added or an image becoming available. */
+export function waitingOf(set: GameServerSet | undefined): string | undefined {
+  const { reason, message } = availability(set) ?? {};
+  // Drop the set's trailing replica counts; the fleet appends its own.
+  const waits = reason === "ServersUnschedulable" || reason === "ContainersWaiting";
+  return waits ? message?.replace(/; [^;]*$/, "") : undefined;
+}
+
+export type Shortage = "nodes" | "quota";
+
+/**
+ * What a set's servers lack that deleting other servers may free. Stuck ones may fit on no node at all, so they count
+ * only if the template `fits`.
+ */
+export function shortageOf(set: GameServerSet | undefined, fits: boolean): Shortage | undefined {
+  const { reason } = availability(set) ?? {};
+  if (lacksNodes(set) && (fits || reason !== "ServersStuck")) return "nodes";
+  return reason === "CreationRefused" ? "quota" : undefined;
+}
+
+export function isServing(set: GameServerSet | undefined): boolean {
+  const { ready, busy } = replicaCounts(set);
+  return ready + busy > 0;
+}
+
+/** True if the status is stale (`observedGeneration < generation`), so its replica counts cannot be used. */
+export function isBehind(set: GameServerSet | undefined): boolean {
+  const observed = availability(set)?.observedGeneration;
+  return observed !== undefined && observed < (set?.metadata.generation ?? 0);
+}
+
+/** A probation is how long a new server must stay up before the fallback is given up. */
+export const MIN_PROBATION_MS = 10_000;
+/** Tools written for Agones wait only a few minutes for the old set to be deleted. */
+const MAX_PROBATION_MS = 120_000;
+/** Time for a failed health check to reach the controller. */
+const REPORT_MS = 5000;
+
+export const minReadyMs = ({ spec }: Fleet): number => (spec.minReadySeconds ?? 0) * 1000;
+
+/** The time after Ready by which a server that never calls Health is Unhealthy, within the limits above. */
+export function healthCheckMs(set: GameServerSet | undefined): number {
+  const health = defaultHealth(set?.spec.template.spec.health ?? {});
+  if (health.disabled) return MIN_PROBATION_MS;
+  const { initialDelaySeconds = 0, periodSeconds = 0, failureThreshold = 0 } = health;
+  // The first check can come one period after the initial delay.
+  const seconds = initialDelaySeconds + periodSeconds * (failureThreshold + 1);
+  return Math.min(MAX_PROBATION_MS, Math.max(MIN_PROBATION_MS, seconds * 1000 + REPORT_MS));
+}
+
+export const probationMs = (fleet: Fleet, set: GameServerSet | undefined): number =>
+  Math.max(healthCheckMs(set), minReadyMs(fleet));
+
+/**
+ * Whether the stored status says that the current revision, whose set is `set`, has passed. Stadion 0.2 did not store this,
+ * so its status is judged by the signs that it has. `now` is in milliseconds since the epoch.
+ */
+export function hasPassedProbation(fleet: Fleet, set: GameServerSet | undefined, now: number): boolean {
+  const { probationPassed, availableReplicas, phase, canary } = fleet.status?.rollout ?? {};
+  if (probationPassed !== undefined || !availableReplicas) return !!probationPassed;
+  // A Blocked rollout counts only servers that have passed, and any other would have been Blocked by this age.
+  const isOld = now - Date.parse(set?.metadata.creationTimestamp ?? "") >= STUCK_MS + probationMs(fleet, set);
+  return phase === "Blocked" || !!canary?.promoted || isOld;
 }

@@ -13,7 +13,7 @@ export interface OldServers {
   readonly recheckAfterMs: number | undefined;
 }
 
-/** `servers` are those of the fleet's inactive sets. `now` is in milliseconds since the epoch. */
+/** `servers` are those of the fleet's old sets. `now` is in milliseconds since the epoch. */
 export function decideOldServers(servers: readonly GameServer[], now: number): OldServers {
   const waits = servers.map((server) => overdueAt(server) - now).filter((ms) => ms > 0);
   const first = waits.reduce((least, ms) => Math.min(least, ms), Infinity);

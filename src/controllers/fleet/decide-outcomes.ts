@@ -55,7 +55,7 @@ export const earlierRevisionOf = (
   earlierRevisions?.findLast(({ gameServerSet }) => gameServerSet === set.metadata.name);
 
 /**
- * True if an inactive set's build was blocked, aborted or undone. Without an outcome, a set that has a weight stays limited:
+ * True if an old set's build was blocked, aborted or undone. Without an outcome, a set that has a weight stays limited:
  * it is a canary that was never promoted, or it has outlived the record of its revision.
  */
 export function isRejected(rollout: RolloutStatus, set: GameServerSet): boolean {

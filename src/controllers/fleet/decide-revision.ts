@@ -4,9 +4,8 @@ import type { RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rol
 import { outcomeOf, templateHash } from "#api/agones/fleet/rollout.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
+import { failsAfterReady, failureOf, hasPassedProbation, isServing } from "./decide-health.ts";
 import { earlierRevisionWith, withOutcome } from "./decide-outcomes.ts";
-import { hasPassedProbation } from "./decide-probation.ts";
-import { failsAfterReady, failureOf, isServing } from "./decide-set-health.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
 /** Compares templates semantically: `1000m` equals `1`, and absent equals empty. */
@@ -27,17 +26,17 @@ export type Change =
 export interface Revisions {
   readonly change: Change;
   /** The set of the current revision; undefined until it is created. */
-  readonly active: GameServerSet | undefined;
+  readonly current: GameServerSet | undefined;
   /** All other sets, oldest first. */
-  readonly inactive: readonly GameServerSet[];
-  /** The inactive set of the last working revision, until the current one has taken over. */
+  readonly old: readonly GameServerSet[];
+  /** The old set of the last working revision, until the current one has taken over. */
   readonly fallback: GameServerSet | undefined;
   /** The fleet's stored rollout status, after the change. */
   readonly rollout: RolloutStatus;
 }
 
 /**
- * When several sets have the fleet's template, the oldest is active and the others are drained like old versions. `now`
+ * When several sets have the fleet's template, the oldest is current and the others are drained like old versions. `now`
  * is in milliseconds since the epoch.
  */
 export function decideRevision(fleet: Fleet, sets: readonly GameServerSet[], now: number): Revisions {
@@ -52,18 +51,18 @@ export function decideRevision(fleet: Fleet, sets: readonly GameServerSet[], now
   const isSame = hash === stored.templateHash || (matching !== undefined && matching === previous);
   const restored = isSame ? undefined : restoredRevision(fleet, stored, matching);
   const change = isSame ? "None" : fleet.spec.paused ? "Held" : restored === undefined ? "Release" : "Undo";
-  const active = change === "Held" ? previous : matching;
-  const inactive = living.filter((set) => set !== active);
+  const current = change === "Held" ? previous : matching;
+  const old = living.filter((set) => set !== current);
 
   let rollout: RolloutStatus = { ...stored, probationPassed: hasPassedProbation(fleet, previous, now) };
-  if (!stored.revision) rollout = change === "Held" && !active ? { revision: 0 } : adopted(active, inactive);
+  if (!stored.revision) rollout = change === "Held" && !current ? { revision: 0 } : adopted(current, old);
   else if (change === "Release" || change === "Undo") rollout = superseded(fleet, rollout, living, previous, restored);
   if (change === "Release" && fleet.spec.strategy?.canary) rollout = { ...rollout, canary: { step: 0 } };
   if (change !== "Held") rollout = { ...rollout, templateHash: hash };
 
   const keepsFallback = fleet.spec.strategy?.type !== "Recreate" || rollout.abort !== undefined;
-  const fallback = keepsFallback ? named(inactive, rollout.stableGameServerSet) : undefined;
-  return { change, active, inactive, fallback, rollout: withRoles(rollout, active, fallback) };
+  const fallback = keepsFallback ? named(old, rollout.stableGameServerSet) : undefined;
+  return { change, current, old, fallback, rollout: withRoles(rollout, current, fallback) };
 }
 
 const named = (sets: readonly GameServerSet[], name: string | undefined): GameServerSet | undefined =>
@@ -84,11 +83,11 @@ function restoredRevision(
  * The first status of a fleet, which may already have sets. An old set that only finishes its matches is not brought
  * back, unless nothing else serves.
  */
-function adopted(active: GameServerSet | undefined, inactive: readonly GameServerSet[]): RolloutStatus {
-  const serving = inactive.filter(isServing);
+function adopted(current: GameServerSet | undefined, old: readonly GameServerSet[]): RolloutStatus {
+  const serving = old.filter(isServing);
   const stable =
     serving.find(({ spec }) => spec.replicas > 0) ??
-    (isServing(active) || replicaCounts(active).spec === 0 ? undefined : serving.at(-1));
+    (isServing(current) || replicaCounts(current).spec === 0 ? undefined : serving.at(-1));
   return stable ? { revision: 2, stableRevision: 1, stableGameServerSet: stable.metadata.name } : { revision: 1 };
 }
 
@@ -157,15 +156,15 @@ function isDisproved(
 /** Names the sets in the status, and drops what cannot apply without a fallback. */
 function withRoles(
   rollout: RolloutStatus,
-  active: GameServerSet | undefined,
+  current: GameServerSet | undefined,
   fallback: GameServerSet | undefined,
 ): RolloutStatus {
-  const gameServerSet = active?.metadata.name;
+  const gameServerSet = current?.metadata.name;
   const { stableRevision: revision = 0, stableGameServerSet, abort: _, canary, probationPassed: __, ...rest } = rollout;
   // An adopted set, or one from before outcomes were stored, has no record yet.
   if (fallback)
     return withOutcome({ ...rollout, gameServerSet }, fallback, { revision, outcome: outcomeOf(rollout, revision) });
   // Without a version to return to, an abort or canary would leave the fleet empty.
-  const isStable = active !== undefined && gameServerSet === stableGameServerSet;
+  const isStable = current !== undefined && gameServerSet === stableGameServerSet;
   return { ...rest, gameServerSet, ...(isStable && { stableRevision: rollout.revision, stableGameServerSet, canary }) };
 }

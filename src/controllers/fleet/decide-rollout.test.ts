@@ -1,309 +1,227 @@
+/** The phase of a rollout from the stable version v1 to v2, in a fleet of 20 replicas unless a case says otherwise. */
 import { describe, expect, test } from "vitest";
-import type { GameServerSetStatus } from "#api/agones/fleet/fleet.ts";
-import { buildFleet, buildSet } from "../testing/fixtures.ts";
-import { decideRollout } from "./decide-rollout.ts";
+import { ABORTED, pass, type Situation } from "./testing/pass-fixture.ts";
 
-/** A set's `spec.replicas` and status. All replicas exist and are Ready by default. */
-interface Numbers extends GameServerSetStatus {
-  readonly spec: number;
-}
-const set = (name: string, { spec, ...status }: Numbers) =>
-  buildSet(
-    name,
-    spec,
-    { replicas: spec, readyReplicas: spec, allocatedReplicas: 0, reservedReplicas: 0, ...status },
-    { metadata: { generation: 1 } },
-  );
+const replaced = { v1: {}, v2: { ready: 20 } };
+const halfway = { v1: { ready: 10 }, v2: { ready: 10 } };
+const COMPLETE = { phase: "Complete", stableRevision: 2, stableGameServerSet: "v2", started: true } as const;
 
-interface Row {
-  readonly name: string;
-  readonly replicas: number;
-  readonly ready?: number;
-  readonly surge?: number | string;
-  readonly unavailable?: number | string;
-  readonly active?: Numbers;
-  readonly old: readonly Numbers[];
-  readonly type?: "Recreate" | "RollingUpdate";
-  /** The RollingUpdateFix feature gate. On by default. */
-  readonly fix?: boolean;
-  readonly want: { readonly active: number; readonly old: readonly number[] };
-}
-
-function decide({
-  replicas,
-  ready = replicas,
-  surge = "25%",
-  unavailable = "30%",
-  active,
-  old,
-  type = "RollingUpdate",
-  fix = true,
-}: Row) {
-  const inactive = old.map((numbers, position) => set(`old-${position}`, numbers));
-  const fleet = buildFleet(replicas, {
-    spec: {
-      strategy: {
-        type,
-        ...(type === "RollingUpdate" && { rollingUpdate: { maxSurge: surge, maxUnavailable: unavailable } }),
-      },
-    },
-    status: { readyReplicas: ready },
-  });
-  const rollout = decideRollout({ fleet, active: active && set("active", active), inactive, fix });
-  return { active: rollout.active, old: inactive.map((each) => rollout.inactive.get(each) ?? each.spec.replicas) };
-}
-
-describe("a rolling update", () => {
-  test.each<Row>([
-    { name: "grows by maxSurge", replicas: 100, surge: 3, old: [{ spec: 100 }], want: { active: 3, old: [70] } },
-    {
-      name: "shares maxUnavailable between the old sets, oldest first",
-      replicas: 100,
-      old: [{ spec: 20 }, { spec: 80 }],
-      want: { active: 25, old: [0, 70] },
-    },
-    {
-      name: "does not charge an old set's matches to maxUnavailable",
-      replicas: 100,
-      ready: 90,
-      old: [{ spec: 20, readyReplicas: 10, allocatedReplicas: 10 }, { spec: 80 }],
-      want: { active: 25, old: [0, 63] },
-    },
-    {
-      name: "waits while the new set's status is stale",
-      replicas: 100,
-      active: {
-        spec: 25,
-        conditions: [
-          { type: "Available", status: "True", reason: "", message: "", lastTransitionTime: "", observedGeneration: 0 },
-        ],
-      },
-      old: [{ spec: 100 }],
-      want: { active: 25, old: [100] },
-    },
-    {
-      name: "shares the Ready servers that may go between the old sets",
-      replicas: 100,
-      ready: 40,
-      old: [{ spec: 5 }, { spec: 95, readyReplicas: 35, allocatedReplicas: 60 }],
-      want: { active: 25, old: [0, 88] },
-    },
-    {
-      name: "shares the servers that may go between old sets that have none Ready",
-      replicas: 100,
-      ready: 0,
-      old: [
-        { spec: 20, readyReplicas: 0 },
-        { spec: 80, readyReplicas: 0 },
-      ],
-      want: { active: 25, old: [0, 70] },
-    },
-    {
-      name: "counts a scale-down that has not finished as done",
-      replicas: 100,
-      ready: 100,
-      old: [{ spec: 80, replicas: 100, readyReplicas: 80 }],
-      want: { active: 25, old: [80] },
-    },
-    {
-      name: "stops an old set from replacing its matches, even if no server may go",
-      replicas: 100,
-      ready: 0,
-      old: [{ spec: 60, replicas: 50, readyReplicas: 0, allocatedReplicas: 50 }],
-      want: { active: 25, old: [0] },
-    },
-    {
-      name: "keeps an old set that has yet to create its servers",
-      replicas: 100,
-      ready: 0,
-      old: [{ spec: 100, replicas: 0, readyReplicas: 0 }],
-      want: { active: 25, old: [70] },
-    },
-    {
-      name: "goes on when an old set's broken servers use up maxSurge and maxUnavailable",
-      replicas: 10,
-      ready: 6,
-      surge: 1,
-      unavailable: 1,
-      old: [{ spec: 11, readyReplicas: 6, allocatedReplicas: 1 }],
-      want: { active: 0, old: [10] },
-    },
-    {
-      name: "without RollingUpdateFix, lowers an old set that is all allocated by maxUnavailable at a time",
-      replicas: 100,
-      ready: 0,
-      fix: false,
-      old: [20, 80].map((spec) => ({ spec, readyReplicas: 0, allocatedReplicas: spec })),
-      want: { active: 0, old: [0, 70] },
-    },
-    {
-      name: "starts with the surge, and removes up to maxUnavailable",
-      replicas: 100,
-      old: [{ spec: 100 }],
-      want: { active: 25, old: [70] },
-    },
-    {
-      name: "counts the old set's Allocated servers toward replicas",
-      replicas: 5,
-      ready: 5,
-      old: [{ spec: 5, readyReplicas: 5, allocatedReplicas: 2 }],
-      want: { active: 2, old: [4] },
-    },
-    {
-      name: "does not wait for an old set that is all allocated",
-      replicas: 100,
-      ready: 50,
-      active: { spec: 50 },
-      old: [{ spec: 50, readyReplicas: 0, allocatedReplicas: 50 }],
-      want: { active: 50, old: [0] },
-    },
-    {
-      name: "does not count the old set's Allocated servers as unavailable",
-      replicas: 100,
-      ready: 10,
-      old: [{ spec: 100, readyReplicas: 10, allocatedReplicas: 90 }],
-      want: { active: 10, old: [97] },
-    },
-    {
-      name: "scales no set while the new set has not yet created all its replicas",
-      replicas: 10,
-      active: { spec: 3, replicas: 1, readyReplicas: 1 },
-      old: [{ spec: 8 }],
-      want: { active: 3, old: [8] },
-    },
-    {
-      name: "scales an old set to zero once all its servers are in use, even if no new server is Ready",
-      replicas: 10,
-      ready: 0,
-      active: { spec: 7, readyReplicas: 0 },
-      old: [{ spec: 3, readyReplicas: 0, allocatedReplicas: 2, reservedReplicas: 1 }],
-      want: { active: 7, old: [0] },
-    },
-    {
-      name: "counts Reserved servers of old sets like Allocated ones",
-      replicas: 10,
-      ready: 7,
-      active: { spec: 6 },
-      old: [{ spec: 3, readyReplicas: 1, allocatedReplicas: 1, reservedReplicas: 1 }],
-      want: { active: 8, old: [0] },
-    },
-    {
-      name: "counts the servers that an old set has yet to create",
-      replicas: 10,
-      ready: 8,
-      active: { spec: 3 },
-      old: [{ spec: 10, replicas: 5, readyReplicas: 5 }],
-      want: { active: 3, old: [9] },
-    },
-    {
-      name: "never shrinks the new set because old sets are too large",
-      replicas: 10,
-      ready: 20,
-      active: { spec: 6 },
-      old: [{ spec: 14 }],
-      want: { active: 6, old: [4] },
-    },
-    {
-      name: "to zero scales all old sets to zero at once",
-      replicas: 0,
-      ready: 0,
-      active: { spec: 3, readyReplicas: 0, allocatedReplicas: 3 },
-      old: [{ spec: 1, readyReplicas: 0, allocatedReplicas: 1 }],
-      want: { active: 0, old: [0] },
-    },
-    {
-      name: "to zero brings the new set to zero",
-      replicas: 0,
-      ready: 4,
-      active: { spec: 4 },
-      old: [{ spec: 0, allocatedReplicas: 1, replicas: 1, readyReplicas: 0 }],
-      want: { active: 0, old: [0] },
-    },
-    {
-      name: "removes the old version's last Ready server while matches run on both versions",
-      replicas: 10,
-      ready: 4,
-      unavailable: "25%",
-      active: { spec: 7, readyReplicas: 3, allocatedReplicas: 4 },
-      old: [{ spec: 4, readyReplicas: 1, allocatedReplicas: 3 }],
-      want: { active: 7, old: [0] },
-    },
-    {
-      name: "waits for new servers before shrinking a partly Ready old set",
-      replicas: 10,
-      ready: 4,
-      active: { spec: 3, readyReplicas: 0 },
-      old: [{ spec: 10, readyReplicas: 4 }],
-      want: { active: 3, old: [10] },
-    },
-    {
-      name: "shrinks an old set without Ready servers at once, down to the minimum total",
-      replicas: 10,
-      ready: 0,
-      active: { spec: 3, readyReplicas: 0 },
-      old: [{ spec: 10, readyReplicas: 0 }],
-      want: { active: 3, old: [4] },
-    },
-  ])("$name", (row) => {
-    expect(decide(row)).toEqual(row.want);
+describe("a rollout", () => {
+  test.each<[string, Situation]>([
+    ["its servers have replaced all others", { sets: replaced, upSeconds: 30 }],
+    ["only old matches remain", { sets: { v1: { allocated: 5 }, v2: { ready: 10, allocated: 5 } }, upSeconds: 30 }],
+    [
+      "completed matches stand in for servers that are starting",
+      { sets: { v1: {}, v2: { ready: 17, starting: 3 } }, upSeconds: 30, seen: { completed: 3 } },
+    ],
+  ])("is Complete, and its version becomes the stable one, once %s", (_, situation) => {
+    expect(pass(situation)).toMatchObject({ status: COMPLETE, weight: undefined, recheckSeconds: undefined });
   });
 
-  test("scales the new set to zero, not below, when old Allocated servers exceed the fleet's replicas", () => {
-    const row = {
-      name: "",
-      replicas: 2,
-      active: { spec: 4 },
-      old: [{ spec: 1, replicas: 5, readyReplicas: 0, allocatedReplicas: 5 }],
+  test.each<[string, Situation["sets"]]>([
+    ["an old server is idle", { v1: { ready: 1, wants: 0 }, v2: { ready: 20 } }],
+    ["an old set wants a server", { v1: { wants: 1 }, v2: { ready: 20 } }],
+    ["one of several old sets has an idle server", { v0: { ready: 1 }, ...replaced }],
+    ["a new server is starting", { v1: {}, v2: { ready: 19, starting: 1 } }],
+  ])("is not Complete while %s", (_, sets) => {
+    expect(pass({ sets, upSeconds: 30 }).status).toMatchObject({ reason: "RollingOut", stableRevision: 1 });
+  });
+
+  test("keeps the empty stable set until a new server has passed its probation", () => {
+    expect(pass({ sets: replaced, upSeconds: 20 })).toMatchObject({
+      status: { phase: "Progressing", reason: "Verifying", stableRevision: 1 },
+      deleted: [],
+      recheckSeconds: 10,
+    });
+    expect(pass({ sets: replaced, upSeconds: 30 }).deleted).toEqual(["v1"]);
+  });
+
+  test("is checked again when its oldest server ends the probation", () => {
+    const seen = { readyFor: [5000, 25_000, 12_000] };
+    expect(pass({ sets: { v1: { ready: 17 }, v2: { ready: 3 } }, seen }).recheckSeconds).toBe(5);
+  });
+
+  test("is checked again at the earlier of minReadySeconds and the probation", () => {
+    const situation = { sets: { v1: { ready: 18 }, v2: { ready: 2 } }, spec: { minReadySeconds: 10 } };
+    expect(pass({ ...situation, seen: { readyFor: [4000, 12_000] } }).recheckSeconds).toBe(6);
+  });
+
+  test("is not Blocked by the message of its own progress", () => {
+    expect(pass({ sets: halfway, status: pass({ sets: halfway }).status }).status.phase).toBe("Progressing");
+  });
+
+  test("keeps one new server during the probation, even if old matches fill the fleet", () => {
+    const sets = { v1: { allocated: 20, wants: 0 }, v2: { ready: 1 } };
+    expect(pass({ sets }).sizes).toEqual({ v1: 0, v2: 1 });
+    expect(pass({ sets, upSeconds: 30 }).sizes).toEqual({ v1: 0, v2: 0 });
+  });
+
+  test("goes on when its only server is allocated, or has ended", () => {
+    for (const more of [
+      { sets: { v1: { ready: 20 }, v2: { allocated: 1 } } },
+      { sets: { v1: { ready: 20 }, v2: {} }, status: { started: true } },
+    ]) {
+      const { status, sizes } = pass(more);
+      expect([status.started, sizes.v1]).toEqual([true, 15]);
+    }
+  });
+
+  test("after the probation is not held up by the replacements of allocated servers", () => {
+    const situation = {
+      sets: { v1: { ready: 4 }, v2: { allocated: 6, ready: 2, starting: 12 } },
+      seen: { replacing: 12 },
     };
-    expect(decide({ ...row, want: { active: 0, old: [] } }).active).toBe(0);
+    expect(pass(situation).sizes.v1).toBe(4);
+    expect(pass({ ...situation, upSeconds: 30 }).sizes.v1).toBe(3);
+  });
+
+  test("counts the servers of each version", () => {
+    const { status } = pass({ sets: { v1: { ready: 6, allocated: 4 }, v2: { ready: 3, allocated: 2, starting: 4 } } });
+    expect(status).toMatchObject({ updatedReplicas: 9, availableReplicas: 5, outdatedReplicas: 10 });
+  });
+
+  test("is Paused by spec.paused", () => {
+    expect(pass({ sets: halfway, spec: { paused: true } }).status).toMatchObject({ phase: "Paused", reason: "Paused" });
   });
 });
 
-test("no set is scaled while a set's status has an outdated observedGeneration", () => {
-  const fleet = buildFleet(8, { status: { readyReplicas: 8 } });
-  const active = buildSet("active", 2, { replicas: 2, readyReplicas: 2 });
-  const oldSetObserving = (observedGeneration: number) => {
-    const available = {
-      type: "Available",
-      status: "True",
-      reason: "AllReady",
-      message: "",
-      observedGeneration,
-    } as const;
-    const conditions = [{ ...available, lastTransitionTime: "2030-01-01T00:00:00Z" }];
-    return buildSet("old", 6, { replicas: 6, readyReplicas: 6, conditions }, { metadata: { generation: 2 } });
-  };
-  const behind = decideRollout({ fleet, active, inactive: [oldSetObserving(1)], fix: true });
-  expect([behind.active, [...behind.inactive.values()]]).toEqual([2, []]);
-  const known = decideRollout({ fleet, active, inactive: [oldSetObserving(2)], fix: true });
-  expect([known.active, [...known.inactive.values()]]).toEqual([4, [4]]);
+describe("with minReadySeconds", () => {
+  const spec = { minReadySeconds: 60 };
+
+  test("old servers stay until new ones have been Ready that long", () => {
+    const situation = { spec, sets: { v1: { ready: 15 }, v2: { ready: 10 } }, status: { started: true } };
+    expect(pass({ ...situation, upSeconds: 45 })).toMatchObject({ sizes: { v1: 15 }, recheckSeconds: 15 });
+    expect(pass({ ...situation, upSeconds: 60 }).sizes.v1).toBe(9);
+  });
+
+  test("old servers go for those new ones that are old enough", () => {
+    const seen = { readyFor: [1000, 1000, 60_000, 60_000, 60_000] };
+    expect(pass({ spec, sets: { v1: { ready: 20 }, v2: { ready: 5 } }, seen }).sizes.v1).toBe(15);
+  });
+
+  test("the probation lasts at least that long", () => {
+    const seen = { hasSurvived: false, completed: 20 };
+    expect(pass({ spec, sets: replaced, upSeconds: 45, seen }).status.message).toContain("for 60 s");
+  });
+
+  test.each([
+    ["a young server is not available", { readyFor: [1000, 1000], busyFor: [1000] }, 0],
+    ["an old server in a match stands in for a young Ready one", { readyFor: [1000, 1000], busyFor: [60_000] }, 2],
+    ["so does a completed match", { readyFor: [1000, 1000], busyFor: [1000], completed: 1 }, 2],
+    ["no more servers are available than exist", { readyFor: [1000, 1000], busyFor: [1000], completed: 9 }, 3],
+  ])("%s", (_, seen, available) => {
+    const sets = { v1: { ready: 17 }, v2: { ready: 2, allocated: 1 } };
+    expect(pass({ spec, sets, seen }).status.availableReplicas).toBe(available);
+  });
 });
 
-describe("outside a rolling update", () => {
-  test("Recreate scales the old sets to zero at once", () => {
-    const row: Row = {
-      name: "",
-      type: "Recreate",
-      replicas: 10,
-      old: [{ spec: 10, readyReplicas: 7, allocatedReplicas: 3 }],
-      want: { active: 7, old: [0] },
-    };
-    expect(decide(row)).toEqual(row.want);
+describe("a new version that fails", () => {
+  const failing = (problem: "crashing" | "stuck" | "quota") => ({ v1: { ready: 10 }, v2: { ready: 10, problem } });
+
+  test.each<[string, Situation]>([
+    ["its servers crash", { sets: failing("crashing") }],
+    ["its servers are stuck", { sets: failing("stuck") }],
+    ["its servers cannot be created", { sets: failing("quota") }],
+    ["a server failed soon after Ready", { sets: halfway, seen: { earlyFailure: "exit code 1" } }],
+    ["it was Blocked before a restart", { sets: halfway, status: { phase: "Blocked", message: "exit code 1" } }],
+    ["its servers are stuck, although others start", { sets: failing("stuck"), seen: { sinceLastStart: 0 } }],
+  ])("during its probation is Blocked and gets no matches if %s", (_, situation) => {
+    expect(pass(situation)).toMatchObject({ weight: 0, status: { phase: "Blocked", stableRevision: 1 } });
   });
 
-  test("only the Allocated and Reserved servers of drained sets count toward replicas", () => {
-    const row: Row = {
-      name: "",
-      replicas: 10,
-      active: { spec: 4 },
-      old: [{ spec: 0, replicas: 3, readyReplicas: 0, allocatedReplicas: 2, reservedReplicas: 1 }],
-      want: { active: 7, old: [0] },
-    };
-    expect(decide(row)).toEqual(row.want);
+  test("is unblocked by a server that passes the probation", () => {
+    const status = { phase: "Blocked", message: "exit code 1" } as const;
+    const unblocked = pass({ sets: halfway, status, seen: { earlyFailure: "exit code 1" }, upSeconds: 30 });
+    expect(unblocked).toMatchObject({ weight: undefined, status: { phase: "Progressing" } });
   });
 
-  test("without old sets, the active set gets all replicas, which default to zero", () => {
-    expect(decideRollout({ fleet: buildFleet(7), active: undefined, inactive: [], fix: true }).active).toBe(7);
-    expect(decideRollout({ fleet: buildFleet(undefined), active: undefined, inactive: [], fix: true }).active).toBe(0);
+  test("after its probation is Blocked, but keeps its matches", () => {
+    const situation = { sets: failing("crashing"), upSeconds: 30, seen: { sinceLastStart: 0 } };
+    expect(pass(situation)).toMatchObject({ weight: undefined, status: { phase: "Blocked" } });
+  });
+
+  test("with slow servers goes on for two minutes after one became Ready", () => {
+    const since = (seconds: number) =>
+      pass({ sets: failing("stuck"), upSeconds: 30, seen: { sinceLastStart: seconds * 1000 } });
+    expect(since(100)).toMatchObject({ status: { phase: "Progressing" }, recheckSeconds: 20 });
+    expect(since(120).status.phase).toBe("Blocked");
+  });
+
+  test("says since when it is Blocked only while its servers are merely slow", () => {
+    const { status } = pass({ sets: failing("stuck") });
+    expect(status).toMatchObject({ phase: "Blocked", slowSince: expect.any(String) });
+    const earlier = { ...status, slowSince: "2020-01-01T00:00:00Z" };
+    expect(pass({ sets: failing("stuck"), status: earlier }).status.slowSince).toBe(earlier.slowSince);
+    expect(pass({ sets: halfway, status: earlier, upSeconds: 30 }).status.slowSince).toBeUndefined();
+    expect(
+      pass({ sets: halfway, status: earlier, seen: { earlyFailure: "crashed" } }).status.slowSince,
+    ).toBeUndefined();
+    const failed = pass({ sets: failing("crashing"), status: earlier }).status;
+    expect(failed.slowSince).toBeUndefined();
+    expect(pass({ sets: failing("stuck"), status: failed }).status.slowSince).toBeUndefined();
+  });
+
+  test("keeps its matches if there is no other version", () => {
+    const situation: Situation = { sets: { v2: { ready: 5, starting: 15, problem: "crashing" } }, status: null };
+    expect(pass(situation)).toMatchObject({ weight: undefined, status: { phase: "Blocked", availableReplicas: 5 } });
+  });
+
+  test("to get a set is Blocked with the API server's message", () => {
+    expect(pass({ sets: { v1: { ready: 20 } }, rejection: "forbidden" })).toMatchObject({
+      status: { phase: "Blocked", message: "forbidden" },
+      conditions: { RolloutBlocked: "NewServersNotReady" },
+    });
+    expect(pass({ sets: replaced, upSeconds: 30, rejection: "forbidden" }).status.phase).toBe("Complete");
+  });
+});
+
+describe("a fleet's first version", () => {
+  test("is Complete and stable as soon as its servers are Ready, whatever failed early", () => {
+    const first = pass({ sets: { v2: { ready: 20 } }, status: null, seen: { earlyFailure: "exit code 1" } });
+    expect(first).toMatchObject({ status: { phase: "Complete", stableRevision: 1 }, recheckSeconds: undefined });
+  });
+
+  test("is not stable at zero replicas", () => {
+    const { status } = pass({ sets: { v2: {} }, status: null, replicas: 0 });
+    expect([status.phase, status.stableRevision]).toEqual(["Complete", undefined]);
+  });
+
+  test("is not Complete before its set exists", () => {
+    expect(pass({ sets: {}, status: null, replicas: 0 }).status.phase).toBe("Progressing");
+  });
+});
+
+describe("a Complete rollout", () => {
+  test("stays so while the fleet scales up or its servers fail", () => {
+    expect(pass({ sets: { v2: { ready: 5, starting: 15, problem: "crashing" } }, status: COMPLETE })).toMatchObject({
+      status: { phase: "Complete", availableReplicas: 5 },
+      weight: undefined,
+      conditions: { Progressing: "Stalled" },
+    });
+  });
+
+  test("is reopened by a scale-up if its version has never served", () => {
+    const status = { phase: "Complete", stableRevision: undefined, stableGameServerSet: undefined } as const;
+    expect(pass({ sets: { v2: { starting: 20 } }, status }).status.phase).toBe("Progressing");
+  });
+});
+
+describe("a release at zero replicas", () => {
+  const situation = { sets: { v1: {}, v2: {} }, replicas: 0 };
+
+  test("keeps the stable set for an autoscaler's next scale-up", () => {
+    expect(pass({ ...situation, isAutoscaled: true })).toMatchObject({
+      status: { phase: "Complete", stableRevision: 1 },
+      deleted: [],
+    });
+  });
+
+  test("keeps the stable set after an abort", () => {
+    expect(pass({ ...situation, status: ABORTED })).toMatchObject({ status: { stableRevision: 1 }, deleted: [] });
+  });
+
+  test("deletes the stable set of a fleet that was scaled by hand", () => {
+    const { status, deleted } = pass(situation);
+    expect([status.phase, status.stableRevision, deleted]).toEqual(["Complete", undefined, ["v1"]]);
   });
 });

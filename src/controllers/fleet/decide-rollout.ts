@@ -1,48 +1,115 @@
+/** Moves a rollout to its next stage, and derives the sets' roles and the status from that. */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { isBehind } from "./decide-set-health.ts";
-import {
-  decideShrink,
-  maxSurge,
-  type ReplicaCounts,
-  type RolloutSnapshot,
-  replicaCounts,
-  sum,
-} from "./decide-shrink.ts";
+import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import { isInCanary } from "#api/agones/fleet/rollout.ts";
+import { timeText } from "#api/meta/time.ts";
+import { abortedByUndo, decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
+import { decideHealth, failureOf, type Health, type Observation } from "./decide-health.ts";
+import { earlierRevisionWith, isRejected } from "./decide-outcomes.ts";
+import { hasTemplateOf, type Revisions } from "./decide-revision.ts";
+import { replicaCounts, sum } from "./decide-shrink.ts";
+import { blocked, decideSizing, decideStage, describeStage, type Sizing, STAGES } from "./decide-stage.ts";
 
-/** How many servers each set of a fleet should have now. */
-export interface Rollout {
-  readonly active: number;
-  /** Only the inactive sets whose replica count changes. */
-  readonly inactive: ReadonlyMap<GameServerSet, number>;
+export interface RolloutSnapshot {
+  readonly fleet: Fleet;
+  readonly revisions: Revisions;
+  /** Undefined once the rollout is over. */
+  readonly observation: Observation | undefined;
+  readonly isAutoscaled: boolean;
+  /** Milliseconds since the epoch. */
+  readonly now: number;
 }
 
-/** With either strategy, in-use servers of old sets are kept and count towards the fleet. */
-export function decideRollout(snapshot: RolloutSnapshot): Rollout {
-  const { fleet, active, inactive, keepsOne, oldRunning = 0 } = snapshot;
-  const desired = fleet.spec.replicas ?? 0;
-  const rest = inactive.map(replicaCounts);
-  /** The replicas left for the active set after subtracting old sets' in-use servers. */
-  const left = Math.max(keepsOne && desired > 0 ? 1 : 0, desired - sum(rest, ({ busy }) => busy));
-  const now = replicaCounts(active);
-  if (desired === 0 || fleet.spec.strategy?.type === "Recreate") {
-    const toZero = new Map(inactive.filter(({ spec }) => spec.replicas !== 0).map((set) => [set, 0]));
-    return { active: Math.min(left, Math.max(now.spec, desired - oldRunning)), inactive: toZero };
-  }
-  if (inactive.length > 0 && [...inactive, ...(active ? [active] : [])].some(isBehind))
-    return { active: Math.min(left, now.spec), inactive: new Map() };
-  return { active: Math.min(left, activeTarget(fleet, now, rest, left)), inactive: decideShrink(snapshot) };
+export interface RolloutPlan extends Revisions {
+  readonly health: Health;
+  readonly sizing: Sizing;
+  /** The old sets that are a last resort for new players. */
+  readonly rejected: readonly GameServerSet[];
+  /** The current set's percentage of allocations, if that is limited. */
+  readonly weight: number | undefined;
+  /** When time alone can next change the decision. */
+  readonly recheckAfterMs: number | undefined;
 }
 
-/**
- * The total across all sets never exceeds replicas plus surge. While old sets still request servers, each step adds at
- * most one surge.
- */
-function activeTarget(fleet: Fleet, now: ReplicaCounts, rest: readonly ReplicaCounts[], left: number): number {
-  const desired = fleet.spec.replicas ?? 0;
-  const surge = maxSurge(fleet);
-  const rolling = sum(rest, ({ spec }) => spec) > 0;
-  // A step is in flight.
-  if (rolling && now.spec > now.replicas) return now.spec;
-  const room = desired + surge - sum(rest, ({ spec, replicas }) => Math.max(spec, replicas));
-  return Math.max(now.spec, Math.min(rolling ? now.spec + surge : left, room));
+export function decideRollout({ fleet, revisions, observation, isAutoscaled, now }: RolloutSnapshot): RolloutPlan {
+  const { current, old, fallback } = revisions;
+  const health = decideHealth(fleet, revisions, observation);
+  const availableReplicas = health.available + health.availableInUse;
+  const { started, probationPassed } = health;
+  let rollout: RolloutStatus = { ...revisions.rollout, started, ...(fallback && { probationPassed }) };
+  if (isUndoHeld(fleet, revisions)) rollout = abortedByUndo(rollout, now);
+  else if (fallback && observation) rollout = decideCanary({ fleet, rollout, now, ...observation });
+
+  const outdated = old.map(replicaCounts);
+  const needed = Math.max(0, (fleet.spec.replicas ?? 0) - sum(outdated, ({ busy }) => busy));
+  // In a busy fleet some servers are always starting, so those that have completed a match count too.
+  const up = availableReplicas + (observation?.completed ?? 0);
+  const snapshot = { ...revisions, fleet, rollout, health, needed, up };
+  const stage = decideStage(snapshot);
+  const rules = STAGES[stage];
+
+  if (stage === "Complete") rollout = withoutFallback(rollout, current);
+  // Nothing will try the revision of a fleet that was scaled to zero by hand, so its old set would stay for good.
+  if (stage === "Untried" && fallback && !isAutoscaled) rollout = withoutFallback(rollout, undefined);
+  // Only an undo rejects the fallback. If the undo fails, the build that it was to replace serves again.
+  const spared = rules.isRejected || rollout.restoredRevision === undefined ? fallback : undefined;
+  const rejected = old.filter((set) => isRejected(rollout, set) && set !== spared);
+  const sizing = decideSizing(stage, snapshot, rejected);
+  const waits = [...health.waits, stepWait(fleet, rollout, now)].filter((ms) => ms > 0);
+  const state = describeStage(stage, snapshot);
+  const hasFailures = (failureOf(current) ?? observation?.earlyFailure) !== undefined;
+  return {
+    ...revisions,
+    health,
+    fallback: fallback?.metadata.name === rollout.stableGameServerSet ? fallback : undefined,
+    sizing,
+    rejected,
+    weight: rules.isRejected ? 0 : sizing.mode === "Split" ? sizing.percent : undefined,
+    recheckAfterMs: waits.length > 0 ? Math.min(...waits) : undefined,
+    rollout: {
+      ...rollout,
+      ...state,
+      slowSince: state.phase === "Blocked" && !hasFailures ? slowSince(revisions.rollout, now) : undefined,
+      observedGeneration: fleet.metadata.generation,
+      updatedReplicas: replicaCounts(current).replicas,
+      availableReplicas,
+      outdatedReplicas: sum(outdated, ({ replicas }) => replicas),
+    },
+  };
+}
+
+/** A rollout that is Blocked by a failure stays so, although a restarted controller has not seen the failure. */
+const slowSince = (stored: RolloutStatus, now: number): string | undefined =>
+  stored.phase === "Blocked" ? stored.slowSince : timeText(now);
+
+/** True if a pause holds back a return to the fallback or, during a canary, to any stable revision. */
+function isUndoHeld(fleet: Fleet, { change, fallback, rollout }: Revisions): boolean {
+  if (change !== "Held" || !fallback) return false;
+  if (hasTemplateOf(fleet, fallback)) return true;
+  return isInCanary(rollout) && earlierRevisionWith(rollout, fleet.spec.template)?.outcome === "Stable";
+}
+
+/** Gives up the fallback. `stable` is the current revision's set if that takes over. */
+const withoutFallback = (rollout: RolloutStatus, stable: GameServerSet | undefined): RolloutStatus => ({
+  ...rollout,
+  probationPassed: undefined,
+  stableRevision: stable && rollout.revision,
+  stableGameServerSet: stable?.metadata.name,
+});
+
+/** Milliseconds until the running canary step has lasted long enough. */
+function stepWait({ spec }: Fleet, rollout: RolloutStatus, now: number): number {
+  const step = isInCanary(rollout) && !rollout.abort ? stepOf(spec.strategy?.canary, rollout) : undefined;
+  return step && rollout.canary?.stepStartTime ? stepTimeLeft(step, rollout.canary, now) : 0;
+}
+
+/** Adds the API server's error message, if it rejected a write to one of the fleet's sets. */
+export function withRejection(plan: RolloutPlan, rejection: string | undefined): RolloutPlan {
+  if (rejection === undefined) return plan;
+  const { health, rollout } = plan;
+  return {
+    ...plan,
+    health: { ...health, trouble: rejection },
+    rollout: { ...rollout, ...(rollout.phase === "Progressing" && blocked(rejection)) },
+  };
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { buildFleet, buildSet } from "../testing/fixtures.ts";
-import { decideRelease } from "./decide-release.ts";
 import { decideRevision } from "./decide-revision.ts";
+import { decideRollout } from "./decide-rollout.ts";
 import { decideSets } from "./decide-sets.ts";
 import { setName } from "./set-requests.ts";
 
@@ -17,27 +17,27 @@ const made = (name: string, at: string, image: string, status = {}) =>
   });
 
 describe("the sets of a fleet", () => {
-  test("the set with the fleet's template is active, the others are not", () => {
+  test("the set with the fleet's template is current, the others are not", () => {
     const fleet = buildFleet(1, { spec: { template: template("v2") } });
-    const [old, current] = [made("a", "2030-01-01T00:00:00Z", "v1"), made("b", "2030-01-02T00:00:00Z", "v2")];
-    const { active, inactive } = decideRevision(fleet, [current, old], 0);
-    expect([active, inactive]).toEqual([current, [old]]);
+    const [first, second] = [made("a", "2030-01-01T00:00:00Z", "v1"), made("b", "2030-01-02T00:00:00Z", "v2")];
+    const { current, old } = decideRevision(fleet, [second, first], 0);
+    expect([current, old]).toEqual([second, [first]]);
   });
 
   test("a quantity written another way is the same template", () => {
     const fleet = buildFleet(1, { spec: { template: template("v1", "1000m") } });
     const set = buildSet("a", 1, {}, { spec: { template: template("v1", "1") } });
-    expect(decideRevision(fleet, [set], 0).active).toBe(set);
+    expect(decideRevision(fleet, [set], 0).current).toBe(set);
   });
 
-  test("of two sets with the fleet's template the older is active and the other is drained", () => {
+  test("of two sets with the fleet's template the older is current and the other is drained", () => {
     const fleet = buildFleet(1, { spec: { template: template("v1") } });
     const [older, younger] = [made("a", "2030-01-01T00:00:00Z", "v1"), made("b", "2030-01-02T00:00:00Z", "v1")];
-    const { active, inactive } = decideRevision(fleet, [younger, older], 0);
-    expect([active, inactive]).toEqual([older, [younger]]);
+    const { current, old } = decideRevision(fleet, [younger, older], 0);
+    expect([current, old]).toEqual([older, [younger]]);
   });
 
-  test("an inactive set is removed only when it has zero replicas and no servers left", () => {
+  test("an old set is removed only when it has zero replicas and no servers left", () => {
     const fleet = buildFleet(1, { spec: { template: template("v2") } });
     const zero = { replicas: 0, shutdownReplicas: 0 };
     const sets = [
@@ -48,8 +48,8 @@ describe("the sets of a fleet", () => {
       buildSet("unknown", 0),
     ];
     const revisions = decideRevision(fleet, sets, 0);
-    const release = decideRelease({ fleet, revisions, observation: undefined, isAutoscaled: false, now: 0 });
-    expect(decideSets(fleet, release, true).remove.map(({ metadata }) => metadata.name)).toEqual(["empty"]);
+    const plan = decideRollout({ fleet, revisions, observation: undefined, isAutoscaled: false, now: 0 });
+    expect(decideSets(fleet, plan, true).remove.map(({ metadata }) => metadata.name)).toEqual(["empty"]);
   });
 });
 

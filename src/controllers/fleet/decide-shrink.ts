@@ -22,22 +22,18 @@ export type ReplicaCounts = ReturnType<typeof replicaCounts>;
 export const sum = (all: readonly ReplicaCounts[], of: (numbers: ReplicaCounts) => number): number =>
   all.reduce((total, each) => total + of(each), 0);
 
-export interface RolloutSnapshot {
+export interface ShrinkSnapshot {
   readonly fleet: Fleet;
   /** The set with the fleet's current template; undefined until it is created. */
-  readonly active: GameServerSet | undefined;
+  readonly current: GameServerSet | undefined;
   /** All other sets of the fleet, oldest first: they are drained in this order. */
-  readonly inactive: readonly GameServerSet[];
+  readonly old: readonly GameServerSet[];
   /** The RollingUpdateFix feature gate: an old set is scaled to zero as soon as all its servers are in use. */
   readonly fix: boolean;
-  /** The active set keeps one server even if old ones fill the fleet: it is on probation, or they are rejected. */
-  readonly keepsOne?: boolean;
-  /** Servers of a working active set that were allocated too recently for their replacements to be Ready. */
+  /** Servers of a working current set that were allocated too recently for their replacements to be Ready. */
   readonly replacing?: number;
   /** New servers may find no node, so none may be unavailable and the update uses only its surge. */
   readonly isDraining?: boolean;
-  /** With Recreate, the servers of the inactive sets whose game may still be running. */
-  readonly oldRunning?: number;
 }
 
 /** How many servers a rolling update may add above `spec.replicas`. */
@@ -76,10 +72,10 @@ interface Budget {
  * Returns the new `spec.replicas` of each old set that should shrink. The sets share one budget, oldest first. Scale-downs that
  * are requested but not finished count as done.
  */
-export function decideShrink(snapshot: RolloutSnapshot): ReadonlyMap<GameServerSet, number> {
+export function decideShrink(snapshot: ShrinkSnapshot): ReadonlyMap<GameServerSet, number> {
   const targets = new Map<GameServerSet, number>();
   let budget = initialBudget(snapshot);
-  for (const set of snapshot.inactive) {
+  for (const set of snapshot.old) {
     const counts = replicaCounts(set);
     const size = smallestSize(counts, budget);
     const target = targetFor(counts, size, budget, snapshot.fix);
@@ -93,9 +89,9 @@ export function decideShrink(snapshot: RolloutSnapshot): ReadonlyMap<GameServerS
   return targets;
 }
 
-function initialBudget({ fleet, active, inactive, fix, replacing = 0, isDraining }: RolloutSnapshot): Budget {
-  const current = replicaCounts(active);
-  const old = inactive.map(replicaCounts);
+function initialBudget({ fleet, fix, replacing = 0, isDraining, ...sets }: ShrinkSnapshot): Budget {
+  const current = replicaCounts(sets.current);
+  const old = sets.old.map(replicaCounts);
   const all = [...old, current];
   const desired = fleet.spec.replicas ?? 0;
   const unavailable = isDraining ? 0 : maxUnavailable(fleet, desired);

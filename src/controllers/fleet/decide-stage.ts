@@ -1,12 +1,12 @@
-/** The stages of a rollout. `docs/adr/0011-releases-keep-their-state-in-the-fleet.md` has their diagram. */
+/** The stages of a rollout, and how each sizes the sets. `docs/adr/0011-releases-keep-their-state-in-the-fleet.md` has the diagram. */
 
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { isInCanary, type RolloutState } from "#api/agones/fleet/rollout.ts";
 import { lacksNodes } from "#api/agones/fleet/set-conditions.ts";
 import { isManual, stepOf } from "./decide-canary.ts";
-import type { Health } from "./decide-health.ts";
-import { probationMs } from "./decide-probation.ts";
+import { type Health, isServing, probationMs, troubleOf } from "./decide-health.ts";
+import { earlierRevisionOf } from "./decide-outcomes.ts";
 import type { Revisions } from "./decide-revision.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
@@ -43,24 +43,69 @@ export interface StageSnapshot extends Revisions {
 }
 
 /** The first rule that applies decides. */
-export function decideStage({ fleet, active, inactive, fallback, rollout, health, needed, up }: StageSnapshot): Stage {
+export function decideStage(snapshot: StageSnapshot): Stage {
+  const { fleet, current, fallback, rollout, health, needed, up } = snapshot;
   const { trouble, shortage, probationPassed } = health;
-  const old = inactive.map(replicaCounts);
+  const old = snapshot.old.map(replicaCounts);
   const wantsServers = (fleet.spec.replicas ?? 0) > 0;
   const wantsOldServers = old.some(({ spec }) => spec > 0);
   if (rollout.abort) return "Aborted";
   if (fallback && trouble) return probationPassed ? "Stalled" : "Failing";
   if (isInCanary(rollout)) return "Canary";
-  if (fleet.spec.paused && (wantsOldServers || !active)) return trouble ? "Stalled" : "Paused";
+  if (fleet.spec.paused && (wantsOldServers || !current)) return trouble ? "Stalled" : "Paused";
   if (fallback && !rollout.started && wantsServers) return "Starting";
   if (fallback && shortage && wantsOldServers) return "WaitingForRoom";
 
   const hasOldIdle = old.some(({ spec, replicas, busy }) => spec > busy || replicas > busy);
   // Once a revision has served, scaling does not reopen its rollout.
   const wasComplete = rollout.phase === "Complete" && rollout.stableRevision !== undefined;
-  if (!active || hasOldIdle || (up < needed && !wasComplete)) return trouble ? "Stalled" : "Replacing";
+  if (!current || hasOldIdle || (up < needed && !wasComplete)) return trouble ? "Stalled" : "Replacing";
   if (fallback ? probationPassed : up > 0) return "Complete";
   return fallback && wantsServers ? "Verifying" : "Untried";
+}
+
+/** The modes in which an old set, the carrier, provides every idle server that the current set does not. */
+export type CarriedSizing = {
+  readonly carrier: GameServerSet;
+  /** The carrier keeps one server even if matches fill the fleet. */
+  readonly keepsOne: boolean;
+} & (
+  | { readonly mode: "Trial" | "Hold" | "Withdraw" }
+  /** `percent` is the current set's share of the idle servers. */
+  | { readonly mode: "Split"; readonly percent: number }
+);
+
+/** How a fleet's servers are divided between its sets. Each mode has a function of the same name. */
+export type Sizing =
+  | { readonly mode: "Recreate" }
+  /** `keepsOne`: the current set keeps one server even if matches fill the fleet. */
+  | { readonly mode: "Roll"; readonly keepsOne: boolean }
+  | CarriedSizing;
+
+/** `rejected` are the old sets that are a last resort for new players. */
+export function decideSizing(stage: Stage, snapshot: StageSnapshot, rejected: readonly GameServerSet[]): Sizing {
+  const { fleet, current, fallback, rollout, health } = snapshot;
+  const { isCarried, isRejected } = STAGES[stage];
+  // Rejected servers in use may have free rooms, so players need another server even if those fill the fleet.
+  const hasRejectedInUse = [...rejected, isRejected ? current : undefined].some((set) => replicaCounts(set).busy > 0);
+  const carrier = isCarried ? carrierOf(snapshot) : undefined;
+  if (!carrier) {
+    if (fleet.spec.strategy?.type === "Recreate") return { mode: "Recreate" };
+    const isOnProbation = fallback !== undefined && !health.probationPassed;
+    return { mode: "Roll", keepsOne: isOnProbation || hasRejectedInUse };
+  }
+  const carried = { carrier, keepsOne: isRejected && hasRejectedInUse };
+  if (stage === "Aborted") return { ...carried, mode: "Withdraw" };
+  if (isInCanary(rollout)) return { ...carried, mode: "Split", percent: rollout.canary?.weight ?? 0 };
+  return { ...carried, mode: fleet.spec.paused ? "Hold" : "Trial" };
+}
+
+/** A restored build can become the fallback before it has a server. Until it has one, the undone build still carries. */
+function carrierOf({ fleet, old, fallback, rollout }: StageSnapshot): GameServerSet | undefined {
+  const remaining = old.filter((set) => set.spec.replicas > 0);
+  if (!fallback) return fleet.spec.paused ? remaining.at(-1) : undefined;
+  if (isServing(fallback)) return fallback;
+  return remaining.findLast((set) => earlierRevisionOf(rollout, set)?.wasStable && !troubleOf(set)) ?? fallback;
 }
 
 export const blocked = (message: string): RolloutState => ({ phase: "Blocked", reason: "NewServersNotReady", message });
@@ -69,7 +114,7 @@ const PAUSED: RolloutState = { phase: "Paused", reason: "Paused", message: "the 
 
 /** The phase, reason and message that the Fleet's status shows for a stage. */
 export function describeStage(stage: Stage, snapshot: StageSnapshot): RolloutState {
-  const { fleet, change, active, rollout, health, needed, up } = snapshot;
+  const { fleet, change, current, rollout, health, needed, up } = snapshot;
   const { revision, abort } = rollout;
   if (abort) return { phase: "Aborted", reason: abort.reason, message: abort.message };
   if (change === "Held") return PAUSED;
@@ -79,11 +124,11 @@ export function describeStage(stage: Stage, snapshot: StageSnapshot): RolloutSta
   if (fleet.spec.paused) return PAUSED;
   if (stage === "Canary") return describeCanary(fleet, rollout);
   if (stage === "Verifying") {
-    const seconds = probationMs(fleet, active) / 1000;
+    const seconds = probationMs(fleet, current) / 1000;
     return progressing("Verifying", `waiting for a server of revision ${revision} to stay up for ${seconds} s`);
   }
   const counts = `${Math.min(up, needed)} of ${needed} servers of revision ${revision} are available`;
-  return progressing("RollingOut", lacksNodes(active) ? `${counts}; waiting for room on a node` : counts);
+  return progressing("RollingOut", lacksNodes(current) ? `${counts}; waiting for room on a node` : counts);
 }
 
 function describeCanary({ spec }: Fleet, rollout: RolloutStatus): RolloutState {

@@ -5,7 +5,7 @@
 import { describe, expect, test } from "vitest";
 import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { autoscaled, fixed, patchNodeStatus, times } from "#tests/controller-harness/release-fleets.ts";
-import { healthCheckMs } from "./decide-probation.ts";
+import { healthCheckMs } from "./decide-health.ts";
 
 const withHealth = (health: object) => ({ template: { spec: { ...templateOf("good").spec, health } } });
 const withSteps = (...steps: { weight: number; minSeconds?: number }[]) => ({ strategy: { canary: { steps } } });

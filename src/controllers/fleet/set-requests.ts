@@ -85,7 +85,7 @@ export class SetRequests {
     }
   }
 
-  /** Syncs the active set's replicas, weight, scheduling, priorities and allocation overflow in one write. */
+  /** Syncs the current set's replicas, weight, scheduling, priorities and allocation overflow in one write. */
   follow(fleet: Fleet, set: GameServerSet, replicas: number, weight: number | undefined): Promise<void> {
     const { scheduling, priorities, allocationOverflow } = fleet.spec;
     const { allocationOverflow: _, ...rest } = set.spec;
@@ -99,7 +99,7 @@ export class SetRequests {
     return this.#write(fleet, set, weighted({ ...set, spec }, weight), "active");
   }
 
-  /** Scales an inactive set. It has a weight, 0, only if its build is rejected. */
+  /** Scales an old set. It has a weight, 0, only if its build is rejected. */
   scale(fleet: Fleet, set: GameServerSet, replicas: number, isRejected: boolean): Promise<void> {
     const wanted = weighted({ ...set, spec: { ...set.spec, replicas } }, isRejected ? 0 : undefined);
     return this.#write(fleet, set, wanted, "inactive");

@@ -51,9 +51,9 @@ test.each([
   ["promoted", "Stable", 2, 0],
 ] as const)("a release together with the upgrade records a %s rollout as %s", (name, outcome, stable, rejected) => {
   const { fleet, sets, now } = SAMPLES[name];
-  const { rollout, inactive } = decideRevision(withTemplate(fleet, templateOf("next")), sets, now);
+  const { rollout, old } = decideRevision(withTemplate(fleet, templateOf("next")), sets, now);
   expect([outcomeOf(rollout, fleet.status?.rollout?.revision), rollout.stableRevision]).toEqual([outcome, stable]);
-  expect(inactive.filter((set) => isRejected(rollout, set))).toHaveLength(rejected);
+  expect(old.filter((set) => isRejected(rollout, set))).toHaveLength(rejected);
 });
 
 test("an undo together with the upgrade rejects the promoted version", () => {

@@ -95,7 +95,7 @@ function gauges(sources: StateMetricsSources): readonly GaugeReading[] {
   const counts = new GameServerCounts();
   const activeSetOf = (fleet: Fleet) => {
     const sets = sources.gameServerSets.lister.byIndex(BY_OWNER, fleet.metadata.uid ?? "");
-    return decideRevision(fleet, sets, sources.clock.now()).active;
+    return decideRevision(fleet, sets, sources.clock.now()).current;
   };
   const ofServers = ["fleet_name", "name", "namespace"];
   const ofFleets = ["name", "namespace", "type"];

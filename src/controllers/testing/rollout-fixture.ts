@@ -1,12 +1,14 @@
 /** A fleet model that uses the real decision functions. Its sets and servers are plain objects that the test drives. */
+
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { setCondition } from "#api/meta/conditions.ts";
 import { type IntOrString, scaledValue } from "#api/meta/int-or-string.ts";
-import { decideRelease } from "../fleet/decide-release.ts";
+import type { Sizes } from "../fleet/decide-carry.ts";
 import { decideRevision, hasTemplateOf } from "../fleet/decide-revision.ts";
+import { decideRollout } from "../fleet/decide-rollout.ts";
 import { decideSets } from "../fleet/decide-sets.ts";
 import { decideStatus as decideFleetStatus } from "../fleet/decide-status.ts";
 import { decideScale } from "../gameserverset/decide-scale.ts";
@@ -99,29 +101,29 @@ export class ModelFleet {
     const fleet = this.#fleet;
     // The model has no clock: without an observation, servers have no probation.
     const revisions = decideRevision(fleet, this.#sets, 0);
-    const release = decideRelease({ fleet, revisions, observation: undefined, isAutoscaled: false, now: 0 });
-    const { active, inactive } = release;
-    const { rollout, remove } = decideSets(fleet, release, this.#fix);
-    this.#check(active, inactive, rollout);
-    for (const [set, replicas] of rollout.inactive) write(() => this.#scale(set, replicas));
+    const plan = decideRollout({ fleet, revisions, observation: undefined, isAutoscaled: false, now: 0 });
+    const { current, old } = plan;
+    const { sizes, remove } = decideSets(fleet, plan, this.#fix);
+    this.#check(current, old, sizes);
+    for (const [set, replicas] of sizes.old) write(() => this.#scale(set, replicas));
     for (const { metadata } of remove)
       if (this.#of(metadata.name).length === 0)
         write(() => {
           this.#sets = this.#sets.filter((set) => set.metadata.name !== metadata.name);
         });
-    if (!active)
+    if (!current)
       write(() => {
         const { scheduling, template } = this.#fleet.spec;
         const at = new Date(Date.UTC(2030, 0, 1) + ++this.#named * 1000).toISOString();
-        const set = buildSet(`set-${this.#named}`, rollout.active, undefined, {
+        const set = buildSet(`set-${this.#named}`, sizes.current, undefined, {
           metadata: { name: `set-${this.#named}`, uid: `uid-set-${this.#named}`, creationTimestamp: at },
           spec: { template, ...(scheduling && { scheduling }) },
         });
         this.#sets = [...this.#sets, set];
       });
-    else if (active.spec.replicas !== rollout.active) write(() => this.#scale(active, rollout.active));
+    else if (current.spec.replicas !== sizes.current) write(() => this.#scale(current, sizes.current));
     // A revision that has had no server has not proved itself.
-    const stored = { ...release.rollout, probationPassed: release.rollout.started };
+    const stored = { ...plan.rollout, probationPassed: plan.rollout.started };
     const status = { ...decideFleetStatus(this.#fleet, this.#sets, gates), rollout: stored };
     if (JSON.stringify(status) !== JSON.stringify(this.#fleet.status))
       write(() => {
@@ -183,36 +185,31 @@ export class ModelFleet {
   /** Describes why the fleet has not converged, or returns undefined if it has. */
   missing(): string | undefined {
     const desired = this.#fleet.spec.replicas ?? 0;
-    const [active, ...twins] = this.#sets.filter((set) => hasTemplateOf(this.#fleet, set));
-    if (!active || twins.length > 0) return `${twins.length} sets have the template`;
+    const [current, ...twins] = this.#sets.filter((set) => hasTemplateOf(this.#fleet, set));
+    if (!current || twins.length > 0) return `${twins.length} sets have the template`;
     let busy = 0;
     for (const set of this.#sets) {
-      if (set === active) continue;
+      if (set === current) continue;
       const servers = this.#of(set.metadata.name);
       if (servers.some(isDeletable) || servers.length === 0) return `${set.metadata.name} is not done`;
       if (set.spec.replicas > (this.#fix ? 0 : servers.length)) return `${set.metadata.name} wants servers`;
       busy += servers.length;
     }
     const wanted = Math.max(0, desired - busy);
-    const servers = this.#of(active.metadata.name);
+    const servers = this.#of(current.metadata.name);
     const used = servers.filter((server) => !isDeletable(server)).length;
-    if (active.spec.replicas !== wanted || servers.length !== Math.max(wanted, used) || !servers.every(isActive))
-      return `${active.metadata.name} should have ${wanted}, wants ${active.spec.replicas}, has ${servers.length}`;
+    if (current.spec.replicas !== wanted || servers.length !== Math.max(wanted, used) || !servers.every(isActive))
+      return `${current.metadata.name} should have ${wanted}, wants ${current.spec.replicas}, has ${servers.length}`;
     return undefined;
   }
 
   /** Checks the worst-case effect of a decision against the invariants, whether or not it is fully applied. */
-  #check(
-    active: GameServerSet | undefined,
-    inactive: readonly GameServerSet[],
-    rollout: ReturnType<typeof decideSets>["rollout"],
-  ): void {
+  #check(current: GameServerSet | undefined, old: readonly GameServerSet[], sizes: Sizes): void {
     const { spec, status } = this.#fleet;
     const desired = spec.replicas ?? 0;
-    const next = (set: GameServerSet) =>
-      set === active ? rollout.active : (rollout.inactive.get(set) ?? set.spec.replicas);
-    const sets = [...inactive, ...(active ? [active] : [])];
-    for (const each of [rollout.active, ...rollout.inactive.values()])
+    const next = (set: GameServerSet) => (set === current ? sizes.current : (sizes.old.get(set) ?? set.spec.replicas));
+    const sets = [...old, ...(current ? [current] : [])];
+    for (const each of [sizes.current, ...sizes.old.values()])
       if (!Number.isInteger(each) || each < 0) this.violations.push(`a set is asked for ${each} servers`);
     if (spec.strategy?.type !== "RollingUpdate") return;
 
@@ -220,12 +217,12 @@ export class ModelFleet {
     const busyIn = (set: GameServerSet) => (set.status?.allocatedReplicas ?? 0) + (set.status?.reservedReplicas ?? 0);
     const sum = (of: (set: GameServerSet) => number) => sets.reduce((total, set) => total + of(set), 0);
     const before = sum((set) => Math.max(set.spec.replicas, set.status?.replicas ?? 0));
-    const after = sum((set) => Math.max(next(set), busyIn(set))) + (active ? 0 : rollout.active);
+    const after = sum((set) => Math.max(next(set), busyIn(set))) + (current ? 0 : sizes.current);
     const maxTotal = desired + scaledValue(maxSurge, desired, true);
     if (after > Math.max(maxTotal, before)) this.violations.push(`${after} servers are wanted, at most ${maxTotal}`);
-    if (!this.#fix || desired === 0 || inactive.length === 0) return;
+    if (!this.#fix || desired === 0 || old.length === 0) return;
 
-    const oldLoss = inactive.reduce((total, set) => total + lost(set, next(set)) - lost(set, set.spec.replicas), 0);
+    const oldLoss = old.reduce((total, set) => total + lost(set, next(set)) - lost(set, set.spec.replicas), 0);
     const ready = sum((set) => (set.status?.readyReplicas ?? 0) - lost(set, set.spec.replicas));
     const share = Math.max(1, scaledValue(maxUnavailable, status?.readyReplicas ?? 0, false));
     const minReady = Math.min((status?.readyReplicas ?? 0) - Math.min(share, desired), desired);

@@ -7,8 +7,8 @@ import type { Condition } from "#api/meta/conditions.ts";
 import { buildFleet, buildSet } from "../../testing/fixtures.ts";
 import { decideConditions } from "../decide-conditions.ts";
 import type { Observation } from "../decide-health.ts";
-import { decideRelease, withRejection } from "../decide-release.ts";
 import { decideRevision } from "../decide-revision.ts";
+import { decideRollout, withRejection } from "../decide-rollout.ts";
 import { decideSets } from "../decide-sets.ts";
 import { NO_MATCHES } from "../decide-verdict.ts";
 
@@ -153,24 +153,24 @@ export function pass(situation: Situation): Pass {
   const sets = Object.entries(situation.sets).map(setOf);
   const stored = status?.gameServerSet ?? "v2";
   const revisions = decideRevision(fleet, sets, NOW);
-  const current = revisions.active?.metadata.name ?? situation.template ?? stored;
+  const current = revisions.current?.metadata.name ?? situation.template ?? stored;
   const isOver = !revisions.fallback && revisions.rollout.phase === "Complete";
   const observation = isOver ? undefined : observationOf(situation.sets[current], situation);
-  const decided = decideRelease({ fleet, revisions, observation, isAutoscaled, now: NOW });
-  const { rollout, remove } = decideSets(fleet, decided, true);
-  const release = withRejection(decided, rejection);
-  const old = release.inactive.map((set) => [set.metadata.name, rollout.inactive.get(set) ?? set.spec.replicas]);
-  const conditions = decideConditions({ fleet, release, now: NOW });
+  const decided = decideRollout({ fleet, revisions, observation, isAutoscaled, now: NOW });
+  const { sizes, remove } = decideSets(fleet, decided, true);
+  const plan = withRejection(decided, rejection);
+  const old = plan.old.map((set) => [set.metadata.name, sizes.old.get(set) ?? set.spec.replicas]);
+  const conditions = decideConditions({ fleet, plan, now: NOW });
   return {
     sizes: {
       ...Object.fromEntries(old),
-      ...((release.active || release.change !== "Held") && { [current]: rollout.active }),
+      ...((plan.current || plan.change !== "Held") && { [current]: sizes.current }),
     },
     deleted: remove.map(({ metadata }) => metadata.name),
-    weight: release.allocationWeight,
-    rejected: release.rejected.map(({ metadata }) => metadata.name),
-    status: release.rollout,
+    weight: plan.weight,
+    rejected: plan.rejected.map(({ metadata }) => metadata.name),
+    status: plan.rollout,
     conditions: Object.fromEntries(conditions.map(({ type, reason }) => [type, reason])),
-    recheckSeconds: release.recheckAfterMs && release.recheckAfterMs / 1000,
+    recheckSeconds: plan.recheckAfterMs && plan.recheckAfterMs / 1000,
   };
 }

@@ -12,8 +12,7 @@ import { byAge } from "#api/meta/object-order.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { whyNotReady } from "../gameserverset/why-not-ready.ts";
 import { BY_OWNER, type ControllerInformers, serversOfFleet } from "../informers.ts";
-import type { Observation } from "./decide-health.ts";
-import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, probationMs } from "./decide-probation.ts";
+import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, type Observation, probationMs } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
 import { addCounts, type MatchCounts, NO_MATCHES, withExpectedFailures } from "./decide-verdict.ts";
 
@@ -24,11 +23,11 @@ const PERIOD_MS = 5000;
 interface Watch {
   readonly revision: number | undefined;
   /** UIDs of the sets. `stable` is set only while matches are counted. */
-  active: string | undefined;
+  current: string | undefined;
   stable: string | undefined;
   probationMs: number;
   healthCheckMs: number;
-  /** By name, when each server of the active set, or the one that it replaced, was first seen Ready or in use. */
+  /** By name, when each server of the current set, or the one that it replaced, was first seen Ready or in use. */
   upSince: Map<string | undefined, number>;
   /** When a server was last seen to become Ready. */
   lastStart: number;
@@ -61,7 +60,7 @@ interface ObserverOptions {
  * Follows the servers of fleets that are rolling out, from the informers' events and without requests of its own. After
  * a restart, matches that ended meanwhile are not counted, and servers that were not available yet start their wait again.
  */
-export class ReleaseObserver {
+export class RolloutObserver {
   readonly #informers: ControllerInformers;
   readonly #clock: Clock;
   readonly #taints: NodeTaints | undefined;
@@ -80,7 +79,7 @@ export class ReleaseObserver {
 
   /** Starts, continues or stops watching a fleet. Returns undefined if it has nothing to watch. */
   observe(fleet: Fleet, revisions: Revisions): Observation | undefined {
-    const { active, fallback, rollout } = revisions;
+    const { current, fallback, rollout } = revisions;
     const key = objectKey(fleet);
     const known = this.#byFleet.get(key);
     this.#forget(key);
@@ -88,13 +87,13 @@ export class ReleaseObserver {
 
     const now = this.#clock.monotonic();
     const servers = this.#informers.gameServers.lister
-      .byIndex(BY_OWNER, active?.metadata.uid ?? "")
+      .byIndex(BY_OWNER, current?.metadata.uid ?? "")
       .filter((server) => isActive(server) && !isBeingDeleted(server));
     const watch = known && known.revision === rollout.revision ? known : newWatch(fleet, revisions, servers, now);
-    watch.active = active?.metadata.uid;
+    watch.current = current?.metadata.uid;
     watch.stable = isInCanary(rollout) && !rollout.abort ? fallback?.metadata.uid : undefined;
-    watch.probationMs = probationMs(fleet, active);
-    watch.healthCheckMs = healthCheckMs(active);
+    watch.probationMs = probationMs(fleet, current);
+    watch.healthCheckMs = healthCheckMs(current);
     const started = watch === known && servers.find(({ metadata }) => !watch.upSince.has(metadata.name));
     if (started) {
       watch.lastStart = now;
@@ -102,15 +101,15 @@ export class ReleaseObserver {
     }
     watch.allocatedAt = watch.allocatedAt.filter((time) => now - time < watch.startMs);
     watch.upSince = new Map(servers.map(({ metadata: { name } }) => [name, watch.upSince.get(name) ?? now]));
-    const isDraining = this.#isDraining(fleet, active);
+    const isDraining = this.#isDraining(fleet, current);
     watch.drainEnd = isDraining ? Infinity : Math.min(watch.drainEnd, now);
     watch.shortageEnd = isDraining || lacksNodes(fallback) ? Infinity : Math.min(watch.shortageEnd, now);
     this.#byFleet.set(key, watch);
-    for (const uid of [watch.active, watch.stable]) if (uid) this.#bySet.set(uid, watch);
+    for (const uid of [watch.current, watch.stable]) if (uid) this.#bySet.set(uid, watch);
 
     if (!watch.stable) [watch.ended, watch.period] = [NO_MATCHES, undefined];
     if (watch.period && watch.period.endsAt <= now) {
-      const running = { canary: allocatedIn(active), stable: allocatedIn(fallback) };
+      const running = { canary: allocatedIn(current), stable: allocatedIn(fallback) };
       watch.ended = addCounts(watch.ended, withExpectedFailures(watch.period.counts, running));
       watch.period = undefined;
     }
@@ -131,7 +130,7 @@ export class ReleaseObserver {
       sinceShortage: Math.max(0, now - watch.shortageEnd),
       earlyFailure,
       ended,
-      running: allocatedIn(active) + (period?.counts.matches ?? 0),
+      running: allocatedIn(current) + (period?.counts.matches ?? 0),
       hasRecentFailures: !!period?.counts.failures,
     };
   }
@@ -146,12 +145,12 @@ export class ReleaseObserver {
   #forget(fleetKey: string): void {
     const watch = this.#byFleet.get(fleetKey);
     this.#byFleet.delete(fleetKey);
-    this.#bySet.delete(watch?.active);
+    this.#bySet.delete(watch?.current);
     this.#bySet.delete(watch?.stable);
   }
 
   /** True if a node with idle servers of the fleet is out of service, or if new servers wait because every node is. */
-  #isDraining(fleet: Fleet, active: GameServerSet | undefined): boolean {
+  #isDraining(fleet: Fleet, current: GameServerSet | undefined): boolean {
     const { nodes } = this.#informers;
     const isOut = (node: Node | undefined): boolean => !!node && nodeAvailability(node, this.#taints) !== "Available";
     const idle = serversOfFleet(this.#informers, fleet).filter(
@@ -160,7 +159,7 @@ export class ReleaseObserver {
     const names = new Set(idle.map(({ status }) => status?.nodeName ?? ""));
     return (
       names.values().some((name) => isOut(nodes.lister.get(name))) ||
-      (lacksNodes(active) && nodes.lister.list().every(isOut))
+      (lacksNodes(current) && nodes.lister.list().every(isOut))
     );
   }
 
@@ -182,7 +181,7 @@ export class ReleaseObserver {
     const outcome = matchOutcome(before, after, surroundings);
     if (watch.stable && (outcome === "Completed" || outcome === "Failed"))
       this.#count(watch, set === watch.stable, outcome === "Failed");
-    if (set !== watch.active) return;
+    if (set !== watch.current) return;
 
     const now = this.#clock.monotonic();
     const upMs = now - (watch.upSince.get(name) ?? now);
@@ -215,12 +214,12 @@ function hasSurvived({ probationMs, servingSince, earlyFailure, hasOutlived, upS
 const allocatedIn = (set: GameServerSet | undefined): number => set?.status?.allocatedReplicas ?? 0;
 
 /** As many of the oldest servers as the stored status counts as available remain so. */
-function newWatch(fleet: Fleet, { active, rollout }: Revisions, servers: readonly GameServer[], now: number): Watch {
+function newWatch(fleet: Fleet, { current, rollout }: Revisions, servers: readonly GameServer[], now: number): Watch {
   const available = servers.toSorted(byAge).slice(0, rollout.availableReplicas ?? 0);
-  const since = now - (rollout.phase === "Blocked" ? probationMs(fleet, active) : minReadyMs(fleet));
+  const since = now - (rollout.phase === "Blocked" ? probationMs(fleet, current) : minReadyMs(fleet));
   return {
     revision: rollout.revision,
-    active: undefined,
+    current: undefined,
     stable: undefined,
     probationMs: 0,
     healthCheckMs: 0,
