@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { END_REASON_ANNOTATION } from "../agones/constants.ts";
 import type { GameServer, GameServerState } from "../agones/gameserver/gameserver.ts";
 import type { Node } from "../core/node.ts";
 import type { Pod } from "../core/pod.ts";
@@ -55,6 +56,12 @@ test.each<[string, GameServer, GameServer, string | undefined]>([
     "reaches its claim timeout",
     server("Allocated", { annotations: { ...claim, "stadion.dev/claim-check": "x" } }),
     server("Shutdown"),
+    "Cancelled",
+  ],
+  [
+    "reaches maxAllocatedSeconds",
+    server("Allocated"),
+    server("Shutdown", { annotations: { [END_REASON_ANNOTATION]: "MaxAllocatedSeconds" } }),
     "Cancelled",
   ],
   [

@@ -132,10 +132,14 @@ function failure(before: GameServer | undefined, after: GameServer, pod: Pod | u
   return pod?.status?.phase === "Failed" && !missedPings ? "Crashed" : "HealthTimeout";
 }
 
-/** The outcome of the match that ended between two versions of a server; undefined if none did. */
+/** What the match that ended between two versions of a server says of its build; undefined if none ended. */
 export function matchOutcome(before: GameServer, after: GameServer, surroundings: Surroundings): Outcome | undefined {
   if (before.status?.state !== "Allocated" || before.metadata.deletionTimestamp) return undefined;
-  if (hasEnded(after)) return END_REASONS[classifyEnding(before, after, surroundings)].outcome;
+  if (hasEnded(after)) {
+    const reason = classifyEnding(before, after, surroundings);
+    // A working game reaches this limit too, if its players stay or never came.
+    return reason === "MaxAllocatedSeconds" ? "Cancelled" : END_REASONS[reason].outcome;
+  }
   // A server that returns to Ready outlives its match.
   return after.status?.state === "Allocated" ? undefined : END_REASONS[unusedMatch(before) ?? "Completed"].outcome;
 }

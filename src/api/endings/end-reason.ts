@@ -6,7 +6,7 @@ import type { StopFailure } from "../core/failed-stop.ts";
 export type Outcome =
   /** The game ended by itself. */
   | "Completed"
-  /** The game or its template is at fault. Only this outcome counts against a build. */
+  /** The game or its template is at fault. Only this outcome can count against a build. */
   | "Failed"
   /** Something outside the game took its node or its Pod away. */
   | "Disrupted"
