@@ -42,6 +42,7 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
           gates,
           version,
           product,
+          client,
           clock,
           nodeSdkServer: config.nodeSdkHost !== "",
           clearManagedFields: config.clearManagedFields,

@@ -22,6 +22,7 @@ import type { AdmissionOperation } from "#api/meta/admission.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import type { FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import type { Client } from "#kube/client.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { createReader, DecodeError, type Reader } from "./admission-decode.ts";
 
@@ -35,6 +36,8 @@ export interface AgonesAdmissionOptions {
   readonly nodeSdkServer?: boolean;
   /** Whether the objects that Stadion creates lose their field tracking. Default true. */
   readonly clearManagedFields?: boolean;
+  /** Finds the autoscaler of a Fleet whose replicas are removed. Default: no Fleet has one. */
+  readonly client?: Pick<Client, "list">;
   /** Used to detect expired schedules. */
   readonly clock?: Clock;
 }

@@ -1,6 +1,6 @@
 /**
- * Defaulting and validation of the Agones kinds and their Pods, as pure functions. The embedded API server calls them
- * in process, and Kubernetes calls them through webhooks.
+ * Defaulting and validation of the Agones kinds and their Pods. The embedded API server calls it
+ * in process, and Kubernetes calls it through webhooks.
  */
 import { CloudProductError } from "#api/agones/cloud-product/cloud-product.ts";
 import type { AdmissionPlugin, AdmissionRequest, AdmissionResponse, AdmissionRule } from "#api/meta/admission.ts";
@@ -10,6 +10,7 @@ import { invalidObject, statusError } from "#api/meta/status.ts";
 import { DecodeError } from "./admission-decode.ts";
 import { type AgonesAdmissionOptions, createKinds, type KindAdmission, kindKey } from "./admission-kinds.ts";
 import { clearingPatch } from "./field-tracking.ts";
+import { lacksReplicas, withReplicas } from "./fleet-replicas.ts";
 
 export type { AgonesAdmissionOptions } from "./admission-kinds.ts";
 
@@ -28,7 +29,10 @@ export function agonesAdmission(options: AgonesAdmissionOptions): AdmissionPlugi
     mutate: {
       webhook: "mutations.agones.dev",
       rules: rules("mutated"),
-      admit: (request) => mutate(request, kindOf(request), options),
+      admit: (request) => {
+        const response = mutate(request, kindOf(request), options);
+        return response.allowed && lacksReplicas(request) ? withReplicas(response, request, options.client) : response;
+      },
     },
     validate: {
       webhook: "validations.agones.dev",

@@ -35,7 +35,11 @@ export async function openTestApi(options: {
   readonly store?: Store;
 }): Promise<EmbeddedTestApi> {
   const { clock, random, groups = [] } = options;
-  const admission = agonesAdmission({ gates: options.gates ?? gates, version: "0.0.0" });
+  const admission = agonesAdmission({
+    gates: options.gates ?? gates,
+    version: "0.0.0",
+    client: { list: (type, scope) => client.list(type, scope) },
+  });
   const objects = await openObjectStore(options.store ?? new MemoryStore(), {
     volatile: (collection) => collection === "/events" || collection === "coordination.k8s.io/leases",
     freeze: true,
@@ -57,7 +61,7 @@ export async function openTestApi(options: {
   const stop = new AbortController();
   const running = server.run(stop.signal);
   await server.ready();
-  const client = createClient(inProcessTransport(server.handler, user));
+  const client: Client = createClient(inProcessTransport(server.handler, user));
   return {
     objects,
     client,

@@ -1,8 +1,9 @@
 /** Server-side apply: the same objects, conflicts and field ownership as a real API server. */
+import { expect } from "vitest";
 import type { JsonObject } from "#api/meta/json.ts";
 import { managedFieldsOf } from "#cluster/apiserver/apply/managed-fields.ts";
 import { agree } from "./agreement/agree.ts";
-import { AGONES, fleet } from "./agreement/objects.ts";
+import { AGONES, fleet, fleetAutoscaler } from "./agreement/objects.ts";
 import type { Session } from "./agreement/session.ts";
 
 const FLEET = `${AGONES}/fleets/duel`;
@@ -23,6 +24,19 @@ agree("apply creates, updates and removes fields", async (api) => {
   await apply(api, "one", full);
   await apply(api, "one", fleet({ replicas: 3 }, { labels: { b: "3" } }));
   await apply(api, "one", fleet());
+});
+
+agree("an apply that drops replicas keeps the size of a fleet that has an autoscaler", async (api) => {
+  await apply(api, "one", fleet({ replicas: 3 }));
+  const autoscaler = fleetAutoscaler(
+    { type: "Buffer", buffer: { bufferSize: 3, maxReplicas: 9 } },
+    { fleetName: "duel" },
+  );
+  await api.create(autoscaler);
+  for (const labels of [{ a: "1" }, { a: "2" }]) {
+    await apply(api, "one", fleet({}, { labels }));
+    expect((await api.get(FLEET)).body).toMatchObject({ spec: { replicas: 3 } });
+  }
 });
 
 agree("shared fields and conflicts between field managers", async (api) => {

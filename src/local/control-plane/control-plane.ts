@@ -133,7 +133,10 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     dataDir,
     store,
     listeners,
-    admission: [agonesAdmission({ gates, version, clock }), localWarningsAdmission(controllers.informers.nodes.lister)],
+    admission: [
+      agonesAdmission({ gates, version, client, clock }),
+      localWarningsAdmission(controllers.informers.nodes.lister),
+    ],
     groups: [allocationGroup({ allocate, gates, stopping: stop, countMistakes, clock })],
     definitions: buildCustomResourceDefinitions({ gates }),
     version,

@@ -51,7 +51,7 @@ export async function startEmbedded(
   const objects = await openObjectStore(new MemoryStore(), { volatile: () => false, clock, log });
   const server = createApiServer({
     objects,
-    admission: [agonesAdmission({ gates, version })],
+    admission: [agonesAdmission({ gates, version, client })],
     groups: [allocationGroup({ allocate, gates, clock })],
     clock,
     log,

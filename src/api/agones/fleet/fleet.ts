@@ -97,8 +97,10 @@ export const FleetStrategy = Type.Object(
 export type FleetStrategy = Readonly<Static<typeof FleetStrategy>>;
 
 export const FleetSpec = Type.Object({
-  /** Absent differs from zero: reapplying a Fleet without it keeps the autoscaler's value. */
-  replicas: Type.Optional(Int32({ minimum: 0, default: 0, description: "The desired number of servers. Default: 0." })),
+  /** Admission fills in the default, so that it can tell a removed field from zero. */
+  replicas: replicaCount(
+    "The desired number of servers. Default: 0. An update without it keeps the size of a fleet that has an autoscaler.",
+  ),
   strategy: Type.Optional(FleetStrategy),
   paused: Type.Optional(
     Type.Boolean({

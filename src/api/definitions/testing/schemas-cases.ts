@@ -167,7 +167,7 @@ const replicated: readonly SchemaCase[] = [
   ...rows("Fleet", [
     ["", { required: undefined }],
     ["spec", { required: ["template"] }],
-    ["spec.replicas", { ...count, default: 0 }],
+    ["spec.replicas", { ...count, default: undefined }],
     ["spec.template", { required: ["spec"] }],
     ["spec.strategy.type", { ...text, enum: ["Recreate", "RollingUpdate"] }],
     ["spec.strategy.rollingUpdate", nullable],

@@ -1,0 +1,52 @@
+import { expect, onTestFinished, test } from "vitest";
+import { featureGates } from "#api/agones/feature-gates.ts";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { FLEETS } from "#api/agones/resources.ts";
+import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import type { AdmissionRequest } from "#api/meta/admission.ts";
+import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { fleetOf } from "#tests/controller-harness/changes.ts";
+import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
+import { agonesAdmission } from "./admission.ts";
+
+const { replicas: _, ...spec } = fleetOf("arena", 0).spec;
+const withoutReplicas: Fleet = { ...fleetOf("arena", 0), spec };
+
+async function withAutoscalerOf(fleetName: string) {
+  const api = await openTestApi({ clock: new FakeClock(), random: () => 0 });
+  onTestFinished(() => api.close());
+  await api.client.create(FLEETAUTOSCALERS, {
+    apiVersion: "autoscaling.agones.dev/v1",
+    kind: "FleetAutoscaler",
+    metadata: { name: "buffer", namespace: "default" },
+    spec: { fleetName, policy: { type: "Buffer", buffer: { bufferSize: 2, maxReplicas: 9 } } },
+  });
+  return api.client;
+}
+
+test("a new Fleet without replicas has 0", async () => {
+  const client = await withAutoscalerOf("arena");
+  expect((await client.create(FLEETS, withoutReplicas)).spec.replicas).toBe(0);
+});
+
+test.each([
+  ["arena", null, 5],
+  ["arena", 0, 0],
+  ["another", null, 0],
+])("with an autoscaler of %s, a patch of replicas from 5 to %s gives %i", async (target, replicas, expected) => {
+  const client = await withAutoscalerOf(target);
+  await client.create(FLEETS, fleetOf("arena", 5));
+  const patched = await client.patch(FLEETS, "default", "arena", { type: "merge", patch: { spec: { replicas } } });
+  expect(patched.spec.replicas).toBe(expected);
+});
+
+test("the size is kept, with a warning, if autoscalers cannot be listed", async () => {
+  const client = { list: () => Promise.reject(new Error("forbidden")) };
+  const { mutate } = agonesAdmission({ gates: featureGates(), version: "1", client });
+  const request = { kind: FLEETS, operation: "UPDATE", object: withoutReplicas, oldObject: fleetOf("arena", 5) };
+  expect(await mutate?.admit(request as unknown as AdmissionRequest)).toEqual({
+    allowed: true,
+    patch: [{ op: "add", path: "/spec/replicas", value: 5 }],
+    warnings: [expect.stringContaining("forbidden")],
+  });
+});
