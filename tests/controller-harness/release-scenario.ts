@@ -213,7 +213,9 @@ class ReleaseRun {
   }
 
   #setVersion(version: string): void {
-    if (version === this.players.versions.stable) this.players.versions.onReturn();
+    const { versions } = this.players;
+    // A release of any version that has been stable is an undo.
+    if (version === versions.stable || (version !== this.#version && versions.wasStable(version))) versions.onReturn();
     this.#version = version;
   }
 

@@ -60,7 +60,7 @@ export class VersionLedger {
     if (this.#proven !== this.#last.current) this.#hasSurvived = false;
   }
 
-  /** Call when the user asks for the stable version, by an abort or by its template. */
+  /** Call when the user asks for a stable version, by an abort or by its template. */
   onReturn(): void {
     this.#proven = this.#last.stable;
     this.restartProbation();
