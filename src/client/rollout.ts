@@ -2,6 +2,7 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import {
   CHANGE_CAUSE_ANNOTATION,
+  describeMatches,
   previousRevision,
   type Revision,
   type RolloutRequest,
@@ -44,20 +45,20 @@ export function findRevision(fleet: Fleet, revisions: readonly Revision[], numbe
 export interface RevisionRoles {
   /** It has the fleet's template. */
   readonly current: boolean;
-  /** It is the one that the fleet falls back on. */
+  /** It is the one that the fleet falls back on, and its matches do not fail. */
   readonly stable: boolean;
   readonly aborted: boolean;
 }
 
 export const rolesOf = ({ spec, status }: Fleet, { number, template, outcome }: Revision): RevisionRoles => ({
   current: semanticEqual(template, spec.template),
-  stable: number === status?.rollout?.stableRevision,
+  stable: number === status?.rollout?.stableRevision && outcome !== "Failed",
   aborted: outcome === "Aborted",
 });
 
 /** Only a return to a stable revision skips a fleet's canary. */
-export const startsCanary = (fleet: Fleet, revision: Revision): boolean =>
-  !!fleet.spec.strategy?.canary && revision.outcome !== "Stable" && !rolesOf(fleet, revision).stable;
+export const startsCanary = ({ spec, status }: Fleet, { number, outcome }: Revision): boolean =>
+  !!spec.strategy?.canary && outcome !== "Stable" && number !== status?.rollout?.stableRevision;
 
 const RISKS = {
   Blocked: "was blocked: its servers failed to start or to stay up",
@@ -66,8 +67,11 @@ const RISKS = {
 } as const;
 
 /** What to tell someone who returns to this revision; undefined if it is stable. */
-export const rollbackWarning = ({ number, outcome }: Revision): string | undefined =>
-  outcome === "Stable" ? undefined : `revision ${number} ${outcome ? RISKS[outcome] : "is not known to have worked"}`;
+export function rollbackWarning({ number, outcome, matches }: Revision): string | undefined {
+  if (outcome === "Stable") return undefined;
+  if (outcome === "Failed") return matches && `revision ${number} ${describeMatches(matches)}`;
+  return `revision ${number} ${outcome ? RISKS[outcome] : "is not known to have worked"}`;
+}
 
 /** Restores a revision's template. Returns `fleet` itself if it already has that template. */
 export async function undoRollout(client: Client, fleet: Fleet, revision: Revision): Promise<Fleet> {

@@ -14,7 +14,8 @@ import type { ContainerState, ContainerStatus, Pod } from "#api/core/pod.ts";
 import { whyFailed } from "#api/core/pod-failure.ts";
 import { ALL_RESTARTING, restartSettings } from "#api/core/pod-restart.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
-import { controllerOf, type KubeObject } from "#api/meta/object.ts";
+import type { Surroundings } from "#api/endings/classify.ts";
+import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { shareEqualParts, trimNode } from "#kube/caches/cache-transforms.ts";
 import type { Client } from "#kube/client.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
@@ -151,3 +152,8 @@ export function serversOfFleet(
   const sets = gameServerSets.lister.byIndex(BY_OWNER, uid);
   return sets.flatMap(({ metadata }) => gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? ""));
 }
+
+export const surroundingsOf = ({ pods, nodes }: ControllerInformers, server: GameServer): Surroundings => ({
+  pod: pods.lister.get(objectKey(server)),
+  node: nodes.lister.get(server.status?.nodeName ?? ""),
+});

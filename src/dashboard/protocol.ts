@@ -214,7 +214,7 @@ export interface RevisionRow {
   readonly current: boolean;
   readonly stable: boolean;
   readonly aborted: boolean;
-  readonly outcome?: "Stable" | "Blocked" | "Aborted" | "Undone";
+  readonly outcome?: "Stable" | "Blocked" | "Aborted" | "Undone" | "Failed";
   /** Why a rollback to it is risky. */
   readonly warning?: string;
   /** A rollback goes here by default. */

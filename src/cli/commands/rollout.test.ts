@@ -104,6 +104,23 @@ test("history lists the revisions on one line each, and shows a template", async
   });
 });
 
+test("history and undo say in how many matches a revision failed", async () => {
+  const matches = { completed: 1, failed: 12, failing: true };
+  const { run } = await setUp({
+    phase: "Progressing",
+    stableRevision: 2,
+    earlierRevisions: [{ revision: 2, outcome: "Blocked", matches }],
+  });
+  const err = "Warning: revision 2 failed in 12 of 13 matches";
+  expect(await run("rollout history arena")).toEqual({ code: 0, out: expect.stringMatching(/\n2 +failed /), err });
+  expect(JSON.parse((await run("rollout history arena -o json --revision 2")).out)).toMatchObject({
+    outcome: "Failed",
+    stable: false,
+    matches: { completed: 1, failed: 12 },
+  });
+  expect(await run("rollout undo arena --to-revision 2")).toMatchObject({ code: 0, err });
+});
+
 describe("undo", () => {
   test("replaces the whole template, keeps the replica count and records a change cause", async () => {
     const { run, stored } = await setUp();

@@ -1,6 +1,12 @@
 import { type Command, Option } from "commander";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { type RolloutRequest, rolloutState, templateHash } from "#api/agones/fleet/rollout.ts";
+import {
+  describeMatches,
+  matchesOf,
+  type RolloutRequest,
+  rolloutState,
+  templateHash,
+} from "#api/agones/fleet/rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { whyNotRestorable } from "#client/builds.ts";
@@ -165,5 +171,7 @@ async function request(session: Session, client: Client, fleet: Fleet, kind: Rol
   const stable = revisions.find(({ number }) => number === stableRevision);
   const problem = stable && (await whyNotRestorable(await loadImages(client), stable));
   if (problem) session.terminal.err(`Warning: ${problem}`);
+  const matches = matchesOf(changed.status?.rollout ?? {}, stableRevision);
+  if (matches?.failing) session.terminal.err(`Warning: revision ${stableRevision} ${describeMatches(matches)}`);
   return [changed, `aborted: new matches go to revision ${stableRevision}`];
 }

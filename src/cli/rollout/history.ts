@@ -3,7 +3,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { overwrittenFiles } from "#client/builds.ts";
 import { imagesOf, loadImages } from "#client/images.ts";
-import { findRevision, listRevisions, rolesOf } from "#client/rollout.ts";
+import { findRevision, listRevisions, rolesOf, rollbackWarning } from "#client/rollout.ts";
 import type { Client } from "#kube/client.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
@@ -29,6 +29,7 @@ export async function printHistory(
     changeCause: revision.changeCause ?? "",
     ...rolesOf(fleet, revision),
     outcome: revision.outcome ?? "",
+    matches: { completed: revision.matches?.completed ?? 0, failed: revision.matches?.failed ?? 0 },
     images: imagesOf({ spec: revision }),
     overwritten: overwritten[position] ?? [],
     template: revision.template as unknown as JsonObject,
@@ -46,5 +47,7 @@ export async function printHistory(
     );
   });
   terminal.out(textTable(["REVISION", "STATUS", "RELEASED", "IMAGES", "CHANGE-CAUSE"], rows));
+  for (const revision of revisions)
+    if (revision.outcome === "Failed") terminal.err(`Warning: ${rollbackWarning(revision)}`);
   if (wanted) terminal.out(`\n${await formatted({ template: first.template }, "yaml")}`);
 }

@@ -13,6 +13,7 @@ import { BY_OWNER, fleetKeyOf } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import { AllocationTotals } from "./allocation-totals.ts";
 import { decideConditions } from "./decide-conditions.ts";
+import { decideMatches } from "./decide-matches.ts";
 import { decideOldServers } from "./decide-old-servers.ts";
 import { decideRevision } from "./decide-revision.ts";
 import { decideRollout, type RolloutPlan, withRejection } from "./decide-rollout.ts";
@@ -20,6 +21,7 @@ import { decideSets } from "./decide-sets.ts";
 import { decideStatus } from "./decide-status.ts";
 import type { MatchCounts } from "./decide-verdict.ts";
 import { eventsFor } from "./events.ts";
+import { MatchTally } from "./match-tally.ts";
 import { RolloutObserver } from "./rollout-observer.ts";
 import { type SetRequestOptions, SetRequests } from "./set-requests.ts";
 
@@ -88,6 +90,7 @@ class FleetReconciler {
   readonly #options: FleetOptions;
   readonly #totals: AllocationTotals;
   readonly #observer: RolloutObserver;
+  readonly #matches: MatchTally;
   readonly #sets: SetRequests;
   readonly #own: OwnWrites<Fleet>;
 
@@ -95,6 +98,7 @@ class FleetReconciler {
     this.#options = options;
     this.#totals = totals;
     this.#observer = observer;
+    this.#matches = new MatchTally(options.informers, options.clock);
     this.#sets = new SetRequests(options);
     this.#own = new OwnWrites(options.informers.fleets);
   }
@@ -104,7 +108,8 @@ class FleetReconciler {
     let fleet = this.#own.get(key);
     if (!fleet || fleet.metadata.deletionTimestamp) return;
     const sets = await this.#sets.setsOf(fleet);
-    const revisions = decideRevision(fleet, sets, clock.now());
+    const roles = decideRevision(fleet, sets, clock.now());
+    const revisions = { ...roles, rollout: decideMatches(roles, (set, stored) => this.#matches.totalOf(set, stored)) };
     const observation = this.#observer.observe(fleet, revisions);
     const plan = decideRollout({
       fleet,

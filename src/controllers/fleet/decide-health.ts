@@ -1,11 +1,12 @@
 /** Decides how a revision's servers are doing, whether it has passed its probation, and whose fault a problem is. */
+
 import { defaultHealth } from "#api/agones/defaults.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { availability, lacksNodes } from "#api/agones/fleet/set-conditions.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { STUCK_MS } from "../gameserverset/decide-conditions.ts";
 import type { CanarySnapshot } from "./decide-canary.ts";
-import type { Revisions } from "./decide-revision.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
 /** How long the scheduler may take to use a node that has returned. */
@@ -52,9 +53,15 @@ export interface Health {
   readonly waits: readonly number[];
 }
 
+interface Sets {
+  readonly current: GameServerSet | undefined;
+  readonly fallback: GameServerSet | undefined;
+  readonly rollout: RolloutStatus;
+}
+
 /** `observation` is undefined once the rollout is over. */
-export function decideHealth(fleet: Fleet, revisions: Revisions, observation: Observation | undefined): Health {
-  const { current, fallback, rollout } = revisions;
+export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation | undefined): Health {
+  const { current, fallback, rollout } = sets;
   const { ready, busy } = replicaCounts(current);
   if (!observation) {
     const counts = { available: ready, availableInUse: busy, replacing: 0 };
@@ -149,6 +156,10 @@ export function isServing(set: GameServerSet | undefined): boolean {
   const { ready, busy } = replicaCounts(set);
   return ready + busy > 0;
 }
+
+/** True if a set has no server up, and a shortage of nodes does not explain that. */
+export const failsToStart = (set: GameServerSet | undefined): boolean =>
+  !isServing(set) && troubleOf(set) !== undefined && !lacksNodes(set);
 
 /** True if the status is stale (`observedGeneration < generation`), so its replica counts cannot be used. */
 export function isBehind(set: GameServerSet | undefined): boolean {

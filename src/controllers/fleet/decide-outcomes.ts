@@ -32,16 +32,18 @@ export function earlierRevisionWith(
 export function withOutcome(
   rollout: RolloutStatus,
   set: GameServerSet | undefined,
-  record: Pick<EarlierRevision, "revision" | "outcome" | "wasStable">,
+  record: Pick<EarlierRevision, "revision" | "outcome" | "wasStable" | "matches">,
 ): RolloutStatus {
   const { revision, outcome } = record;
   const { earlierRevisions = [], stableRevision } = rollout;
-  if (earlierRevisions.some((each) => each.revision === revision && each.outcome === outcome)) return rollout;
+  const known = earlierRevisions.find((each) => each.revision === revision);
+  if (known && known.outcome === outcome) return rollout;
+  const matches = record.matches ?? known?.matches;
   const templateDigest = set && digestOf(set.spec.template);
   const others = earlierRevisions.filter(
     (each) => each.revision !== revision && (!set || each.templateDigest !== templateDigest),
   );
-  const all = [...others, { ...record, gameServerSet: set?.metadata.name, templateDigest }].toSorted(
+  const all = [...others, { ...record, matches, gameServerSet: set?.metadata.name, templateDigest }].toSorted(
     (a, b) => a.revision - b.revision,
   );
   const dropped = all.length > MAX_REVISIONS && all.find((each) => each.revision !== stableRevision);

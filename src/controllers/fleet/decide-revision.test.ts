@@ -102,6 +102,27 @@ describe("the revision that a new template replaces", () => {
   });
 });
 
+describe("an undo to v1 that the release of v3 follows", () => {
+  const undone = { revision: 2, gameServerSet: "v2", outcome: "Undone", wasStable: true } as const;
+  const undo = { revision: 3, gameServerSet: "v1", restoredRevision: 1, earlierRevisions: [undone] };
+  const statusWith = (v1: Situation["sets"][string], status: RolloutStatus): RolloutStatus =>
+    pass({ sets: { v1, v2: { ready: 20 }, v3: {} }, template: "v3", status }).status;
+  const stuck = { starting: 1, problem: "stuck" } as const;
+
+  test("is Blocked while its servers hang, and Stable once one starts", () => {
+    const released = statusWith({ starting: 1 }, { ...undo, stableRevision: 2, stableGameServerSet: "v2" });
+    const hanging = statusWith(stuck, released);
+    const started = statusWith({ ready: 1 }, hanging);
+    expect([released, hanging, started].map((status) => outcomeOf(status, 3))).toEqual(["Stable", "Blocked", "Stable"]);
+    expect(outcomeOf(statusWith({ starting: 1, problem: "stuckWithoutRoom" }, released), 3)).toBe("Stable");
+  });
+
+  test("is Blocked if it returned to the fallback, and hung", () => {
+    const status = { ...undo, stableRevision: 3, phase: "Blocked", earlierRevisions: [] } as const;
+    expect(outcomeOf(statusWith(stuck, status), 3)).toBe("Blocked");
+  });
+});
+
 test("a template that is only written differently is the same revision", () => {
   expect(revisions({ sets: halfway, status: { templateHash: "another" } })).toEqual([2, 1, "v1"]);
 });

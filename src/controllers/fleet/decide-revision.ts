@@ -1,11 +1,11 @@
 /** Decides which revision a fleet is rolling out, and which one it can fall back on. */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { outcomeOf, templateHash } from "#api/agones/fleet/rollout.ts";
+import { matchesOf, outcomeOf, templateHash } from "#api/agones/fleet/rollout.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
-import { failsAfterReady, failureOf, hasPassedProbation, isServing } from "./decide-health.ts";
-import { earlierRevisionWith, withOutcome } from "./decide-outcomes.ts";
+import { failsAfterReady, failsToStart, failureOf, hasPassedProbation, isServing } from "./decide-health.ts";
+import { earlierRevisionOf, earlierRevisionWith, withOutcome } from "./decide-outcomes.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
 /** Compares templates semantically: `1000m` equals `1`, and absent equals empty. */
@@ -62,7 +62,7 @@ export function decideRevision(fleet: Fleet, sets: readonly GameServerSet[], now
 
   const keepsFallback = fleet.spec.strategy?.type !== "Recreate" || rollout.abort !== undefined;
   const fallback = keepsFallback ? named(old, rollout.stableGameServerSet) : undefined;
-  return { change, current, old, fallback, rollout: withRoles(rollout, current, fallback) };
+  return { change, current, old, fallback, rollout: withRoles(rollout, current, old, fallback) };
 }
 
 const named = (sets: readonly GameServerSet[], name: string | undefined): GameServerSet | undefined =>
@@ -99,20 +99,22 @@ function superseded(
   previous: GameServerSet | undefined,
   restored: number | undefined,
 ): RolloutStatus {
-  const { revision = 0, stableRevision, stableGameServerSet, earlierRevisions } = stored;
+  const { revision = 0, stableRevision, stableGameServerSet, earlierRevisions, matches } = stored;
   const fallback = named(sets, stableGameServerSet);
   const outcome = finalOutcome(fleet, stored, previous, fallback, restored !== undefined);
   const takesOver = fallback ? outcome === "Stable" : isServing(previous);
   let next: RolloutStatus = {
     revision: revision + 1,
     restoredRevision: restored,
+    // A build keeps its record when it is released again.
+    matches: earlierRevisionWith(stored, fleet.spec.template)?.matches,
     earlierRevisions,
     ...(previous && takesOver
       ? { stableRevision: revision, stableGameServerSet: previous.metadata.name }
       : { stableRevision, stableGameServerSet }),
   };
   const wasStable = outcome === "Undone" && outcomeOf(stored, revision) === "Stable";
-  next = withOutcome(next, previous, { revision, outcome, ...(wasStable && { wasStable }) });
+  next = withOutcome(next, previous, { revision, outcome, matches, ...(wasStable && { wasStable }) });
   // An undone build that carries the next release is stable again.
   const stable = named(sets, next.stableGameServerSet);
   const isCarrier = stable && restored === undefined && fleet.spec.strategy?.type !== "Recreate";
@@ -129,6 +131,7 @@ function finalOutcome(
 ): RevisionOutcome | undefined {
   const outcome = outcomeOf(stored, stored.revision);
   if (outcome === "Aborted" || outcome === "Blocked") return outcome;
+  if (stored.matches?.failing) return "Blocked";
   // A pause can hide the phase Blocked.
   if (outcome === undefined ? failureOf(set) : isDisproved(fleet, stored, set, fallback)) return "Blocked";
   return isUndo ? "Undone" : outcome;
@@ -137,10 +140,11 @@ function finalOutcome(
 /** True if a revision that has counted as stable does not work after all. */
 function isDisproved(
   { spec }: Fleet,
-  { revision, stableRevision, phase, earlierRevisions }: RolloutStatus,
+  { revision, stableRevision, restoredRevision, phase, earlierRevisions }: RolloutStatus,
   set: GameServerSet | undefined,
   fallback: GameServerSet | undefined,
 ): boolean {
+  if (restoredRevision !== undefined && phase !== "Complete" && failsToStart(set)) return true;
   const isComplete = revision === stableRevision;
   const isRecreate = spec.strategy?.type === "Recreate";
   const isFirst = !earlierRevisions?.some(({ outcome }) => outcome === "Stable" || outcome === "Undone");
@@ -157,14 +161,30 @@ function isDisproved(
 function withRoles(
   rollout: RolloutStatus,
   current: GameServerSet | undefined,
+  old: readonly GameServerSet[],
   fallback: GameServerSet | undefined,
 ): RolloutStatus {
   const gameServerSet = current?.metadata.name;
   const { stableRevision: revision = 0, stableGameServerSet, abort: _, canary, probationPassed: __, ...rest } = rollout;
   // An adopted set, or one from before outcomes were stored, has no record yet.
-  if (fallback)
-    return withOutcome({ ...rollout, gameServerSet }, fallback, { revision, outcome: outcomeOf(rollout, revision) });
+  if (fallback) {
+    const outcome = fallbackOutcome(rollout, fallback, old);
+    return withOutcome({ ...rollout, gameServerSet }, fallback, { revision, outcome });
+  }
   // Without a version to return to, an abort or canary would leave the fleet empty.
   const isStable = current !== undefined && gameServerSet === stableGameServerSet;
   return { ...rest, gameServerSet, ...(isStable && { stableRevision: rollout.revision, stableGameServerSet, canary }) };
+}
+
+/** A restored build can become the fallback before it has a server. While the undone build remains, it is judged by its starts. */
+function fallbackOutcome(
+  rollout: RolloutStatus,
+  fallback: GameServerSet,
+  old: readonly GameServerSet[],
+): RevisionOutcome | undefined {
+  const outcome = outcomeOf(rollout, rollout.stableRevision);
+  const hasUndone = old.some((set) => set.spec.replicas > 0 && earlierRevisionOf(rollout, set)?.wasStable);
+  if (!hasUndone || matchesOf(rollout, rollout.stableRevision)?.failing) return outcome;
+  if (outcome === "Stable" && failsToStart(fallback)) return "Blocked";
+  return outcome === "Blocked" && isServing(fallback) ? "Stable" : outcome;
 }

@@ -1,7 +1,7 @@
 /** Moves a rollout to its next stage, and derives the sets' roles and the status from that. */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { isInCanary } from "#api/agones/fleet/rollout.ts";
+import { isInCanary, matchesOf } from "#api/agones/fleet/rollout.ts";
 import { timeText } from "#api/meta/time.ts";
 import { abortedByUndo, decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
 import { decideHealth, failureOf, type Health, type Observation } from "./decide-health.ts";
@@ -51,8 +51,8 @@ export function decideRollout({ fleet, revisions, observation, isAutoscaled, now
   if (stage === "Complete") rollout = withoutFallback(rollout, current);
   // Nothing will try the revision of a fleet that was scaled to zero by hand, so its old set would stay for good.
   if (stage === "Untried" && fallback && !isAutoscaled) rollout = withoutFallback(rollout, undefined);
-  // Only an undo rejects the fallback. If the undo fails, the build that it was to replace serves again.
-  const spared = rules.isRejected || rollout.restoredRevision === undefined ? fallback : undefined;
+  // A fallback that is rejected serves again if its replacement fails.
+  const spared = rules.isRejected || !rejectsFallback(rollout) ? fallback : undefined;
   const rejected = old.filter((set) => isRejected(rollout, set) && set !== spared);
   const sizing = decideSizing(stage, snapshot, rejected);
   const waits = [...health.waits, stepWait(fleet, rollout, now)].filter((ms) => ms > 0);
@@ -88,6 +88,11 @@ function isUndoHeld(fleet: Fleet, { change, fallback, rollout }: Revisions): boo
   if (hasTemplateOf(fleet, fallback)) return true;
   return isInCanary(rollout) && earlierRevisionWith(rollout, fleet.spec.template)?.outcome === "Stable";
 }
+
+/** True if the fallback's build was undone or has failed in its matches. A canary still needs it for comparison. */
+const rejectsFallback = (rollout: RolloutStatus): boolean =>
+  rollout.restoredRevision !== undefined ||
+  (!!matchesOf(rollout, rollout.stableRevision)?.failing && !isInCanary(rollout));
 
 /** Gives up the fallback. `stable` is the current revision's set if that takes over. */
 const withoutFallback = (rollout: RolloutStatus, stable: GameServerSet | undefined): RolloutStatus => ({

@@ -1,4 +1,5 @@
 import type { FleetStatus } from "#api/agones/fleet/fleet.ts";
+import { describeMatches, matchesOf } from "#api/agones/fleet/rollout.ts";
 import { changedConditions } from "#api/meta/conditions.ts";
 import { withoutPause } from "../decide-pause.ts";
 
@@ -16,9 +17,11 @@ const EVENT_REASONS: ReadonlySet<string> = new Set([
   "ReplacementNotReady",
 ]);
 
-/** The events for a change of a fleet's status: one for a new problem, and one for each turn of a canary. */
+/** The events for a change of a fleet's status: for a new problem, a turn of a canary, and failing matches. */
 export function eventsFor(before: FleetStatus | undefined, after: FleetStatus): readonly FleetEvent[] {
-  return [problemEvent(before, after), canaryEvent(before, after)].filter((event) => event !== undefined);
+  return [problemEvent(before, after), canaryEvent(before, after), matchesEvent(before, after)].filter(
+    (event) => event !== undefined,
+  );
 }
 
 function problemEvent(before: FleetStatus | undefined, after: FleetStatus): FleetEvent | undefined {
@@ -45,4 +48,10 @@ function canaryEvent(before: FleetStatus | undefined, { rollout = {} }: FleetSta
   if (canary.promoted) return { type: "Normal", reason: "CanaryPromoted", message: `Rolling out revision ${revision}` };
   const message = `Sending ${canary.weight}% of allocations to revision ${revision}`;
   return { type: "Normal", reason: "CanaryStep", message };
+}
+
+function matchesEvent(before: FleetStatus | undefined, { rollout = {} }: FleetStatus): FleetEvent | undefined {
+  const { revision, matches } = rollout;
+  if (!matches?.failing || matchesOf(before?.rollout ?? {}, revision)?.failing) return undefined;
+  return { type: "Warning", reason: "MatchesFailing", message: `Revision ${revision} ${describeMatches(matches)}` };
 }

@@ -11,7 +11,7 @@ import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { byAge } from "#api/meta/object-order.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { whyNotReady } from "../gameserverset/why-not-ready.ts";
-import { BY_OWNER, type ControllerInformers, serversOfFleet } from "../informers.ts";
+import { BY_OWNER, type ControllerInformers, serversOfFleet, surroundingsOf } from "../informers.ts";
 import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, type Observation, probationMs } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
 import { addCounts, type MatchCounts, NO_MATCHES, withExpectedFailures } from "./decide-verdict.ts";
@@ -173,11 +173,7 @@ export class RolloutObserver {
     const inherited = isActive(after) ? watch.upSince.get(annotations?.[REPLACES_ANNOTATION]) : undefined;
     if (inherited !== undefined) watch.upSince.getOrInsert(name, inherited);
     if (!isActive(before)) return;
-    const { pods, nodes } = this.#informers;
-    const surroundings = {
-      pod: pods.lister.get(objectKey(after)),
-      node: nodes.lister.get(after.status?.nodeName ?? ""),
-    };
+    const surroundings = surroundingsOf(this.#informers, after);
     const outcome = matchOutcome(before, after, surroundings);
     if (watch.stable && (outcome === "Completed" || outcome === "Failed"))
       this.#count(watch, set === watch.stable, outcome === "Failed");

@@ -33,8 +33,7 @@ spec:
                   type: integer
                   format: int32
                   minimum: 0
-                  default: 0
-                  description: "The desired number of servers. Default: 0."
+                  description: "The desired number of servers. Default: 0. An update without it keeps the size of a fleet that has an autoscaler."
                 strategy:
                   type: object
                   properties:
@@ -4916,6 +4915,26 @@ spec:
                     probationPassed:
                       type: boolean
                       description: That revision has passed its probation. Absent while there is no other to fall back on.
+                    matches:
+                      type: object
+                      required:
+                        - completed
+                        - failed
+                      properties:
+                        completed:
+                          type: integer
+                          format: int32
+                          minimum: 0
+                          description: Matches that completed.
+                        failed:
+                          type: integer
+                          format: int32
+                          minimum: 0
+                          description: Matches in which the game crashed or hung.
+                        failing:
+                          type: boolean
+                          description: Most of them failed, so the history shows the revision as Failed.
+                      description: How the revision's matches ended. Counting stops once it has proved itself.
                     restoredRevision:
                       type: integer
                       format: int32
@@ -5033,10 +5052,30 @@ spec:
                               - Blocked
                               - Aborted
                               - Undone
-                            description: How its rollout ended. Absent if it was replaced before it had worked or failed.
+                            description: How its rollout ended. Blocked also stands for failed matches. Absent if it was replaced before it had worked or failed.
                           wasStable:
                             type: boolean
                             description: It was stable before it was undone.
+                          matches:
+                            type: object
+                            required:
+                              - completed
+                              - failed
+                            properties:
+                              completed:
+                                type: integer
+                                format: int32
+                                minimum: 0
+                                description: Matches that completed.
+                              failed:
+                                type: integer
+                                format: int32
+                                minimum: 0
+                                description: Matches in which the game crashed or hung.
+                              failing:
+                                type: boolean
+                                description: Most of them failed, so the history shows the revision as Failed.
+                            description: How the revision's matches ended. Counting stops once it has proved itself.
                           gameServerSet:
                             type: string
                             description: Its GameServerSet, which may have been deleted.

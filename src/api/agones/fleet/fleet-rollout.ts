@@ -68,14 +68,26 @@ const CanaryStatus = Type.Object(
 );
 export type CanaryStatus = Readonly<Static<typeof CanaryStatus>>;
 
+const RevisionMatches = Type.Object(
+  {
+    completed: Int32({ minimum: 0, description: "Matches that completed." }),
+    failed: Int32({ minimum: 0, description: "Matches in which the game crashed or hung." }),
+    failing: flag("Most of them failed, so the history shows the revision as Failed."),
+  },
+  { description: "How the revision's matches ended. Counting stops once it has proved itself." },
+);
+export type RevisionMatches = Readonly<Static<typeof RevisionMatches>>;
+
 const EarlierRevision = Type.Object({
   revision: Int32({ minimum: 0, description: "Its number." }),
   outcome: Type.Optional(
     OneOf(["Stable", "Blocked", "Aborted", "Undone"], {
-      description: "How its rollout ended. Absent if it was replaced before it had worked or failed.",
+      description:
+        "How its rollout ended. Blocked also stands for failed matches. Absent if it was replaced before it had worked or failed.",
     }),
   ),
   wasStable: flag("It was stable before it was undone."),
+  matches: Type.Optional(RevisionMatches),
   gameServerSet: text("Its GameServerSet, which may have been deleted."),
   templateDigest: text("Identifies its template, whatever the order of its fields."),
 });
@@ -100,6 +112,7 @@ export const RolloutStatus = Type.Object(
     gameServerSet: text("The GameServerSet of that revision."),
     started: flag("A server of that revision has been available."),
     probationPassed: flag("That revision has passed its probation. Absent while there is no other to fall back on."),
+    matches: Type.Optional(RevisionMatches),
     restoredRevision: count("The stable revision whose template was restored, if this rollout is an undo."),
     stableRevision: count("The number of the last working revision. Equals revision once that has taken over."),
     stableGameServerSet: text("The GameServerSet of the last working revision."),

@@ -69,6 +69,18 @@ describe("history", () => {
     expect(revisionsOf(fleet, objects).map((each) => each.outcome)).toEqual(["Stable", undefined, outcome]);
   });
 
+  test.each<[RolloutStatus, string | undefined]>([
+    [{ stableRevision: 2, phase: "Progressing", started: false }, undefined],
+    [{ stableRevision: 3, phase: "Progressing", started: false }, undefined],
+    [{ stableRevision: 2, phase: "Blocked" }, "Blocked"],
+    [{ stableRevision: 3, phase: "Blocked" }, "Blocked"],
+    [{ stableRevision: 2, phase: "Progressing", started: true }, "Stable"],
+    [{ stableRevision: 3, phase: "Complete", started: false }, "Stable"],
+  ])("an undo with %j shows as %s", (rollout, outcome) => {
+    const fleet = fleetWith({ revision: 3, restoredRevision: 1, ...rollout });
+    expect(revisionsOf(fleet, objects).at(-1)?.outcome).toBe(outcome);
+  });
+
   test("previousRevision is an undone revision that was stable before one without an outcome", () => {
     const fleet = fleetWith({ ...complete, earlierRevisions: [{ revision: 1, outcome: "Undone", wasStable: true }] });
     expect(previousRevision(fleet, revisionsOf(fleet, objects))?.name).toBe("a");

@@ -8,7 +8,7 @@ import { isControlledBy } from "../../meta/object.ts";
 import { timeText } from "../../meta/time.ts";
 import { FLEET_LABEL } from "../constants.ts";
 import type { Fleet, FleetSpec } from "./fleet.ts";
-import type { RevisionOutcome, RolloutStatus } from "./fleet-rollout.ts";
+import type { RevisionMatches, RevisionOutcome, RolloutStatus } from "./fleet-rollout.ts";
 
 /** On a Fleet, and copied to its current revision: why the template changed. */
 export const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
@@ -32,7 +32,9 @@ export interface Revision {
   readonly time: string;
   readonly changeCause: string | undefined;
   readonly template: FleetSpec["template"];
-  readonly outcome: RevisionOutcome | undefined;
+  /** `Failed`: most of its matches failed. */
+  readonly outcome: RevisionOutcome | "Failed" | undefined;
+  readonly matches: RevisionMatches | undefined;
 }
 
 export const isInCanary = ({ canary }: RolloutStatus): boolean => canary !== undefined && !canary.promoted;
@@ -50,11 +52,26 @@ export function outcomeOf(rollout: RolloutStatus, number: number | undefined): R
   return restoredRevision === undefined ? undefined : "Stable";
 }
 
-/** A rollout that is Blocked after its probation shows as such, although its revision may still become the fallback. */
-function shownOutcome(rollout: RolloutStatus, number: number): RevisionOutcome | undefined {
-  const { phase, revision, stableRevision } = rollout;
-  const isBlocked = phase === "Blocked" && number === revision && number !== stableRevision;
-  return isBlocked ? "Blocked" : outcomeOf(rollout, number);
+export const matchesOf = (rollout: RolloutStatus, number: number | undefined): RevisionMatches | undefined =>
+  number === rollout.revision
+    ? rollout.matches
+    : rollout.earlierRevisions?.find(({ revision }) => revision === number)?.matches;
+
+export const describeMatches = ({ completed, failed }: RevisionMatches): string =>
+  `failed in ${failed} of ${completed + failed} matches`;
+
+/** The outcome in a fleet's history. The current revision shows how it is doing now, even if it may still become the fallback. */
+function shownOutcome(rollout: RolloutStatus, number: number): Revision["outcome"] {
+  const { phase, revision, stableRevision, restoredRevision, started } = rollout;
+  const outcome = outcomeOf(rollout, number);
+  if (outcome === "Aborted") return outcome;
+  if (matchesOf(rollout, number)?.failing) return "Failed";
+  const isUndo = restoredRevision !== undefined;
+  const isUnfinished = number === revision && (isUndo ? phase !== "Complete" : number !== stableRevision);
+  if (!isUnfinished) return outcome;
+  if (phase === "Blocked") return "Blocked";
+  // A build that worked before may no longer start.
+  return isUndo && !started ? undefined : outcome;
 }
 
 /** The revision that gets the new matches instead of the current one, after that was blocked or aborted. */
@@ -88,6 +105,7 @@ export function revisionsOf(fleet: Fleet, objects: readonly ControllerRevision[]
           changeCause: metadata.annotations?.[CHANGE_CAUSE_ANNOTATION],
           template: template as unknown as FleetSpec["template"],
           outcome: shownOutcome(fleet.status?.rollout ?? {}, revision),
+          matches: matchesOf(fleet.status?.rollout ?? {}, revision),
         },
       ];
     })
@@ -100,7 +118,7 @@ export const revisionWith = (revisions: readonly Revision[], template: FleetSpec
 
 /**
  * Where an undo goes by default: to the newest stable revision with another template. If there is none, it goes to the
- * one that is most likely to work, but never to one that was blocked or aborted.
+ * one that is most likely to work, but never to one that was blocked, was aborted or failed.
  */
 export function previousRevision(fleet: Fleet, revisions: readonly Revision[]): Revision | undefined {
   const others = revisions.filter(({ template }) => !semanticEqual(template, fleet.spec.template));

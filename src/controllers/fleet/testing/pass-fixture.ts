@@ -1,4 +1,5 @@
 /** One pass of the fleet controller's decisions, from a short description of a fleet to what a user would see. */
+
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { CanaryStep, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
@@ -7,6 +8,7 @@ import type { Condition } from "#api/meta/conditions.ts";
 import { buildFleet, buildSet } from "../../testing/fixtures.ts";
 import { decideConditions } from "../decide-conditions.ts";
 import type { Observation } from "../decide-health.ts";
+import { decideMatches, type EndedMatches } from "../decide-matches.ts";
 import { decideRevision } from "../decide-revision.ts";
 import { decideRollout, withRejection } from "../decide-rollout.ts";
 import { decideSets } from "../decide-sets.ts";
@@ -47,6 +49,8 @@ export interface SetState {
   readonly problem?: keyof typeof PROBLEMS;
   readonly isDeleting?: boolean;
   readonly weight?: number;
+  /** All its matches so far. By default, those in the status. */
+  readonly ended?: EndedMatches;
 }
 
 export interface Situation {
@@ -152,7 +156,12 @@ export function pass(situation: Situation): Pass {
   const fleet = fleetOf(situation);
   const sets = Object.entries(situation.sets).map(setOf);
   const stored = status?.gameServerSet ?? "v2";
-  const revisions = decideRevision(fleet, sets, NOW);
+  const roles = decideRevision(fleet, sets, NOW);
+  const rollout = decideMatches(
+    roles,
+    ({ metadata }, known) => situation.sets[metadata.name ?? ""]?.ended ?? known ?? { completed: 0, failed: 0 },
+  );
+  const revisions = { ...roles, rollout };
   const current = revisions.current?.metadata.name ?? situation.template ?? stored;
   const isOver = !revisions.fallback && revisions.rollout.phase === "Complete";
   const observation = isOver ? undefined : observationOf(situation.sets[current], situation);

@@ -63,7 +63,13 @@ export function Role({ current, number, fallback, old }: RoleProps): VNode | nul
   return old ? <span class="badge Stopping">Old</span> : null;
 }
 
-const OUTCOME_TONES = { Stable: "success", Blocked: "error", Aborted: "error", Undone: "warning" } as const;
+const OUTCOME_TONES = {
+  Stable: "success",
+  Blocked: "error",
+  Aborted: "error",
+  Failed: "error",
+  Undone: "warning",
+} as const;
 
 export const Outcome = ({ revision }: { revision: RevisionRow | undefined }): VNode | null =>
   revision?.outcome ? <Badge tone={OUTCOME_TONES[revision.outcome]}>{revision.outcome}</Badge> : null;

@@ -1,0 +1,59 @@
+/** How a revision is judged by its matches. v2 is being rolled out, and v1 is stable. */
+import { describe, expect, test } from "vitest";
+import type { EarlierRevision, RevisionMatches } from "#api/agones/fleet/fleet-rollout.ts";
+import { pass, type Situation, withSteps } from "./testing/pass-fixture.ts";
+
+const FAILING = { completed: 0, failed: 3, failing: true };
+
+test.each<[string, RevisionMatches | undefined, completed: number, failed: number, running: number, boolean]>([
+  ["three failures in three matches", undefined, 0, 3, 0, true],
+  ["two failures", undefined, 0, 2, 0, false],
+  ["failures in half of its matches", undefined, 4, 4, 0, false],
+  ["failures in most of many matches", { completed: 12, failed: 90 }, 13, 99, 5, true],
+  ["early crashes beside as many running matches", undefined, 0, 5, 5, false],
+  ["new matches after it has failed", FAILING, 0, 3, 9, true],
+  ["as many completed matches after it has failed", FAILING, 3, 3, 0, false],
+  ["an outage after it has proved itself", { completed: 10, failed: 1 }, 10, 500, 0, false],
+])("the current revision is judged after %s", (_, matches, completed, failed, allocated, failing) => {
+  const sets = { v1: {}, v2: { allocated, ended: { completed, failed } } };
+  expect(!!pass({ sets, status: { matches } }).status.matches?.failing).toBe(failing);
+});
+
+test("the status does not change with the matches of a revision that has proved itself", () => {
+  const matches = { completed: 10, failed: 0 };
+  const sets = { v1: {}, v2: { ended: { completed: 11, failed: 1 } } };
+  expect(pass({ sets, status: { matches } }).status.matches).toEqual(matches);
+});
+
+test.each<[Partial<EarlierRevision>, string]>([
+  [{ outcome: "Stable" }, "Blocked"],
+  [{ outcome: "Undone", wasStable: true }, "Blocked"],
+  [{ outcome: "Aborted" }, "Aborted"],
+])("an earlier revision with %j whose matches fail is stored as %s, and rejected", (record, outcome) => {
+  const known = { revision: 0, gameServerSet: "v0" };
+  const sets = { v0: { allocated: 1, ended: { completed: 0, failed: 3 } }, v1: {}, v2: {} };
+  const { status, rejected } = pass({ sets, status: { earlierRevisions: [{ ...known, ...record }] } });
+  expect([status.earlierRevisions?.[0], rejected]).toEqual([{ ...known, outcome, matches: FAILING }, ["v0"]]);
+});
+
+describe("when v3 replaces a build whose matches fail", () => {
+  test("the fleet falls back on the stable revision if that still has a set", () => {
+    const sets = { v1: { ready: 10 }, v2: { ready: 10 } };
+    const { status, rejected } = pass({ sets, template: "v3", status: { probationPassed: true, matches: FAILING } });
+    expect([status.stableRevision, rejected]).toEqual([1, ["v2"]]);
+  });
+
+  const status = { phase: "Complete", stableRevision: 2, stableGameServerSet: "v2", matches: FAILING } as const;
+  test.each<[string, Partial<Situation>, string[]]>([
+    ["as a last resort", {}, ["v2"]],
+    ["as usual if v3 fails", { sets: { v2: { ready: 20 }, v3: { starting: 5, problem: "crashing" } } }, []],
+    ["as usual beside a canary", { spec: withSteps({ weight: 10 }) }, []],
+  ])("and no other is left, that build keeps the fleet at its size, %s", (_, more, rejected) => {
+    const result = pass({ sets: { v2: { ready: 20 } }, template: "v3", status, ...more });
+    expect(result.sizes.v2).toBeGreaterThanOrEqual(20);
+    expect(result).toMatchObject({
+      rejected,
+      status: { earlierRevisions: [{ outcome: "Blocked", matches: FAILING }] },
+    });
+  });
+});

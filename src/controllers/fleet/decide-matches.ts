@@ -1,0 +1,46 @@
+/** Judges each revision by how its matches end. The result is only recorded: it aborts no rollout. */
+import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { EarlierRevision, RevisionMatches, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import { earlierRevisionOf } from "./decide-outcomes.ts";
+import type { Revisions } from "./decide-revision.ts";
+
+export type EndedMatches = Pick<RevisionMatches, "completed" | "failed">;
+
+/** All the matches that have ended in a set, including the `stored` ones. */
+type TotalOf = (set: GameServerSet, stored: EndedMatches | undefined) => EndedMatches;
+
+/** Fewer failures may be chance. */
+const MIN_FAILED = 3;
+/** Counting stops once this many matches have completed, so that a later outage is not blamed on the build. */
+const ENOUGH_COMPLETED = 10;
+
+/** The status with the matches of every revision that still has a set. */
+export function decideMatches({ current, old, rollout }: Revisions, totalOf: TotalOf): RolloutStatus {
+  const matches = current ? judged(current, rollout.matches, totalOf) : rollout.matches;
+  const earlierRevisions = rollout.earlierRevisions?.map((record) => {
+    const set = old.find((each) => earlierRevisionOf(rollout, each) === record);
+    return set ? withMatches(record, judged(set, record.matches, totalOf)) : record;
+  });
+  return { ...rollout, ...(matches && { matches }), ...(earlierRevisions && { earlierRevisions }) };
+}
+
+function judged(
+  set: GameServerSet,
+  stored: RevisionMatches | undefined,
+  totalOf: TotalOf,
+): RevisionMatches | undefined {
+  if (stored && stored.completed >= ENOUGH_COMPLETED && stored.completed >= stored.failed) return stored;
+  const { completed, failed } = totalOf(set, stored);
+  if (completed + failed === 0) return undefined;
+  // Crashes end matches early, so running matches count as completed until the revision is known to fail.
+  const running = stored?.failing ? 0 : (set.status?.allocatedReplicas ?? 0);
+  const failing = failed >= MIN_FAILED && failed > completed + running;
+  return { completed, failed, ...(failing && { failing }) };
+}
+
+/** An earlier revision that has failed stays so. It is stored as Blocked, which Stadion 0.3 and its CRD understand. */
+function withMatches(record: EarlierRevision, matches: RevisionMatches | undefined): EarlierRevision {
+  if (!matches?.failing) return !matches || record.matches?.failing ? record : { ...record, matches };
+  const { wasStable: _, outcome, ...rest } = record;
+  return { ...rest, outcome: outcome === "Aborted" ? outcome : "Blocked", matches };
+}

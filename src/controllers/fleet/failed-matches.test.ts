@@ -1,0 +1,105 @@
+/** Builds whose matches fail, under the real controllers. The first version is `good`. */
+import { expect, test } from "vitest";
+import { previousRevision } from "#api/agones/fleet/rollout.ts";
+import { listRevisions, undoRollout } from "#client/rollout.ts";
+import { inState } from "#tests/controller-harness/arena.ts";
+import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
+import { fixed, times } from "#tests/controller-harness/release-fleets.ts";
+
+type Arena = Awaited<ReturnType<typeof fixed>>;
+
+const open = (spec = {}): Promise<Arena> => fixed(3, { spec, turnMs: 2000, matchMs: 36_000_000 });
+const history = async ({ world, traffic }: Arena) => listRevisions(world.api.client, await traffic.fleet());
+const outcomes = async (arena: Arena) => (await history(arena)).map(({ outcome }) => outcome);
+
+async function release({ traffic }: Arena, version: string): Promise<void> {
+  await traffic.release(version);
+  await traffic.idle(24_000);
+}
+
+async function endMatches({ world, traffic }: Arena, how: "crash" | "complete"): Promise<void> {
+  for (const server of inState(await world.servers(), "Allocated"))
+    await (how === "crash" ? traffic.crash(server) : world.nodes.setState(server, "Shutdown"));
+  await traffic.idle(12_000);
+}
+
+async function play(arena: Arena, count: number, how: "crash" | "complete"): Promise<void> {
+  for (let each = 0; each < count; each++) await arena.traffic.request();
+  await endMatches(arena, how);
+}
+
+test("a build that crashes in its matches is Failed across restarts, keeps serving, and is skipped by undo", async () => {
+  const arena = await open();
+  const { world, traffic } = arena;
+  await release(arena, "bad");
+  await play(arena, 2, "crash");
+  expect(await outcomes(arena)).toEqual(["Stable", "Stable"]);
+  await world.stopControllers();
+  world.startControllers();
+  await traffic.idle(2000);
+  await play(arena, 1, "crash");
+  expect([await outcomes(arena), await traffic.ready()]).toEqual([["Stable", "Failed"], times(3, "bad")]);
+  expect(world.recorder.events.filter(({ reason }) => reason === "MatchesFailing")).toMatchObject([
+    { type: "Warning", message: "Revision 2 failed in 3 of 3 matches" },
+  ]);
+
+  await release(arena, "good2");
+  expect(await outcomes(arena)).toEqual(["Stable", "Failed", "Stable"]);
+  expect(previousRevision(await traffic.fleet(), await history(arena))?.number).toBe(1);
+  // The CRD of Stadion 0.3 allows no new outcome, and its undo skips this one.
+  expect((await traffic.rollout()).earlierRevisions?.[1]?.outcome).toBe("Blocked");
+});
+
+test("matches that crash after the next release count against their own build", async () => {
+  const arena = await open();
+  await release(arena, "bad");
+  for (let each = 0; each < 3; each++) await arena.traffic.request();
+  await release(arena, "good2");
+  await endMatches(arena, "crash");
+  expect(await outcomes(arena)).toEqual(["Stable", "Failed", "Stable"]);
+});
+
+test("a build keeps its record when it is released again, and recovers by completing matches", {
+  tags: "slow",
+}, async () => {
+  const arena = await open();
+  await release(arena, "bad");
+  await play(arena, 3, "crash");
+  const fleet = await arena.traffic.fleet();
+  await undoRollout(
+    arena.world.api.client,
+    fleet,
+    previousRevision(fleet, await history(arena)) ?? expect.unreachable(),
+  );
+  await arena.traffic.idle(24_000);
+  expect(await outcomes(arena)).toEqual(["Failed", "Stable"]);
+  await release(arena, "bad");
+  expect(await outcomes(arena)).toEqual(["Stable", "Failed"]);
+  await play(arena, 3, "complete");
+  expect(await outcomes(arena)).toEqual(["Stable", "Stable"]);
+});
+
+test("worlds that crash after an hour do not fail their build", async () => {
+  const arena = await open();
+  for (let each = 0; each < 3; each++) await arena.traffic.request();
+  await arena.traffic.idle(3_600_000, 1_800_000);
+  await endMatches(arena, "crash");
+  expect(await history(arena)).toMatchObject([{ outcome: "Stable", matches: { completed: 3, failed: 0 } }]);
+});
+
+test("matches that reach maxAllocatedSeconds count neither in a canary nor in the history", async () => {
+  const template = { spec: { ...templateOf("good").spec, lifetime: { maxAllocatedSeconds: 20 } } };
+  const arena = await open({ template, strategy: { canary: { steps: [{ weight: 100 }] } } });
+  const { world, traffic } = arena;
+  await release(arena, "good2");
+  for (let each = 0; each < 3; each++) await traffic.request();
+  expect(inState(await world.servers(), "Allocated").map(versionOf)).toEqual(times(3, "good2"));
+  await traffic.idle(50_000, 5000);
+  const { abort, canary, matches } = await traffic.rollout();
+  expect([inState(await world.servers(), "Allocated"), abort, canary?.matches, matches]).toEqual([
+    [],
+    undefined,
+    0,
+    undefined,
+  ]);
+});

@@ -1,0 +1,45 @@
+import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { matchStart } from "#api/agones/gameserver/state-times.ts";
+import { matchOutcome } from "#api/endings/classify.ts";
+import { controllerOf } from "#api/meta/object.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { type ControllerInformers, surroundingsOf } from "../informers.ts";
+import type { EndedMatches } from "./decide-matches.ts";
+
+/** A match that lasts this long counts as completed even if it then fails, because a world may never end in another way. */
+const LONG_MATCH_MS = 3_600_000;
+
+/** Counts the matches that end in each set, from the informers' events. It misses those that end while no controller runs. */
+export class MatchTally {
+  /** By the set's UID. */
+  readonly #totals = new Map<string | undefined, EndedMatches>();
+
+  constructor(informers: ControllerInformers, clock: Clock) {
+    const count = (after: GameServer, before: GameServer): void => {
+      if (before.status?.state !== "Allocated" || after.status?.state === "Allocated") return;
+      const set = controllerOf(after)?.uid;
+      const total = this.#totals.get(set);
+      if (!total) return;
+      const outcome = matchOutcome(before, after, surroundingsOf(informers, after));
+      if (outcome !== "Completed" && outcome !== "Failed") return;
+      const isLong = clock.now() - (matchStart(before) ?? Infinity) >= LONG_MATCH_MS;
+      const field = outcome === "Failed" && !isLong ? "failed" : "completed";
+      this.#totals.set(set, { ...total, [field]: total[field] + 1 });
+    };
+    informers.gameServers.addHandler({ update: count });
+    informers.gameServerSets.addHandler({ delete: ({ metadata }) => void this.#totals.delete(metadata.uid) });
+  }
+
+  /**
+   * Counting begins with the first call for a set, and continues from `stored`. The result is absolute, so a repeated
+   * status write counts nothing twice.
+   */
+  totalOf({ metadata: { uid } }: GameServerSet, stored: EndedMatches | undefined): EndedMatches {
+    const known = this.#totals.get(uid);
+    const most = (field: keyof EndedMatches): number => Math.max(known?.[field] ?? 0, stored?.[field] ?? 0);
+    const total = { completed: most("completed"), failed: most("failed") };
+    this.#totals.set(uid, total);
+    return total;
+  }
+}
