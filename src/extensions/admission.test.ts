@@ -152,7 +152,8 @@ describe("defaulting", () => {
   });
 
   test("only normalizes quantities on a Fleet update", async () => {
-    expect(await mutated(request(fleet(), "UPDATE", fleet()))).toEqual(fleet());
+    const sized = fleet({ replicas: 2 });
+    expect(await mutated(request(sized, "UPDATE", sized))).toEqual(sized);
   });
 
   test.each([
@@ -179,7 +180,7 @@ describe("defaulting", () => {
     ["no spec", object("GameServer", undefined as never)],
     ["no template", object("GameServer", {})],
     ["labels that are not strings", gameServer({}, { name: "duel", labels: { a: 1 } })],
-    ["a Fleet without a pod template", object("Fleet", { template: { spec: {} } })],
+    ["a Fleet without a pod template", object("Fleet", { replicas: 1, template: { spec: {} } })],
     ["a Fleet without a spec", object("Fleet", undefined as never)],
   ])("returns no patch for %s, and leaves the error to the schema", async (_, written) => {
     expect(await plugin.mutate!.admit(request(written))).toEqual({ allowed: true });
