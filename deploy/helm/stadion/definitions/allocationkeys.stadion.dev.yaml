@@ -35,6 +35,9 @@ spec:
                 requestHash:
                   type: string
                   description: Identifies the request that first used an idempotency key.
+                unorderedHash:
+                  type: string
+                  description: Identifies that request whatever the order of its values, if they were not sorted.
                 attempt:
                   type: object
                   required:
