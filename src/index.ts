@@ -8,7 +8,7 @@
  * const { address, ports } = await cluster.allocate({ fleet: "arena" });
  * await cluster.stop();
  */
-export { StadionError, type StadionErrorCode } from "./client/errors.ts";
+export { StadionError, type StadionErrorCode } from "#operations/errors.ts";
 export type {
   ApiObject,
   Condition,

@@ -1,6 +1,6 @@
 /** `stadion wrap` as a single file, for use as a container's entry point. */
 import { Command } from "commander";
-import { EXIT_CODES } from "#client/errors.ts";
+import { EXIT_CODES } from "#operations/errors.ts";
 import { explainCrashes } from "#runtime/explain-error.ts";
 import { defineWrapCommand, type WrapperOptions } from "#wrapper/options.ts";
 import { runWrapped } from "#wrapper/wrapper.ts";

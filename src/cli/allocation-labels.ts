@@ -7,8 +7,8 @@ import type { Requirement } from "#api/meta/label-requirement.ts";
 import { type Labels, parseLabelSelector } from "#api/meta/label-selector.ts";
 import { isLabelValue, isQualifiedName } from "#api/meta/names.ts";
 import { StatusError } from "#api/meta/status.ts";
-import { StadionError } from "#client/errors.ts";
 import type { Reader } from "#kube/client.ts";
+import { StadionError } from "#operations/errors.ts";
 import { readableBy } from "./arguments.ts";
 
 export type Requirements = readonly Requirement[];

@@ -2,8 +2,8 @@
 import { InvalidArgumentError } from "commander";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import type { PlayerLatency } from "#api/allocation/placement.ts";
-import { inRegion } from "#client/clusters.ts";
-import { StadionError } from "#client/errors.ts";
+import { inRegion } from "#operations/clusters.ts";
+import { StadionError } from "#operations/errors.ts";
 
 type Setting = GameServerAllocationSpec["multiClusterSetting"];
 

@@ -2,8 +2,8 @@
 import { InvalidArgumentError } from "commander";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
-import { StadionError } from "#client/errors.ts";
-import { withSeats } from "#client/seats.ts";
+import { StadionError } from "#operations/errors.ts";
+import { withSeats } from "#operations/seats.ts";
 
 export interface SeatFlags {
   readonly seat?: readonly string[];

@@ -5,7 +5,7 @@ import { parseDuration } from "#api/meta/duration.ts";
 import { isDns1123Label, isDns1123Subdomain } from "#api/meta/names.ts";
 import { parseQuantity, type Quantity } from "#api/meta/quantity.ts";
 import type { PortRange } from "#api/stadion/port-range.ts";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 
 /** Parses a non-negative integer. */

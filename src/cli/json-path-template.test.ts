@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import { compileTemplate } from "./json-path-template.ts";
 
 const list = {

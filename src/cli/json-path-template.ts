@@ -1,6 +1,6 @@
 import { type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import { compileJsonPath, JsonPathError } from "#api/meta/json-path.ts";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 
 /** Renders a value. */
 export type Template = (value: JsonValue) => string;

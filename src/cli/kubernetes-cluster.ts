@@ -1,8 +1,6 @@
 /** The Kubernetes cluster that `--kubeconfig` and `--context` select. Loaded only when one of them is given. */
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { StadionError } from "#client/errors.ts";
-import { programName, shellWord } from "#client/hints.ts";
 import { createClient } from "#kube/api-client.ts";
 import { AccessError } from "#kube/config/cluster-access.ts";
 import { execCredentials } from "#kube/config/exec-credentials.ts";
@@ -11,6 +9,8 @@ import { SilenceError } from "#kube/transport/connection-pool.ts";
 import { type Transport, TransportError } from "#kube/transport/transport.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { AnswerLost, type Connection } from "#local/connection.ts";
+import { StadionError } from "#operations/errors.ts";
+import { programName, shellWord } from "#operations/hints.ts";
 import { systemClock } from "#runtime/clock.ts";
 
 export interface ClusterFlags {

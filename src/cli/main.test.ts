@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { EXIT_CODES, firstOf, StadionError } from "#client/errors.ts";
+import { EXIT_CODES, firstOf, StadionError } from "#operations/errors.ts";
 import { openCommandLine, startCommand } from "#tests/cli-harness/command-line.ts";
 
 const typed = (command: string) => startCommand(command).ended;

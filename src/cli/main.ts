@@ -1,7 +1,7 @@
 import { CommanderError } from "commander";
-import { EXIT_CODES, firstOf, ProgramEnded, StadionError } from "#client/errors.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { AnswerLost } from "#local/connection.ts";
+import { EXIT_CODES, firstOf, ProgramEnded, StadionError } from "#operations/errors.ts";
 import { explainError } from "#runtime/explain-error.ts";
 import { createProgram, type ProgramOptions } from "./program.ts";
 

@@ -1,7 +1,7 @@
 /** Tells the user about the matches that a command would end. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import type { Session } from "./session.ts";
 
 export const describeMatches = (count: number): string =>

@@ -1,6 +1,6 @@
 import { StatusError } from "#api/meta/status.ts";
-import { StadionError, type StadionErrorCode } from "#client/errors.ts";
-import { ManifestError } from "#client/manifest-errors/source.ts";
+import { StadionError, type StadionErrorCode } from "#operations/errors.ts";
+import { ManifestError } from "#operations/manifest-errors/source.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { Terminal } from "./output.ts";
 

@@ -1,7 +1,7 @@
 import Table from "cli-table3";
 import { isJsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import { oneLine, printable } from "#api/meta/printable.ts";
-import type { Printer } from "#client/outage.ts";
+import type { Printer } from "#operations/outage.ts";
 
 export type OutputFormat = "table" | "json" | "yaml" | "name" | "wide";
 export const OUTPUT_FORMATS: readonly OutputFormat[] = ["table", "wide", "json", "yaml", "name"];

@@ -4,7 +4,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { AUTOSCALING_GROUP, type FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { isJsonObject, type JsonValue } from "#api/meta/json.ts";
-import type { AnyResource } from "#client/resources.ts";
+import type { AnyResource } from "#operations/resources.ts";
 
 interface OwnColumns<T> {
   /** Where they are inserted among the server's columns. */

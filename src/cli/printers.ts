@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import type { AnyResource } from "#client/resources.ts";
+import type { AnyResource } from "#operations/resources.ts";
 import { compileTemplate } from "./json-path-template.ts";
 import {
   type Column,

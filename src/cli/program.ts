@@ -1,8 +1,8 @@
 import { Command } from "commander";
-import { StadionError } from "#client/errors.ts";
-import { programName } from "#client/hints.ts";
 import type { AgentPort } from "#local/agent.ts";
 import type { Installation } from "#local/installation.ts";
+import { StadionError } from "#operations/errors.ts";
+import { programName } from "#operations/hints.ts";
 import { notEmpty, readableBy } from "./arguments.ts";
 import type { ClusterFlags } from "./kubernetes-cluster.ts";
 import type { Terminal } from "./output.ts";

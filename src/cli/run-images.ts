@@ -16,9 +16,9 @@ import {
   RUN_IMAGE_PREFIX,
   wrapperArguments,
 } from "#api/stadion/image-map.ts";
-import { statOf } from "#client/builds.ts";
-import { changeImages, imagesOf, loadImages } from "#client/images.ts";
 import type { Client } from "#kube/client.ts";
+import { statOf } from "#operations/builds.ts";
+import { changeImages, imagesOf, loadImages } from "#operations/images.ts";
 
 /** The tag is derived from the command and the build, so changing either triggers a rollout. */
 function runImage(fleet: string, { command, cwd = "", build }: ImageCommand): string {

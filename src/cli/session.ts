@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "commander";
-import { stadionAt } from "#client/hints.ts";
 import type { AgentPort } from "#local/agent.ts";
 import { agentSocket, type Connection, connect } from "#local/connection.ts";
+import { stadionAt } from "#operations/hints.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { collected } from "./arguments.ts";
 import { compileTemplate } from "./json-path-template.ts";

@@ -23,9 +23,9 @@ import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts"
 import { apiVersionOf } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
-import type { EligibilityOf } from "#client/eligibility.ts";
 import { pathOf } from "#kube/resource.ts";
 import { decodeYaml } from "#net/http/body-text.ts";
+import type { EligibilityOf } from "#operations/eligibility.ts";
 import type { Backend } from "./options.ts";
 import type { Allocation, DryRun } from "./protocol.ts";
 import { toYaml } from "./server-views.ts";

@@ -21,9 +21,9 @@ import {
   type GameServerAllocationPolicy,
 } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { CLUSTERHEALTHREPORTS, type ClusterHealthReport } from "#api/multicluster/health-report.ts";
-import { type EligibilityOf, observedEligibility } from "#client/eligibility.ts";
 import { trimNode } from "#kube/caches/cache-transforms.ts";
 import type { Reader } from "#kube/client.ts";
+import { type EligibilityOf, observedEligibility } from "#operations/eligibility.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { History, SAMPLE_MS } from "./history.ts";
 import { Lifecycles } from "./lifecycles.ts";

@@ -12,7 +12,7 @@ import { semanticEqual } from "#api/meta/equality.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden } from "#api/meta/status.ts";
-import { type EligibilityOf, restrictionOf } from "#client/eligibility.ts";
+import { type EligibilityOf, restrictionOf } from "#operations/eligibility.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { allocationStatusOf, answerOf } from "./allocation-status.ts";
 import type { ClusterCache } from "./cluster-cache.ts";

@@ -2,7 +2,7 @@
 
 import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { EligibilityOf } from "#client/eligibility.ts";
+import type { EligibilityOf } from "#operations/eligibility.ts";
 import { lastAllocated } from "./lifecycles.ts";
 import { type Counts, PHASES, type Sample } from "./protocol.ts";
 import { countPhases } from "./summaries.ts";

@@ -6,9 +6,16 @@ import { fallbackRevision, previousRevision, type Revision, whyNotApplicable } f
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { badRequest, statusError } from "#api/meta/status.ts";
-import { whyNotRestorable } from "#client/builds.ts";
-import { loadImages } from "#client/images.ts";
-import { listRevisions, requestRollout, rolesOf, rollbackWarning, setPaused, undoRollout } from "#client/rollout.ts";
+import { whyNotRestorable } from "#operations/builds.ts";
+import { loadImages } from "#operations/images.ts";
+import {
+  listRevisions,
+  requestRollout,
+  rolesOf,
+  rollbackWarning,
+  setPaused,
+  undoRollout,
+} from "#operations/rollout.ts";
 import type { Backend } from "./options.ts";
 import { MAX_DIFF_LINES, PAGE_SIZE, type RevisionRow, type RolloutSummary, type TemplateDiff } from "./protocol.ts";
 import { imageOf, shorten } from "./summaries.ts";

@@ -7,7 +7,7 @@ import { fallbackRevision, revisionsOf, revisionWith } from "#api/agones/fleet/r
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { matchStart } from "#api/agones/gameserver/state-times.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
-import { restrictionOf } from "#client/eligibility.ts";
+import { restrictionOf } from "#operations/eligibility.ts";
 import type { EndedServer, EndingGroup } from "./endings.ts";
 import type { NodeNotice, ServerRow } from "./protocol.ts";
 import { drainOf } from "./server-drain.ts";

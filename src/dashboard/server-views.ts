@@ -6,7 +6,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#api/allocation/seats.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
-import { restrictionOf } from "#client/eligibility.ts";
+import { restrictionOf } from "#operations/eligibility.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { nodeNotices } from "./departures.ts";

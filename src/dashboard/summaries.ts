@@ -4,7 +4,7 @@ import type { GameServer, GameServerSpec, GameServerStatus } from "#api/agones/g
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Event } from "#api/core/event.ts";
 import type { KubeObject } from "#api/meta/object.ts";
-import type { EligibilityOf } from "#client/eligibility.ts";
+import type { EligibilityOf } from "#operations/eligibility.ts";
 import { type Counts, type EventRow, PAGE_SIZE, type Page, type Phase, type Ref, type ServerRow } from "./protocol.ts";
 
 const MAX_TEXT_LENGTH = 500;

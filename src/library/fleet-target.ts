@@ -5,8 +5,8 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
-import type { FleetTarget } from "#client/fleet-progress.ts";
 import type { Client } from "#kube/client.ts";
+import type { FleetTarget } from "#operations/fleet-progress.ts";
 
 export async function readFleetTarget(client: Client, namespace: string, name: string): Promise<FleetTarget> {
   const [fleet, sets, autoscalers] = await Promise.all([

@@ -1,9 +1,6 @@
 import { rm } from "node:fs/promises";
 import { escapeDollars } from "#api/core/variables.ts";
 import type { ImageMap } from "#api/stadion/image-map.ts";
-import { errorInfoIn, failureOf } from "#client/allocation-failure.ts";
-import { StadionError, type StadionErrorCode } from "#client/errors.ts";
-import { changeImages } from "#client/images.ts";
 import { createAgentClient } from "#cluster/node/agent-client.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { type Cluster, openCluster } from "#local/cluster.ts";
@@ -11,6 +8,9 @@ import { AnswerLost, agentSocket, type Connection, connect } from "#local/connec
 import type { Installation } from "#local/installation.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
 import { readEndpoints } from "#local/service-endpoints.ts";
+import { errorInfoIn, failureOf } from "#operations/allocation-failure.ts";
+import { StadionError, type StadionErrorCode } from "#operations/errors.ts";
+import { changeImages } from "#operations/images.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { get, logs, remove } from "./objects.ts";

@@ -9,16 +9,16 @@ import { type ClusterExplanation, describeCluster } from "#api/allocation/placem
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { INCLUDE_REASON } from "#api/allocation/status-causes.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import { errorInfoIn, failureOf, reasonLines } from "#client/allocation-failure.ts";
-import { ApplyBatch } from "#client/apply-batch.ts";
-import { clusterLinesOf, inRegion, isEmptyElsewhere } from "#client/clusters.ts";
-import { StadionError } from "#client/errors.ts";
-import { waitForFleet as waitForServers } from "#client/fleet-progress.ts";
-import { checkManifests, parseManifests } from "#client/manifests.ts";
-import { type Seats, withSeats } from "#client/seats.ts";
-import { createToken as storeToken } from "#client/tokens.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Connection } from "#local/connection.ts";
+import { errorInfoIn, failureOf, reasonLines } from "#operations/allocation-failure.ts";
+import { ApplyBatch } from "#operations/apply-batch.ts";
+import { clusterLinesOf, inRegion, isEmptyElsewhere } from "#operations/clusters.ts";
+import { StadionError } from "#operations/errors.ts";
+import { waitForFleet as waitForServers } from "#operations/fleet-progress.ts";
+import { checkManifests, parseManifests } from "#operations/manifests.ts";
+import { type Seats, withSeats } from "#operations/seats.ts";
+import { createToken as storeToken } from "#operations/tokens.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { readFleetTarget } from "./fleet-target.ts";
 import {

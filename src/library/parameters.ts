@@ -1,7 +1,7 @@
 /** Validation of what callers pass to the library. A misspelled option must not be ignored. */
 import { inspect } from "node:util";
 import { isJsonObject } from "#api/meta/json.ts";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 
 interface Rule {
   readonly expected: string;

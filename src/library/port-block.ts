@@ -1,9 +1,9 @@
 /** Gives each cluster of `start()` its own game ports, across all processes of the machine. */
 import { createServer } from "node:net";
 import type { PortRange } from "#api/stadion/port-range.ts";
-import { StadionError } from "#client/errors.ts";
 import { isFree } from "#local/free-port.ts";
 import { listen } from "#net/http/listen.ts";
+import { StadionError } from "#operations/errors.ts";
 
 /** Below the SDK ports and every system's ephemeral ports, and above the default game ports. */
 const FIRST = 15_000;

@@ -1,5 +1,5 @@
 /** Messages between `start()` in the caller's process and the host process that runs the cluster. */
-import type { AllocationFailure, StadionErrorCode } from "../client/errors.ts";
+import type { AllocationFailure, StadionErrorCode } from "#operations/errors.ts";
 
 export interface HostRequest {
   readonly id: number;

@@ -2,8 +2,8 @@
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import type { PortRange } from "#api/stadion/port-range.ts";
-import { StadionError } from "#client/errors.ts";
 import { usesNamedPipes } from "#net/http/local-socket.ts";
+import { StadionError } from "#operations/errors.ts";
 import { systemClock } from "#runtime/clock.ts";
 import type { AgentPort } from "./agent.ts";
 import { apiToken } from "./control-plane/api-token.ts";

@@ -1,7 +1,6 @@
 import { accessSync, constants } from "node:fs";
 import { join, resolve } from "node:path";
 import type { JsonValue } from "#api/meta/json.ts";
-import { StadionError } from "#client/errors.ts";
 import { createClient } from "#kube/api-client.ts";
 import type { Client } from "#kube/client.ts";
 import { heldTransport, isUnreached } from "#kube/transport/held-transport.ts";
@@ -9,6 +8,7 @@ import { type Transport, TransportError, type TransportRequest } from "#kube/tra
 import { httpTransport } from "#kube/transport/transport-http.ts";
 import { socketTarget, usesNamedPipes } from "#net/http/local-socket.ts";
 import { isSocketListening } from "#net/http/socket-probe.ts";
+import { StadionError } from "#operations/errors.ts";
 import type { Clock } from "#runtime/clock.ts";
 
 export interface Connection {

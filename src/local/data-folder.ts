@@ -12,10 +12,10 @@ import {
 } from "node:fs";
 import { connect, createServer, type Server } from "node:net";
 import { dirname, join, resolve } from "node:path";
-import { StadionError } from "#client/errors.ts";
 import { listen } from "#net/http/listen.ts";
 import { socketAddress, usesNamedPipes } from "#net/http/local-socket.ts";
 import { isNotListening } from "#net/http/socket-probe.ts";
+import { StadionError } from "#operations/errors.ts";
 import { writePrivateFile } from "#runtime/private-file.ts";
 import { supervisorSocket } from "./connection.ts";
 

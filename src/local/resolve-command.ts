@@ -1,6 +1,6 @@
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, resolve } from "node:path";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import { isProgramPath, programFile, windowsScriptProblem } from "#runtime/program-path.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** Keeps the port ranges of games and SDK servers apart. */
 import { type PortRange, SDK_PORTS, sizeOf } from "#api/stadion/port-range.ts";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 
 /** The lowest port that the SDK range can move to. */
 const LOWEST = 10_000;

@@ -8,11 +8,11 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
-import { StadionError } from "#client/errors.ts";
 import { bearerCheck } from "#net/http/bearer-token.ts";
 import { holdSocket, listenOnSocket } from "#net/http/listen.ts";
 import { socketAddress, socketToken, usesNamedPipes } from "#net/http/local-socket.ts";
 import { isNotListening } from "#net/http/socket-probe.ts";
+import { StadionError } from "#operations/errors.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { unusable } from "./connection.ts";
 

@@ -7,11 +7,11 @@ import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gamese
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
-import { createToken } from "#client/tokens.ts";
 import { listAll } from "#kube/list-all.ts";
 import { parseCertificates } from "#net/tls/pem.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { ClientTrust } from "#net/tls/trust-anchors.ts";
+import { createToken } from "#operations/tokens.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted } from "#runtime/runnable.ts";

@@ -6,7 +6,7 @@ import { parseSync, Visitor, type VisitorObject } from "oxc-parser";
 export const ROOT = join(import.meta.dirname, "..", "..");
 
 export interface Source {
-  /** From the repository's root, such as `src/client/errors.ts`. */
+  /** From the repository's root, such as `src/operations/errors.ts`. */
   readonly path: string;
   readonly text: string;
   visit(visitor: VisitorObject): void;

@@ -33,7 +33,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   wrapper: ["api", "runtime", "net"],
   ping: ["api", "runtime", "net"],
   hooks: ["api", "runtime", "net", "kube"],
-  client: ["api", "runtime", "net", "kube"],
+  operations: ["api", "runtime", "net", "kube"],
   simulation: ["api", "runtime", "controllers"],
   manager: ["api", "runtime", "kube", "controllers"],
   local: [
@@ -47,12 +47,12 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     "sdkserver",
     "extensions",
     "manager",
-    "client",
+    "operations",
   ],
-  dashboard: ["api", "client", "runtime", "net", "kube"],
-  cli: ["api", "runtime", "net", "kube", "client", "local", "dashboard", "wrapper", "simulation"],
-  library: ["api", "runtime", "net", "kube", "cluster", "client", "local"],
-  "index.ts": ["client", "library"],
+  dashboard: ["api", "operations", "runtime", "net", "kube"],
+  cli: ["api", "runtime", "net", "kube", "operations", "local", "dashboard", "wrapper", "simulation"],
+  library: ["api", "runtime", "net", "kube", "cluster", "operations", "local"],
+  "index.ts": ["operations", "library"],
   bin: ["*"],
 };
 

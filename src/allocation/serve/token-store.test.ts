@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { ALLOCATORTOKENS } from "#api/allocation/token.ts";
-import { createToken } from "#client/tokens.ts";
 import type { Client, Reader } from "#kube/client.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { tokenHash } from "#net/http/bearer-token.ts";
+import { createToken } from "#operations/tokens.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";

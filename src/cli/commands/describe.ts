@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 import { GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
 import type { KubeObject } from "#api/meta/object.ts";
-import { StadionError } from "#client/errors.ts";
-import { type AnyResource, isResource, Resources } from "#client/resources.ts";
+import { StadionError } from "#operations/errors.ts";
+import { type AnyResource, isResource, Resources } from "#operations/resources.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { references } from "../arguments.ts";
 import { formatDescription } from "../describe/format.ts";

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import { escapeDollars } from "#api/core/variables.ts";
-import { StadionError } from "#client/errors.ts";
-import { shellWord, stadionAt } from "#client/hints.ts";
-import { changeImages, loadImages } from "#client/images.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
+import { StadionError } from "#operations/errors.ts";
+import { shellWord, stadionAt } from "#operations/hints.ts";
+import { changeImages, loadImages } from "#operations/images.ts";
 import { imageName, readableBy } from "../arguments.ts";
 import { formatted, type OutputFormat, textTable } from "../output.ts";
 import { imagesInUse } from "../run-images.ts";

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import type { Command } from "commander";
-import { StadionError } from "#client/errors.ts";
-import { shellWord } from "#client/hints.ts";
+import { StadionError } from "#operations/errors.ts";
+import { shellWord } from "#operations/hints.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { imageName, labelName, notEmpty, readableBy } from "../arguments.ts";
 import type { Session } from "../session.ts";

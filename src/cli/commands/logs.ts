@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import { StadionError } from "#client/errors.ts";
-import { Outage } from "#client/outage.ts";
+import { StadionError } from "#operations/errors.ts";
+import { Outage } from "#operations/outage.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
 import { copyLog, type LogOptions } from "../logs/copy-log.ts";

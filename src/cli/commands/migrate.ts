@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { JsonValue } from "#api/meta/json.ts";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { collected, labelName, readableBy } from "../arguments.ts";
 import { loadKubernetesCluster } from "../kubernetes-cluster.ts";

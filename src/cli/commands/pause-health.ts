@@ -5,7 +5,7 @@ import { PODS } from "#api/core/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { isNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { durationMs, GAME_SERVER_KINDS, readableBy, withoutKind } from "../arguments.ts";
 import type { Session } from "../session.ts";

@@ -9,10 +9,11 @@ import {
 } from "#api/agones/fleet/rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { whyNotRestorable } from "#client/builds.ts";
-import { StadionError } from "#client/errors.ts";
-import { namespaceFlag } from "#client/hints.ts";
-import { loadImages } from "#client/images.ts";
+import type { Client } from "#kube/client.ts";
+import { whyNotRestorable } from "#operations/builds.ts";
+import { StadionError } from "#operations/errors.ts";
+import { namespaceFlag } from "#operations/hints.ts";
+import { loadImages } from "#operations/images.ts";
 import {
   findRevision,
   listRevisions,
@@ -23,8 +24,7 @@ import {
   setPaused,
   startsCanary,
   undoRollout,
-} from "#client/rollout.ts";
-import type { Client } from "#kube/client.ts";
+} from "#operations/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { durationMs, FLEET_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";

@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { expandVariables } from "#api/core/variables.ts";
-import { waitForFleet } from "#client/fleet-progress.ts";
 import { withPause } from "#controllers/decide-pause.ts";
+import { waitForFleet } from "#operations/fleet-progress.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { gameServer, gameServerSpec, openCommandLine } from "#tests/cli-harness/command-line.ts";
 

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 
 /** `sdk-server`: the help entry only. When it is the first argument, `tools/stadion.mjs` runs that program instead. */
 export function addSdkServer(program: Command): void {

@@ -10,9 +10,9 @@ import { type AllocationResult, allocationResponse } from "#api/allocation/respo
 import { CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, PODS } from "#api/core/resources.ts";
 import { parseJson } from "#api/meta/json.ts";
 import { notFound } from "#api/meta/status.ts";
-import { loadImages } from "#client/images.ts";
 import { allocationGroup } from "#extensions/allocation-group.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
+import { loadImages } from "#operations/images.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";

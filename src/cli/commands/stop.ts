@@ -1,11 +1,11 @@
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { StadionError } from "#client/errors.ts";
 import { supervisorSocket } from "#local/connection.ts";
 import { orphanedGames } from "#local/orphaned-games.ts";
 import { connectToSupervisor } from "#local/stop-requests.ts";
 import { isSocketListening } from "#net/http/socket-probe.ts";
+import { StadionError } from "#operations/errors.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { isRunning } from "#runtime/processes.ts";
 import { confirm, describeInUse } from "../matches.ts";

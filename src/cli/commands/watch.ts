@@ -1,11 +1,11 @@
 import type { Command } from "commander";
 import type { JsonObject } from "#api/meta/json.ts";
 import { type Status, StatusError } from "#api/meta/status.ts";
-import { StadionError } from "#client/errors.ts";
-import { Outage } from "#client/outage.ts";
-import { Resources } from "#client/resources.ts";
 import { pathOf } from "#kube/resource.ts";
 import { TransportError } from "#kube/transport/transport.ts";
+import { StadionError } from "#operations/errors.ts";
+import { Outage } from "#operations/outage.ts";
+import { Resources } from "#operations/resources.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { references } from "../arguments.ts";
 import { addShowOptions, printerFor, type ShowOptions, writeResult } from "../printers.ts";

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat } from "../output.ts";
 import type { Session } from "../session.ts";

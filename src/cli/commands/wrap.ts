@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { ProgramEnded } from "#client/errors.ts";
+import { ProgramEnded } from "#operations/errors.ts";
 import { defineWrapCommand, type WrapperOptions } from "#wrapper/options.ts";
 import { runWrapped } from "#wrapper/wrapper.ts";
 import type { Session } from "../session.ts";

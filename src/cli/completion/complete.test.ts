@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { createToken } from "#client/tokens.ts";
+import { createToken } from "#operations/tokens.ts";
 import { fleetManifest, gameServer, openCommandLine, startCommand } from "#tests/cli-harness/command-line.ts";
 
 const completion = (shell: string, line: string) => ["completion", shell, "--", ...line.split(" ")];

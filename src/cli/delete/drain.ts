@@ -10,12 +10,12 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { controllerOf, type KubeObject } from "#api/meta/object.ts";
 import { isConflict, unlessNotFound } from "#api/meta/status.ts";
-import { autoscalersOf } from "#client/autoscalers.ts";
-import { type Affected, affectedBy } from "#client/delete.ts";
-import { StadionError } from "#client/errors.ts";
-import { Outage, type OutageOptions } from "#client/outage.ts";
-import { isResource, type ObjectAddress } from "#client/resources.ts";
 import type { Client } from "#kube/client.ts";
+import { autoscalersOf } from "#operations/autoscalers.ts";
+import { type Affected, affectedBy } from "#operations/delete.ts";
+import { StadionError } from "#operations/errors.ts";
+import { Outage, type OutageOptions } from "#operations/outage.ts";
+import { isResource, type ObjectAddress } from "#operations/resources.ts";
 import { describeInUse } from "../matches.ts";
 
 const MIN_POLL_MS = 1000;

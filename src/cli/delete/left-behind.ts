@@ -1,7 +1,7 @@
 /** Points out what a deletion leaves behind. */
 import { StatusError } from "#api/meta/status.ts";
-import { autoscalersOf } from "#client/autoscalers.ts";
 import type { Reader } from "#kube/client.ts";
+import { autoscalersOf } from "#operations/autoscalers.ts";
 import type { Session } from "../session.ts";
 
 /** Call it after all deletions, because the same command may delete the autoscalers too. */

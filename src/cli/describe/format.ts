@@ -14,7 +14,7 @@ import { formatDuration } from "#api/meta/duration.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { controllerOf, type KubeObject } from "#api/meta/object.ts";
 import { printable } from "#api/meta/printable.ts";
-import { imagesOf } from "#client/images.ts";
+import { imagesOf } from "#operations/images.ts";
 import { oneLine, textTable } from "../output.ts";
 import type { Related } from "./related.ts";
 

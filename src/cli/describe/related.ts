@@ -8,11 +8,11 @@ import type { Pod } from "#api/core/pod.ts";
 import { EVENTS, PODS } from "#api/core/resources.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { isForbidden, unlessNotFound } from "#api/meta/status.ts";
-import { autoscalersOf } from "#client/autoscalers.ts";
-import { affectedBy } from "#client/delete.ts";
-import { type AnyResource, isResource } from "#client/resources.ts";
 import type { Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
+import { autoscalersOf } from "#operations/autoscalers.ts";
+import { affectedBy } from "#operations/delete.ts";
+import { type AnyResource, isResource } from "#operations/resources.ts";
 
 /** A member is absent if it does not apply to the kind, or may not be read. */
 export interface Related {

@@ -1,7 +1,6 @@
 import type { GameServer, GameServerProtocol } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { escapeDollars, expandVariables } from "#api/core/variables.ts";
-import { ProgramEnded } from "#client/errors.ts";
 import type { Client } from "#kube/client.ts";
 import { TransportError } from "#kube/transport/transport.ts";
 import { announceDev } from "#local/development/dev-presence.ts";
@@ -9,6 +8,7 @@ import { developmentServer, portVariables } from "#local/development/development
 import { removeServer, ServerLifecycle } from "#local/development/server-lifecycle.ts";
 import type { Installation } from "#local/installation.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
+import { ProgramEnded } from "#operations/errors.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { programName } from "../commands/run.ts";

@@ -1,7 +1,7 @@
 /** Runs a game, or its debugger, in the foreground of the terminal. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { exitCodeOf } from "#runtime/processes.ts";
 import { missingInterpreter } from "#runtime/program-path.ts";

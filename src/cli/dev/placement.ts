@@ -5,10 +5,10 @@ import { isIpAddress } from "#api/agones/gameserver/address.ts";
 import type { GameServer, GameServerPort, GameServerProtocol } from "#api/agones/gameserver/gameserver.ts";
 import { expandStaticPorts } from "#api/agones/gameserver/port-policy.ts";
 import { NODES } from "#api/core/resources.ts";
-import { StadionError } from "#client/errors.ts";
 import type { Client } from "#kube/client.ts";
 import { isOfGame, portsOf } from "#local/development/development-server.ts";
 import { freePort, isFree } from "#local/free-port.ts";
+import { StadionError } from "#operations/errors.ts";
 
 export interface PortRequest {
   /** The number of the game's first port; 0 or absent for a free one. */

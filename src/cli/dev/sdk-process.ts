@@ -2,10 +2,10 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { StadionError } from "#client/errors.ts";
 import { freePort, isFree } from "#local/free-port.ts";
 import { Child } from "#local/supervisor/child.ts";
 import { exitReason } from "#local/supervisor/exit-reason.ts";
+import { StadionError } from "#operations/errors.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 
 export interface SdkProcessOptions {

@@ -8,9 +8,9 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { isRejected, unlessNotFound } from "#api/meta/status.ts";
-import { StadionError } from "#client/errors.ts";
-import { Outage, type OutageOptions } from "#client/outage.ts";
 import type { Reader } from "#kube/client.ts";
+import { StadionError } from "#operations/errors.ts";
+import { Outage, type OutageOptions } from "#operations/outage.ts";
 import { formatted, type OutputFormat, textTable } from "../output.ts";
 
 const POLL_MS = 1000;

@@ -6,11 +6,11 @@ import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { isNotFound, isUnavailable, type StatusError, unlessNotFound } from "#api/meta/status.ts";
-import { StadionError } from "#client/errors.ts";
-import { programName } from "#client/hints.ts";
-import { openLog } from "#client/logs.ts";
-import type { Outage } from "#client/outage.ts";
 import type { Connection } from "#local/connection.ts";
+import { StadionError } from "#operations/errors.ts";
+import { programName } from "#operations/hints.ts";
+import { openLog } from "#operations/logs.ts";
+import type { Outage } from "#operations/outage.ts";
 import type { Session } from "../session.ts";
 import { printLines } from "./print-lines.ts";
 

@@ -3,8 +3,8 @@ import { gunzipSync } from "node:zlib";
 import type { Secret } from "#api/core/resources.ts";
 import { InputLimitError, MAX_OBJECT_VALUES } from "#api/meta/input-limits.ts";
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
-import { StadionError } from "#client/errors.ts";
-import { contentOf } from "#client/manifests.ts";
+import { StadionError } from "#operations/errors.ts";
+import { contentOf } from "#operations/manifests.ts";
 import { yamlDocuments } from "#runtime/yaml/documents.ts";
 
 export interface Release {

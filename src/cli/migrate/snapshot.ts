@@ -14,9 +14,9 @@ import {
   GAMESERVERALLOCATIONPOLICIES,
   type GameServerAllocationPolicy,
 } from "#api/multicluster/gameserverallocationpolicy.ts";
-import { StadionError } from "#client/errors.ts";
 import type { ListOptions, Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
+import { StadionError } from "#operations/errors.ts";
 import { explainError, isInternalError } from "#runtime/explain-error.ts";
 import { decodeRelease, listAt, type Release, textAt, valueAt } from "./helm-values.ts";
 

@@ -1,10 +1,10 @@
 /** `rollout history`: lists a fleet's revisions, or shows one. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { JsonObject } from "#api/meta/json.ts";
-import { overwrittenFiles } from "#client/builds.ts";
-import { imagesOf, loadImages } from "#client/images.ts";
-import { findRevision, listRevisions, rolesOf, rollbackWarning } from "#client/rollout.ts";
 import type { Client } from "#kube/client.ts";
+import { overwrittenFiles } from "#operations/builds.ts";
+import { imagesOf, loadImages } from "#operations/images.ts";
+import { findRevision, listRevisions, rolesOf, rollbackWarning } from "#operations/rollout.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 

@@ -3,9 +3,9 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
-import { StadionError } from "#client/errors.ts";
-import { filesAt, inputName, readManifests } from "#client/manifests.ts";
 import { offlineAdmission } from "#local/offline-admission.ts";
+import { StadionError } from "#operations/errors.ts";
+import { filesAt, inputName, readManifests } from "#operations/manifests.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 
 export interface Candidate {

@@ -1,8 +1,8 @@
 /** Plays one trace to the simulations of all autoscalers, and stays responsive to Ctrl-C. */
 
 import { setImmediate } from "node:timers/promises";
-import { StadionError } from "#client/errors.ts";
-import { inputName } from "#client/manifests.ts";
+import { StadionError } from "#operations/errors.ts";
+import { inputName } from "#operations/manifests.ts";
 import {
   DemandError,
   type DemandSample,

@@ -1,5 +1,5 @@
 /** The outcome of `stadion simulate`, and its wording, which the table and the chart share. */
-import { inputName } from "#client/manifests.ts";
+import { inputName } from "#operations/manifests.ts";
 import type { Scenario, SimulationResult } from "#simulation/model.ts";
 import { oneLine, textTable } from "../output.ts";
 import { excerpt, listed } from "./trace/options.ts";

@@ -1,12 +1,12 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { isNotFound } from "#api/meta/status.ts";
-import { createMissing } from "#client/apply.ts";
-import { StadionError } from "#client/errors.ts";
-import { waitForFleet } from "#client/fleet-progress.ts";
-import { readManifests } from "#client/manifests.ts";
-import { Outage } from "#client/outage.ts";
 import type { Client } from "#kube/client.ts";
 import { type Transport, TransportError } from "#kube/transport/transport.ts";
+import { createMissing } from "#operations/apply.ts";
+import { StadionError } from "#operations/errors.ts";
+import { waitForFleet } from "#operations/fleet-progress.ts";
+import { readManifests } from "#operations/manifests.ts";
+import { Outage } from "#operations/outage.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Terminal } from "../output.ts";
 

@@ -1,8 +1,8 @@
 /** The message printed once the cluster is running. */
 
-import { shellWord, stadionAt } from "#client/hints.ts";
 import type { DataFolder } from "#local/data-folder.ts";
 import { describeAllocator, type ServiceEndpoints } from "#local/service-endpoints.ts";
+import { shellWord, stadionAt } from "#operations/hints.ts";
 import type { ExampleFleet } from "./quick-start.ts";
 
 /** Suggests next commands. A fleet with zero replicas must be scaled before it can be allocated from. */

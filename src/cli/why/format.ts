@@ -2,7 +2,7 @@
 import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { oneLine, printable } from "#api/meta/printable.ts";
-import { namespaceFlag } from "#client/hints.ts";
+import { namespaceFlag } from "#operations/hints.ts";
 import { textTable } from "../output.ts";
 import type { FleetExplanation, ServerExplanation } from "./explain.ts";
 import { MAX_OUTPUT_LINES } from "./source.ts";

@@ -2,11 +2,11 @@
 import { text } from "node:stream/consumers";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
-import { openLog } from "#client/logs.ts";
 import type { Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
 import type { Connection } from "#local/connection.ts";
+import { openLog } from "#operations/logs.ts";
 import type { Session } from "../session.ts";
 
 export const MAX_OUTPUT_LINES = 20;

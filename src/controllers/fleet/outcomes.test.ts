@@ -5,7 +5,7 @@
 import { describe, expect, test } from "vitest";
 import { previousRevision } from "#api/agones/fleet/rollout.ts";
 import { allocationWeight } from "#api/agones/gameserver/eligibility.ts";
-import { listRevisions, undoRollout } from "#client/rollout.ts";
+import { listRevisions, undoRollout } from "#operations/rollout.ts";
 import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { autoscaled, fixed, times } from "#tests/controller-harness/release-fleets.ts";
 

@@ -3,9 +3,9 @@
 import { existsSync, globSync, statSync } from "node:fs";
 import { access, chmod, cp, mkdir, mkdtempDisposable, readdir, rename, rmdir, writeFile } from "node:fs/promises";
 import { join, resolve, sep } from "node:path";
-import { StadionError } from "#client/errors.ts";
 import { snapshotStore } from "#cluster/store/sqlite-snapshot.ts";
 import { StoreError } from "#cluster/store/store.ts";
+import { StadionError } from "#operations/errors.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { NODE_NAME_FILE, readNodeName, saveNodeName } from "../node-name.ts";
 import { readArchive, writeArchive } from "./archive.ts";

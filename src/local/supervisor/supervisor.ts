@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import type { AgentPort } from "../agent.ts";

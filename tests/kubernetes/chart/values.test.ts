@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import type { JsonObject } from "#api/meta/json.ts";
-import { checkChartValues } from "#client/chart-values/check.ts";
+import { checkChartValues } from "#operations/chart-values/check.ts";
 import { CHART } from "../../../tools/chart/files.ts";
 import { tool } from "../../../tools/kubernetes-tools.ts";
 import { run } from "../pod-cluster/commands.ts";

@@ -1,5 +1,5 @@
 /** The flags, limits and errors that the parts of the trace reader share. */
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import { oneLine } from "../../output.ts";
 
 export const UNITS = [

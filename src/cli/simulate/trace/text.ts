@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { createReadStream } from "node:fs";
 import { addAbortSignal } from "node:stream";
-import { StadionError } from "#client/errors.ts";
+import { StadionError } from "#operations/errors.ts";
 import { MAX_BYTES, MAX_LINE_LENGTH, MAX_LINES, TraceError } from "./options.ts";
 
 /** The encoding, the separator and the columns are detected from this much of the file. */

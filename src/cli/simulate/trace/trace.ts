@@ -1,7 +1,7 @@
 /** Reads a demand trace. The whole file is checked before the first sample is simulated. */
 
 import { setImmediate } from "node:timers/promises";
-import { inputName } from "#client/manifests.ts";
+import { inputName } from "#operations/manifests.ts";
 import { excerpt, isConcurrent, listed, MAX_SPAN_YEARS, TraceError, type TraceOptions, type Unit } from "./options.ts";
 import { type Rows, readRows } from "./rows.ts";
 import { type Dropped, type Interval, intervals, isNewestFirst, orderedSamples } from "./timeline.ts";
