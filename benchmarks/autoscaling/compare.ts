@@ -1,8 +1,8 @@
 /** Compares the adaptive buffer with the fixed and percentage buffers that miss as many requests on the same trace. */
 import type { FleetAutoscaler, FleetAutoscalerSpec } from "#api/autoscaling/fleetautoscaler.ts";
 import type { BufferPolicy } from "#api/autoscaling/policy.ts";
-import type { SimulationResult } from "#simulation/model.ts";
-import { type RequestObserver, Simulation } from "#simulation/simulate.ts";
+import type { SimulationResult } from "#replay/model.ts";
+import { type RequestObserver, Simulation } from "#replay/simulate.ts";
 import type { Case } from "./traces.ts";
 
 /** Every autoscaler syncs each second, so the adaptive buffer gains nothing from reacting early. */

@@ -1,5 +1,5 @@
 /** Generated demand. The constants of the adaptive buffer were chosen on `TUNING` only, and are judged on `SCORING`. */
-import type { DemandSample, Scenario } from "#simulation/model.ts";
+import type { DemandSample, Scenario } from "#replay/model.ts";
 
 export interface Case {
   readonly name: string;

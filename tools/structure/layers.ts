@@ -34,7 +34,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   ping: ["api", "runtime", "net"],
   hooks: ["api", "runtime", "net", "kube"],
   operations: ["api", "runtime", "net", "kube"],
-  simulation: ["api", "runtime", "controllers"],
+  replay: ["api", "runtime", "controllers"],
   manager: ["api", "runtime", "kube", "controllers"],
   local: [
     "api",
@@ -50,7 +50,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     "operations",
   ],
   dashboard: ["api", "operations", "runtime", "net", "kube"],
-  cli: ["api", "runtime", "net", "kube", "operations", "local", "dashboard", "wrapper", "simulation"],
+  cli: ["api", "runtime", "net", "kube", "operations", "local", "dashboard", "wrapper", "replay"],
   library: ["api", "runtime", "net", "kube", "cluster", "operations", "local"],
   "index.ts": ["operations", "library"],
   bin: ["*"],

@@ -1,6 +1,6 @@
 /** The report as one HTML file, with SVG plots. It has no scripts and loads nothing. */
 import { printable } from "#api/meta/printable.ts";
-import type { SeriesPoint } from "#simulation/model.ts";
+import type { SeriesPoint } from "#replay/model.ts";
 import { CHART_STYLE } from "./chart-style.ts";
 import { describeInput, figures, formatNumber, type Report, type Result } from "./report.ts";
 import { DAY_MS, formatTime } from "./trace/times.ts";

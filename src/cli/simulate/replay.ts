@@ -10,8 +10,8 @@ import {
   type Scenario,
   SimulationError,
   type SimulationResult,
-} from "#simulation/model.ts";
-import { Simulation } from "#simulation/simulate.ts";
+} from "#replay/model.ts";
+import { Simulation } from "#replay/simulate.ts";
 import type { Candidate } from "./candidates.ts";
 import { DAY_MS } from "./trace/times.ts";
 import type { Point, Trace } from "./trace/trace.ts";

@@ -1,6 +1,6 @@
 /** The outcome of `stadion simulate`, and its wording, which the table and the chart share. */
 import { inputName } from "#operations/manifests.ts";
-import type { Scenario, SimulationResult } from "#simulation/model.ts";
+import type { Scenario, SimulationResult } from "#replay/model.ts";
 import { oneLine, textTable } from "../output.ts";
 import { excerpt, listed } from "./trace/options.ts";
 import { formatSeconds, formatTime } from "./trace/times.ts";

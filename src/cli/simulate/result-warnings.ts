@@ -1,6 +1,6 @@
 /** Points out a result whose misses have a cause that the table does not show. */
 import { DEFAULT_TARGET_MISS_PERCENT, type FleetAutoscalerSpec } from "#api/autoscaling/fleetautoscaler.ts";
-import type { MissesAtLimit, Scenario, SimulationResult } from "#simulation/model.ts";
+import type { MissesAtLimit, Scenario, SimulationResult } from "#replay/model.ts";
 
 /** Misses come in runs, so fewer than this many bursts of them may be chance. */
 const MIN_MISSED_BURSTS = 20;
