@@ -1,7 +1,6 @@
 /** Builds the engine, the caches and the pipeline of a process that allocates on Kubernetes. */
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { NodeTaints } from "#api/agones/leaving-node.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NODES } from "#api/core/resources.ts";
@@ -9,6 +8,7 @@ import { shareEqualParts, trimNode } from "#kube/caches/cache-transforms.ts";
 import { NodeCounts } from "#kube/caches/node-counts.ts";
 import { createEventRecorder } from "#kube/runtime/event-recorder.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
+import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import type { CacheMetrics } from "#runtime/metrics.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { RestorePause } from "./admit/restore-pause.ts";

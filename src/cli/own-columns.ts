@@ -1,10 +1,11 @@
 /** Client-side columns, for what the CRDs' own columns leave out. */
-import { isBeingDrained } from "#api/agones/fleet/draining.ts";
+
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { AUTOSCALING_GROUP, type FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { isJsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { AnyResource } from "#operations/resources.ts";
+import { isBeingDrained } from "#rules/fleet/draining.ts";
 
 interface OwnColumns<T> {
   /** Where they are inserted among the server's columns. */

@@ -2,7 +2,6 @@
 import { createHash } from "node:crypto";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { revisionsOf } from "#api/agones/fleet/rollout.ts";
 import { isBeingDeleted, isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
@@ -19,6 +18,7 @@ import {
 import type { Client } from "#kube/client.ts";
 import { statOf } from "#operations/builds.ts";
 import { changeImages, imagesOf, loadImages } from "#operations/images.ts";
+import { revisionsOf } from "#rules/fleet/rollout.ts";
 
 /** The tag is derived from the command and the build, so changing either triggers a rollout. */
 function runImage(fleet: string, { command, cwd = "", build }: ImageCommand): string {

@@ -1,10 +1,10 @@
 /** The conditions of fleets and sets, and the events that they record when something is wrong. */
 import { describe, expect, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import { applyAllocation } from "#api/allocation/apply.ts";
 import { PODS } from "#api/core/resources.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { statusError } from "#api/meta/status.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
 import { conditionOfFleet, settled, update, withFleet } from "#tests/controller-harness/arena.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";

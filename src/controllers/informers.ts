@@ -5,7 +5,6 @@ import {
   ROLE_GAMESERVER,
   ROLE_LABEL,
 } from "#api/agones/constants.ts";
-import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -14,12 +13,13 @@ import type { ContainerState, ContainerStatus, Pod } from "#api/core/pod.ts";
 import { whyFailed } from "#api/core/pod-failure.ts";
 import { ALL_RESTARTING, restartSettings } from "#api/core/pod-restart.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
-import type { Surroundings } from "#api/endings/classify.ts";
 import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { shareEqualParts, trimNode } from "#kube/caches/cache-transforms.ts";
 import type { Client } from "#kube/client.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { createInformer, type InformerOptions } from "#kube/runtime/shared-informer.ts";
+import type { Surroundings } from "#rules/endings/classify.ts";
+import { fleetKey } from "#rules/fleet/children.ts";
 
 /** The caches all controllers of a process share. */
 export interface ControllerInformers {

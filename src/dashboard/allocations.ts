@@ -1,22 +1,16 @@
 /** Allocation requests from the page: dry runs and real ones. */
 import { featureGates } from "#api/agones/feature-gates.ts";
-import { ALLOCATABLE, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive } from "#api/agones/gameserver/predicates.ts";
 import { unknownMembers } from "#api/agones/schema/structural-schema.ts";
 import { typeError } from "#api/agones/schema/type-error.ts";
-import { roomMatcher } from "#api/allocation/decide-world.ts";
 import { convertSelectors, defaultAllocation } from "#api/allocation/defaults.ts";
-import { type Clause, eligibilityClauses, selectorClauses, worldClauses } from "#api/allocation/explain.ts";
 import {
   type GameServerAllocation,
   GameServerAllocationSpec,
   type GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
-import { seatClauses } from "#api/allocation/hold-seats.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
-import { exclusiveKeyOf, isInMatch } from "#api/allocation/match-marks.ts";
-import { nameTest, type Peers } from "#api/allocation/named-match.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
 import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
@@ -26,6 +20,12 @@ import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
 import { decodeYaml } from "#net/http/body-text.ts";
 import type { EligibilityOf } from "#operations/eligibility.ts";
+import { roomMatcher } from "#rules/allocation/decide-world.ts";
+import { type Clause, eligibilityClauses, selectorClauses, worldClauses } from "#rules/allocation/explain.ts";
+import { seatClauses } from "#rules/allocation/hold-seats.ts";
+import { exclusiveKeyOf, isInMatch } from "#rules/allocation/match-marks.ts";
+import { nameTest, type Peers } from "#rules/allocation/named-match.ts";
+import { ALLOCATABLE, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { Backend } from "./options.ts";
 import type { Allocation, DryRun } from "./protocol.ts";
 import { toYaml } from "./server-views.ts";

@@ -1,7 +1,6 @@
 /** The dashboard's copy of the cluster. All open pages share its watches. */
 import { LRUCache } from "lru-cache";
 import { ROLE_GAMESERVER, ROLE_LABEL } from "#api/agones/constants.ts";
-import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -12,7 +11,6 @@ import type { Event } from "#api/core/event.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { EVENTS, NODES, PODS } from "#api/core/resources.ts";
-import { disruptionTarget } from "#api/endings/classify.ts";
 import { GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
@@ -24,6 +22,8 @@ import { CLUSTERHEALTHREPORTS, type ClusterHealthReport } from "#api/multicluste
 import { trimNode } from "#kube/caches/cache-transforms.ts";
 import type { Reader } from "#kube/client.ts";
 import { type EligibilityOf, observedEligibility } from "#operations/eligibility.ts";
+import { disruptionTarget } from "#rules/endings/classify.ts";
+import { fleetKey } from "#rules/fleet/children.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { History, SAMPLE_MS } from "./history.ts";
 import { Lifecycles } from "./lifecycles.ts";

@@ -1,8 +1,8 @@
 /** Nodes that are going away. */
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
-import { drainWarning } from "#api/agones/gameserver/drain.ts";
-import { MAINTENANCE_TAINT, nodeAvailability, nodeDeparture } from "#api/agones/leaving-node.ts";
 import type { Node } from "#api/core/node.ts";
+import { drainWarning } from "#rules/gameserver/drain.ts";
+import { MAINTENANCE_TAINT, nodeAvailability, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import type { LeavingNode, NodeNotice, Page } from "./protocol.ts";
 import { countPhases, paginate, refOf } from "./summaries.ts";

@@ -1,10 +1,10 @@
 /** Ended servers, from the cluster's GameServerRecords and from what the dashboard saw. A record wins where both exist. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import { matchStart } from "#api/agones/gameserver/state-times.ts";
 import { failureLine } from "#api/core/pod-failure.ts";
 import { describeFailedStop, END_REASONS, type EndReason, isFailure } from "#api/endings/end-reason.ts";
-import { gameExit, previousExit, signalOf } from "#api/endings/game-exit.ts";
 import type { GameServerRecord } from "#api/endings/record.ts";
+import { gameExit, previousExit, signalOf } from "#rules/endings/game-exit.ts";
+import { matchStart } from "#rules/gameserver/state-times.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { hasFailed, type Lifecycle, rankOf, reasonOf, wasInMatch } from "./lifecycles.ts";
 import type { Ending, Ref } from "./protocol.ts";

@@ -1,9 +1,7 @@
 /** The overview, the list of fleets and the page of one fleet. */
 
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
-import { isBeingDrained } from "#api/agones/fleet/draining.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { fallbackRevision, type Revision, revisionsOf, revisionWith } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { AllocationStatus, CauseReason } from "#api/allocation/allocation-status.ts";
 import { describeBuffer } from "#api/autoscaling/buffers.ts";
@@ -13,6 +11,8 @@ import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden } from "#api/meta/status.ts";
 import { type EligibilityOf, restrictionOf } from "#operations/eligibility.ts";
+import { isBeingDrained } from "#rules/fleet/draining.ts";
+import { fallbackRevision, type Revision, revisionsOf, revisionWith } from "#rules/fleet/rollout.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { allocationStatusOf, answerOf } from "./allocation-status.ts";
 import type { ClusterCache } from "./cluster-cache.ts";

@@ -1,8 +1,8 @@
 /** The samples behind the charts, kept for each fleet. */
 
-import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { EligibilityOf } from "#operations/eligibility.ts";
+import { fleetKey } from "#rules/fleet/children.ts";
 import { lastAllocated } from "./lifecycles.ts";
 import { type Counts, PHASES, type Sample } from "./protocol.ts";
 import { countPhases } from "./summaries.ts";

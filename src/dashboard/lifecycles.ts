@@ -4,11 +4,11 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Event } from "#api/core/event.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { classifyEnding, hasEnded } from "#api/endings/classify.ts";
 import { type EndReason, isFailure, storedEndReason } from "#api/endings/end-reason.ts";
-import { gameExit } from "#api/endings/game-exit.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
+import { classifyEnding, hasEnded } from "#rules/endings/classify.ts";
+import { gameExit } from "#rules/endings/game-exit.ts";
 import { MAX_ENDED, type Transition } from "./protocol.ts";
 import { phaseOf, refOf, stateOf } from "./summaries.ts";
 

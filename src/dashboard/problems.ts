@@ -1,14 +1,14 @@
 /** Finds what needs attention, and why. Uses Stadion's conditions where they exist, and otherwise the fields that Agones also sets. */
 
-import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { describeServing } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { ABANDONED_LABEL, isAbandoned } from "#api/allocation/abandoned.ts";
 import type { AllocationStatus, CauseReason } from "#api/allocation/allocation-status.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { objectKey } from "#api/meta/object.ts";
+import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/abandoned.ts";
+import { fleetKey } from "#rules/fleet/children.ts";
+import { describeServing } from "#rules/fleet/rollout.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { describeEnding, type EndedServer, endedFleetKey, endedServer } from "./endings.ts";
 import type { Lifecycle } from "./lifecycles.ts";

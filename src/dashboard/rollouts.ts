@@ -2,7 +2,6 @@
 import { structuredPatch } from "diff";
 import { stringify } from "yaml";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { fallbackRevision, previousRevision, type Revision, whyNotApplicable } from "#api/agones/fleet/rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { badRequest, statusError } from "#api/meta/status.ts";
@@ -16,6 +15,7 @@ import {
   setPaused,
   undoRollout,
 } from "#operations/rollout.ts";
+import { fallbackRevision, previousRevision, type Revision, whyNotApplicable } from "#rules/fleet/rollout.ts";
 import type { Backend } from "./options.ts";
 import { MAX_DIFF_LINES, PAGE_SIZE, type RevisionRow, type RolloutSummary, type TemplateDiff } from "./protocol.ts";
 import { imageOf, shorten } from "./summaries.ts";

@@ -1,7 +1,7 @@
 /** Why a server has to leave, in words for the dashboard. */
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
-import { drainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { drainWarning } from "#rules/gameserver/drain.ts";
 import type { Drain } from "./protocol.ts";
 import { phaseOf, shorten } from "./summaries.ts";
 

@@ -1,13 +1,13 @@
 /** What the lists and a server's page show of one server. */
 
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
-import { fleetKey } from "#api/agones/fleet/children.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { fallbackRevision, revisionsOf, revisionWith } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { matchStart } from "#api/agones/gameserver/state-times.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
 import { restrictionOf } from "#operations/eligibility.ts";
+import { fleetKey } from "#rules/fleet/children.ts";
+import { fallbackRevision, revisionsOf, revisionWith } from "#rules/fleet/rollout.ts";
+import { matchStart } from "#rules/gameserver/state-times.ts";
 import type { EndedServer, EndingGroup } from "./endings.ts";
 import type { NodeNotice, ServerRow } from "./protocol.ts";
 import { drainOf } from "./server-drain.ts";

@@ -1,12 +1,12 @@
 /** The lists of running and ended servers, and the page of one server. */
 
 import { stringify } from "yaml";
-import { fallbackRevision } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#api/allocation/seats.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { restrictionOf } from "#operations/eligibility.ts";
+import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#rules/allocation/seats.ts";
+import { fallbackRevision } from "#rules/fleet/rollout.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { nodeNotices } from "./departures.ts";

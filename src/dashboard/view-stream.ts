@@ -1,11 +1,11 @@
 /** Streams a view as server-sent events. Each event replaces the last, so a slow page skips states instead of queueing them. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import { revisionSelector } from "#api/agones/fleet/rollout.ts";
 import { CONTROLLER_REVISIONS, EVENTS } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { describeApiFailure } from "#kube/api-failure.ts";
 import type { ListOptions } from "#kube/client.ts";
+import { revisionSelector } from "#rules/fleet/rollout.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { fleetsView, fleetView, overviewView } from "./fleet-views.ts";
 import type { Backend } from "./options.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
-import { SDK_SERVER_KEY } from "#api/agones/pod/node-sdk.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
 import { createKinds } from "./admission-kinds.ts";
 
 const admission = (kind: string, nodeSdkServer = true) =>

@@ -2,7 +2,6 @@
 
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { ErrorInfo } from "#api/allocation/error-info.ts";
-import { explanationLines } from "#api/allocation/explain.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { type ClusterExplanation, describeCluster } from "#api/allocation/placement.ts";
@@ -19,6 +18,7 @@ import { waitForFleet as waitForServers } from "#operations/fleet-progress.ts";
 import { checkManifests, parseManifests } from "#operations/manifests.ts";
 import { type Seats, withSeats } from "#operations/seats.ts";
 import { createToken as storeToken } from "#operations/tokens.ts";
+import { explanationLines } from "#rules/allocation/explain.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { readFleetTarget } from "./fleet-target.ts";
 import {

@@ -1,6 +1,4 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
-import type { NodeTaints } from "#api/agones/leaving-node.ts";
-import type { PodOptions } from "#api/agones/pod/pod.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { createClaimController } from "#controllers/allocation/claim-controller.ts";
@@ -29,6 +27,8 @@ import type { Controller } from "#kube/runtime/controller.ts";
 import { createEventRecorder, type EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
+import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
+import type { PodOptions } from "#rules/pod/pod.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { CacheMetrics, CreationMetrics, WorkQueueMetrics } from "#runtime/metrics.ts";

@@ -1,4 +1,3 @@
-import { CHANGE_CAUSE_ANNOTATION } from "#api/agones/fleet/rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { MAX_REQUEST_BYTES, RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
@@ -7,6 +6,7 @@ import type { KubeObject } from "#api/meta/object.ts";
 import { isAlreadyExists, isNotFound, statusError } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Transport } from "#kube/transport/transport.ts";
+import { CHANGE_CAUSE_ANNOTATION } from "#rules/fleet/rollout.ts";
 import { type AnyResource, Resources } from "./resources.ts";
 
 /** The same annotation as kubectl uses, so that both tools can manage one object. */

@@ -4,8 +4,8 @@ import { createReadStream, type Stats, statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
-import type { Revision } from "#api/agones/fleet/rollout.ts";
 import type { Build, ImageMap } from "#api/stadion/image-map.ts";
+import type { Revision } from "#rules/fleet/rollout.ts";
 import { imagesOf } from "./images.ts";
 
 /** For one command. A file that does not fit is identified by its size and modification time. */

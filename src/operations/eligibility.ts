@@ -1,13 +1,13 @@
 /** The eligibility of servers, as seen from outside the controller. */
 import { GAMESERVERSET_LABEL, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { drainWarning } from "#api/agones/gameserver/drain.ts";
-import { type Eligibility, eligibilityOf, type Rank } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
-import { type NodeAvailability, nodeAvailability } from "#api/agones/leaving-node.ts";
 import type { Node } from "#api/core/node.ts";
 import { objectKey } from "#api/meta/object.ts";
+import { drainWarning } from "#rules/gameserver/drain.ts";
+import { type Eligibility, eligibilityOf, type Rank } from "#rules/gameserver/eligibility.ts";
+import { type NodeAvailability, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
 
 export type EligibilityOf = (server: GameServer) => Eligibility;
 

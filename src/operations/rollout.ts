@@ -1,5 +1,11 @@
 /** Reads and steers a fleet's rollout. A request that does not apply rejects with `StadionError`. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { FLEETS } from "#api/agones/resources.ts";
+import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
+import { semanticEqual } from "#api/meta/equality.ts";
+import type { JsonObject, JsonValue } from "#api/meta/json.ts";
+import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
+import type { Client, Reader } from "#kube/client.ts";
 import {
   CHANGE_CAUSE_ANNOTATION,
   describeMatches,
@@ -12,13 +18,7 @@ import {
   revisionsOf,
   rolloutState,
   whyNotApplicable,
-} from "#api/agones/fleet/rollout.ts";
-import { FLEETS } from "#api/agones/resources.ts";
-import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
-import { semanticEqual } from "#api/meta/equality.ts";
-import type { JsonObject, JsonValue } from "#api/meta/json.ts";
-import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
-import type { Client, Reader } from "#kube/client.ts";
+} from "#rules/fleet/rollout.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { StadionError } from "./errors.ts";
 

@@ -1,14 +1,15 @@
 /** Tells from its content whether a GameServer has been rolled back. Any write after a restore hides that from the resource version. */
+
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeforePod, isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
+import { isNewerVersion } from "#api/meta/object-order.ts";
+import { CLAIMED_ANNOTATION, pendingClaim } from "#rules/allocation/claim.ts";
 import {
   ALLOCATION_WRITES_ANNOTATION,
   allocationIdOf,
   SDK_ALLOCATION_ANNOTATION,
-} from "#api/agones/gameserver/allocation-id.ts";
-import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isBeforePod, isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
-import { lastSdkWrite } from "#api/agones/gameserver/sdk-write.ts";
-import { CLAIMED_ANNOTATION, pendingClaim } from "#api/allocation/claim.ts";
-import { isNewerVersion } from "#api/meta/object-order.ts";
+} from "#rules/gameserver/allocation-id.ts";
+import { lastSdkWrite } from "#rules/gameserver/sdk-write.ts";
 
 /** Holds the resource version that was written back. A patch that changed nothing would leave the object at its older version. */
 const RECOVERED_ANNOTATION = "stadion.dev/recovered-version";

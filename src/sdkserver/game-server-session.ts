@@ -9,11 +9,11 @@
 import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
-import { SDK_WRITE_ANNOTATION } from "#api/agones/gameserver/sdk-write.ts";
 import { isHealthPaused } from "#api/core/health-pause.ts";
 import type { Writer } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/sdk-write.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";

@@ -1,5 +1,5 @@
 /** Brings a GameServer up to date after etcd was restored from a snapshot. */
-import { allocationIdOf } from "#api/agones/gameserver/allocation-id.ts";
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
@@ -7,6 +7,7 @@ import { isNewerVersion } from "#api/meta/object-order.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import { Backoff } from "#kube/backoff.ts";
 import type { Writer } from "#kube/client.ts";
+import { allocationIdOf } from "#rules/gameserver/allocation-id.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { allocatorWrites, isRolledBack, recovered } from "./decide-rollback.ts";

@@ -1,11 +1,11 @@
 /** Stands in for the fleet controller's part of a rollout, on API servers that have no controller. */
 import type { Fleet, FleetSpec } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { CHANGE_CAUSE_ANNOTATION } from "#api/agones/fleet/rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
+import { CHANGE_CAUSE_ANNOTATION } from "#rules/fleet/rollout.ts";
 
 /** Reports the rollout status for the current generation of fleet `arena`. */
 export async function reportRollout(client: Client, rollout: RolloutStatus, namespace = "default"): Promise<Fleet> {

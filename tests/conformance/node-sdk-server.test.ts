@@ -3,8 +3,8 @@
  * namespace of an idle game Pod, with that Pod's variables, so no toolchain needs an image.
  */
 import { beforeAll, describe, expect, test } from "vitest";
-import { SDK_SERVER_KEY } from "#api/agones/pod/node-sdk.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
 import { INSTALL_COMMAND } from "#tests/kubernetes/pod-cluster/cluster.ts";
 import { retry, run } from "#tests/kubernetes/pod-cluster/commands.ts";
 import { PAUSE_IMAGE } from "#tests/kubernetes/pod-cluster/node-daemons.ts";

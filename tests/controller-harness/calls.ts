@@ -6,7 +6,7 @@ import { unallocatedStatus } from "#allocation/protocol/rpc-failure.ts";
 import type { AllocationEngine } from "#allocation/write/engine.ts";
 import type { ErrorInfo } from "#api/allocation/error-info.ts";
 import type { GameServerAllocation, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
-import type { AllocationResult } from "#api/allocation/response.ts";
+import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Clock } from "#runtime/clock.ts";
 
 export interface CallOptions extends Caller {

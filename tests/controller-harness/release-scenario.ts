@@ -5,13 +5,13 @@
 import assert from "node:assert/strict";
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { revisionWith } from "#api/agones/fleet/rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NODES } from "#api/core/resources.ts";
 import { StadionError } from "#operations/errors.ts";
 import { findRevision, listRevisions, undoRollout } from "#operations/rollout.ts";
+import { revisionWith } from "#rules/fleet/rollout.ts";
 import { changeObject, fleetOf, templateOf, versionOf } from "./changes.ts";
 import { Faults, MAX_DELAY_MS } from "./faults.ts";
 import { missingConvergence } from "./goal.ts";

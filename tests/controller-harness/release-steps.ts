@@ -1,6 +1,6 @@
 /** Generates a fleet and the things that happen to it, for `release-scenario.ts`. */
 import fc from "fast-check";
-import type { RolloutRequest } from "#api/agones/fleet/rollout.ts";
+import type { RolloutRequest } from "#rules/fleet/rollout.ts";
 
 export type Step =
   | { readonly type: "release"; readonly version: string }

@@ -2,13 +2,13 @@
 import type { AllocationResult } from "#allocation/write/engine.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { type RolloutRequest, requestPatch } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
+import { type RolloutRequest, requestPatch } from "#rules/fleet/rollout.ts";
 import { templateOf, versionOf } from "./changes.ts";
 import { tried } from "./nodes.ts";
 import { seededRandom } from "./random.ts";

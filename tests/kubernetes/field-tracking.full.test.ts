@@ -1,12 +1,12 @@
 /** Which objects have field tracking, with the chart on a real API server. */
 import { beforeAll, expect, test } from "vitest";
-import { gameServerFromSet } from "#api/agones/fleet/children.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { managedFieldsOf } from "#cluster/apiserver/apply/managed-fields.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
+import { gameServerFromSet } from "#rules/fleet/children.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { inFolder, ROOT } from "../../benchmarks/cluster.ts";

@@ -1,7 +1,8 @@
 /** What is asked, and what goes wrong. The response that `run` returns is recorded. */
-import { ALLOCATION_WRITES_ANNOTATION } from "#api/agones/gameserver/allocation-id.ts";
+
 import { MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
 import { statusError } from "#api/meta/status.ts";
+import { ALLOCATION_WRITES_ANNOTATION } from "#rules/gameserver/allocation-id.ts";
 import { type Caller, isRemote, type Policy, type Route } from "./caller.ts";
 import { OTHER_TOKEN, UNKNOWN_TOKEN } from "./deployment.ts";
 import { type Protocol, type Response, SENDERS } from "./protocols.ts";

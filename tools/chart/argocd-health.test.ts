@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { LuaFactory, LuaLibraries } from "wasmoon";
-import type { RolloutPhase } from "#api/agones/fleet/rollout.ts";
 import { timeText } from "#api/meta/time.ts";
+import type { RolloutPhase } from "#rules/fleet/rollout.ts";
 
 const script = readFileSync(join(import.meta.dirname, "../../deploy/argocd/fleet-health.lua"), "utf8");
 const factory = new LuaFactory();

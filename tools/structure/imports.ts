@@ -63,7 +63,7 @@ export function importErrors(src: string, files: readonly string[]): readonly Im
         violations.push({
           file: own,
           imports: specifier,
-          why: "decide files must be pure: they may import only api and other decide files",
+          why: "decide files must be pure: they may import only api, rules and other decide files",
         });
       else if (!path.startsWith("..") && !within(path, [layer, ...allowed]) && !isTest)
         violations.push({ file: own, imports: specifier, why: `${layer} may not import this module` });

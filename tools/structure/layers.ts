@@ -17,27 +17,29 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     "api/endings",
   ],
   "api/stadion": ["api/meta", "api/core"],
+  rules: ["api"],
   proto: [],
   runtime: ["api"],
   net: ["api", "proto", "runtime"],
-  kube: ["api", "runtime", "net"],
+  kube: ["api", "rules", "runtime", "net"],
   "cluster/store": ["api/meta", "api/core", "runtime", "proto"],
   "cluster/apiserver": ["api/meta", "api/core", "runtime", "net", "proto", "cluster/store"],
   "cluster/scheduler": ["api/meta", "api/core", "runtime", "kube"],
   "cluster/node": ["api/meta", "api/core", "runtime", "net", "kube"],
   "cluster/gc": ["api/meta", "api/core", "runtime", "kube"],
-  controllers: ["api", "runtime", "net", "kube"],
-  allocation: ["api", "runtime", "net", "proto", "kube"],
-  sdkserver: ["api", "runtime", "net", "proto", "kube"],
-  extensions: ["api", "runtime", "net", "kube", "allocation"],
-  wrapper: ["api", "runtime", "net"],
+  controllers: ["api", "rules", "runtime", "net", "kube"],
+  allocation: ["api", "rules", "runtime", "net", "proto", "kube"],
+  sdkserver: ["api", "rules", "runtime", "net", "proto", "kube"],
+  extensions: ["api", "rules", "runtime", "net", "kube", "allocation"],
+  wrapper: ["api", "rules", "runtime", "net"],
   ping: ["api", "runtime", "net"],
-  hooks: ["api", "runtime", "net", "kube"],
-  operations: ["api", "runtime", "net", "kube"],
-  replay: ["api", "runtime", "controllers"],
-  manager: ["api", "runtime", "kube", "controllers"],
+  hooks: ["api", "rules", "runtime", "net", "kube"],
+  operations: ["api", "rules", "runtime", "net", "kube"],
+  replay: ["api", "rules", "runtime", "controllers"],
+  manager: ["api", "rules", "runtime", "kube", "controllers"],
   local: [
     "api",
+    "rules",
     "runtime",
     "net",
     "kube",
@@ -49,16 +51,16 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     "manager",
     "operations",
   ],
-  dashboard: ["api", "operations", "runtime", "net", "kube"],
-  cli: ["api", "runtime", "net", "kube", "operations", "local", "dashboard", "wrapper", "replay"],
-  library: ["api", "runtime", "net", "kube", "cluster", "operations", "local"],
+  dashboard: ["api", "rules", "operations", "runtime", "net", "kube"],
+  cli: ["api", "rules", "runtime", "net", "kube", "operations", "local", "dashboard", "wrapper", "replay"],
+  library: ["api", "rules", "runtime", "net", "kube", "cluster", "operations", "local"],
   "index.ts": ["operations", "library"],
   bin: ["*"],
 };
 
-/** Decision files are pure: they may import only `api` and each other. */
+/** Decision files are pure: they may import only `api`, `rules` and each other. */
 export const PURE_FILE = /(^|\/)decide-[^/]*\.ts$/;
-export const PURE_IMPORTS: readonly string[] = ["api"];
+export const PURE_IMPORTS: readonly string[] = ["api", "rules"];
 
 /** Imports that are forbidden within a module. Both patterns match paths below `src/`. */
 export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; readonly why: string }[] = [

@@ -44,7 +44,7 @@ describe("import directions", () => {
     [
       "controllers/decide-x.ts",
       'import { x } from "#kube/client.ts";',
-      "decide files must be pure: they may import only api and other decide files",
+      "decide files must be pure: they may import only api, rules and other decide files",
     ],
     ["allocation/serve/a.ts", 'import "../pipeline.ts";', "none of them may import it"],
     ["allocation/route/a.ts", 'import "#allocation/processor/protocol.ts";', "belongs to a listener"],

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { ABANDONED_LABEL, isAbandoned } from "#api/allocation/abandoned.ts";
 import { DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/abandoned.ts";
 import {
   failing,
   nameOf,

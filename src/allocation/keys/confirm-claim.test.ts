@@ -1,11 +1,11 @@
 /** What a repeat of an idempotency key learns about its match, and confirms. */
 import { expect, test } from "vitest";
-import { currentAllocation } from "#api/agones/gameserver/allocation-id.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { pendingClaim } from "#api/allocation/claim.ts";
 import { ALLOCATIONKEYS, EXPIRES_LABEL } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { pendingClaim } from "#rules/allocation/claim.ts";
+import { currentAllocation } from "#rules/gameserver/allocation-id.ts";
 import {
   atCall,
   change,

@@ -1,10 +1,10 @@
 /** Confirms the claim of an earlier request, which it finds by its idempotency key. It never selects a server. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { withAbandoned } from "#api/allocation/abandoned.ts";
-import { CLAIMED_ANNOTATION, pendingClaim } from "#api/allocation/claim.ts";
 import type { Reason } from "#api/allocation/error-info.ts";
-import { isSameMatch } from "#api/allocation/match-marks.ts";
 import { quoted } from "#api/meta/quote.ts";
+import { withAbandoned } from "#rules/allocation/abandoned.ts";
+import { CLAIMED_ANNOTATION, pendingClaim } from "#rules/allocation/claim.ts";
+import { isSameMatch } from "#rules/allocation/match-marks.ts";
 import { Refusal, statusFailure } from "../failure.ts";
 import type { Ticket } from "../write/ticket.ts";
 import { type KeyContext, KeyRecord, retrying } from "./key-record.ts";

@@ -11,11 +11,11 @@
 
 import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { pendingClaim } from "#api/allocation/claim.ts";
 import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
-import { isInMatch, isSameMatch } from "#api/allocation/match-marks.ts";
-import type { AllocationResult } from "#api/allocation/response.ts";
 import { stringifyJson } from "#api/meta/json.ts";
+import { pendingClaim } from "#rules/allocation/claim.ts";
+import { isInMatch, isSameMatch } from "#rules/allocation/match-marks.ts";
+import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Ticket } from "../write/ticket.ts";
 import { attemptId, keyTag } from "../write/write-marks.ts";
 import type { Key } from "./key.ts";

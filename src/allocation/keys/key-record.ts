@@ -11,12 +11,12 @@ import {
   keyRecordName,
   RECLAIMED_ANNOTATION,
 } from "#api/allocation/coordination.ts";
-import { decideKey, fenced, type KeyState } from "#api/allocation/decide-key.ts";
 import { KEY_RETENTION_MS, MAX_KEYS } from "#api/allocation/limits.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import { quoted } from "#api/meta/quote.ts";
 import { isAlreadyExists, isConflict, isNotFound, isRejected, statusError, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
+import { decideKey, fenced, type KeyState } from "#rules/allocation/decide-key.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";

@@ -1,5 +1,5 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { AllocationResult } from "#api/allocation/response.ts";
+import type { AllocationResult } from "#rules/allocation/response.ts";
 
 /** One key of a request. Each method can throw `StaleRecord`, which starts the request over. */
 export interface Key {

@@ -3,7 +3,7 @@
  * then reads its pin. A multi-cluster request writes the pin and then reads the record. So at least one of two sees the other.
  */
 
-import type { AllocationResult } from "#api/allocation/response.ts";
+import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { CallKind, Requester } from "../admit/admission.ts";
 import { RETRY_MS } from "../admit/job.ts";
 import { overloaded, Refusal } from "../failure.ts";

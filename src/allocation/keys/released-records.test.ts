@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { CLAIMED_ANNOTATION } from "#api/allocation/claim.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
+import { CLAIMED_ANNOTATION } from "#rules/allocation/claim.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 import { interrupting, KEY_REQUESTS, type StoredKeys, writeKeys } from "#tests/controller-harness/key-records.ts";

@@ -2,9 +2,9 @@
 import { hash } from "node:crypto";
 import type { AllocationKeySpec } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { searchOf } from "#api/allocation/named-match.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { order } from "#api/meta/object-order.ts";
+import { searchOf } from "#rules/allocation/named-match.ts";
 import { mapValues } from "../protocol/fields.ts";
 
 const digest = (text: string): string => hash("sha256", text).slice(0, 40);

@@ -1,7 +1,7 @@
 /** A request with keys records them, makes one conditional write, and then stores the result. */
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import type { AllocationResult } from "#api/allocation/response.ts";
 import { statusError } from "#api/meta/status.ts";
+import type { AllocationResult } from "#rules/allocation/response.ts";
 import { overloadFor } from "../admit/job.ts";
 import type { AllocationCache } from "../select/allocation-cache.ts";
 import type { Dispatcher } from "../write/dispatcher.ts";

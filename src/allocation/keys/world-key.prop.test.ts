@@ -3,11 +3,11 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { withoutMatchMarks } from "#api/allocation/match-marks.ts";
 import { createExpirySweeper } from "#controllers/allocation/expiry-sweeper.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
+import { withoutMatchMarks } from "#rules/allocation/match-marks.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import {

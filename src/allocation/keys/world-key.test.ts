@@ -1,17 +1,17 @@
 import { describe, expect, test } from "vitest";
 import { EXCLUSIVE_KEY_LABEL } from "#api/agones/constants.ts";
-import { retired, withDrainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { isAbandoned } from "#api/allocation/abandoned.ts";
-import { pendingClaim } from "#api/allocation/claim.ts";
 import { ALLOCATIONDEMANDS, ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import type { AllocationResult } from "#api/allocation/response.ts";
-import { seatHolds } from "#api/allocation/seats.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { isAbandoned } from "#rules/allocation/abandoned.ts";
+import { pendingClaim } from "#rules/allocation/claim.ts";
+import type { AllocationResult } from "#rules/allocation/response.ts";
+import { seatHolds } from "#rules/allocation/seats.ts";
+import { retired, withDrainWarning } from "#rules/gameserver/drain.ts";
 import {
   atCall,
   blind,

@@ -9,8 +9,8 @@
  * The record has no result, so a world never has two servers however far a cache lags, and joining needs no record.
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
-import type { AllocationResult } from "#api/allocation/response.ts";
+import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Ticket, World } from "../write/ticket.ts";
 import type { Key } from "./key.ts";
 import { KeyRecord } from "./key-record.ts";

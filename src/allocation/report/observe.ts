@@ -2,8 +2,8 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { type ErrorInfo, isTooFar } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { type RequestKind, targetOf } from "#api/allocation/recent-requests.ts";
-import { LOCAL_SOURCE } from "#api/allocation/response.ts";
+import { type RequestKind, targetOf } from "#rules/allocation/recent-requests.ts";
+import { LOCAL_SOURCE } from "#rules/allocation/response.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { type Call, hasLeft } from "../call.ts";
 import { isOverload, SHUTTING_DOWN } from "../failure.ts";

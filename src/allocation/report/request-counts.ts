@@ -1,7 +1,7 @@
 import type { RecentRequests } from "#api/allocation/coordination.ts";
-import { bucketOf, isRecent, type RequestKind } from "#api/allocation/recent-requests.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { timeText } from "#api/meta/time.ts";
+import { bucketOf, isRecent, type RequestKind } from "#rules/allocation/recent-requests.ts";
 
 /** Callers choose selectors and fleet names, so a new group loses detail as a namespace's groups reach these numbers. */
 export const MAX_GROUPS = { withSelectors: 32, withName: 96, withServedFleet: 256 } as const;

@@ -1,7 +1,7 @@
-import { BUCKET_MS, RECENT_MS, type RequestKind } from "#api/allocation/recent-requests.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import { isForbidden, isNamespaceTerminating, isObjectNotFound } from "#api/meta/status.ts";
 import type { Writer } from "#kube/client.ts";
+import { BUCKET_MS, RECENT_MS, type RequestKind } from "#rules/allocation/recent-requests.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";

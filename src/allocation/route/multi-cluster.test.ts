@@ -1,8 +1,6 @@
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { pendingClaim } from "#api/allocation/claim.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { selectorMatcher } from "#api/allocation/match.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
 import { type ConnectionInfo, GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
@@ -10,6 +8,8 @@ import { withFaults } from "#kube/testing/fault-injection.ts";
 import { parseCertificates } from "#net/tls/pem.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { ClientTrust } from "#net/tls/trust-anchors.ts";
+import { pendingClaim } from "#rules/allocation/claim.ts";
+import { selectorMatcher } from "#rules/allocation/match.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { requestOf, serverOf } from "#tests/controller-harness/allocation.ts";

@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
-import { ELIGIBILITY } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
+import { ELIGIBILITY } from "#rules/gameserver/eligibility.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { AllocationCache, type Entry } from "./allocation-cache.ts";
 import { CandidateIndex } from "./candidate-index.ts";

@@ -1,8 +1,8 @@
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
-import type { Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
+import type { Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { CandidateIndex } from "./candidate-index.ts";
 import { ListedValues } from "./listed-values.ts";
 import { deleteFrom } from "./selector-watches.ts";

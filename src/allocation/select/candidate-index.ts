@@ -1,8 +1,8 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import { fleetOf } from "#api/agones/fleet/children.ts";
-import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { NameTest } from "#api/allocation/named-match.ts";
+import type { NameTest } from "#rules/allocation/named-match.ts";
+import { fleetOf } from "#rules/fleet/children.ts";
+import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { Bucket, type Query } from "./bucket.ts";
 import type { RankingContext } from "./ranking.ts";
 import { deleteFrom, MAX_FEW, SelectorWatches } from "./selector-watches.ts";

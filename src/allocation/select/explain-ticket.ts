@@ -1,8 +1,8 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
-import { fleetOf } from "#api/agones/fleet/children.ts";
-import { type Clause, eligibilityClauses, explainSelectors } from "#api/allocation/explain.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
-import { seatClauses } from "#api/allocation/hold-seats.ts";
+import { type Clause, eligibilityClauses, explainSelectors } from "#rules/allocation/explain.ts";
+import { seatClauses } from "#rules/allocation/hold-seats.ts";
+import { fleetOf } from "#rules/fleet/children.ts";
 import { canOpen, fits, type Ticket } from "../write/ticket.ts";
 import type { AllocationCache } from "./allocation-cache.ts";
 import { type Selected, usableSelectors } from "./precedence.ts";

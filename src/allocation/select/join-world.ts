@@ -1,11 +1,12 @@
 /** Why a request for a world gets no server. */
-import { fleetOf } from "#api/agones/fleet/children.ts";
-import type { Eligibility } from "#api/agones/gameserver/eligibility.ts";
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { whyNeverRoom } from "#api/allocation/decide-world.ts";
 import type { ErrorInfo, Reason } from "#api/allocation/error-info.ts";
-import { isInMatch } from "#api/allocation/match-marks.ts";
 import { quoted } from "#api/meta/quote.ts";
+import { whyNeverRoom } from "#rules/allocation/decide-world.ts";
+import { isInMatch } from "#rules/allocation/match-marks.ts";
+import { fleetOf } from "#rules/fleet/children.ts";
+import type { Eligibility } from "#rules/gameserver/eligibility.ts";
 import { shown } from "../protocol/mistakes.ts";
 import type { Ticket, World } from "../write/ticket.ts";
 import type { Entry } from "./allocation-cache.ts";

@@ -1,10 +1,10 @@
 import { expect, test, vi } from "vitest";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { explanationLines } from "#api/allocation/explain.ts";
 import { NODES } from "#api/core/resources.ts";
 import type { Client } from "#kube/client.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
+import { explanationLines } from "#rules/allocation/explain.ts";
 import {
   nameOf,
   names,

@@ -2,14 +2,14 @@
 import { describe, expect, test, vi } from "vitest";
 import { ALLOCATION_WEIGHT_LABEL, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { retired, withDrainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { explanationLines } from "#api/allocation/explain.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
+import { explanationLines } from "#rules/allocation/explain.ts";
+import { retired, withDrainWarning } from "#rules/gameserver/drain.ts";
 import { nameOf, names, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { cordon, setReady } from "#tests/controller-harness/node-changes.ts";
 import { Nodes } from "#tests/controller-harness/nodes.ts";

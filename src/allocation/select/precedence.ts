@@ -1,7 +1,8 @@
 /** The order in which a request's selectors, the servers' eligibility and a canary's weight decide. */
-import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { Peers } from "#api/allocation/named-match.ts";
+import type { Peers } from "#rules/allocation/named-match.ts";
+import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { Ticket } from "../write/ticket.ts";
 import type { CandidateIndex, CompiledSelector } from "./candidate-index.ts";
 import { narrowed, type Turn, type VersionWeights } from "./version-weights.ts";

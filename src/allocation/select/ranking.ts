@@ -1,8 +1,8 @@
 import type { Priority } from "#api/agones/common.ts";
-import type { NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { comparePriorities } from "#api/agones/gameserver/priorities.ts";
 import { byName, type Compare, order } from "#api/meta/object-order.ts";
+import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
+import { comparePriorities } from "#rules/gameserver/priorities.ts";
 import { SortedList } from "./sorted-list.ts";
 
 export type Matcher = (server: GameServer) => boolean;

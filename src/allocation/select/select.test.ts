@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
-import { ALLOCATABLE, ELIGIBILITY } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
+import { ALLOCATABLE, ELIGIBILITY } from "#rules/gameserver/eligibility.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 import { CandidateIndex, type CompiledSelector } from "./candidate-index.ts";

@@ -1,13 +1,14 @@
 /** Tells a request that found no server if its namespace or fleet does not exist, or if its seats fit on no server. */
-import { fleetOf } from "#api/agones/fleet/children.ts";
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { ErrorInfo, Reason } from "#api/allocation/error-info.ts";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
-import { fleetsNamedBy } from "#api/allocation/match.ts";
 import { NAMESPACES } from "#api/core/resources.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import { fleetsNamedBy } from "#rules/allocation/match.ts";
+import { fleetOf } from "#rules/fleet/children.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import type { Step } from "../outcome.ts";
 import { misspelled, shown } from "../protocol/mistakes.ts";

@@ -1,8 +1,8 @@
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
-import { fleetKey, fleetOf } from "#api/agones/fleet/children.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { allocationWeight } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { fleetKey, fleetOf } from "#rules/fleet/children.ts";
+import { allocationWeight } from "#rules/gameserver/eligibility.ts";
 import type { Ticket } from "../write/ticket.ts";
 import type { CompiledSelector } from "./candidate-index.ts";
 import type { Matcher } from "./ranking.ts";

@@ -1,6 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { exclusiveKeyOf, isInMatch } from "#api/allocation/match-marks.ts";
 import { byName } from "#api/meta/object-order.ts";
+import { exclusiveKeyOf, isInMatch } from "#rules/allocation/match-marks.ts";
 import { deleteFrom } from "./selector-watches.ts";
 
 export const worldId = (namespace: string | undefined, key: string): string => `${namespace}/${key}`;

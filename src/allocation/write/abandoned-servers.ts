@@ -1,9 +1,9 @@
-import { currentAllocation } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { withAbandoned } from "#api/allocation/abandoned.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { isConflict, unlessDeleted } from "#api/meta/status.ts";
+import { withAbandoned } from "#rules/allocation/abandoned.ts";
+import { currentAllocation } from "#rules/gameserver/allocation-id.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { AllocationCache, Entry } from "../select/allocation-cache.ts";
 import { retryDelayMs, type WriteContext } from "./guarded-write.ts";

@@ -1,8 +1,8 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { applyAllocation } from "#api/allocation/apply.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
 import { notUpdated, Refusal } from "../failure.ts";
 import type { AllocationCache, Entry } from "../select/allocation-cache.ts";
 import { retryDelayMs, type WriteContext, type WriteOutcome, writeServer } from "./guarded-write.ts";

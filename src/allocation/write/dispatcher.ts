@@ -1,11 +1,11 @@
-import { fleetKey } from "#api/agones/fleet/children.ts";
-import type { Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { applyAllocation } from "#api/allocation/apply.ts";
 import { type ErrorInfo, isRetryable, NOT_A_NAME } from "#api/allocation/error-info.ts";
-import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
-import type { AllocationResult } from "#api/allocation/response.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
+import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import type { AllocationResult } from "#rules/allocation/response.ts";
+import { fleetKey } from "#rules/fleet/children.ts";
+import type { Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { Admission } from "../admit/admission.ts";
 import type { Verdict } from "../admit/decide-start.ts";
 import { overloadFor } from "../admit/job.ts";

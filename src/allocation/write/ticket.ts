@@ -1,9 +1,9 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { takesAll } from "#api/allocation/decide-world.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
-import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
-import type { AllocationResult } from "#api/allocation/response.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
+import { takesAll } from "#rules/allocation/decide-world.ts";
+import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import type { Requester } from "../admit/admission.ts";
 import type { Job } from "../admit/job.ts";

@@ -1,5 +1,5 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isInMatch } from "#api/allocation/match-marks.ts";
+import { isInMatch } from "#rules/allocation/match-marks.ts";
 import type { DemandPublisher } from "../report/demand-publisher.ts";
 import type { AllocationCache } from "../select/allocation-cache.ts";
 import { deleteFrom } from "../select/selector-watches.ts";

@@ -1,9 +1,9 @@
 /** Annotations that show whether a write was applied after its response was lost or its process died. */
 
 import { hash } from "node:crypto";
-import { ALLOCATION_WRITES_ANNOTATION as WRITES_ANNOTATION } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { ATTEMPTS_ANNOTATION, marksOf } from "#api/allocation/decide-key.ts";
+import { ATTEMPTS_ANNOTATION, marksOf } from "#rules/allocation/decide-key.ts";
+import { ALLOCATION_WRITES_ANNOTATION as WRITES_ANNOTATION } from "#rules/gameserver/allocation-id.ts";
 
 const MAX_WRITERS = 16;
 

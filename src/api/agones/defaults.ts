@@ -6,9 +6,9 @@ import { FINALIZER, SAFE_TO_EVICT_ANNOTATION, SDK_VERSION_ANNOTATION } from "./c
 import type { FeatureGates } from "./feature-gates.ts";
 import { filled, mapped } from "./filled.ts";
 import type { Fleet, FleetStrategy } from "./fleet/fleet.ts";
+import { podSpecOf } from "./gameserver/containers.ts";
 import type { GameServer, GameServerPort, GameServerSpec, GameServerStatus, Health } from "./gameserver/gameserver.ts";
 import { needsHostPort } from "./gameserver/port-policy.ts";
-import { podSpecOf } from "./pod/containers.ts";
 
 export interface DefaultingOptions {
   readonly gates: FeatureGates;

@@ -1,4 +1,4 @@
-import { NODE_SDK_PORTS } from "#api/agones/pod/node-sdk.ts";
+import { NODE_SDK_PORTS } from "#rules/pod/node-sdk.ts";
 import { duration, integer, port, text } from "#runtime/config.ts";
 import { commonSettings, listSettings } from "./settings-common.ts";
 import { kubernetesSettings } from "./settings-kubernetes.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { DEFAULT_NODE_TAINTS } from "#api/agones/leaving-node.ts";
+import { DEFAULT_NODE_TAINTS } from "#rules/gameserver/leaving-node.ts";
 import { readConfig } from "#runtime/config.ts";
 import { nodeTaints, taintSettings } from "./settings-nodes.ts";
 

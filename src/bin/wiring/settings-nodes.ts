@@ -1,7 +1,8 @@
 /** Settings for nodes that go away. The controller and every program that allocates must agree on the taints. */
-import { DEFAULT_NODE_TAINTS, type NodeTaints, type TerminationTaint } from "#api/agones/leaving-node.ts";
+
 import { formatDuration, parseDuration } from "#api/meta/duration.ts";
 import { isQualifiedName } from "#api/meta/names.ts";
+import { DEFAULT_NODE_TAINTS, type NodeTaints, type TerminationTaint } from "#rules/gameserver/leaving-node.ts";
 import { type Config, duration, type Option } from "#runtime/config.ts";
 
 /** A comma-separated list, which may be empty. `parseItem` returns undefined for an invalid item. */

@@ -1,9 +1,9 @@
 import { type Command, Option } from "commander";
-import { nodeDeparture } from "#api/agones/leaving-node.ts";
 import { NODES } from "#api/core/resources.ts";
 import { timeText } from "#api/meta/time.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
+import { nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { durationMs, notEmpty, readableBy, withoutKind } from "../arguments.ts";
 import { cordon, uncordon } from "../drain/cordon.ts";

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { CHANGE_CAUSE_ANNOTATION, pendingRequest, templateHash } from "#api/agones/fleet/rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Reader } from "#kube/client.ts";
+import { CHANGE_CAUSE_ANNOTATION, pendingRequest, templateHash } from "#rules/fleet/rollout.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { fleetManifest, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";

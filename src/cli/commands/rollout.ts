@@ -1,12 +1,5 @@
 import { type Command, Option } from "commander";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import {
-  describeMatches,
-  matchesOf,
-  type RolloutRequest,
-  rolloutState,
-  templateHash,
-} from "#api/agones/fleet/rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
@@ -25,6 +18,7 @@ import {
   startsCanary,
   undoRollout,
 } from "#operations/rollout.ts";
+import { describeMatches, matchesOf, type RolloutRequest, rolloutState, templateHash } from "#rules/fleet/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { durationMs, FLEET_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";

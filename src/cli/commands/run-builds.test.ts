@@ -3,9 +3,9 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { CHANGE_CAUSE_ANNOTATION } from "#api/agones/fleet/rollout.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { changeImages, imagesOf, loadImages } from "#operations/images.ts";
+import { CHANGE_CAUSE_ANNOTATION } from "#rules/fleet/rollout.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";
 

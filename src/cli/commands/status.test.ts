@@ -4,13 +4,13 @@ import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
-import { retired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { CUSTOM_RESOURCE_DEFINITIONS, NODES } from "#api/core/resources.ts";
 import { parseJson } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
+import { retired } from "#rules/gameserver/drain.ts";
 import {
   autoscalerManifest,
   FakeAgent,

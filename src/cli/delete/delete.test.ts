@@ -1,8 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { gameServerFromSet } from "#api/agones/fleet/children.ts";
-import { drainWarning, isRetired } from "#api/agones/gameserver/drain.ts";
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -13,6 +11,8 @@ import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import type { AnyResource } from "#operations/resources.ts";
+import { gameServerFromSet } from "#rules/fleet/children.ts";
+import { drainWarning, isRetired } from "#rules/gameserver/drain.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { autoscalerManifest, fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
 import { askForState } from "#tests/controller-harness/changes.ts";

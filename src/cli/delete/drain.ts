@@ -1,8 +1,6 @@
 /** `delete --drain`: stops new matches on the objects to delete, and waits for the running ones. */
 
-import { drainPatch, isBeingDrained } from "#api/agones/fleet/draining.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { isRetired, retired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
@@ -16,6 +14,8 @@ import { type Affected, affectedBy } from "#operations/delete.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage, type OutageOptions } from "#operations/outage.ts";
 import { isResource, type ObjectAddress } from "#operations/resources.ts";
+import { drainPatch, isBeingDrained } from "#rules/fleet/draining.ts";
+import { isRetired, retired } from "#rules/gameserver/drain.ts";
 import { describeInUse } from "../matches.ts";
 
 const MIN_POLL_MS = 1000;

@@ -3,7 +3,6 @@
 import { Document, visit } from "yaml";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#api/allocation/seats.ts";
 import { describeBuffer } from "#api/autoscaling/buffers.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -15,6 +14,7 @@ import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts
 import { controllerOf, type KubeObject } from "#api/meta/object.ts";
 import { printable } from "#api/meta/printable.ts";
 import { imagesOf } from "#operations/images.ts";
+import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#rules/allocation/seats.ts";
 import { oneLine, textTable } from "../output.ts";
 import type { Related } from "./related.ts";
 

@@ -1,9 +1,10 @@
 /** The changes that `drain` makes to a Node. */
-import { MAINTENANCE_TAINT } from "#api/agones/leaving-node.ts";
+
 import type { Node, Taint } from "#api/core/node.ts";
 import { NODES } from "#api/core/resources.ts";
 import { isConflict } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
+import { MAINTENANCE_TAINT } from "#rules/gameserver/leaving-node.ts";
 
 const MAX_ATTEMPTS = 5;
 

@@ -2,8 +2,6 @@
 import { FLEET_LABEL, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable, isTerminal } from "#api/agones/gameserver/predicates.ts";
-import { matchStart } from "#api/agones/gameserver/state-times.ts";
-import { nodeDeparture } from "#api/agones/leaving-node.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
@@ -11,6 +9,8 @@ import { isRejected, unlessNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage, type OutageOptions } from "#operations/outage.ts";
+import { nodeDeparture } from "#rules/gameserver/leaving-node.ts";
+import { matchStart } from "#rules/gameserver/state-times.ts";
 import { formatted, type OutputFormat, textTable } from "../output.ts";
 
 const POLL_MS = 1000;

@@ -1,11 +1,11 @@
 /** `rollout status`: follows a rollout, and turns its end into an exit code. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { describeServing, rolloutState } from "#api/agones/fleet/rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage, type OutageOptions } from "#operations/outage.ts";
+import { describeServing, rolloutState } from "#rules/fleet/rollout.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
 
 const FIRST_POLL_MS = 100;

@@ -1,7 +1,8 @@
 /** Shows which game servers a stopping cluster waits for, and which did not stop cleanly. `start` and `stop` share it. */
-import { signalOf } from "#api/endings/game-exit.ts";
+
 import type { AgentContainer } from "#local/agent.ts";
 import { failedStops, orphanedGames } from "#local/orphaned-games.ts";
+import { signalOf } from "#rules/endings/game-exit.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Session } from "../session.ts";
 

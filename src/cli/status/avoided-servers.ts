@@ -1,7 +1,8 @@
 /** The part of `stadion status` about running servers that allocation avoids. */
-import { fleetOf } from "#api/agones/fleet/children.ts";
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type EligibilityOf, type Restriction, restrictionOf } from "#operations/eligibility.ts";
+import { fleetOf } from "#rules/fleet/children.ts";
 
 export type AvoidedServers = {
   readonly namespace: string;

@@ -1,6 +1,5 @@
 /** The first screen of `stadion status`: the answer, its cause, and the fleets. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { describeServing } from "#api/agones/fleet/rollout.ts";
 import {
   type AllocationStatus,
   CAUSE_NAMES,
@@ -9,6 +8,7 @@ import {
 } from "#api/allocation/allocation-status.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
 import { objectKey } from "#api/meta/object.ts";
+import { describeServing } from "#rules/fleet/rollout.ts";
 import { oneLine, textTable } from "../output.ts";
 
 const MAX_CAUSES = 4;

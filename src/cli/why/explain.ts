@@ -1,21 +1,21 @@
 /** Gathers what the cluster knows about a game server or a fleet. The results are the JSON output of `stadion why`. */
 import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
-import { isBeingDrained } from "#api/agones/fleet/draining.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { describeServing } from "#api/agones/fleet/rollout.ts";
-import { drainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { matchStart } from "#api/agones/gameserver/state-times.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { EVENTS, PODS } from "#api/core/resources.ts";
-import { hasEnded, isBeforeReadyCall } from "#api/endings/classify.ts";
 import { describeFailedStop, END_REASONS, type EndReason, storedEndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
+import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
+import { isBeingDrained } from "#rules/fleet/draining.ts";
+import { describeServing } from "#rules/fleet/rollout.ts";
+import { drainWarning } from "#rules/gameserver/drain.ts";
+import { matchStart } from "#rules/gameserver/state-times.ts";
 import { adviceFor } from "./advice.ts";
 import { isLogOf } from "./ended-servers.ts";
 import { endingOfEvents, knownReason } from "./event-ending.ts";

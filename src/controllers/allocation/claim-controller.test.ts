@@ -1,10 +1,10 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { CLAIMED_ANNOTATION } from "#api/allocation/claim.ts";
 import { statusError } from "#api/meta/status.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
+import { CLAIMED_ANNOTATION } from "#rules/allocation/claim.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";

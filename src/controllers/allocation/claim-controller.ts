@@ -1,7 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { CLAIM_KEY_ANNOTATION, type PendingClaim, pendingClaim } from "#api/allocation/claim.ts";
 import { ALLOCATIONKEYS, RECLAIMED_ANNOTATION } from "#api/allocation/coordination.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
 import { objectKey } from "#api/meta/object.ts";
@@ -11,6 +10,7 @@ import { type Controller, createController, type Outcome } from "#kube/runtime/c
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import { CLAIM_KEY_ANNOTATION, type PendingClaim, pendingClaim } from "#rules/allocation/claim.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";

@@ -7,11 +7,11 @@ import {
   expiryLabels,
   isWorldRecord,
 } from "#api/allocation/coordination.ts";
-import { decideKey, fenced } from "#api/allocation/decide-key.ts";
 import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { isConflict, isNotFound, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
+import { decideKey, fenced } from "#rules/allocation/decide-key.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";

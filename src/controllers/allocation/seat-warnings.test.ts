@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { SDK_WRITE_ANNOTATION } from "#api/agones/gameserver/sdk-write.ts";
-import { applyAllocation } from "#api/allocation/apply.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/sdk-write.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { warnOfKeptSeats } from "./seat-warnings.ts";

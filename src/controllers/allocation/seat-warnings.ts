@@ -1,9 +1,9 @@
 import { LRUCache } from "lru-cache";
-import { fleetKey, fleetOf } from "#api/agones/fleet/children.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { HELD_SEATS_ANNOTATION, whySeatsAreKept } from "#api/allocation/seats.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import { HELD_SEATS_ANNOTATION, whySeatsAreKept } from "#rules/allocation/seats.ts";
+import { fleetKey, fleetOf } from "#rules/fleet/children.ts";
 import type { Clock } from "#runtime/clock.ts";
 
 export interface SeatWarningOptions {

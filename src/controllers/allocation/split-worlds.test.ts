@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { withMatchMarks } from "#api/allocation/match-marks.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
+import { withMatchMarks } from "#rules/allocation/match-marks.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { change, nameOf, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";

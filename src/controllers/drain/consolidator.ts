@@ -1,12 +1,12 @@
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { buildPod, type PodOptions } from "#api/agones/pod/pod.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import { buildPod, type PodOptions } from "#rules/pod/pod.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";

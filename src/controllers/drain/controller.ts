@@ -1,13 +1,13 @@
-import { allowsMoves, type MoveReason } from "#api/agones/fleet/moving-servers.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDeletable } from "#api/agones/gameserver/predicates.ts";
-import type { NodeTaints } from "#api/agones/leaving-node.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Node } from "#api/core/node.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import type { Client } from "#kube/client.ts";
 import { type Controller, createController } from "#kube/runtime/controller.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
+import { allowsMoves, type MoveReason } from "#rules/fleet/moving-servers.ts";
+import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";

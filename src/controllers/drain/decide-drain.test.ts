@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { drainWarning, withDrainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { drainWarning, withDrainWarning } from "#rules/gameserver/drain.ts";
 import { buildGameServer } from "../testing/fixtures.ts";
 import { type DrainSnapshot, decideDrain } from "./decide-drain.ts";
 

@@ -1,9 +1,9 @@
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
-import { isMoveReason, type MoveReason } from "#api/agones/fleet/moving-servers.ts";
-import { withDrainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable, isTerminal } from "#api/agones/gameserver/predicates.ts";
-import type { Departure } from "#api/agones/leaving-node.ts";
+import { isMoveReason, type MoveReason } from "#rules/fleet/moving-servers.ts";
+import { withDrainWarning } from "#rules/gameserver/drain.ts";
+import type { Departure } from "#rules/gameserver/leaving-node.ts";
 
 export interface DrainSnapshot {
   readonly server: GameServer;

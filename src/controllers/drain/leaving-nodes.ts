@@ -1,7 +1,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { type Departure, type NodeTaints, nodeDeparture } from "#api/agones/leaving-node.ts";
 import type { Node, Taint } from "#api/core/node.ts";
 import { tolerates } from "#api/core/node-affinity.ts";
+import { type Departure, type NodeTaints, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import type { Clock } from "#runtime/clock.ts";
 
 /** How long after a node's change a scheduler with a stale cache may still bind new Pods to it. */

@@ -1,7 +1,7 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import { allowsMoves } from "#api/agones/fleet/moving-servers.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { controllerOf } from "#api/meta/object.ts";
+import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import type { ControllerInformers } from "../informers.ts";
 
 /** True if a set would replace the server, and its fleet has not opted out. False while either is missing from the cache. */

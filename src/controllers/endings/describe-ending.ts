@@ -1,14 +1,14 @@
 /** Collects the facts about an ended server. */
 import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { templateHash } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { matchStart } from "#api/agones/gameserver/state-times.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { disruptionTarget } from "#api/endings/classify.ts";
 import { type EndReason, isFailure } from "#api/endings/end-reason.ts";
-import { type GameExit, gameExit, signalOf } from "#api/endings/game-exit.ts";
 import type { Ending } from "#api/endings/record.ts";
+import { disruptionTarget } from "#rules/endings/classify.ts";
+import { type GameExit, gameExit, signalOf } from "#rules/endings/game-exit.ts";
+import { templateHash } from "#rules/fleet/rollout.ts";
+import { matchStart } from "#rules/gameserver/state-times.ts";
 import { obstacleOf } from "../gameserverset/why-not-ready.ts";
 
 const MAX_MESSAGE_LENGTH = 512;

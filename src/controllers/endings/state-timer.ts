@@ -1,7 +1,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { matchStart, readySince } from "#api/agones/gameserver/state-times.ts";
-import { isBeforeReadyCall } from "#api/endings/classify.ts";
 import type { Ending } from "#api/endings/record.ts";
+import { isBeforeReadyCall } from "#rules/endings/classify.ts";
+import { matchStart, readySince } from "#rules/gameserver/state-times.ts";
 import type { Clock } from "#runtime/clock.ts";
 
 type StateSeconds = NonNullable<Ending["stateSeconds"]>;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { gameServerSetFromFleet } from "#api/agones/fleet/children.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import { gameServerSetFromFleet } from "#rules/fleet/children.ts";
 import { changeObject, fleetOf } from "#tests/controller-harness/changes.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { type LateCache, withLateCache } from "#tests/controller-harness/late-cache.ts";

@@ -1,12 +1,12 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import type { NodeTaints } from "#api/agones/leaving-node.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isInvalid, isRejected } from "#api/meta/status.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
 import { BY_OWNER, fleetKeyOf } from "../informers.ts";

@@ -1,8 +1,8 @@
 /** Moves a rollout through its canary steps, and applies requests to promote or abort. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { CanaryStatus, CanaryStep, CanaryStrategy, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { pendingRequest } from "#api/agones/fleet/rollout.ts";
 import { timeText } from "#api/meta/time.ts";
+import { pendingRequest } from "#rules/fleet/rollout.ts";
 import { addCounts, decideVerdict, type MatchCounts, NO_MATCHES } from "./decide-verdict.ts";
 
 export interface CanarySnapshot {

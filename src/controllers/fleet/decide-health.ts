@@ -3,8 +3,8 @@
 import { defaultHealth } from "#api/agones/defaults.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { availability, lacksNodes } from "#api/agones/fleet/set-conditions.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
+import { availability, lacksNodes } from "#rules/fleet/set-conditions.ts";
 import { STUCK_MS } from "../gameserverset/decide-conditions.ts";
 import type { CanarySnapshot } from "./decide-canary.ts";
 import { replicaCounts } from "./decide-shrink.ts";

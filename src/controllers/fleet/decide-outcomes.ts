@@ -2,9 +2,9 @@
 import { createHash } from "node:crypto";
 import type { FleetSpec, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { EarlierRevision, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { MAX_REVISIONS } from "#api/agones/fleet/rollout.ts";
-import { allocationWeight } from "#api/agones/gameserver/eligibility.ts";
 import { isJsonObject, stringifyJson } from "#api/meta/json.ts";
+import { MAX_REVISIONS } from "#rules/fleet/rollout.ts";
+import { allocationWeight } from "#rules/gameserver/eligibility.ts";
 
 function withSortedKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withSortedKeys);

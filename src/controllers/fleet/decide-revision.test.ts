@@ -1,7 +1,7 @@
 /** Which revision a fleet rolls out, and which it can fall back on. By default v2 is being rolled out, and v1 is stable. */
 import { describe, expect, test } from "vitest";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { outcomeOf } from "#api/agones/fleet/rollout.ts";
+import { outcomeOf } from "#rules/fleet/rollout.ts";
 import { ABORTED, pass, type Situation, withSteps } from "./testing/pass-fixture.ts";
 
 const halfway = { v1: { ready: 10 }, v2: { ready: 10 } };

@@ -1,9 +1,9 @@
 /** Decides which revision a fleet is rolling out, and which one it can fall back on. */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { matchesOf, outcomeOf, templateHash } from "#api/agones/fleet/rollout.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
+import { matchesOf, outcomeOf, templateHash } from "#rules/fleet/rollout.ts";
 import { failsAfterReady, failsToStart, failureOf, hasPassedProbation, isServing } from "./decide-health.ts";
 import { earlierRevisionOf, earlierRevisionWith, withOutcome } from "./decide-outcomes.ts";
 import { replicaCounts } from "./decide-shrink.ts";

@@ -1,8 +1,8 @@
 /** Moves a rollout to its next stage, and derives the sets' roles and the status from that. */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { isInCanary, matchesOf } from "#api/agones/fleet/rollout.ts";
 import { timeText } from "#api/meta/time.ts";
+import { isInCanary, matchesOf } from "#rules/fleet/rollout.ts";
 import { abortedByUndo, decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
 import { decideHealth, failureOf, type Health, type Observation } from "./decide-health.ts";
 import { earlierRevisionWith, isRejected } from "./decide-outcomes.ts";

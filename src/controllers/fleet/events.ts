@@ -1,6 +1,6 @@
 import type { FleetStatus } from "#api/agones/fleet/fleet.ts";
-import { describeMatches, matchesOf } from "#api/agones/fleet/rollout.ts";
 import { changedConditions } from "#api/meta/conditions.ts";
+import { describeMatches, matchesOf } from "#rules/fleet/rollout.ts";
 import { withoutPause } from "../decide-pause.ts";
 
 export interface FleetEvent {

@@ -1,7 +1,7 @@
 /** Builds whose matches fail, under the real controllers. The first version is `good`. */
 import { expect, test } from "vitest";
-import { previousRevision } from "#api/agones/fleet/rollout.ts";
 import { listRevisions, undoRollout } from "#operations/rollout.ts";
+import { previousRevision } from "#rules/fleet/rollout.ts";
 import { inState } from "#tests/controller-harness/arena.ts";
 import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { fixed, times } from "#tests/controller-harness/release-fleets.ts";

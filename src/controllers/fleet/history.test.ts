@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { CHANGE_CAUSE_ANNOTATION, revisionsOf } from "#api/agones/fleet/rollout.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
+import { CHANGE_CAUSE_ANNOTATION, revisionsOf } from "#rules/fleet/rollout.ts";
 import { settled, update, versionOf, withFleet } from "#tests/controller-harness/arena.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import type { World } from "#tests/controller-harness/world.ts";

@@ -1,15 +1,5 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import {
-  CHANGE_CAUSE_ANNOTATION,
-  MAX_REVISIONS,
-  RELEASED_AT_ANNOTATION,
-  type Revision,
-  revisionSelector,
-  revisionsOf,
-  revisionWith,
-  templateHash,
-} from "#api/agones/fleet/rollout.ts";
 import { CONTROLLER_REVISIONS, type ControllerRevision } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { stringifyAsGo } from "#api/meta/go-json.ts";
@@ -19,6 +9,16 @@ import { isForbidden, isInvalid, unlessNotFound } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
+import {
+  CHANGE_CAUSE_ANNOTATION,
+  MAX_REVISIONS,
+  RELEASED_AT_ANNOTATION,
+  type Revision,
+  revisionSelector,
+  revisionsOf,
+  revisionWith,
+  templateHash,
+} from "#rules/fleet/rollout.ts";
 import type { FleetOptions } from "./controller.ts";
 
 const FORBIDDEN_RETRY_MS = 600_000;

@@ -1,8 +1,8 @@
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { matchStart } from "#api/agones/gameserver/state-times.ts";
-import { matchOutcome } from "#api/endings/classify.ts";
 import { controllerOf } from "#api/meta/object.ts";
+import { matchOutcome } from "#rules/endings/classify.ts";
+import { matchStart } from "#rules/gameserver/state-times.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { type ControllerInformers, surroundingsOf } from "../informers.ts";
 import type { EndedMatches } from "./decide-matches.ts";

@@ -3,9 +3,9 @@
  * @module-tag slow
  */
 import { describe, expect, test } from "vitest";
-import { previousRevision } from "#api/agones/fleet/rollout.ts";
-import { allocationWeight } from "#api/agones/gameserver/eligibility.ts";
 import { listRevisions, undoRollout } from "#operations/rollout.ts";
+import { previousRevision } from "#rules/fleet/rollout.ts";
+import { allocationWeight } from "#rules/gameserver/eligibility.ts";
 import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { autoscaled, fixed, times } from "#tests/controller-harness/release-fleets.ts";
 

@@ -1,14 +1,14 @@
 import { REPLACES_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { isInCanary } from "#api/agones/fleet/rollout.ts";
-import { lacksNodes } from "#api/agones/fleet/set-conditions.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { type NodeTaints, nodeAvailability } from "#api/agones/leaving-node.ts";
 import type { Node } from "#api/core/node.ts";
-import { isDisrupted, matchOutcome } from "#api/endings/classify.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { byAge } from "#api/meta/object-order.ts";
+import { isDisrupted, matchOutcome } from "#rules/endings/classify.ts";
+import { isInCanary } from "#rules/fleet/rollout.ts";
+import { lacksNodes } from "#rules/fleet/set-conditions.ts";
+import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { whyNotReady } from "../gameserverset/why-not-ready.ts";
 import { BY_OWNER, type ControllerInformers, serversOfFleet, surroundingsOf } from "../informers.ts";

@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import { ALLOCATION_WEIGHT_LABEL, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
-import { gameServerSetFromFleet } from "#api/agones/fleet/children.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
@@ -12,6 +11,7 @@ import { isAlreadyExists } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { ExpectedRetry } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import { gameServerSetFromFleet } from "#rules/fleet/children.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";

@@ -1,8 +1,8 @@
 /** The fleet controller with stale caches: it must not harm objects that it has not seen, or treat them as absent. */
 import { expect, test } from "vitest";
-import { gameServerFromSet, gameServerSetFromFleet } from "#api/agones/fleet/children.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import { gameServerFromSet, gameServerSetFromFleet } from "#rules/fleet/children.ts";
 import { changeObject, fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { type EmbeddedTestApi, gates } from "#tests/controller-harness/embedded-api.ts";
 import { withLateCache, withoutWatchOf } from "#tests/controller-harness/late-cache.ts";

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { outcomeOf, previousRevision, revisionsOf } from "#api/agones/fleet/rollout.ts";
 import type { ControllerRevision } from "#api/core/resources.ts";
+import { outcomeOf, previousRevision, revisionsOf } from "#rules/fleet/rollout.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
 import { isRejected } from "./decide-outcomes.ts";
 import { decideRevision } from "./decide-revision.ts";

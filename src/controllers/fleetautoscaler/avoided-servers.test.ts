@@ -1,10 +1,10 @@
 /** Autoscaled fleets, with all controllers, while allocation avoids some of their servers. */
 import { expect, test } from "vitest";
-import { MOVE_IDLE_SERVERS_ANNOTATION } from "#api/agones/fleet/moving-servers.ts";
-import { drainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { Client } from "#kube/client.ts";
+import { MOVE_IDLE_SERVERS_ANNOTATION } from "#rules/fleet/moving-servers.ts";
+import { drainWarning } from "#rules/gameserver/drain.ts";
 import { inState, versionOf } from "#tests/controller-harness/arena.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
 import { cordon, SPOT_TAINT, setReady, taint } from "#tests/controller-harness/node-changes.ts";

@@ -1,7 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { eligibilityOf } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -13,6 +12,7 @@ import { type Controller, createController, ExpectedRetry, type Outcome } from "
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";

@@ -1,13 +1,13 @@
 /** A fleet as a policy sees it, and which of its servers are no buffer. */
 import type { AggregatedStatus } from "#api/agones/common.ts";
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
-import type { NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { allowsMoves } from "#api/agones/fleet/moving-servers.ts";
-import { ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
+import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
+import { allowsMoves } from "#rules/fleet/moving-servers.ts";
+import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 
 export interface FleetView {
   readonly fleet: Fleet;

@@ -1,9 +1,9 @@
 /** A Counter policy while some servers should get no more players. New servers have 10 slots, and the buffer is 15. */
 import { expect, test } from "vitest";
-import { ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { withMatchMarks } from "#api/allocation/match-marks.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
+import { withMatchMarks } from "#rules/allocation/match-marks.ts";
+import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { buildSet, IN_SET } from "../testing/fixtures.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import type { Size } from "./decide-size.ts";

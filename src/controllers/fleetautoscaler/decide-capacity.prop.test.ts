@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { deletionOrder } from "#api/agones/fleet/deletion-order.ts";
 import { isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
+import { deletionOrder } from "#rules/fleet/deletion-order.ts";
 import type { CapacityKind } from "./decide-avoided.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import { PolicyError, type Size } from "./decide-size.ts";

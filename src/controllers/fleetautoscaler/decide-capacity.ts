@@ -1,10 +1,10 @@
 import type { AggregatedStatus, Priority } from "#api/agones/common.ts";
-import { deletionOrder } from "#api/agones/fleet/deletion-order.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
 import { controllerOf } from "#api/meta/object.ts";
+import { deletionOrder } from "#rules/fleet/deletion-order.ts";
 import { hasTemplateOf } from "../fleet/decide-revision.ts";
 import { replicaCounts } from "../fleet/decide-shrink.ts";
 import { isMarked } from "../gameserverset/decide-overflow.ts";

@@ -2,14 +2,14 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { applyAllocation } from "#api/allocation/apply.ts";
 import type { WaitingRequests } from "#api/allocation/coordination.ts";
 import type { ListAction } from "#api/allocation/gameserverallocation.ts";
-import { seatsMatcher } from "#api/allocation/hold-seats.ts";
-import { selectorMatcher } from "#api/allocation/match.ts";
-import { forNewServer, newServer } from "#api/allocation/new-server.ts";
 import { validateSelector } from "#api/allocation/validate-selector.ts";
 import type { BufferUnit } from "#api/autoscaling/buffers.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
+import { seatsMatcher } from "#rules/allocation/hold-seats.ts";
+import { selectorMatcher } from "#rules/allocation/match.ts";
+import { forNewServer, newServer } from "#rules/allocation/new-server.ts";
 
 export interface ScalableFleet {
   readonly fleet: Fleet;

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { ChainEntry, FleetAutoscalerPolicy } from "#api/autoscaling/policy.ts";
 import type { FleetAutoscaleReview } from "#api/autoscaling/review.ts";
+import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { Evaluation } from "./decide-status.ts";
 import { type Asking, evaluate } from "./evaluate.ts";
 import { viewOf } from "./testing/fleet-view-fixture.ts";

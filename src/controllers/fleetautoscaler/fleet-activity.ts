@@ -1,12 +1,12 @@
 /** Feeds each adaptive buffer with what its fleet's servers do. Fleets without one cost a map lookup for each event. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { isRetired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isStarting } from "#api/agones/gameserver/predicates.ts";
-import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
 import { type BufferUnit, buffersOf, describeUnit } from "#api/autoscaling/buffers.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { objectKey } from "#api/meta/object.ts";
+import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { isRetired } from "#rules/gameserver/drain.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_FLEET, type ControllerInformers, fleetKeyOf } from "../informers.ts";
 import { AdaptiveBuffer, type AdaptiveDecision, type Supply, slackOf } from "./adaptive-buffer.ts";

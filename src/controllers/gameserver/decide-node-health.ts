@@ -1,6 +1,6 @@
 import { isDeletable, isInSet } from "#api/agones/gameserver/predicates.ts";
-import { isUnreachable } from "#api/agones/leaving-node.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
+import { isUnreachable } from "#rules/gameserver/leaving-node.ts";
 import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
 
 /**

@@ -5,10 +5,10 @@ import { applyAddressAndPorts, developmentReady, withPodAddresses } from "#api/a
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { withStaticPortsExpanded } from "#api/agones/gameserver/port-policy.ts";
 import { isDevelopment, isInSet } from "#api/agones/gameserver/predicates.ts";
-import { withoutMatchMarks } from "#api/allocation/match-marks.ts";
 import type { EventType } from "#api/core/event.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { withoutMatchMarks } from "#rules/allocation/match-marks.ts";
 
 /** An event to record on the GameServer once its write succeeded. */
 export interface Note {

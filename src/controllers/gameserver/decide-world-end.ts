@@ -1,7 +1,7 @@
 import { READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
 import { isBeingDeleted, isDevelopment, isInSet, isTerminal } from "#api/agones/gameserver/predicates.ts";
-import { exclusiveKeyOf, withoutMatchMarks } from "#api/allocation/match-marks.ts";
 import { quoted } from "#api/meta/quote.ts";
+import { exclusiveKeyOf, withoutMatchMarks } from "#rules/allocation/match-marks.ts";
 import { ownPod, type PodSnapshot, type PodVerdict } from "./decide-pod-health.ts";
 
 /**

@@ -4,11 +4,9 @@ import {
   ERRORED_AT_ANNOTATION,
   READY_CONTAINER_ID_ANNOTATION,
 } from "#api/agones/constants.ts";
+import { PodBuildError } from "#api/agones/gameserver/containers.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { withReadyStamp } from "#api/agones/gameserver/lifetime.ts";
 import { withStaticPortsExpanded } from "#api/agones/gameserver/port-policy.ts";
-import { PodBuildError } from "#api/agones/pod/containers.ts";
-import { buildPod, DEFAULT_SERVICE_ACCOUNT, type PodOptions } from "#api/agones/pod/pod.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -20,6 +18,8 @@ import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";
 import { ExpectedRetry, type Outcome } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import { withReadyStamp } from "#rules/gameserver/lifetime.ts";
+import { buildPod, DEFAULT_SERVICE_ACCOUNT, type PodOptions } from "#rules/pod/pod.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";

@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { EXCLUSIVE_KEY_LABEL } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { applyAllocation } from "#api/allocation/apply.ts";
-import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
+import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { containerOf, GameServerRig } from "#tests/controller-harness/gameserver-rig.ts";
 

@@ -1,8 +1,8 @@
 import type { AllocationOverflow } from "#api/agones/common.ts";
-import { deletionOrder, type NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { deletionOrder, type NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 
 const carries = (
   have: Readonly<Record<string, string>> | undefined,

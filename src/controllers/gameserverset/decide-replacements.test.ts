@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { retired } from "#api/agones/gameserver/drain.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { retired } from "#rules/gameserver/drain.ts";
 import { buildFleet, buildGameServer, buildSet } from "../testing/fixtures.ts";
 import { endReasonOf, isReplacement, replacementSurge, withoutSurge } from "./decide-replacements.ts";
 import { decideScale } from "./decide-scale.ts";

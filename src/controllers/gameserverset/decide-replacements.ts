@@ -1,10 +1,10 @@
 /** Decides how a set replaces the idle servers that carry the replace annotation, without reducing its Ready servers. */
 import { REPLACE_ANNOTATION, REPLACES_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { eligibilityOf } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable, isStarting, isTerminal } from "#api/agones/gameserver/predicates.ts";
-import type { NodeAvailability } from "#api/agones/leaving-node.ts";
+import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
+import type { NodeAvailability } from "#rules/gameserver/leaving-node.ts";
 import { maxSurge } from "../fleet/decide-shrink.ts";
 
 /** A marked server, and the server that was created to replace it. Together they count as one replica. */

@@ -1,8 +1,8 @@
 import { ERRORED_AT_ANNOTATION } from "#api/agones/constants.ts";
-import { deletionOrder, type NodeServerCounts } from "#api/agones/fleet/deletion-order.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { deletionOrder, type NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 import {
   decideReplacements,
   isReplacement,

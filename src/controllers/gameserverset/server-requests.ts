@@ -1,5 +1,4 @@
 import { END_REASON_ANNOTATION, REPLACES_ANNOTATION } from "#api/agones/constants.ts";
-import { gameServerFromSet } from "#api/agones/fleet/children.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -8,6 +7,7 @@ import { objectKey } from "#api/meta/object.ts";
 import { isAlreadyExists, isRejected, isThrottled, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import { gameServerFromSet } from "#rules/fleet/children.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { OwnWrites } from "../own-writes.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { allocationTimes } from "#api/agones/gameserver/state-times.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
+import { allocationTimes } from "#rules/gameserver/state-times.ts";
 import { inState, withFleet } from "#tests/controller-harness/arena.ts";
 import { changeObject, templateOf } from "#tests/controller-harness/changes.ts";
 import type { World } from "#tests/controller-harness/world.ts";

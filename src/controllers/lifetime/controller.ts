@@ -1,6 +1,4 @@
-import { drainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isMarkedForAge } from "#api/agones/gameserver/lifetime.ts";
 import { isInSet } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Pod } from "#api/core/pod.ts";
@@ -10,6 +8,8 @@ import { type Controller, createController, type Outcome } from "#kube/runtime/c
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
+import { drainWarning } from "#rules/gameserver/drain.ts";
+import { isMarkedForAge } from "#rules/gameserver/lifetime.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { drainWarning, withDrainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
+import { drainWarning, withDrainWarning } from "#rules/gameserver/drain.ts";
 import { buildGameServer, IN_SET } from "../testing/fixtures.ts";
 import { decideLifetime, periodOf } from "./decide-lifetime.ts";
 

@@ -1,12 +1,12 @@
 /** Applies `spec.lifetime` to one server. */
 import { LAST_ALLOCATED_ANNOTATION, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
-import { drainWarning, withDrainWarning } from "#api/agones/gameserver/drain.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isMarkedForAge, withoutAgeMark } from "#api/agones/gameserver/lifetime.ts";
 import { isInSet } from "#api/agones/gameserver/predicates.ts";
-import { matchStart, readySince } from "#api/agones/gameserver/state-times.ts";
-import { hasEnded, isBeforeReadyCall } from "#api/endings/classify.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
+import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
+import { drainWarning, withDrainWarning } from "#rules/gameserver/drain.ts";
+import { isMarkedForAge, withoutAgeMark } from "#rules/gameserver/lifetime.ts";
+import { matchStart, readySince } from "#rules/gameserver/state-times.ts";
 
 /** The share of `maxReadySeconds` by which a server's limit can be extended, so that a fleet is not replaced at once. */
 const JITTER = 0.1;

@@ -1,13 +1,13 @@
 import { Counter, Gauge, type Registry } from "prom-client";
 import { GAMESERVERSET_LABEL, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { isMoveReason } from "#api/agones/fleet/moving-servers.ts";
-import { eligibilityOf } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { type NodeTaints, nodeAvailability, nodeDeparture } from "#api/agones/leaving-node.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import { isMoveReason } from "#rules/fleet/moving-servers.ts";
+import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
+import { type NodeTaints, nodeAvailability, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 
 interface DrainSources {
   readonly gameServers: Informer<GameServer>;

@@ -2,8 +2,8 @@ import { Counter, Gauge, type Registry } from "prom-client";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
-import { countSeats, expiredSeats, seatHolds } from "#api/allocation/seats.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import { countSeats, expiredSeats, seatHolds } from "#rules/allocation/seats.ts";
 import { metricFleetOf } from "./game-server-samples.ts";
 
 interface SeatSources {

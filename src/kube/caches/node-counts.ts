@@ -1,13 +1,13 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { Node } from "#api/core/node.ts";
+import { isNewerVersion } from "#api/meta/object-order.ts";
+import type { Informer, InformerHandler } from "#kube/runtime/informer.ts";
 import {
   DEFAULT_NODE_TAINTS,
   type NodeAvailability,
   type NodeTaints,
   nodeAvailability,
-} from "#api/agones/leaving-node.ts";
-import type { Node } from "#api/core/node.ts";
-import { isNewerVersion } from "#api/meta/object-order.ts";
-import type { Informer, InformerHandler } from "#kube/runtime/informer.ts";
+} from "#rules/gameserver/leaving-node.ts";
 
 /** Ready and Allocated servers of one node, over all namespaces. */
 export interface NodeCount {

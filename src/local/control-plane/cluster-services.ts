@@ -1,4 +1,4 @@
-import { evictionBudget } from "#api/agones/pod/eviction.ts";
+import { evictionBudget } from "#api/agones/cloud-product/eviction.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
 import { createUpkeep } from "#cluster/gc/upkeep.ts";
 import { createScheduler } from "#cluster/scheduler/scheduler.ts";

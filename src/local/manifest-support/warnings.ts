@@ -1,7 +1,7 @@
 /** Warnings about the parts of a manifest that behave differently on the local cluster. */
 
+import { podSpecOf } from "#api/agones/gameserver/containers.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
-import { podSpecOf } from "#api/agones/pod/containers.ts";
 import type { InertKind } from "#api/core/inert-kinds.ts";
 import type { Node } from "#api/core/node.ts";
 import type { PodSpec } from "#api/core/pod.ts";

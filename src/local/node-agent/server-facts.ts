@@ -1,12 +1,12 @@
 /** Tells the node agent how each game server ended, which decides how long its log is kept, and by which labels it is found. */
 import { FLEET_LABEL, LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { classifyEnding, hasEnded } from "#api/endings/classify.ts";
 import { type EndReason, isFailure, storedEndReason } from "#api/endings/end-reason.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import type { DescribeServer } from "#cluster/node/state/pod-store.ts";
 import type { ServerFacts } from "#cluster/node/state/state-folder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
+import { classifyEnding, hasEnded } from "#rules/endings/classify.ts";
 
 /** Of all keys and values together. The agent saves them with each change of a Pod. */
 const MAX_LABELS_LENGTH = 2048;

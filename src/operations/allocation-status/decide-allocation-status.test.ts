@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { drainPatch } from "#api/agones/fleet/draining.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type AllocationDemand, expiryLabels, type RecentRequests } from "#api/allocation/coordination.ts";
-import { bucketOf, targetOf } from "#api/allocation/recent-requests.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
 import { timeText } from "#api/meta/time.ts";
+import { bucketOf, targetOf } from "#rules/allocation/recent-requests.ts";
+import { drainPatch } from "#rules/fleet/draining.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { decideAllocationStatus } from "./decide-allocation-status.ts";

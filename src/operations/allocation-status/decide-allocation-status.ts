@@ -1,7 +1,6 @@
 /** Answers "are players getting matches, and if not, why?" for `stadion status`, `stadion allocate` and the dashboard. */
-import { fleetKey } from "#api/agones/fleet/children.ts";
+
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { ELIGIBILITY, type Eligibility } from "#api/agones/gameserver/eligibility.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import {
@@ -12,10 +11,12 @@ import {
   type FleetRequests,
   type RequestTotals,
 } from "#api/allocation/allocation-status.ts";
-import { RECENT_MS } from "#api/allocation/recent-requests.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { byAge, order } from "#api/meta/object-order.ts";
+import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
+import { fleetKey } from "#rules/fleet/children.ts";
+import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { counted, decideObstacle, type Finding, type FleetFacts, type Hosts, listed } from "./decide-fleet-cause.ts";
 import { decideRequestCause, type Region, regionDown } from "./decide-request-cause.ts";
 import { decideFleet, type Requests } from "./decide-requests.ts";

@@ -1,15 +1,15 @@
 /** Why a fleet has no server for a request. */
 
-import { isBeingDrained } from "#api/agones/fleet/draining.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import { availability, lacksNodes } from "#api/agones/fleet/set-conditions.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isUnreachable, MAINTENANCE_TAINT, nodeDeparture } from "#api/agones/leaving-node.ts";
 import type { Cause } from "#api/allocation/allocation-status.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
 import { barringTaint, nodeMatches } from "#api/core/node-affinity.ts";
 import { type Condition, conditionOf } from "#api/meta/conditions.ts";
+import { isBeingDrained } from "#rules/fleet/draining.ts";
+import { availability, lacksNodes } from "#rules/fleet/set-conditions.ts";
+import { isUnreachable, MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 
 export interface FleetFacts {
   readonly fleet: Fleet;

@@ -1,8 +1,8 @@
 /** Why a group of requests got no server. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { nodeDeparture } from "#api/agones/leaving-node.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import type { ClusterState } from "#api/multicluster/health-report.ts";
+import { nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import {
   decideEmptyBuffer,
   decideObstacle,

@@ -1,14 +1,14 @@
 /** Adds up the reports of all allocating processes, and finds the fleet that each group of requests was for. */
 import { featureGates } from "#api/agones/feature-gates.ts";
-import { fleetOf } from "#api/agones/fleet/children.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type AllocationDemand, EXPIRES_LABEL } from "#api/allocation/coordination.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
-import { selectorMatcher } from "#api/allocation/match.ts";
-import { forNewServer, newServer } from "#api/allocation/new-server.ts";
-import { countOf, type RequestKind, targetOf } from "#api/allocation/recent-requests.ts";
 import { validateSelector } from "#api/allocation/validate-selector.ts";
 import { stringifyJson } from "#api/meta/json.ts";
+import { selectorMatcher } from "#rules/allocation/match.ts";
+import { forNewServer, newServer } from "#rules/allocation/new-server.ts";
+import { countOf, type RequestKind, targetOf } from "#rules/allocation/recent-requests.ts";
+import { fleetOf } from "#rules/fleet/children.ts";
 import type { FleetFacts } from "./decide-fleet-cause.ts";
 
 export interface Requests extends RequestKind {

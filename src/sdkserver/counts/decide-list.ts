@@ -4,7 +4,7 @@ import type { ListStatus } from "#api/agones/common.ts";
 import { LIST_MAX_ITEMS } from "#api/agones/constants.ts";
 import { withoutValues, withValues } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { allHolds, type SeatHold } from "#api/allocation/seats.ts";
+import { allHolds, type SeatHold } from "#rules/allocation/seats.ts";
 import { mergeValuesChanges, NO_VALUES, type ValuesChange, valuesChange } from "./decide-values.ts";
 
 export interface ListChange extends ValuesChange {

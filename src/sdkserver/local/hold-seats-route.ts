@@ -1,10 +1,10 @@
 /** `POST /seats?list=NAME&value=V&holdSeconds=N`: stands in for an allocation that holds seats, which no SDK call can make. */
 import { appendListValues } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { allocationTimes } from "#api/agones/gameserver/state-times.ts";
-import { seatClauses, withRequestedHolds } from "#api/allocation/hold-seats.ts";
 import { MAX_HOLD_SECONDS } from "#api/allocation/limits.ts";
 import type { Page } from "#net/grpc/rest.ts";
+import { seatClauses, withRequestedHolds } from "#rules/allocation/hold-seats.ts";
+import { allocationTimes } from "#rules/gameserver/state-times.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { LocalGameServer } from "./local-game-server.ts";
 

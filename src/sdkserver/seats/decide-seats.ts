@@ -1,14 +1,14 @@
 /** How a game's changes and the end of a hold affect the record of held seats. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isAbandoned, withAbandoned } from "#api/allocation/abandoned.ts";
-import { CLAIMED_ANNOTATION, pendingClaim } from "#api/allocation/claim.ts";
+import { isAbandoned, withAbandoned } from "#rules/allocation/abandoned.ts";
+import { CLAIMED_ANNOTATION, pendingClaim } from "#rules/allocation/claim.ts";
 import {
   allHolds,
   EXPIRED_SEATS_ANNOTATION,
   expiredSeats,
   type SeatHold,
   withSeatHolds,
-} from "#api/allocation/seats.ts";
+} from "#rules/allocation/seats.ts";
 import type { ListChange } from "../counts/decide-list.ts";
 
 /** What becomes of a held value. The first three end its hold, and the others are its `earlierVisit` from now on. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
-import { HELD_SEATS_ANNOTATION } from "#api/allocation/seats.ts";
+import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { HELD_SEATS_ANNOTATION } from "#rules/allocation/seats.ts";
 import { decideList } from "../counts/decide-list.ts";
 import { openLobby, signal } from "../testing/lobby-fixture.ts";
 

@@ -4,10 +4,10 @@
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { isBetweenMatches, isInMatch } from "#api/allocation/match-marks.ts";
-import { heldValues, seatHolds } from "#api/allocation/seats.ts";
 import type { Writer } from "#kube/client.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
+import { isBetweenMatches, isInMatch } from "#rules/allocation/match-marks.ts";
+import { heldValues, seatHolds } from "#rules/allocation/seats.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { applyCounts } from "../counts/decide-counts.ts";
 import { decideAddition, listOf, noRoom } from "../counts/decide-list.ts";

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { SDK_WRITE_ANNOTATION } from "#api/agones/gameserver/sdk-write.ts";
-import { applyAllocation } from "#api/allocation/apply.ts";
-import { pendingClaim } from "#api/allocation/claim.ts";
-import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
-import { expiredSeats, HELD_SEATS_ANNOTATION, whySeatsAreKept } from "#api/allocation/seats.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
+import { pendingClaim } from "#rules/allocation/claim.ts";
+import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { expiredSeats, HELD_SEATS_ANNOTATION, whySeatsAreKept } from "#rules/allocation/seats.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/sdk-write.ts";
 import { decideList } from "../counts/decide-list.ts";
 import { openLobby, signal } from "../testing/lobby-fixture.ts";
 

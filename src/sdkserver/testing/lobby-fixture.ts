@@ -1,9 +1,9 @@
 /** One game with a list of seats, its SDK server, and an allocator. */
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { applyAllocation } from "#api/allocation/apply.ts";
 import type { GameServerAllocationSpec, ListAction } from "#api/allocation/gameserverallocation.ts";
-import { heldValues, seatHolds } from "#api/allocation/seats.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
+import { heldValues, seatHolds } from "#rules/allocation/seats.ts";
 import { decideRemoval } from "../counts/decide-list.ts";
 import { RestartableSdkServer } from "./restart-fixture.ts";
 

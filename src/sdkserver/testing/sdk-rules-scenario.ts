@@ -2,12 +2,12 @@
 import fc from "fast-check";
 import { expect } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
-import { ALLOCATION_WRITES_ANNOTATION, allocationIdOf } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { applyAllocation } from "#api/allocation/apply.ts";
-import { seatsMatcher } from "#api/allocation/hold-seats.ts";
-import { exclusiveKeyOf } from "#api/allocation/match-marks.ts";
-import { allHolds, hasHadSeats, heldValues, seatHolds } from "#api/allocation/seats.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
+import { seatsMatcher } from "#rules/allocation/hold-seats.ts";
+import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { allHolds, hasHadSeats, heldValues, seatHolds } from "#rules/allocation/seats.ts";
+import { ALLOCATION_WRITES_ANNOTATION, allocationIdOf } from "#rules/gameserver/allocation-id.ts";
 import { decideCounter } from "../counts/decide-counter.ts";
 import { decideList, decideRemoval } from "../counts/decide-list.ts";
 import type { Fault } from "./fake-gameserver-api.ts";

@@ -11,12 +11,12 @@
  *      └────────────────┴────────────────────────────┘
  */
 
-import { currentAllocation } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { lastSdkWrite } from "#api/agones/gameserver/sdk-write.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Writer } from "#kube/client.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
+import { currentAllocation } from "#rules/gameserver/allocation-id.ts";
+import { lastSdkWrite } from "#rules/gameserver/sdk-write.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { applyCounts, isCountsChange } from "../counts/decide-counts.ts";

@@ -4,11 +4,12 @@
  * A `Ready()` or `Reserve()` is postponed while the stored object has holds. It takes effect in a write of its own, after the
  * last hold has ended. Only that write can free the server, so the game can admit players until it is due.
  */
-import { hasUnseenAllocation } from "#api/agones/gameserver/allocation-id.ts";
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
-import { allHolds } from "#api/allocation/seats.ts";
 import { formatDuration } from "#api/meta/duration.ts";
+import { allHolds } from "#rules/allocation/seats.ts";
+import { hasUnseenAllocation } from "#rules/gameserver/allocation-id.ts";
 import { lastAddition, type Ordered } from "../counts/decide-list.ts";
 import type { Change, StateChange, WriteEvent } from "./decide-types.ts";
 

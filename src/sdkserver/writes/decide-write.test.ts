@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { SDK_ALLOCATION_ANNOTATION } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { stored } from "#api/agones/testing/gameserver-fixture.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { ANNOTATIONS_MAX_BYTES } from "#api/meta/object.ts";
 import { applyJsonPatch } from "#api/meta/patch/json-patch.ts";
+import { SDK_ALLOCATION_ANNOTATION } from "#rules/gameserver/allocation-id.ts";
 import type { Change, StateChange } from "./decide-types.ts";
 import { decideWrite } from "./decide-write.ts";
 

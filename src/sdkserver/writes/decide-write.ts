@@ -1,18 +1,18 @@
 /** Turns pending changes into one JSON patch, guarded by the resourceVersion. */
 
 import { END_REASON_ANNOTATION } from "#api/agones/constants.ts";
-import { allocationIdOf, SDK_ALLOCATION_ANNOTATION } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer, GameServerState, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
-import { SDK_WRITE_ANNOTATION } from "#api/agones/gameserver/sdk-write.ts";
-import { allocationTimes } from "#api/agones/gameserver/state-times.ts";
-import { withAbandoned } from "#api/allocation/abandoned.ts";
-import { CLAIMED_ANNOTATION } from "#api/allocation/claim.ts";
-import { withoutMatchMarks } from "#api/allocation/match-marks.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
 import { timeText } from "#api/meta/time.ts";
+import { withAbandoned } from "#rules/allocation/abandoned.ts";
+import { CLAIMED_ANNOTATION } from "#rules/allocation/claim.ts";
+import { withoutMatchMarks } from "#rules/allocation/match-marks.ts";
+import { allocationIdOf, SDK_ALLOCATION_ANNOTATION } from "#rules/gameserver/allocation-id.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/sdk-write.ts";
+import { allocationTimes } from "#rules/gameserver/state-times.ts";
 import { applyCounts, countsEvents, isCountsChange } from "../counts/decide-counts.ts";
 import { decideState, POSTPONED_STATE_ANNOTATION } from "./decide-state.ts";
 import type { Change, EntryChange, StateChange, WriteEvent } from "./decide-types.ts";

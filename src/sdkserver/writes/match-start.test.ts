@@ -1,11 +1,11 @@
 /** Writes from Allocated to Allocated that start a new match, and so must not inherit the time of the last one. */
 import { expect, test } from "vitest";
-import { currentAllocation } from "#api/agones/gameserver/allocation-id.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { allocationTimes, matchStart, readyTime } from "#api/agones/gameserver/state-times.ts";
-import { withAbandoned } from "#api/allocation/abandoned.ts";
-import { applyAllocation } from "#api/allocation/apply.ts";
 import { buildGameServer } from "#controllers/testing/fixtures.ts";
+import { withAbandoned } from "#rules/allocation/abandoned.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
+import { currentAllocation } from "#rules/gameserver/allocation-id.ts";
+import { allocationTimes, matchStart, readyTime } from "#rules/gameserver/state-times.ts";
 import type { StateChange } from "#sdkserver/writes/decide-types.ts";
 import { allocationStamp, decideWrite } from "#sdkserver/writes/decide-write.ts";
 import { PendingChanges } from "#sdkserver/writes/pending-changes.ts";

@@ -1,8 +1,8 @@
 /** The on-disk format of the change journal. */
 
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
-import { SEATS_WRITER_PREFIX } from "#api/agones/gameserver/sdk-write.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { SEATS_WRITER_PREFIX } from "#rules/gameserver/sdk-write.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Change, StateChange } from "./decide-types.ts";
 import type { PendingChange } from "./pending-changes.ts";

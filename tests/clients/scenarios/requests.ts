@@ -1,6 +1,6 @@
 /** What a client asks of a healthy allocator, and what it returns. */
 import { expect } from "vitest";
-import { pendingClaim } from "#api/allocation/claim.ts";
+import { pendingClaim } from "#rules/allocation/claim.ts";
 import { names, serverOf } from "#tests/controller-harness/allocation.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { arenaServer, Cluster, latencies, POLL } from "../clusters.ts";

@@ -2,10 +2,10 @@
 import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { isRetired } from "#api/agones/gameserver/drain.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NAMESPACES } from "#api/core/resources.ts";
+import { isRetired } from "#rules/gameserver/drain.ts";
 import { autoscalerManifest, startCommand } from "#tests/cli-harness/command-line.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";

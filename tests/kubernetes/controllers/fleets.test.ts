@@ -1,10 +1,10 @@
 /** Fleets that are scaled and updated during matches, with a controller in a separate process, on both API servers. */
 import { afterAll, beforeAll, describe, expect, type TestContext, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
-import { requestPatch } from "#api/agones/fleet/rollout.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { requestPatch } from "#rules/fleet/rollout.ts";
 import { changeObject, fleetOf, templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { leaderOf, openRigCluster, type RigCluster } from "../rig/cluster.ts";

@@ -1,8 +1,8 @@
 /** The node SDK server in a test cluster. These helpers also work from outside the cluster's network. */
 import assert from "node:assert/strict";
-import { SDK_SERVER_KEY } from "#api/agones/pod/node-sdk.ts";
 import type { Pod } from "#api/core/pod.ts";
 import type { JsonObject } from "#api/meta/json.ts";
+import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
 import { SYSTEM } from "./cluster.ts";
 import { retry, run } from "./commands.ts";
 import { fleet } from "./games.ts";

@@ -1,10 +1,10 @@
 /** One autoscaled fleet goes through bad releases, with the chart's permissions. The tests build on each other. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ALLOCATION_WEIGHT_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
-import { previousRevision, revisionSelector, revisionsOf } from "#api/agones/fleet/rollout.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
+import { previousRevision, revisionSelector, revisionsOf } from "#rules/fleet/rollout.ts";
 import { PodCluster } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, assertPlaying, fleet, type Match, send, serversOf, untilReady } from "../pod-cluster/games.ts";

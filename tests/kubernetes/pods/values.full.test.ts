@@ -1,8 +1,8 @@
 /** Helm values whose effect shows only in a running installation. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { SDK_SERVER_KEY } from "#api/agones/pod/node-sdk.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { applyMergePatch } from "#api/meta/patch/merge-patch.ts";
+import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
 import { INSTALL_COMMAND, PodCluster, RELEASE, SYSTEM } from "../pod-cluster/cluster.ts";
 import { apiAllocator, fleet, serversOf, untilReady } from "../pod-cluster/games.ts";
 

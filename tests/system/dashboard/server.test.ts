@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { pendingRequest } from "#api/agones/fleet/rollout.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import { withMatchMarks } from "#api/allocation/match-marks.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import type { Node } from "#api/core/node.ts";
 import { NODES } from "#api/core/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { statusError } from "#api/meta/status.ts";
 import { type DryRun, MAX_DIFF_LINES } from "#dashboard/protocol.ts";
+import { withMatchMarks } from "#rules/allocation/match-marks.ts";
+import { pendingRequest } from "#rules/fleet/rollout.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { autoscalerManifest } from "#tests/cli-harness/command-line.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";

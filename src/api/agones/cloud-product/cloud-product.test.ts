@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { buildPod } from "#rules/pod/pod.ts";
 import type { Node } from "../../core/node.ts";
 import type { Pod } from "../../core/pod.ts";
 import { titled } from "../../meta/testing/contract-case.ts";
@@ -9,7 +10,6 @@ import { validateGameServerSet } from "../fleet/validate-gameserverset.ts";
 import { applyAddressAndPorts } from "../gameserver/address.ts";
 import type { GameServer, GameServerSpec } from "../gameserver/gameserver.ts";
 import { validateGameServer } from "../gameserver/validate-gameserver.ts";
-import { buildPod } from "../pod/pod.ts";
 import { fleet, gameServerSet, manifest, stored } from "../testing/gameserver-fixture.ts";
 import { CloudProductError } from "./cloud-product.ts";
 import { CLOUD_PRODUCTS, detectCloudProduct } from "./cloud-products.ts";

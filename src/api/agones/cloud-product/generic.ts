@@ -1,6 +1,7 @@
 /** The default product, with no special behavior. Suits any Kubernetes cluster and the embedded one. */
-import { markEviction } from "../pod/eviction.ts";
+
 import type { CloudProduct } from "./cloud-product.ts";
+import { markEviction } from "./eviction.ts";
 
 export const generic: CloudProduct = {
   name: "generic",

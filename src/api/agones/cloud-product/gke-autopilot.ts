@@ -6,9 +6,9 @@ import type { ObjectMeta } from "../../meta/object.ts";
 import { SAFE_TO_EVICT_ANNOTATION, SAFE_TO_EVICT_LABEL } from "../constants.ts";
 import type { FeatureGates } from "../feature-gates.ts";
 import { filled, mapped } from "../filled.ts";
+import { PodBuildError } from "../gameserver/containers.ts";
 import type { Eviction, GameServer, GameServerPort, GameServerSpec } from "../gameserver/gameserver.ts";
 import { needsHostPort } from "../gameserver/port-policy.ts";
-import { PodBuildError } from "../pod/containers.ts";
 import { type CloudProduct, CloudProductError, type HostPortRange } from "./cloud-product.ts";
 import { generic } from "./generic.ts";
 

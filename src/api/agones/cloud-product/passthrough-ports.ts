@@ -3,7 +3,7 @@ import type { Container, Pod } from "../../core/pod.ts";
 import { isJsonObject } from "../../meta/json.ts";
 import { PASSTHROUGH_ANNOTATION } from "../constants.ts";
 import { filled, mapped } from "../filled.ts";
-import { portContainers } from "../pod/containers.ts";
+import { portContainers } from "../gameserver/containers.ts";
 import { CloudProductError } from "./cloud-product.ts";
 import { AUTOPILOT_PASSTHROUGH, PORT_LABEL } from "./gke-autopilot.ts";
 

@@ -3,8 +3,8 @@
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { CanaryStep, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import { type RolloutRequest, requestPatch, templateHash } from "#api/agones/fleet/rollout.ts";
 import type { Condition } from "#api/meta/conditions.ts";
+import { type RolloutRequest, requestPatch, templateHash } from "#rules/fleet/rollout.ts";
 import { buildFleet, buildSet } from "../../testing/fixtures.ts";
 import { decideConditions } from "../decide-conditions.ts";
 import type { Observation } from "../decide-health.ts";

@@ -1,0 +1,81 @@
+/** Matches game servers against selectors. */
+import type { CounterStatus, ListStatus } from "#api/agones/common.ts";
+import { FLEET_LABEL } from "#api/agones/constants.ts";
+import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { CounterSelector, GameServerSelector, ListSelector } from "#api/allocation/gameserverallocation.ts";
+import { labelSelectorMatcher } from "#api/meta/label-selector.ts";
+
+type Test = (gameServer: GameServer) => boolean;
+
+/** The fleets that a selector is limited to. Undefined if it names none. */
+export function namedFleets({ matchLabels, matchExpressions }: GameServerSelector): readonly string[] | undefined {
+  const label = matchLabels?.[FLEET_LABEL];
+  if (label !== undefined) return [label];
+  return matchExpressions?.find((each) => each?.key === FLEET_LABEL && each.operator === "In")?.values ?? undefined;
+}
+
+/** The fleets that a request is limited to. Undefined unless every selector names its own. */
+export function fleetsNamedBy(selectors: readonly GameServerSelector[]): string[] | undefined {
+  const named = selectors.map(namedFleets);
+  return named.includes(undefined) ? undefined : [...new Set(named.flatMap((each) => each ?? []))];
+}
+
+/**
+ * Compiles a selector for repeated use. All conditions must hold, named counters and lists must exist, and a maximum of
+ * zero means no limit. Without `gameServerState`, any state matches. Throws `SelectorError` for an invalid label
+ * selector.
+ */
+export function selectorMatcher(selector: GameServerSelector, gates: FeatureGates): Test {
+  const { matchLabels, matchExpressions, gameServerState } = selector;
+  const labels = labelSelectorMatcher({
+    matchLabels: matchLabels ?? undefined,
+    matchExpressions: matchExpressions ?? undefined,
+  });
+  const tests: Test[] = [({ metadata }) => labels(metadata.labels)];
+  if (gameServerState) tests.push(({ status }) => status?.state === gameServerState);
+  if (gates.PlayerAllocationFilter && selector.players) tests.push(playersTest(selector.players));
+  if (gates.CountsAndLists) {
+    for (const [name, wanted] of Object.entries(selector.counters ?? {})) {
+      tests.push(({ status }) => counterMatches(own(status?.counters, name), wanted));
+    }
+    for (const [name, wanted] of Object.entries(selector.lists ?? {})) {
+      tests.push(({ status }) => listMatches(own(status?.lists, name), wanted));
+    }
+  }
+  return (gameServer) => tests.every((test) => test(gameServer));
+}
+
+function playersTest({ minAvailable, maxAvailable }: NonNullable<GameServerSelector["players"]>): Test {
+  return ({ status }) => {
+    const players = status?.players;
+    if (!players || !maxAvailable) return true;
+    return within((players.capacity ?? 0n) - (players.count ?? 0n), minAvailable, maxAvailable);
+  };
+}
+
+function counterMatches(counter: CounterStatus | undefined, wanted: CounterSelector): boolean {
+  if (!counter) return false;
+  const { count = 0n, capacity = 0n } = counter;
+  return (
+    within(count, wanted.minCount, wanted.maxCount) &&
+    within(capacity - count, wanted.minAvailable, wanted.maxAvailable)
+  );
+}
+
+function listMatches(list: ListStatus | undefined, wanted: ListSelector): boolean {
+  if (!list) return false;
+  const { values = [], capacity = 0n } = list;
+  return (
+    within(capacity - BigInt(values.length), wanted.minAvailable, wanted.maxAvailable) &&
+    (!wanted.containsValue || values.includes(wanted.containsValue))
+  );
+}
+
+function within(value: bigint, min: bigint | undefined, max: bigint | undefined): boolean {
+  return value >= (min ?? 0n) && (!max || value <= max);
+}
+
+export function own<T>(map: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {
+  return map && Object.hasOwn(map, name) ? map[name] : undefined;
+}

@@ -1,0 +1,128 @@
+/**
+ * The record of held seats: the list values that an allocation named with `holdSeconds`, and whose players have not arrived since.
+ * It contains no times, because only the SDK server's clock decides when a hold ends.
+ */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
+import { lastSdkWrite, SEATS_WRITER_PREFIX } from "../gameserver/sdk-write.ts";
+
+/** A JSON array of `SeatHold`. Absent if no seat is held. */
+export const HELD_SEATS_ANNOTATION = "stadion.dev/held-seats";
+/**
+ * The same for values that are still confirmed from an earlier visit. It is separate because an SDK server of 0.3.0 removes
+ * every value in the other record when its time is up.
+ */
+export const RETURNING_SEATS_ANNOTATION = "stadion.dev/returning-seats";
+/** How many seats have expired on the server since it started. It is 0 after the first confirmation. */
+export const EXPIRED_SEATS_ANNOTATION = "stadion.dev/expired-seats";
+
+/** Values of one list that expire together. A value is in at most one hold. */
+export interface SeatHold {
+  /** Never reused by another request, so a change to this hold cannot affect a later hold of the same value. */
+  readonly id: string;
+  readonly list: string;
+  readonly seconds: number;
+  readonly values: readonly string[];
+  /**
+   * Set if the players were here before. While that visit is `open`, the values outlast the hold. Deleting one only makes
+   * its visit `ended`.
+   */
+  readonly earlierVisit?: "open" | "ended";
+}
+
+/** The holds of unconfirmed values that are in their list. A malformed record holds nothing, so its seats are kept. */
+export const seatHolds = (server: GameServer): readonly SeatHold[] => recorded(server, HELD_SEATS_ANNOTATION);
+
+/** `seatHolds`, and the holds of values that are confirmed from an earlier visit. */
+export function allHolds(server: GameServer): readonly SeatHold[] {
+  const unconfirmed = seatHolds(server);
+  const returning = recorded(server, RETURNING_SEATS_ANNOTATION);
+  if (returning.length === 0) return unconfirmed;
+  // Components of 0.3.0 leave this record as it is, so the other one is newer.
+  const held = new Map(returning.map(({ list }) => [list, new Set<string>()]));
+  for (const { list, values } of unconfirmed) for (const value of values) held.get(list)?.add(value);
+  const open = filterValues(returning, (list, value) => !held.get(list)?.has(value));
+  return [...unconfirmed, ...open.map((hold): SeatHold => ({ ...hold, earlierVisit: "open" }))];
+}
+
+function recorded(server: GameServer, annotation: string): SeatHold[] {
+  const text = server.metadata.annotations?.[annotation];
+  if (!text) return [];
+  try {
+    const parsed: unknown = JSON.parse(text);
+    return Array.isArray(parsed) ? stillListed(server, parsed.filter(isSeatHold)) : [];
+  } catch {
+    return [];
+  }
+}
+
+function isSeatHold(value: Partial<SeatHold> | null): value is SeatHold {
+  const { id, list, seconds = 0, values } = value ?? {};
+  return (
+    typeof id === "string" &&
+    typeof list === "string" &&
+    Number.isInteger(seconds) &&
+    seconds > 0 &&
+    Array.isArray(values)
+  );
+}
+
+/** Replaces all holds, leaving out values that are not in their list. Returns the same object if nothing changes. */
+export function withSeatHolds(server: GameServer, holds: readonly SeatHold[]): GameServer {
+  const { open, other } = Object.groupBy(stillListed(server, holds), ({ earlierVisit }) =>
+    earlierVisit === "open" ? "open" : "other",
+  );
+  return withRecord(withRecord(server, HELD_SEATS_ANNOTATION, other), RETURNING_SEATS_ANNOTATION, open);
+}
+
+function withRecord(server: GameServer, annotation: string, holds: readonly SeatHold[] | undefined): GameServer {
+  const text = holds && JSON.stringify(holds);
+  if (text === server.metadata.annotations?.[annotation]) return server;
+  const { [annotation]: _, ...others } = server.metadata.annotations ?? {};
+  const annotations = text ? { ...others, [annotation]: text } : others;
+  return { ...server, metadata: { ...server.metadata, annotations } };
+}
+
+function stillListed({ status }: GameServer, holds: readonly SeatHold[]): SeatHold[] {
+  const lists = new Map(holds.map(({ list }) => [list, status?.lists?.[list]?.values]));
+  const listed = new Map([...lists].map(([name, values]) => [name, new Set(values)]));
+  return filterValues(holds, (list, value) => listed.get(list)?.has(value) === true);
+}
+
+/** Takes values of one list out of their holds. */
+export function withoutHeld(holds: readonly SeatHold[], name: string, values: readonly string[]): SeatHold[] {
+  const taken = new Set(values);
+  return filterValues(holds, (list, value) => list !== name || !taken.has(value));
+}
+
+const filterValues = (holds: readonly SeatHold[], keep: (list: string, value: string) => boolean): SeatHold[] =>
+  holds
+    .map((hold) => ({ ...hold, values: hold.values.filter((value) => keep(hold.list, value)) }))
+    .filter(({ values }) => values.length > 0);
+
+/** The held values of one list. */
+export const heldValues = (holds: readonly SeatHold[], name: string): string[] =>
+  holds.flatMap(({ list, values }) => (list === name ? values : []));
+
+export const countSeats = (holds: readonly SeatHold[]): number =>
+  holds.reduce((sum, { values }) => sum + values.length, 0);
+
+export function expiredSeats({ metadata }: GameServer): number {
+  const count = Number(metadata.annotations?.[EXPIRED_SEATS_ANNOTATION]);
+  return Number.isSafeInteger(count) && count > 0 ? count : 0;
+}
+
+/** True if the server is known to have had a held seat. */
+export const hasHadSeats = ({ metadata: { annotations = {} } }: GameServer): boolean =>
+  [HELD_SEATS_ANNOTATION, RETURNING_SEATS_ANNOTATION, EXPIRED_SEATS_ANNOTATION].some((key) => key in annotations);
+
+/** Why the server's held seats will not expire, if that is so. Every game writes through its SDK server to become Ready. */
+export function whySeatsAreKept(server: GameServer): string | undefined {
+  if (!server.metadata.annotations?.[HELD_SEATS_ANNOTATION]) return undefined;
+  const writer = lastSdkWrite(server)?.writer;
+  if (writer?.startsWith(SEATS_WRITER_PREFIX)) return undefined;
+  if (writer === undefined && isDevelopment(server))
+    return "Held seats expire only while Stadion's SDK server runs for this development server";
+  const which = writer === undefined ? "is not Stadion's" : "is from Stadion 0.2.0 or earlier";
+  return `Held seats will not expire and cannot be confirmed, because the SDK server ${which}. Replace the game server with one that has the current SDK server`;
+}

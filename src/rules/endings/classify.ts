@@ -1,0 +1,149 @@
+/** Decides why a game server ended. The log line, the metric, records, canaries and the dashboard all use this. */
+
+import { SAFE_TO_EVICT_LABEL, SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeforeReady, isDevelopment, isTerminal } from "#api/agones/gameserver/predicates.ts";
+import type { Node } from "#api/core/node.ts";
+import type { Pod, PodCondition } from "#api/core/pod.ts";
+import { END_REASONS, type EndReason, type Outcome, storedEndReason } from "#api/endings/end-reason.ts";
+import { isControlledBy } from "#api/meta/object.ts";
+import { isAbandoned } from "../allocation/abandoned.ts";
+import { pendingClaim } from "../allocation/claim.ts";
+import { gameExit, isStop, previousExit } from "./game-exit.ts";
+
+/** A server's Pod and node when it changed. Undefined if they no longer exist. */
+export interface Surroundings {
+  readonly pod: Pod | undefined;
+  readonly node: Node | undefined;
+}
+
+/** True once a server is Shutdown, Unhealthy, in Error or being deleted. */
+export const hasEnded = (server: GameServer): boolean => isTerminal(server) || !!server.metadata.deletionTimestamp;
+
+/**
+ * Why a server ended. `after` is the first version seen for which `hasEnded` is true, or the last one before it
+ * disappeared. `before` is the version before that, or undefined if the server had ended when it was first seen.
+ */
+export function classifyEnding(before: GameServer | undefined, after: GameServer, around: Surroundings): EndReason {
+  if (!isTerminal(after)) return "Deleted";
+  const stored = storedEndReason(after);
+  if (stored && stored !== "HealthTimeout") return stored;
+  if (after.status?.state === "Error") return "CreateFailed";
+  const pod = around.pod && isControlledBy(around.pod, after) ? around.pod : undefined;
+  const own = { pod, node: around.node };
+  if (stored || after.status?.state === "Unhealthy") return disruption(after, own) ?? failure(before, after, pod);
+  // A game may call Shutdown when its Pod is told to stop.
+  if (pod?.metadata.deletionTimestamp && !after.metadata.deletionTimestamp)
+    return disruption(after, own) ?? "PodDeleted";
+  if (before) return isBeforeReadyCall(before) ? "NeverReady" : (unusedMatch(before) ?? "Completed");
+  // A set moves its Unhealthy servers to Shutdown, and that step was not seen.
+  const exit = gameExit(after, pod);
+  return pod?.status?.reason || (exit && !isStop(exit))
+    ? (disruption(after, own) ?? failure(before, after, pod))
+    : "Completed";
+}
+
+/** Corrects a reason with the Pod's final status. A game may shut down or fall silent before the kubelet reports why. */
+export function reviseReason(reason: EndReason, server: GameServer, pod: Pod | undefined): EndReason {
+  if (reason !== "Completed" && reason !== "HealthTimeout" && reason !== "NeverReady") return reason;
+  if (pod?.status?.reason === "Evicted") return "Evicted";
+  const isOutOfMemory = reason !== "Completed" && gameExit(server, pod)?.reason === "OOMKilled";
+  return statedDisruption(server, pod) ?? (isOutOfMemory ? "OutOfMemory" : reason);
+}
+
+/** True if a working game is asked to stop. Other games have already failed, or have nothing to save. */
+export const isOrderlyStop = (reason: EndReason, lastSeen: GameServer): boolean =>
+  (END_REASONS[reason].outcome !== "Failed" || reason === "MaxAllocatedSeconds") && !isBeforeReadyCall(lastSeen);
+
+/** True until the game calls Ready for the first time. */
+export const isBeforeReadyCall = (server: GameServer): boolean =>
+  isBeforeReady(server) && server.status?.state !== "RequestReady";
+
+/** Set if the server is Allocated, but no players came. */
+export function unusedMatch(server: GameServer): EndReason | undefined {
+  if (server.metadata.annotations?.[SDK_CHECK_ANNOTATION] && pendingClaim(server)) return "ClaimTimeout";
+  return isAbandoned(server) ? "Abandoned" : undefined;
+}
+
+/** The condition that records why Kubernetes is removing a Pod. */
+export const disruptionTarget = (pod: Pod | undefined): PodCondition | undefined =>
+  pod?.status?.conditions?.find(({ type, status }) => type === "DisruptionTarget" && status === "True");
+
+/** By the Pod's status reason, or by the reason of its DisruptionTarget condition. */
+const DISRUPTIONS: ReadonlyMap<string | undefined, EndReason> = new Map([
+  ["Terminated", "NodeLost"],
+  ["Shutdown", "NodeLost"],
+  ["NodeShutdown", "NodeLost"],
+  ["NodeLost", "NodeLost"],
+  ["DeletionByTaintManager", "NodeLost"],
+  ["DeletionByPodGC", "NodeLost"],
+  // By the local node agent.
+  ["ClusterStopped", "ClusterStopped"],
+  ["EvictionByEvictionAPI", "Drained"],
+  ["PreemptionByScheduler", "Preempted"],
+  // By the kubelet, to admit a critical Pod.
+  ["Preempting", "Preempted"],
+]);
+
+function statedDisruption(server: GameServer, pod: Pod | undefined): EndReason | undefined {
+  const stated = DISRUPTIONS.get(pod?.status?.reason) ?? DISRUPTIONS.get(disruptionTarget(pod)?.reason);
+  // The disruption budget lets an eviction through only once the Pod is ending anyway, and `kubectl drain` keeps trying until then.
+  return stated === "Drained" && isProtected(server) ? undefined : stated;
+}
+
+const isProtected = ({ spec }: GameServer): boolean =>
+  spec.eviction?.safe === "Never" && spec.template.metadata?.labels?.[SAFE_TO_EVICT_LABEL] !== "true";
+
+/** The cause outside the game, if there is one. */
+function disruption(server: GameServer, { pod, node }: Surroundings): EndReason | undefined {
+  if (isDevelopment(server)) return undefined;
+  const stated = statedDisruption(server, pod);
+  if (stated) return stated;
+  // After a reboot the node is Ready again, and the kubelet cannot tell how its containers ended.
+  const exitReason = gameExit(server, pod)?.reason;
+  const isUnexplained = !pod?.status?.reason && !pod?.metadata.deletionTimestamp;
+  if (isUnexplained && (exitReason === "Unknown" || exitReason === "ContainerStatusUnknown")) return "NodeLost";
+  const address = server.status?.address;
+  if (address && isLost(node, address)) return "NodeLost";
+  if (pod && !pod.metadata.deletionTimestamp) return undefined;
+  // Stadion itself deletes the Pod of a server that is being deleted.
+  const isExplained = server.metadata.deletionTimestamp && (pod || storedEndReason(server));
+  return isExplained ? undefined : "PodDeleted";
+}
+
+function isLost(node: Node | undefined, serverAddress: string): boolean {
+  if (!node || node.metadata.deletionTimestamp) return true;
+  const { conditions, addresses } = node.status ?? {};
+  if (conditions?.some(({ type, status }) => type === "Ready" && status !== "True")) return true;
+  // The node was replaced, or its address changed.
+  return !addresses?.some(({ address }) => address === serverAddress);
+}
+
+function failure(before: GameServer | undefined, after: GameServer, pod: Pod | undefined): EndReason {
+  if (pod?.status?.reason) return pod.status.reason === "Evicted" ? "Evicted" : "PodFailed";
+  const missedPings = storedEndReason(after) === "HealthTimeout";
+  const exit = gameExit(after, pod) ?? (missedPings ? undefined : previousExit(after, pod));
+  if (exit?.reason === "OOMKilled") return "OutOfMemory";
+  // The liveness probe stops a game that has missed its pings.
+  if (exit && exit.exitCode !== 0 && !(missedPings && isStop(exit))) return "Crashed";
+  if (before && isBeforeReadyCall(before)) return "NeverReady";
+  // Without sidecar containers, a game that exits without calling Shutdown becomes Unhealthy even with code 0.
+  if (exit && !missedPings) return "Crashed";
+  return pod?.status?.phase === "Failed" && !missedPings ? "Crashed" : "HealthTimeout";
+}
+
+/** What the match that ended between two versions of a server says of its build; undefined if none ended. */
+export function matchOutcome(before: GameServer, after: GameServer, surroundings: Surroundings): Outcome | undefined {
+  if (before.status?.state !== "Allocated" || before.metadata.deletionTimestamp) return undefined;
+  if (hasEnded(after)) {
+    const reason = classifyEnding(before, after, surroundings);
+    // A working game reaches this limit too, if its players stay or never came.
+    return reason === "MaxAllocatedSeconds" ? "Cancelled" : END_REASONS[reason].outcome;
+  }
+  // A server that returns to Ready outlives its match.
+  return after.status?.state === "Allocated" ? undefined : END_REASONS[unusedMatch(before) ?? "Completed"].outcome;
+}
+
+/** True if something other than the game explains why a server is Unhealthy. */
+export const isDisrupted = (server: GameServer, surroundings: Surroundings): boolean =>
+  END_REASONS[classifyEnding(undefined, server, surroundings)].outcome === "Disrupted";

@@ -1,0 +1,196 @@
+/** The contract between the fleet controller and its clients: revisions, requests, and the state of a rollout. */
+
+import { createHash } from "node:crypto";
+import { FLEET_LABEL } from "#api/agones/constants.ts";
+import type { Fleet, FleetSpec } from "#api/agones/fleet/fleet.ts";
+import type { RevisionMatches, RevisionOutcome, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import type { ControllerRevision } from "#api/core/resources.ts";
+import { semanticEqual } from "#api/meta/equality.ts";
+import { isJsonObject, type JsonObject, stringifyJson } from "#api/meta/json.ts";
+import { isControlledBy } from "#api/meta/object.ts";
+import { timeText } from "#api/meta/time.ts";
+
+/** On a Fleet, and copied to its current revision: why the template changed. */
+export const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";
+/** On a revision: when it last became the current one. */
+export const RELEASED_AT_ANNOTATION = "stadion.dev/released-at";
+/** On a Fleet: the latest request to promote or abort. The controller never removes it. */
+const REQUEST_ANNOTATION = "stadion.dev/rollout-request";
+/** On a Fleet's template, as `kubectl rollout restart` sets it on a Deployment's. */
+const RESTARTED_AT_ANNOTATION = "kubectl.kubernetes.io/restartedAt";
+
+/** How many revisions a fleet's history keeps. */
+export const MAX_REVISIONS = 10;
+
+/** One template in a fleet's history. */
+export interface Revision {
+  /** Counts up from 1. A template that is released again moves to the next number. */
+  readonly number: number;
+  /** The name of its ControllerRevision. */
+  readonly name: string;
+  /** RFC 3339. */
+  readonly time: string;
+  readonly changeCause: string | undefined;
+  readonly template: FleetSpec["template"];
+  /** `Failed`: most of its matches failed. */
+  readonly outcome: RevisionOutcome | "Failed" | undefined;
+  readonly matches: RevisionMatches | undefined;
+}
+
+export const isInCanary = ({ canary }: RolloutStatus): boolean => canary !== undefined && !canary.promoted;
+
+/** How a revision's rollout ended, or for the current one how it stands. Undefined if it has neither worked nor failed. */
+export function outcomeOf(rollout: RolloutStatus, number: number | undefined): RevisionOutcome | undefined {
+  const { revision, stableRevision, earlierRevisions, abort, probationPassed, phase, restoredRevision } = rollout;
+  const earlier = earlierRevisions?.find((each) => each.revision === number);
+  if (earlier) return earlier.outcome;
+  if (number === stableRevision) return "Stable";
+  if (number !== revision) return undefined;
+  if (abort) return "Aborted";
+  if (probationPassed && !isInCanary(rollout)) return "Stable";
+  if (phase === "Blocked") return "Blocked";
+  return restoredRevision === undefined ? undefined : "Stable";
+}
+
+export const matchesOf = (rollout: RolloutStatus, number: number | undefined): RevisionMatches | undefined =>
+  number === rollout.revision
+    ? rollout.matches
+    : rollout.earlierRevisions?.find(({ revision }) => revision === number)?.matches;
+
+export const describeMatches = ({ completed, failed }: RevisionMatches): string =>
+  `failed in ${failed} of ${completed + failed} matches`;
+
+/** The outcome in a fleet's history. The current revision shows how it is doing now, even if it may still become the fallback. */
+function shownOutcome(rollout: RolloutStatus, number: number): Revision["outcome"] {
+  const { phase, revision, stableRevision, restoredRevision, started } = rollout;
+  const outcome = outcomeOf(rollout, number);
+  if (outcome === "Aborted") return outcome;
+  if (matchesOf(rollout, number)?.failing) return "Failed";
+  const isUndo = restoredRevision !== undefined;
+  const isUnfinished = number === revision && (isUndo ? phase !== "Complete" : number !== stableRevision);
+  if (!isUnfinished) return outcome;
+  if (phase === "Blocked") return "Blocked";
+  // A build that worked before may no longer start.
+  return isUndo && !started ? undefined : outcome;
+}
+
+/** The revision that gets the new matches instead of the current one, after that was blocked or aborted. */
+export function fallbackRevision({ status }: Fleet): number | undefined {
+  const rollout = status?.rollout ?? {};
+  const outcome = outcomeOf(rollout, rollout.revision);
+  return outcome === "Aborted" || outcome === "Blocked" ? rollout.stableRevision : undefined;
+}
+
+/** A sentence, if the fleet has fallen back. */
+export function describeServing(fleet: Fleet): string | undefined {
+  const revision = fallbackRevision(fleet);
+  return revision === undefined ? undefined : `Revision ${revision} is serving new matches.`;
+}
+
+/** The label selector that lists a fleet's ControllerRevisions in its namespace. */
+export const revisionSelector = ({ metadata }: Fleet): string => `${FLEET_LABEL}=${metadata.name}`;
+
+/** The fleet's history, oldest first. Skips objects that it does not own or that hold no template. */
+export function revisionsOf(fleet: Fleet, objects: readonly ControllerRevision[]): readonly Revision[] {
+  return objects
+    .flatMap((object): Revision[] => {
+      const { data, revision, metadata } = object;
+      const template = isJsonObject(data) && isJsonObject(data.spec) ? data.spec.template : undefined;
+      if (!isControlledBy(object, fleet) || !isJsonObject(template)) return [];
+      return [
+        {
+          number: revision,
+          name: metadata.name ?? "",
+          time: metadata.annotations?.[RELEASED_AT_ANNOTATION] ?? metadata.creationTimestamp ?? "",
+          changeCause: metadata.annotations?.[CHANGE_CAUSE_ANNOTATION],
+          template: template as unknown as FleetSpec["template"],
+          outcome: shownOutcome(fleet.status?.rollout ?? {}, revision),
+          matches: matchesOf(fleet.status?.rollout ?? {}, revision),
+        },
+      ];
+    })
+    .toSorted((a, b) => a.number - b.number);
+}
+
+/** The revision with the template of a Fleet or GameServerSet. */
+export const revisionWith = (revisions: readonly Revision[], template: FleetSpec["template"]): Revision | undefined =>
+  revisions.findLast((revision) => semanticEqual(revision.template, template));
+
+/**
+ * Where an undo goes by default: to the newest stable revision with another template. If there is none, it goes to the
+ * one that is most likely to work, but never to one that was blocked, was aborted or failed.
+ */
+export function previousRevision(fleet: Fleet, revisions: readonly Revision[]): Revision | undefined {
+  const others = revisions.filter(({ template }) => !semanticEqual(template, fleet.spec.template));
+  const newest = (wanted?: RevisionOutcome) => others.findLast(({ outcome }) => outcome === wanted);
+  const wasStable = ({ number }: Revision) =>
+    fleet.status?.rollout?.earlierRevisions?.find(({ revision }) => revision === number)?.wasStable;
+  return newest("Stable") ?? others.findLast(wasStable) ?? newest(undefined) ?? newest("Undone");
+}
+
+/** A merge patch that replaces every server by starting a rollout. `now` is in milliseconds since the epoch. */
+export const restartPatch = (now: number): JsonObject => ({
+  spec: { template: { metadata: { annotations: { [RESTARTED_AT_ANNOTATION]: timeText(now) } } } },
+});
+
+/** `promote` ends the current canary step, and `promote-full` all of them. Both override an abort. */
+export type RolloutRequest = "promote" | "promote-full" | "abort";
+
+/** Why the request would have no effect now; undefined if it would have one. */
+export function whyNotApplicable({ status }: Fleet, request: RolloutRequest): string | undefined {
+  const { revision, stableRevision, abort } = status?.rollout ?? {};
+  if (request !== "abort") return abort || isInCanary(status?.rollout ?? {}) ? undefined : "no canary is in progress";
+  if (abort) return "the rollout is already aborted";
+  if (stableRevision === undefined) return "there is no working revision to return to";
+  return stableRevision === revision ? "no rollout is in progress" : undefined;
+}
+
+/**
+ * A request names the state that its sender saw, so a repeated or late one has no effect: `abort 3@HASH`,
+ * `promote 3@HASH/0` for step 0 of revision 3, or `promote 3@HASH/0/aborted`. The template's hash is needed because a
+ * copied or recreated Fleet keeps the annotation and counts its revisions from 1 again.
+ */
+function requestText({ status }: Fleet, request: RolloutRequest): string {
+  const { revision, templateHash, abort, canary } = status?.rollout ?? {};
+  if (request === "abort") return `abort ${revision}@${templateHash}`;
+  return `${request} ${revision}@${templateHash}/${canary?.step ?? 0}${abort ? "/aborted" : ""}`;
+}
+
+/** A merge patch that makes the request. Check `whyNotApplicable` first. */
+export const requestPatch = (fleet: Fleet, request: RolloutRequest): JsonObject => ({
+  metadata: { annotations: { [REQUEST_ANNOTATION]: requestText(fleet, request) } },
+});
+
+/** The request that the controller has yet to act on, if any. */
+export function pendingRequest(fleet: Fleet): RolloutRequest | undefined {
+  const text = fleet.metadata.annotations?.[REQUEST_ANNOTATION];
+  return (["promote", "promote-full", "abort"] as const).find(
+    (request) => text === requestText(fleet, request) && whyNotApplicable(fleet, request) === undefined,
+  );
+}
+
+export type RolloutPhase = NonNullable<RolloutStatus["phase"]>;
+
+export interface RolloutState {
+  readonly phase: RolloutPhase;
+  readonly reason: string;
+  readonly message: string;
+}
+
+/**
+ * The state of a fleet's rollout. It is `Progressing` until the controller has seen the latest spec and request.
+ * `Complete` means that every new match gets the current template; old servers may still be finishing theirs.
+ */
+export function rolloutState(fleet: Fleet): RolloutState {
+  const { observedGeneration = 0, phase, reason = "", message = "" } = fleet.status?.rollout ?? {};
+  if (!phase || observedGeneration < (fleet.metadata.generation ?? 0) || pendingRequest(fleet))
+    return { phase: "Progressing", reason: "Pending", message: "waiting for the controller to observe the change" };
+  return { phase, reason, message };
+}
+
+/**
+ * Identifies a template in a fleet's status and in the names of its revisions. Templates that are only semantically
+ * equal, such as `1000m` and `1`, have different hashes.
+ */
+export const templateHash = (template: FleetSpec["template"], salt = ""): string =>
+  createHash("sha256").update(salt).update(stringifyJson(template)).digest("hex").slice(0, 10);

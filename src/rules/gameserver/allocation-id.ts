@@ -1,0 +1,26 @@
+/** Identifies allocations, so that a game's request can be ordered against them without a clock. */
+import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+
+/** Holds the ID of an allocation that the game made itself, with `Allocate()`. */
+export const SDK_ALLOCATION_ANNOTATION = "stadion.dev/sdk-allocation";
+/** `REPLICA.SERIAL,…`: the last write of each replica that allocated the server, oldest first. It distinguishes equal timestamps. */
+export const ALLOCATION_WRITES_ANNOTATION = "stadion.dev/allocation-writes";
+
+type Annotations = Readonly<Record<string, string>> | undefined;
+
+/** The ID of the allocation that the annotations describe. IDs are only compared for equality. */
+export function allocationIdOf(annotations: Annotations): string {
+  const lastWrite = annotations?.[ALLOCATION_WRITES_ANNOTATION]?.split(",").at(-1);
+  return `${annotations?.[LAST_ALLOCATED_ANNOTATION] ?? ""}/${lastWrite ?? ""}`;
+}
+
+/** The ID of the server's latest allocation, if it is Allocated. */
+export const currentAllocation = ({ metadata, status }: GameServer): string | undefined =>
+  status?.state === "Allocated" ? allocationIdOf(metadata.annotations) : undefined;
+
+/** True if the server's latest allocation is neither `seen` nor the game's own, which precedes its later calls. */
+export function hasUnseenAllocation(gameServer: GameServer, seen: string | undefined): boolean {
+  const id = currentAllocation(gameServer);
+  return id !== undefined && id !== seen && id !== gameServer.metadata.annotations?.[SDK_ALLOCATION_ANNOTATION];
+}

@@ -1,0 +1,49 @@
+/** Decides whether a server takes new players. Its state, and whether it has room, are left to the caller. */
+import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
+import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { drainWarning, isWithdrawn } from "./drain.ts";
+import type { NodeAvailability } from "./leaving-node.ts";
+
+export type Rank = "Normal" | "LastResort" | "Never";
+
+export interface Eligibility {
+  readonly rank: Rank;
+  /** For people. Empty for a normal server. */
+  readonly reason: string;
+}
+
+/** From best to worst. Compare the values by identity. */
+export const ELIGIBILITY = {
+  normal: { rank: "Normal", reason: "" },
+  nodeLeaving: { rank: "LastResort", reason: "node is leaving" },
+  nodeNotReady: { rank: "LastResort", reason: "node is NotReady" },
+  rejected: { rank: "LastResort", reason: "version is rejected" },
+  expiring: { rank: "LastResort", reason: "lifetime is ending" },
+  nodeUnavailable: { rank: "Never", reason: "node is out of service" },
+  deleting: { rank: "Never", reason: "being deleted" },
+} as const satisfies Record<string, Eligibility>;
+
+/** In the order in which allocation tries them. */
+export const ALLOCATABLE: readonly Eligibility[] = Object.values(ELIGIBILITY).filter(({ rank }) => rank !== "Never");
+
+/**
+ * The worst entry of `ELIGIBILITY` that applies.
+ *
+ * @param node the availability of the server's node, as from `NodeCounts.availabilityOf`
+ * @param set the server's GameServerSet, if it has one
+ */
+export function eligibilityOf(server: GameServer, node: NodeAvailability, set: GameServerSet | undefined): Eligibility {
+  if (isWithdrawn(server)) return ELIGIBILITY.deleting;
+  if (node === "Unavailable") return ELIGIBILITY.nodeUnavailable;
+  if (drainWarning(server, "lifetime")) return ELIGIBILITY.expiring;
+  if (allocationWeight(set) === 0) return ELIGIBILITY.rejected;
+  if (node === "NotReady") return ELIGIBILITY.nodeNotReady;
+  return node === "Leaving" ? ELIGIBILITY.nodeLeaving : ELIGIBILITY.normal;
+}
+
+/** The set's percentage of its fleet's allocations, if it has one. */
+export function allocationWeight(set: GameServerSet | undefined): number | undefined {
+  const weight = Number.parseInt(set?.metadata.labels?.[ALLOCATION_WEIGHT_LABEL] ?? "", 10);
+  return weight >= 0 ? weight : undefined;
+}
