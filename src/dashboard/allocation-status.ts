@@ -1,7 +1,8 @@
 /** Whether players are getting matches, from the dashboard's copy of the cluster. */
-import type { AllocationStatus } from "#api/allocation/allocation-status.ts";
+
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
 import { snapshotOf } from "#operations/allocation-status/snapshot.ts";
+import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
 import type { Answer } from "./protocol.ts";
 import { paginate, shorten } from "./summaries.ts";
 import type { ViewContext } from "./view-query.ts";

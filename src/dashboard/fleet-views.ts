@@ -3,7 +3,6 @@
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { AllocationStatus, CauseReason } from "#api/allocation/allocation-status.ts";
 import { describeBuffer } from "#api/autoscaling/buffers.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
@@ -11,6 +10,7 @@ import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import { isForbidden } from "#api/meta/status.ts";
 import { type EligibilityOf, restrictionOf } from "#operations/eligibility.ts";
+import type { AllocationStatus, CauseReason } from "#rules/allocation/allocation-status.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
 import { fallbackRevision, type Revision, revisionsOf, revisionWith } from "#rules/fleet/rollout.ts";
 import { messageOf } from "#runtime/describe-error.ts";

@@ -2,11 +2,11 @@
 
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { AllocationStatus, CauseReason } from "#api/allocation/allocation-status.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/abandoned.ts";
+import type { AllocationStatus, CauseReason } from "#rules/allocation/allocation-status.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import { describeServing } from "#rules/fleet/rollout.ts";
 import type { ClusterCache } from "./cluster-cache.ts";

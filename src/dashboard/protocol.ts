@@ -1,5 +1,5 @@
 /** The messages between the dashboard's server and its page. Every list is bounded. Times are epoch milliseconds. */
-import type { AllocationStatus, Cause, CauseReason, FleetRequests } from "#api/allocation/allocation-status.ts";
+import type { AllocationStatus, Cause, CauseReason, FleetRequests } from "#rules/allocation/allocation-status.ts";
 
 /** Game server states, grouped for display. A Ready server that cannot be allocated is Unavailable. */
 export const PHASES = ["Allocated", "Reserved", "Ready", "Unavailable", "Starting", "Failed", "Stopping"] as const;

@@ -1,6 +1,5 @@
 /** Defaulting and validation for each kind. */
 import type { CloudProduct } from "#api/agones/cloud-product/cloud-product.ts";
-import { fillPassthroughPorts } from "#api/agones/cloud-product/passthrough-ports.ts";
 import { GROUP } from "#api/agones/constants.ts";
 import { defaultFleet, defaultGameServer } from "#api/agones/defaults.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
@@ -9,7 +8,6 @@ import { validateFleet } from "#api/agones/fleet/validate-fleet.ts";
 import { validateGameServerSet, validateGameServerSetUpdate } from "#api/agones/fleet/validate-gameserverset.ts";
 import { type GameServer, GameServerSpec, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import { validateGameServer } from "#api/agones/gameserver/validate-gameserver.ts";
-import { gameServerWarnings } from "#api/agones/gameserver/warnings.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { canonicalTimes, defaultFleetAutoscaler, ScheduleTimeError } from "#api/autoscaling/defaults.ts";
 import { AUTOSCALING_GROUP, type FleetAutoscaler, FleetAutoscalerSpec } from "#api/autoscaling/fleetautoscaler.ts";
@@ -25,6 +23,8 @@ import { moveWarnings } from "#rules/fleet/moving-servers.ts";
 import { misplacedSdkAnnotation, nodeSdkErrors, nodeSdkWarnings } from "#rules/pod/node-sdk.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { createReader, DecodeError, type Reader } from "./admission-decode.ts";
+import { gameServerWarnings } from "./gameserver-warnings.ts";
+import { fillPassthroughPorts } from "./passthrough-ports.ts";
 
 export interface AgonesAdmissionOptions {
   readonly gates: FeatureGates;

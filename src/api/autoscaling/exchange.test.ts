@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
+import { checkWasmHash, WasmHashError, wasmHash } from "#controllers/fleetautoscaler/wasm.ts";
+import { WebhookUrlError, webhookUrl } from "#controllers/fleetautoscaler/webhook-url.ts";
 import { featureGates } from "../agones/feature-gates.ts";
 import { fleet } from "../agones/testing/gameserver-fixture.ts";
 import { titled } from "../meta/testing/contract-case.ts";
 import { ReviewError, responseOf, reviewOf } from "./review.ts";
 import { hashes, requests, responses, urls } from "./testing/exchange-cases.ts";
-import { checkWasmHash, WasmHashError, wasmHash } from "./wasm.ts";
-import { WebhookUrlError, webhookUrl } from "./webhook-url.ts";
 
 describe("the webhook URL", () => {
   test.each(titled(urls))("%s", (_name, { configuration, url, error }) => {

@@ -1,7 +1,6 @@
 import type { Command } from "commander";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import type { AllocationStatus } from "#api/allocation/allocation-status.ts";
 import { NODES } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
@@ -17,6 +16,7 @@ import { isDown } from "#operations/allocation-status/decide-request-cause.ts";
 import { listDetails, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import { StadionError } from "#operations/errors.ts";
 import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/abandoned.ts";
+import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
 import { MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";

@@ -1,13 +1,13 @@
 /** The first screen of `stadion status`: the answer, its cause, and the fleets. */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { conditionOf } from "#api/meta/conditions.ts";
+import { objectKey } from "#api/meta/object.ts";
 import {
   type AllocationStatus,
   CAUSE_NAMES,
   type Cause,
   type FleetRequests,
-} from "#api/allocation/allocation-status.ts";
-import { conditionOf } from "#api/meta/conditions.ts";
-import { objectKey } from "#api/meta/object.ts";
+} from "#rules/allocation/allocation-status.ts";
 import { describeServing } from "#rules/fleet/rollout.ts";
 import { oneLine, textTable } from "../output.ts";
 

@@ -1,11 +1,12 @@
 /** Why `stadion allocate` got no server. */
-import type { Cause } from "#api/allocation/allocation-status.ts";
+
 import { type ErrorInfo, isTooFar, type Reason } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import type { Reader } from "#kube/client.ts";
 import { reasonLines } from "#operations/allocation-failure.ts";
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
 import { listNamespace, snapshotOf } from "#operations/allocation-status/snapshot.ts";
+import type { Cause } from "#rules/allocation/allocation-status.ts";
 import { type RequestKind, targetOf } from "#rules/allocation/recent-requests.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import type { Session } from "../session.ts";

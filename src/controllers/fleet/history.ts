@@ -2,7 +2,6 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { CONTROLLER_REVISIONS, type ControllerRevision } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
-import { stringifyAsGo } from "#api/meta/go-json.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { controllerReference, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isInvalid, unlessNotFound } from "#api/meta/status.ts";
@@ -20,6 +19,7 @@ import {
   templateHash,
 } from "#rules/fleet/rollout.ts";
 import type { FleetOptions } from "./controller.ts";
+import { stringifyAsGo } from "./go-json.ts";
 
 const FORBIDDEN_RETRY_MS = 600_000;
 

@@ -1,9 +1,9 @@
 import type { UrlConfiguration } from "#api/autoscaling/policy.ts";
 import { certificatesOf } from "#api/autoscaling/validate-url.ts";
-import { webhookUrl } from "#api/autoscaling/webhook-url.ts";
 import { openPool } from "#kube/transport/connection-pool.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import { webhookUrl } from "./webhook-url.ts";
 
 /**
  * A policy's HTTP endpoint returned no usable response. The message is shown to users, so its URL omits the password.

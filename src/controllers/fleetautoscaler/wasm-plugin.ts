@@ -1,13 +1,13 @@
 import { extname } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { WasmPolicy } from "#api/autoscaling/policy.ts";
-import { checkWasmHash } from "#api/autoscaling/wasm.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Reviewer } from "./evaluate.ts";
 import { PluginError } from "./extism-host.ts";
 import { PolicyServer, type ResolveService } from "./policy-server.ts";
+import { checkWasmHash } from "./wasm.ts";
 import type { WasmCall, WasmReply, WasmWorkerOptions } from "./wasm-worker.ts";
 import { readResponse } from "./webhook.ts";
 

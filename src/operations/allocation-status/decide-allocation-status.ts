@@ -3,6 +3,9 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
+import { objectKey } from "#api/meta/object.ts";
+import { byAge, order } from "#api/meta/object-order.ts";
 import {
   type AllocationStatus,
   CAUSE_NAMES,
@@ -10,10 +13,7 @@ import {
   type CauseReason,
   type FleetRequests,
   type RequestTotals,
-} from "#api/allocation/allocation-status.ts";
-import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
-import { objectKey } from "#api/meta/object.ts";
-import { byAge, order } from "#api/meta/object-order.ts";
+} from "#rules/allocation/allocation-status.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";

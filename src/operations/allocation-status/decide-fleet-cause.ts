@@ -2,11 +2,11 @@
 
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { Cause } from "#api/allocation/allocation-status.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
 import { barringTaint, nodeMatches } from "#api/core/node-affinity.ts";
 import { type Condition, conditionOf } from "#api/meta/conditions.ts";
+import type { Cause } from "#rules/allocation/allocation-status.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
 import { availability, lacksNodes } from "#rules/fleet/set-conditions.ts";
 import { isUnreachable, MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";

@@ -3,7 +3,7 @@
  * @module-tag slow
  */
 import { expect, onTestFinished, test } from "vitest";
-import { type AllocationStatus, CAUSE_NAMES } from "#api/allocation/allocation-status.ts";
+import { type AllocationStatus, CAUSE_NAMES } from "#rules/allocation/allocation-status.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";

@@ -1,8 +1,8 @@
 /** The seven usual reasons why players get no match, staged on a local cluster that has `CLUSTER_FLAGS`. */
 import { expect } from "vitest";
-import type { CauseReason } from "#api/allocation/allocation-status.ts";
 import { readEndpoints } from "#local/service-endpoints.ts";
 import { selfSignedCertificate } from "#net/tls/self-signed.ts";
+import type { CauseReason } from "#rules/allocation/allocation-status.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import type { Cluster } from "#tests/process-harness/cluster.ts";

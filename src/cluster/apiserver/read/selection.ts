@@ -1,8 +1,9 @@
 /** Label and field selectors of a list, a watch or a collection's deletion. */
-import { type FieldSelectorTerm, parseFieldSelector } from "#api/meta/field-selector.ts";
+
 import type { JsonObject } from "#api/meta/json.ts";
 import { labelSelectorMatcher, parseLabelSelector, SelectorError } from "#api/meta/label-selector.ts";
 import { badRequest } from "#api/meta/status.ts";
+import { type FieldSelectorTerm, parseFieldSelector } from "../field-selector.ts";
 import { metaOf, textAt } from "../resources/object-fields.ts";
 import type { ServedResource } from "../resources/served-resource.ts";
 

@@ -6,9 +6,9 @@ import { checkValueLimits, InputLimitError, MAX_OBJECT_VALUES } from "#api/meta/
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import { applyJsonPatch, JsonPatchError, parseJsonPatch } from "#api/meta/patch/json-patch.ts";
 import { applyMergePatch } from "#api/meta/patch/merge-patch.ts";
-import { applyStrategicMergePatch, StrategicMergePatchError } from "#api/meta/patch/strategic-merge.ts";
 import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
 import { type DecodedBody, decodeJson, decodeYaml, mediaTypeOf } from "#net/http/body-text.ts";
+import { applyStrategicMergePatch, StrategicMergePatchError } from "../patch/strategic-merge.ts";
 import { unsupportedMediaType } from "../request/body.ts";
 import type { ServedResource } from "../resources/served-resource.ts";
 import { isBuiltinSchema } from "../schema/builtin.ts";

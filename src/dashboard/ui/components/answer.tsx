@@ -1,6 +1,6 @@
 /** Whether players are getting matches, the cause if they are not, and the recent requests of each fleet. */
 import type { VNode } from "preact";
-import { CAUSE_NAMES } from "#api/allocation/allocation-status.ts";
+import { CAUSE_NAMES } from "#rules/allocation/allocation-status.ts";
 import type { Answer, Frame, RequestRow } from "../../protocol.ts";
 import { formatNumber, plural } from "../format.ts";
 import { fleetHref } from "../route.ts";

@@ -1,6 +1,6 @@
 /** Displays of server and fleet state. Each phase has its own shape as well as its own colour. */
 import type { VNode } from "preact";
-import { CAUSE_NAMES } from "#api/allocation/allocation-status.ts";
+import { CAUSE_NAMES } from "#rules/allocation/allocation-status.ts";
 import {
   type Counts,
   type EventRow,

@@ -1,5 +1,5 @@
 /** The exact bytes that Go's encoding/json writes, for the fields that Kubernetes compares as bytes. */
-import { isJsonObject, type JsonValue, stringifyJson } from "./json.ts";
+import { isJsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 
 /** Sorts members by their UTF-8 names, and escapes the characters that are unsafe in HTML. */
 export function stringifyAsGo(value: JsonValue): string {

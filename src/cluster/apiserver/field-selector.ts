@@ -1,5 +1,5 @@
 /** Field selectors, such as `fieldSelector=metadata.name=a,status.phase!=Running`. */
-import { SelectorError } from "./label-requirement.ts";
+import { SelectorError } from "#api/meta/label-requirement.ts";
 
 /** One condition on a field. All conditions of a selector must hold. */
 export interface FieldSelectorTerm {

@@ -3,7 +3,7 @@
  * item where the kind's schema says so (`x-kubernetes-patch-strategy`, `x-kubernetes-patch-merge-key`), with directives:
  * `$patch`, `$retainKeys`, `$setElementOrder/LIST`, `$deleteFromPrimitiveList/LIST`.
  */
-import { isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "../json.ts";
+import { isJsonObject, type JsonArray, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { isOrderedAs, mergeKeyOf, reorder } from "./element-order.ts";
 
 const DIRECTIVE = "$patch";

@@ -1,6 +1,7 @@
 /** Warnings for specs that are valid but probably mistaken. */
-import { child, index, key } from "../../meta/field.ts";
-import type { GameServerSpec } from "./gameserver.ts";
+
+import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
+import { child, index, key } from "#api/meta/field.ts";
 
 /** Warnings for the schema-valid spec at `path`. */
 export function gameServerWarnings({ ports, counters, lists }: GameServerSpec, path: string): readonly string[] {

@@ -1,6 +1,6 @@
 /** A Wasm module and the hash that its policy names. */
 import { createHash } from "node:crypto";
-import type { WasmPolicy } from "./policy.ts";
+import type { WasmPolicy } from "#api/autoscaling/policy.ts";
 
 /** The module does not match the policy's hash. */
 export class WasmHashError extends Error {

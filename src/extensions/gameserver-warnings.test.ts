@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { GameServerSpec } from "./gameserver.ts";
-import { gameServerWarnings } from "./warnings.ts";
+import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
+import { gameServerWarnings } from "./gameserver-warnings.ts";
 
 const warnings = (spec: Partial<GameServerSpec>) => gameServerWarnings(spec as GameServerSpec, "spec");
 

@@ -1,11 +1,12 @@
 /** Passthrough ports on Autopilot: the container's port becomes the host port, once Autopilot has chosen it. */
-import type { Container, Pod } from "../../core/pod.ts";
-import { isJsonObject } from "../../meta/json.ts";
-import { PASSTHROUGH_ANNOTATION } from "../constants.ts";
-import { filled, mapped } from "../filled.ts";
-import { portContainers } from "../gameserver/containers.ts";
-import { CloudProductError } from "./cloud-product.ts";
-import { AUTOPILOT_PASSTHROUGH, PORT_LABEL } from "./gke-autopilot.ts";
+
+import { CloudProductError } from "#api/agones/cloud-product/cloud-product.ts";
+import { AUTOPILOT_PASSTHROUGH, PORT_LABEL } from "#api/agones/cloud-product/gke-autopilot.ts";
+import { PASSTHROUGH_ANNOTATION } from "#api/agones/constants.ts";
+import { filled, mapped } from "#api/agones/filled.ts";
+import { portContainers } from "#api/agones/gameserver/containers.ts";
+import type { Container, Pod } from "#api/core/pod.ts";
+import { isJsonObject } from "#api/meta/json.ts";
 
 /**
  * A new Pod with the container ports of its Passthrough ports filled in; the same one when it is not marked for it.

@@ -1,5 +1,5 @@
 /** The order of a list that a strategic merge patch has merged. */
-import { isJsonObject, type JsonArray, type JsonValue, stringifyJson } from "../json.ts";
+import { isJsonObject, type JsonArray, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 
 /** What makes two items the same: the value of the merge key, or the item itself among scalars. */
 export function mergeKeyOf(item: JsonValue, mergeKey: string | undefined): string {

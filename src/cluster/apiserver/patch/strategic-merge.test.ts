@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { JsonObject } from "../json.ts";
+import type { JsonObject } from "#api/meta/json.ts";
 import { applyStrategicMergePatch, StrategicMergePatchError } from "./strategic-merge.ts";
 
 const merged = (patchMergeKey: string, more: JsonObject = {}): JsonObject => ({

@@ -1,5 +1,5 @@
 /** Where an autoscaler's request goes. */
-import type { UrlConfiguration } from "./policy.ts";
+import type { UrlConfiguration } from "#api/autoscaling/policy.ts";
 
 /** The default Service port. */
 const DEFAULT_PORT = 8000;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { SelectorError } from "#api/meta/label-selector.ts";
 import { parseFieldSelector } from "./field-selector.ts";
-import { SelectorError } from "./label-selector.ts";
 
 describe("parseFieldSelector", () => {
   it("returns terms sorted by their text, skipping empty ones", () => {
