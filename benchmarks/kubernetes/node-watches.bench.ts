@@ -3,10 +3,10 @@
  * runs: the benchmark opens the watches and patches labels, with the node SDK server's account. Each figure has the same figure without
  * those watches as its baseline. Rounds with and without them alternate, and a figure is the median of its rounds.
  *
- * `--phases` selects from `levels` (the chart's priority levels) and `gke` (none, on an API server with 122 seats). The figures are:
+ * `--phases` selects from `levels` (the chart's priority levels) and `gke` (none, on an API server with 122 slots). The figures are:
  * - `write-p50`: the latency of one write at a time.
  * - `write-cpu`: the API server's CPU time for a write.
- * - `write-seats`: the most seats that the API server charges for a write at once, from its own metrics.
+ * - `write-seats`: the most slots that the API server charges for a write at once, from its own metrics.
  * - `burst`: the time for 600 writes by 64 writers, after a pause in which their priority level has returned what it borrowed.
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -29,7 +29,7 @@ const NODES = 300;
 const WRITERS = 64;
 const [SINGLE_WRITES, BURST_WRITES] = [100, 600];
 const ROUNDS = 3;
-/** The API server redistributes its seats every 10 s. */
+/** The API server redistributes its slots every 10 s. */
 const PAUSE_MS = 21_000;
 const WATCH_PATH = "/apis/agones.dev/v1/gameservers?watch=true&fieldSelector=status.nodeName=";
 
@@ -91,7 +91,7 @@ function untilWatches(admin: Account, count: number): Promise<void> {
   }, 60_000);
 }
 
-/** The total of the seats that the API server has charged in the flows of the node SDK server's writes, and of those requests. */
+/** The total of the slots that the API server has charged in the flows of the node SDK server's writes, and of those requests. */
 async function chargedSeats(admin: Account): Promise<{ seats: number; requests: number }> {
   const { body } = await admin.request("GET", "/metrics");
   const total = (suffix: string): number => {

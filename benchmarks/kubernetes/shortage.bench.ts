@@ -4,7 +4,7 @@
  * gains five servers. Each figure with 2,000 callers has the same figure with 50 as its baseline.
  *
  * `--phases` selects from `levels` and `no-levels` (with the chart's priority levels, and without), and `gke` (the chart's defaults for
- * GKE, on an API server with 122 seats). The figures are:
+ * GKE, on an API server with 122 slots). The figures are:
  * - `first-ready`: from the first scale-up to its first Ready server. `first-ready-p50` is the median of all nine scale-ups.
  * - `all-served-p50`: from a scale-up until callers have all five servers.
  * - `bystander-p50`, `-p99`: the latency of another service account's GET.

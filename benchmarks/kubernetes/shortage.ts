@@ -20,7 +20,7 @@ import { SimulatedNodes } from "./simulated-nodes.ts";
 
 /** From the API server's own metrics. */
 export interface Queuing {
-  /** By priority level: for how long its requests needed more seats than it had. */
+  /** By priority level: for how long its requests needed more slots than it had. */
   readonly fullMs: Readonly<Record<string, number>>;
   /** The requests that are queued now, in any level. */
   readonly queued: number;
@@ -59,7 +59,7 @@ export interface Setup {
   readonly apiServerFlags?: readonly string[];
 }
 
-/** The chart's defaults for GKE, on an API server with the 122 seats that a new GKE cluster is reported to have. */
+/** The chart's defaults for GKE, on an API server with the 122 slots that a new GKE cluster is reported to have. */
 export const SMALL_GKE: Setup = {
   settings: ["agones.cloudProduct=gke-autopilot"],
   apiServerFlags: [...FEWER_PLUGINS, "--max-requests-inflight=82", "--max-mutating-requests-inflight=40"],

@@ -17,8 +17,8 @@ export interface Caller {
   readonly namespaces?: readonly string[] | undefined;
   /** The request and its response pass through the API server, which does not deduct that time from the timeout. */
   readonly viaApiServer?: boolean;
-  /** The request occupies a seat of API Priority and Fairness until it ends. */
-  readonly holdsSeat?: boolean;
+  /** The request occupies a slot of API Priority and Fairness until it ends. */
+  readonly holdsApiSlot?: boolean;
 }
 
 export interface Call extends Timing {

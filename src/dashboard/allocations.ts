@@ -23,7 +23,7 @@ import type { EligibilityOf } from "#operations/eligibility.ts";
 import { roomMatcher } from "#rules/allocation/decide-world.ts";
 import { type Clause, eligibilityClauses, selectorClauses, worldClauses } from "#rules/allocation/explain.ts";
 import { seatClauses } from "#rules/allocation/hold-seats.ts";
-import { exclusiveKeyOf, isInMatch } from "#rules/allocation/match-marks.ts";
+import { isInMatch, worldOf } from "#rules/allocation/match-marks.ts";
 import { nameTest, type Peers } from "#rules/allocation/named-match.ts";
 import { ALLOCATABLE, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { Backend } from "./options.ts";
@@ -96,7 +96,7 @@ interface Choice {
 /** A request for a running world can only join it. */
 function choicesOf(spec: GameServerAllocationSpec, candidates: readonly GameServer[]): Choice[] {
   const { exclusiveKey, selectors = [] } = spec;
-  const isHost = (server: GameServer): boolean => exclusiveKeyOf(server) === exclusiveKey;
+  const isHost = (server: GameServer): boolean => worldOf(server) === exclusiveKey;
   if (exclusiveKey && candidates.some(isHost)) {
     const hasRoom = roomMatcher(spec, GATES);
     const own: Clause[] = [

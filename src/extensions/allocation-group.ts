@@ -80,7 +80,7 @@ async function serve(request: ApiRequest, options: Options, waitsEnd?: AbortSign
   const dryRun = isDryRun(dryRunValues(query));
   const warnings = checkFields(request, countMistakes);
   // API Priority and Fairness always exempts this group.
-  const caller = { viaApiServer: true, holdsSeat: !request.user.groups.includes("system:masters") };
+  const caller = { viaApiServer: true, holdsApiSlot: !request.user.groups.includes("system:masters") };
   const timing = arrivingNow(clock, timeoutOf(query) || undefined);
   const outcome = await allocate(allocation, newCall(allocation, { timing, signal, waitsEnd, dryRun, caller }, clock));
   if (outcome.type === "allocated") return created(outcome.response, warningHeaders(warnings));

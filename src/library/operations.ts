@@ -16,6 +16,7 @@ import { clusterLinesOf, inRegion, isEmptyElsewhere } from "#operations/clusters
 import { StadionError } from "#operations/errors.ts";
 import { waitForFleet as waitForServers } from "#operations/fleet-progress.ts";
 import { checkManifests, parseManifests } from "#operations/manifests.ts";
+import { withMatchId } from "#operations/match-id.ts";
 import { type Seats, withSeats } from "#operations/seats.ts";
 import { createToken as storeToken } from "#operations/tokens.ts";
 import { explanationLines } from "#rules/allocation/explain.ts";
@@ -100,6 +101,7 @@ export async function allocate(
     fleet: NAME,
     namespace: NAME,
     spec: OBJECT,
+    matchId: NAME,
     idempotencyKey: NAME,
     waitSeconds: SECONDS,
     claimTimeoutSeconds: SECONDS,
@@ -116,6 +118,7 @@ export async function allocate(
     fleet,
     namespace = "default",
     spec: base = {},
+    matchId,
     world,
     region,
     seats,
@@ -125,7 +128,8 @@ export async function allocate(
     ...fields
   } = checkOptions<AllocateOptions>(options, rules);
   if (backfill && !seats) throw new StadionError("Usage", "options.backfill needs options.seats");
-  const given = { ...base, ...fields, ...(world && { exclusiveKey: world }) } as JsonObject;
+  const named = { ...base, ...fields, ...(world && { exclusiveKey: world }) } as JsonObject;
+  const given = matchId ? withMatchId(named, { namespace, fleet, matchId }) : named;
   const spec: Record<string, JsonValue | undefined> = seats ? withSeats(given, checkSeats(seats), backfill) : given;
   if (region)
     spec.multiClusterSetting = inRegion(spec.multiClusterSetting as JsonObject | undefined, region) as JsonObject;

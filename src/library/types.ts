@@ -37,13 +37,15 @@ export interface AllocateOptions {
   readonly namespace?: string;
   /** The `spec` of a GameServerAllocation: selectors, metadata, counter and list actions, and so on. */
   readonly spec?: object;
-  /** Repeating the request with this key within 10 minutes returns the same server. */
+  /** Names the match, as in the clients. Repeating the request within 10 minutes returns the same server. */
+  readonly matchId?: string;
+  /** Like `matchId`, but is sent unchanged and sets no label. */
   readonly idempotencyKey?: string;
   /** How long to wait when no server matches, up to 50. */
   readonly waitSeconds?: number;
   /** Shuts the server down unless the match is confirmed within this time. */
   readonly claimTimeoutSeconds?: number;
-  /** Confirms the match of the earlier request with the same `idempotencyKey`, instead of allocating. */
+  /** Confirms the match of the earlier request with the same `fleet` and `matchId`, or `idempotencyKey`, instead of allocating. */
   readonly confirm?: boolean;
   /** Names a world. The first request takes a server, and the others join it. Sets `spec.exclusiveKey`. */
   readonly world?: string;

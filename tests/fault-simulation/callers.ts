@@ -124,7 +124,7 @@ export class Callers {
     const { process } = allocator;
     const allocate = (): Promise<Result | undefined> => {
       const timing = arrivingNow(process, announcesDeadline ? patienceMs : undefined);
-      const source = { timing, signal: left.signal, caller: { viaApiServer: aggregated, holdsSeat: aggregated } };
+      const source = { timing, signal: left.signal, caller: { viaApiServer: aggregated, holdsApiSlot: aggregated } };
       return process.unlessKilled(allocator.allocate(allocation, newCall(allocation, source, process)));
     };
     this.unfinished.add(call);

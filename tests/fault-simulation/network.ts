@@ -1,4 +1,4 @@
-/** Everything between a process's API client and the embedded API server: connections, latency, seats, capacity, watch lag and failures. */
+/** Everything between a process's API client and the embedded API server: connections, latency, slots, capacity, watch lag and failures. */
 import { EventEmitter, on } from "node:events";
 import type { ApiHandler } from "#api/meta/exchange.ts";
 import type { KubeObject, WatchEvent } from "#api/meta/object.ts";
@@ -59,7 +59,7 @@ export class Network {
     this.#server = inProcessTransport(handler, { username: "admin", groups: ["system:masters"] });
   }
 
-  /** Executes a request once it has a seat, and calls `reject` if it gets none. Kubernetes' own requests need none. */
+  /** Executes a request once it has a slot, and calls `reject` if it gets none. Kubernetes' own requests need none. */
   admit(sender: Process, request: TransportRequest, call: (server: Transport) => void, reject: () => void): void {
     const run = (release: () => void): void =>
       this.#execute(sender, request, (server) => {

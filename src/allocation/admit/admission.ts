@@ -81,7 +81,7 @@ export class Admission {
       return await task();
     } finally {
       end();
-      this.#drain(kind);
+      this.#advance(kind);
     }
   }
 
@@ -129,11 +129,11 @@ export class Admission {
     if (signal !== NEVER_ABORTS) signal.addEventListener("abort", aborted);
     line.ends.add(queued);
     line.length++;
-    this.#drain(kind);
+    this.#advance(kind);
     return promise;
   }
 
-  #drain(kind: CallKind): void {
+  #advance(kind: CallKind): void {
     const { lane, lines } = this.#queueOf(kind);
     for (let job = lane.next(lines); job; job = lane.next(lines)) {
       if (lane.verdict(job, job.fleets) !== "refuse") job.start();
@@ -155,7 +155,7 @@ export class Admission {
         departures: this.#departures,
         clock: this.#clock,
       });
-      lane.onTime = () => this.#drain(kind);
+      lane.onTime = () => this.#advance(kind);
       return { lane, lines: new Map() };
     });
   }

@@ -11,11 +11,11 @@ import { type Allocate, allocated, chain, refused } from "../outcome.ts";
 import { limitRequests, type RequestLimitOptions } from "./request-limits.ts";
 
 /** Sends a request through the limits, and resolves to its state or to the delay that its refusal asks for. */
-function limited(next: Allocate, options: RequestLimitOptions, holdsSeat: boolean) {
+function limited(next: Allocate, options: RequestLimitOptions, holdsApiSlot: boolean) {
   const send = sender(chain([limitRequests(options)], next), options.clock);
   return (spec: GameServerAllocationSpec = {}, fleet = "arena", namespace = "default") => {
     const request = requestOf({ selectors: [{ matchLabels: { "agones.dev/fleet": fleet } }], ...spec });
-    return send({ ...request, metadata: { namespace } }, { holdsSeat }).then(
+    return send({ ...request, metadata: { namespace } }, { holdsApiSlot }).then(
       ({ status }) => status?.state,
       ({ status }) => `${status.code} ${status.details.retryAfterSeconds}s`,
     );
@@ -23,7 +23,7 @@ function limited(next: Allocate, options: RequestLimitOptions, holdsSeat: boolea
 }
 
 /** Limits in front of an allocator that holds every request until `release`. */
-function holding(holdsSeat: boolean) {
+function holding(holdsApiSlot: boolean) {
   const held: string[] = [];
   const { promise, resolve: release } = Promise.withResolvers<void>();
   const next: Allocate = async (request, call) => {
@@ -31,7 +31,7 @@ function holding(holdsSeat: boolean) {
     await promise;
     return allocated(request);
   };
-  return { held, release, send: limited(next, { client: {} as never, clock: new FakeClock() }, holdsSeat) };
+  return { held, release, send: limited(next, { client: {} as never, clock: new FakeClock() }, holdsApiSlot) };
 }
 
 /** Limits in front of a real engine, with room for four waiting requests of one fleet. */
@@ -39,7 +39,7 @@ async function waiting() {
   const world = await openAllocationWorld();
   const { clock, api } = world;
   const { engine } = await world.engine();
-  const send = limited(engine.allocate, { client: api.client, clock, maxSeatedWaits: 5 }, true);
+  const send = limited(engine.allocate, { client: api.client, clock, maxApiWaits: 5 }, true);
   const demand = async () => {
     await clock.advance(100);
     const { items } = await api.client.list(ALLOCATIONDEMANDS);
@@ -159,7 +159,7 @@ test("a request without a place to wait is told to come back if another cluster 
     calls.push(call);
     return call.waitUntil.hasPassed ? refused(failure("ResourceExhausted", "none")) : new Promise(() => {});
   };
-  const send = limited(next, { client: {} as never, clock: new FakeClock(), maxSeatedWaits: 1 }, true);
+  const send = limited(next, { client: {} as never, clock: new FakeClock(), maxApiWaits: 1 }, true);
   void send({ waitSeconds: 30 });
   expect(await send({ waitSeconds: 30 })).toBe("429 3s");
   expect(calls.map(({ willReturn }) => willReturn)).toEqual([undefined, true]);
@@ -170,9 +170,9 @@ test.each([
   ["finds no place to wait", 10],
 ])("a request that %s is not told to come back if a cluster may have allocated for it", async (_, waitSeconds) => {
   const { world, clock, client, endpoint, allocate } = await openFakeClusters(["us", "eu"]);
-  const throughLimits = sender(chain([limitRequests({ client, clock, maxSeatedWaits: 5 })], allocate), clock);
+  const throughLimits = sender(chain([limitRequests({ client, clock, maxApiWaits: 5 })], allocate), clock);
   const send = (spec: GameServerAllocationSpec) =>
-    throughLimits({ ...requestOf(spec), metadata: { namespace: "default" } }, { holdsSeat: true }).then(
+    throughLimits({ ...requestOf(spec), metadata: { namespace: "default" } }, { holdsApiSlot: true }).then(
       () => undefined,
       (error: CallError) => error,
     );

@@ -1,5 +1,5 @@
 /** Bounds the allocation requests that a process holds, so that no fleet or namespace can take all of the room. */
-import { DEFAULT_MAX_SEATED_WAITS, MAX_PENDING_REQUESTS, MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
+import { DEFAULT_MAX_API_WAITS, MAX_PENDING_REQUESTS, MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
 import type { Writer } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -15,8 +15,8 @@ export interface RequestLimitOptions {
   readonly clock: Clock;
   readonly log?: Logger;
   readonly random?: (() => number) | undefined;
-  /** The most waiting requests that hold a seat of the API server. Twice as many may hold one in all. */
-  readonly maxSeatedWaits?: number | undefined;
+  /** The most waiting requests that hold a slot of the API server. Twice as many may hold one in all. */
+  readonly maxApiWaits?: number | undefined;
 }
 
 /**
@@ -49,14 +49,14 @@ class SharedLimit {
  * as overloaded, and counts as demand until its caller is due back.
  */
 export function limitRequests(options: RequestLimitOptions): Step {
-  const { maxSeatedWaits = DEFAULT_MAX_SEATED_WAITS, random = Math.random } = options;
+  const { maxApiWaits = DEFAULT_MAX_API_WAITS, random = Math.random } = options;
   const limitsOf = (all: number, waiting: number) => ({ all: new SharedLimit(all), waiting: new SharedLimit(waiting) });
-  const unseated = limitsOf(MAX_PENDING_REQUESTS, MAX_WAITING_REQUESTS);
-  const seated = limitsOf(2 * maxSeatedWaits, maxSeatedWaits);
+  const direct = limitsOf(MAX_PENDING_REQUESTS, MAX_WAITING_REQUESTS);
+  const inApiServer = limitsOf(2 * maxApiWaits, maxApiWaits);
   const returning = new ReturningCallers({ ...options, replica: `${newReplicaId(random)}-returning` });
 
   return async (allocation, call, next) => {
-    const { all, waiting } = call.caller.holdsSeat ? seated : unseated;
+    const { all, waiting } = call.caller.holdsApiSlot ? inApiServer : direct;
     const { spec = {}, metadata } = allocation;
     const { namespace = "" } = metadata;
     const fleet = fleetsOf(namespace, spec);

@@ -216,4 +216,4 @@ export async function retrying<T>(
   }
 }
 
-const nounOf = (purpose: KeyPurpose): string => (purpose === "world" ? "exclusive key" : "idempotency key");
+const nounOf = (purpose: KeyPurpose): string => (purpose === "world" ? "world name" : "idempotency key");

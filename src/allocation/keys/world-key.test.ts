@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { EXCLUSIVE_KEY_LABEL } from "#api/agones/constants.ts";
+import { WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONDEMANDS, ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
@@ -84,7 +84,7 @@ describe("three replicas with concurrent callers", () => {
     expect(await serversUsed({ ...recipe, exclusiveKey: "" })).toBeGreaterThan(1);
   });
 
-  test("keep a world with an exclusive key on one server", async () => {
+  test("keep a world on one server", async () => {
     expect(await serversUsed(recipe)).toBe(1);
   });
 });
@@ -95,7 +95,7 @@ test("opening a world takes two writes, and joining it one, also on a new replic
   expect(calls.splice(0)).toEqual(["create allocationkeys", "update gameservers"]);
   expect(await send(await world.engine(counted), "p2", { metadata: { labels: { mode: "pvp" } } })).toBe("a");
   expect(calls).toEqual(["update gameservers"]);
-  expect((await world.get("a")).metadata.labels).toMatchObject({ [EXCLUSIVE_KEY_LABEL]: "castle", mode: "pvp" });
+  expect((await world.get("a")).metadata.labels).toMatchObject({ [WORLD_LABEL]: "castle", mode: "pvp" });
 });
 
 test("keys are separate for each name and namespace, and a server hosts one world", async () => {
@@ -107,8 +107,8 @@ test("keys are separate for each name and namespace, and a server hosts one worl
   ]);
   expect(await join("p3", { exclusiveKey: "eu:17/a" })).toBe("b");
   expect((await world.get("b")).metadata).toMatchObject({
-    labels: { [EXCLUSIVE_KEY_LABEL]: expect.stringMatching(/^sha256-/) },
-    annotations: { [EXCLUSIVE_KEY_LABEL]: "eu:17/a" },
+    labels: { [WORLD_LABEL]: expect.stringMatching(/^sha256-/) },
+    annotations: { [WORLD_LABEL]: "eu:17/a" },
   });
   expect(outcomeOf(await engine.allocate("other", joining("p4")))).toBe("NO_SERVER");
 });
@@ -127,8 +127,8 @@ test("a request without the key gets a world's server only by naming its label",
     explanation: [{ clauses: expect.arrayContaining([{ clause: "hosts no named world", removed: 1 }]) }],
   });
   expect(await join("p2", stranger({ matchLabels: metadata.labels }, {}))).toBe("b");
-  expect(await join("p3", stranger({ matchLabels: { [EXCLUSIVE_KEY_LABEL]: "castle" } }))).toBe("a");
-  const matchExpressions = [{ key: EXCLUSIVE_KEY_LABEL, operator: "Exists" }];
+  expect(await join("p3", stranger({ matchLabels: { [WORLD_LABEL]: "castle" } }))).toBe("a");
+  const matchExpressions = [{ key: WORLD_LABEL, operator: "Exists" }];
   expect(await join("p4", stranger({ matchExpressions, lists: { players: { containsValue: "p1" } } }))).toBe("a");
 });
 
@@ -271,7 +271,7 @@ test("an account that may not store keys opens no world", async () => {
   const { world, send, players } = await open();
   const error = statusError("Forbidden", 'User "allocator" cannot create resource "allocationkeys"');
   await expect(send(await world.engine(atCall(1, { type: "refuse", error })), "p1")).rejects.toMatchObject({
-    message: expect.stringContaining("could not record the exclusive key"),
+    message: expect.stringContaining("could not record the world name"),
     reported: { reason: "KEYS_UNAVAILABLE" },
   });
   expect(await players()).toEqual([]);

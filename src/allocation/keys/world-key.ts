@@ -1,5 +1,5 @@
 /**
- * A request with an exclusive key joins the server that the cache shows for its world, with one conditional write. If there is
+ * A request for a world joins the server that the cache shows for it, with one conditional write. If there is
  * none, opening the world takes two:
  *
  * 1. The key's record names an attempt: one server at one resource version.
@@ -9,7 +9,7 @@
  * The record has no result, so a world never has two servers however far a cache lags, and joining needs no record.
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Ticket, World } from "../write/ticket.ts";
 import type { Key } from "./key.ts";
@@ -55,7 +55,7 @@ export class WorldKey implements Key {
   /** A write in flight does not count, because it may lose to the attempt in the record. */
   get #isHosted(): boolean {
     const host = this.#context.cache.hosts.of(this.#world.id);
-    return host !== undefined && exclusiveKeyOf(host.server) === this.#world.key;
+    return host !== undefined && worldOf(host.server) === this.#world.key;
   }
 
   /** Finds the key to be free, or puts its server in the cache. Otherwise throws `StaleRecord`. */
@@ -70,7 +70,7 @@ export class WorldKey implements Key {
       return;
     }
     // A server that the cache lacks may have been deleted since the read, and would then stay in it.
-    if (cache.entryOf(state.server) && cache.observe(state.server)) dispatcher.drain();
+    if (cache.entryOf(state.server) && cache.observe(state.server)) dispatcher.advance();
     if (!this.#isHosted) throw this.#record.stale("the cache does not show the world's server yet");
   }
 }

@@ -79,7 +79,7 @@ export async function openProcessorServer(options: ProcessorOptions): Promise<Pr
     close: (graceMs = DRAIN_MS) => {
       isLeader = false;
       health.close();
-      for (const stream of streams) stream.drain();
+      for (const stream of streams) stream.finish();
       closing.abort();
       return server.close(graceMs);
     },
@@ -94,7 +94,7 @@ class ClientStream {
   readonly #running = new Map<string, AbortController>();
   /** By batch ID: results that are sent at the end of this turn of the event loop. */
   readonly #results = new Map<string, ResponseWrapper[]>();
-  #isDraining = false;
+  #isFinishing = false;
   /** Why the client's input was refused, if it was. */
   #refusal: ConnectError | undefined;
   #cancelPull = (): void => {};
@@ -108,7 +108,7 @@ class ClientStream {
     try {
       for await (const { payload } of incoming) {
         if (payload.case === "cancelRequestId") this.#running.get(payload.value)?.abort(canceled());
-        else if (!this.#isDraining) {
+        else if (!this.#isFinishing) {
           if (payload.case === "batchRequest") this.#start(payload.value);
           this.#pull();
         }
@@ -129,8 +129,8 @@ class ClientStream {
     if (this.#refusal) throw this.#refusal;
   }
 
-  drain(): void {
-    this.#isDraining = true;
+  finish(): void {
+    this.#isFinishing = true;
     this.#cancelPull();
     this.#flush();
   }
@@ -171,7 +171,7 @@ class ClientStream {
       const caller = { namespaces: namespaces.length > 0 ? namespaces : undefined, viaApiServer };
       const call = newCall(allocation, { timing, signal, waitsEnd: this.#waitsEnd, dryRun, caller }, clock);
       const outcome = await allocate(allocation, call);
-      const isHandedOver = this.#isDraining && outcome.type === "refused" && outcome.failure === SHUTTING_DOWN.failure;
+      const isHandedOver = this.#isFinishing && outcome.type === "refused" && outcome.failure === SHUTTING_DOWN.failure;
       return isHandedOver ? undefined : wrap(requestId, outcome);
     } catch (error) {
       return wrap(requestId, outcomeOfError(error));
@@ -182,7 +182,7 @@ class ClientStream {
     for (const [batchId, responses] of this.#results)
       this.#outbox.send({ case: "batchResponse", value: { batchId, responses } });
     this.#results.clear();
-    if (!this.#isDraining || this.#running.size > 0) return;
+    if (!this.#isFinishing || this.#running.size > 0) return;
     this.#outbox.send({ case: "drained", value: true });
     this.#outbox.end();
   }

@@ -6,8 +6,8 @@ import type { Allocate, Outcome } from "../outcome.ts";
 import type { Standing } from "./decide-clusters.ts";
 import type { HealthStatus } from "./endpoint-health.ts";
 
-/** A call, narrowed to one cluster's turn. */
-export interface Attempt extends Call {
+/** A call's visit to one cluster. */
+export interface Visit extends Call {
   /** The remaining steps, which allocate in this cluster. */
   readonly local: Allocate;
   /**
@@ -22,7 +22,7 @@ export interface Attempt extends Call {
 }
 
 /** Never rejects. */
-export type Send = (allocation: GameServerAllocation, attempt: Attempt) => Promise<Outcome>;
+export type Send = (allocation: GameServerAllocation, visit: Visit) => Promise<Outcome>;
 
 export interface Cluster {
   readonly status: HealthStatus;

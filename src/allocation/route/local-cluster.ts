@@ -3,7 +3,7 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import { failed, type Outcome } from "../outcome.ts";
 import type { ApiCheck } from "./api-check.ts";
-import type { Attempt, Cluster, Send } from "./cluster.ts";
+import type { Cluster, Send, Visit } from "./cluster.ts";
 import type { Standing } from "./decide-clusters.ts";
 import { decideShare } from "./decide-time.ts";
 import { EndpointHealth, type HealthStatus } from "./endpoint-health.ts";
@@ -36,8 +36,8 @@ export class LocalCluster implements Cluster {
 
   choose(): Send {
     this.#health.choose();
-    return (allocation, attempt) =>
-      this.#allocate({ ...allocation, metadata: { ...allocation.metadata, namespace: this.#namespace } }, attempt);
+    return (allocation, visit) =>
+      this.#allocate({ ...allocation, metadata: { ...allocation.metadata, namespace: this.#namespace } }, visit);
   }
 
   probe(): void {
@@ -46,27 +46,27 @@ export class LocalCluster implements Cluster {
 
   close(): void {}
 
-  async #allocate(allocation: GameServerAllocation, attempt: Attempt): Promise<Outcome> {
+  async #allocate(allocation: GameServerAllocation, visit: Visit): Promise<Outcome> {
     const { clock, slowMs } = this.#options;
-    const { deadline, waitUntil, hasFallback, signal } = attempt;
+    const { deadline, waitUntil, hasFallback, signal } = visit;
     const hasKey = Boolean(allocation.spec?.idempotencyKey);
     const share = hasFallback
       ? deadline.atMost(decideShare(deadline.remainingMs, waitUntil.remainingMs, slowMs))
       : deadline;
-    const first = await this.#call(allocation, { ...attempt, deadline: share }, hasKey ? deadline : share);
+    const first = await this.#call(allocation, { ...visit, deadline: share }, hasKey ? deadline : share);
     if (first.type !== "unknown" || !hasKey || !hasFallback || signal.aborted || deadline.remainingMs < 1) return first;
     // The key cannot move on, so the rest of the time goes to learning the outcome.
-    const repeat = { ...attempt, arrived: clock.monotonic(), waitUntil: waitUntil.atMost(0) };
+    const repeat = { ...visit, arrived: clock.monotonic(), waitUntil: waitUntil.atMost(0) };
     const second = await this.#call(allocation, repeat, deadline);
     return second.type === "allocated" ? second : failed(second.failure, true);
   }
 
-  /** The engine plans for the attempt's deadline, and is given up on at `limit`. */
-  #call(allocation: GameServerAllocation, attempt: Attempt, limit: Deadline): Promise<Outcome> {
+  /** The engine plans for the visit's deadline, and is given up on at `limit`. */
+  #call(allocation: GameServerAllocation, visit: Visit, limit: Deadline): Promise<Outcome> {
     return this.#health.observe(
-      { waitMs: attempt.waitUntil.remainingMs, signal: attempt.signal },
-      () => limit.run(attempt.signal, (signal) => attempt.local(allocation, { ...attempt, signal })),
-      ({ status }) => !status?.replayed && !attempt.dryRun,
+      { waitMs: visit.waitUntil.remainingMs, signal: visit.signal },
+      () => limit.run(visit.signal, (signal) => visit.local(allocation, { ...visit, signal })),
+      ({ status }) => !status?.replayed && !visit.dryRun,
     );
   }
 }

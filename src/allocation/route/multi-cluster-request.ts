@@ -17,7 +17,7 @@ import type { ClusterPin } from "../keys/cluster-pin.ts";
 import { ELSEWHERE } from "../keys/one-place.ts";
 import { type Allocate, allocated, failed, type Outcome, refused } from "../outcome.ts";
 import { keyOf } from "../select/select.ts";
-import type { Attempt, Cluster, Send } from "./cluster.ts";
+import type { Cluster, Send, Visit } from "./cluster.ts";
 import type { ClusterMetrics } from "./cluster-metrics.ts";
 import { decideCandidates, type Standing } from "./decide-clusters.ts";
 import { decideWait, MAX_WAIT_ROUNDS, responseMs } from "./decide-time.ts";
@@ -43,7 +43,7 @@ interface Target {
   info?: ErrorInfo;
 }
 
-type Alternatives = Pick<Attempt, "hasFallback" | "isOptional">;
+type Alternatives = Pick<Visit, "hasFallback" | "isOptional">;
 
 const NOT_SELECTED = "the idempotency key was used in a cluster that no selected policy names";
 const NOT_RECORDED = refused(failure("DeadlineExceeded", "could not record the idempotency key: timed out"));
@@ -131,7 +131,7 @@ export class MultiClusterRequest {
       if (await this.#mustStayLocal(target)) return true;
       tried.add(target);
       const { explanation } = target;
-      const sendSearch: Send = (_, attempt) => send(allocation, { ...attempt, isSearch: true });
+      const sendSearch: Send = (_, visit) => send(allocation, { ...visit, isSearch: true });
       const isFinal = await this.#try(target, sendSearch, 0, { hasFallback: true, isOptional: true });
       // The key's record there is that of the whole request, which an earlier call ended with a fallback.
       const hasFallenBack = target.info?.reason === "KEY_REUSED";

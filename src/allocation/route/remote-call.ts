@@ -7,7 +7,7 @@ import { waitSecondsOf } from "../call.ts";
 import { type Failure, failure, failureOf, isOverload, refusesKeys } from "../failure.ts";
 import { allocated, type Failed, failed, type Outcome, refused } from "../outcome.ts";
 import { fromResponse } from "../protocol/response.ts";
-import type { Attempt } from "./cluster.ts";
+import type { Visit } from "./cluster.ts";
 import { decideShare, type RemoteTimeouts, slowMsOf } from "./decide-time.ts";
 import type { EndpointHealth } from "./endpoint-health.ts";
 import { forwardedRequest } from "./forwarded-request.ts";
@@ -27,18 +27,18 @@ export interface Route {
 
 export class RemoteCall {
   readonly #allocation: GameServerAllocation;
-  readonly #attempt: Attempt;
+  readonly #visit: Visit;
   readonly #timeouts: RemoteTimeouts;
   readonly #clock: Clock;
   readonly #share: Deadline;
   readonly #total: Deadline;
   #isInDoubt = false;
 
-  constructor(allocation: GameServerAllocation, attempt: Attempt, timeouts: RemoteTimeouts, clock: Clock) {
-    const { deadline, waitUntil, hasFallback } = attempt;
+  constructor(allocation: GameServerAllocation, visit: Visit, timeouts: RemoteTimeouts, clock: Clock) {
+    const { deadline, waitUntil, hasFallback } = visit;
     const waitMs = waitUntil.remainingMs;
     this.#allocation = allocation;
-    this.#attempt = attempt;
+    this.#visit = visit;
     this.#timeouts = timeouts;
     this.#clock = clock;
     this.#total = deadline.atMost(waitMs + timeouts.totalMs);
@@ -53,10 +53,10 @@ export class RemoteCall {
   }
 
   async send(routes: readonly Route[], namespace: string): Promise<Outcome> {
-    const request = forwardedRequest(this.#allocation, namespace, this.#attempt.isSearch);
+    const request = forwardedRequest(this.#allocation, namespace, this.#visit.isSearch);
     let outcome = await this.#retry(
       routes,
-      this.#hasKey ? request : { ...request, idempotencyKey: this.#attempt.fallbackKey },
+      this.#hasKey ? request : { ...request, idempotencyKey: this.#visit.fallbackKey },
     );
     if (!this.#hasKey && outcome.type === "refused" && refusesKeys(outcome.failure))
       outcome = await this.#retry(routes, request);
@@ -74,7 +74,7 @@ export class RemoteCall {
   }
 
   async #retry(routes: readonly Route[], request: AllocationRequest): Promise<Outcome<AllocationResponse>> {
-    const { signal } = this.#attempt;
+    const { signal } = this.#visit;
     let last = TOTAL_TIMEOUT;
     const end = (why: Failure): Failed => failed(why, this.#isInDoubt);
     for (const [round, pauseMs] of BACKOFF_MS.entries()) {
@@ -98,12 +98,12 @@ export class RemoteCall {
     // A retry would only add to the load. After an unknown outcome, though, the cluster may hold a server for the key.
     if (failure.code === "ResourceExhausted" || (isOverload(failure) && !this.#isInDoubt)) return false;
     // One repeat fetches a server whose response was lost, which moving on would leak.
-    return !this.#attempt.isOptional || this.#isStuck || (this.#isInDoubt && round === 1);
+    return !this.#visit.isOptional || this.#isStuck || (this.#isInDoubt && round === 1);
   }
 
   /** After an unknown outcome. Where the key is ignored, only a request that would otherwise fail risks a second server. */
   #mayRepeat({ endpoint }: Route, { idempotencyKey }: AllocationRequest): boolean {
-    return idempotencyKey !== "" && (endpoint.honorsKeys || !(this.#hasKey || this.#attempt.isOptional));
+    return idempotencyKey !== "" && (endpoint.honorsKeys || !(this.#hasKey || this.#visit.isOptional));
   }
 
   async #call(
@@ -111,8 +111,8 @@ export class RemoteCall {
     request: AllocationRequest,
     hasNext: boolean,
   ): Promise<Outcome<AllocationResponse>> {
-    const { signal, isOptional, deadline, arrived } = this.#attempt;
-    const waitSeconds = waitSecondsOf(this.#attempt);
+    const { signal, isOptional, deadline, arrived } = this.#visit;
+    const waitSeconds = waitSecondsOf(this.#visit);
     const waitMs = waitSeconds * 1000;
     const callMs = this.#timeouts.callMs + waitMs;
     const shareOf = (ms: number): number =>

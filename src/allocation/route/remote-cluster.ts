@@ -8,7 +8,7 @@ import { badPolicy, failure, Refusal } from "../failure.ts";
 import { type Outcome, refused } from "../outcome.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
 import { expiryOf, type SecretReader } from "./client-secret.ts";
-import type { Attempt, Cluster, Send } from "./cluster.ts";
+import type { Cluster, Send, Visit } from "./cluster.ts";
 import type { Standing } from "./decide-clusters.ts";
 import { MAX_PROBED_ENDPOINTS_PER_POLICY } from "./decide-probed.ts";
 import { type RemoteTimeouts, slowMsOf } from "./decide-time.ts";
@@ -71,8 +71,8 @@ export class RemoteCluster implements Cluster {
     // An endpoint that is down only delays a request, unless they all are.
     const working = routes.filter(({ health }) => health.standing !== "down");
     routes[0]?.health.choose();
-    return (allocation, attempt) =>
-      this.#allocate(attempt.isOptional && working.length > 0 ? working : routes, allocation, attempt);
+    return (allocation, visit) =>
+      this.#allocate(visit.isOptional && working.length > 0 ? working : routes, allocation, visit);
   }
 
   probe(): void {
@@ -101,13 +101,13 @@ export class RemoteCluster implements Cluster {
     return this.#routes.toSorted((a, b) => STANDINGS.indexOf(a.health.standing) - STANDINGS.indexOf(b.health.standing));
   }
 
-  async #allocate(routes: readonly Route[], allocation: GameServerAllocation, attempt: Attempt): Promise<Outcome> {
+  async #allocate(routes: readonly Route[], allocation: GameServerAllocation, visit: Visit): Promise<Outcome> {
     const { timeouts, clock } = this.#options;
-    const call = new RemoteCall(allocation, attempt, timeouts, clock);
+    const call = new RemoteCall(allocation, visit, timeouts, clock);
     // A request does not wait for this cluster's API server, which may be the one that failed, unless it has no Secret yet.
     const reading = this.#readSecret(routes.length > 0 ? SECRET_AGE_MS.inUse : 0);
     if (routes.length > 0) return call.send(routes, this.#connection.namespace);
-    await (attempt.isOptional ? call.turn : attempt.deadline).run(undefined, async () => reading).catch(() => {});
+    await (visit.isOptional ? call.turn : visit.deadline).run(undefined, async () => reading).catch(() => {});
     if (this.#routes.length > 0) return call.send(this.#routes, this.#connection.namespace);
     const message = this.#problem?.lastError?.message ?? "timed out reading the policy's secret";
     return refused(this.#problem?.state === "Misconfigured" ? badPolicy(message).failure : failure("Unknown", message));

@@ -6,7 +6,7 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import { stringifyJson } from "#api/meta/json.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
 import { selectorMatcher } from "#rules/allocation/match.ts";
-import { avoidsWorlds, exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { avoidsWorlds, worldOf } from "#rules/allocation/match-marks.ts";
 import { nameTest } from "#rules/allocation/named-match.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { Bucket, Query } from "./bucket.ts";
@@ -39,7 +39,7 @@ export function compileSelectors(
   const selectors = (spec.selectors ?? []).map((selector) => {
     const state: CompiledSelector["state"] = selector.gameServerState === "Allocated" ? "Allocated" : "Ready";
     const isMatch = selectorMatcher({ ...selector, gameServerState: state }, gates);
-    const matches: Matcher = avoidsWorlds(selector) ? (server) => isMatch(server) && !exclusiveKeyOf(server) : isMatch;
+    const matches: Matcher = avoidsWorlds(selector) ? (server) => isMatch(server) && !worldOf(server) : isMatch;
     return { selector, state, matches };
   });
   // A named world is joined whatever the selectors say.

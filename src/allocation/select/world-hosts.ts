@@ -1,6 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { byName } from "#api/meta/object-order.ts";
-import { exclusiveKeyOf, isInMatch } from "#rules/allocation/match-marks.ts";
+import { isInMatch, worldOf } from "#rules/allocation/match-marks.ts";
 import { deleteFrom } from "./selector-watches.ts";
 
 export const worldId = (namespace: string | undefined, key: string): string => `${namespace}/${key}`;
@@ -25,7 +25,7 @@ export class WorldHosts<Entry extends { readonly server: GameServer }> {
 
   /** `server` is undefined once it has been deleted. */
   update(entry: Entry, server: GameServer | undefined): void {
-    const key = server && exclusiveKeyOf(server);
+    const key = server && worldOf(server);
     const [before, after] = [this.#worlds.get(entry), key && worldId(server.metadata.namespace, key)];
     if (before && before !== after) {
       this.#worlds.delete(entry);

@@ -2,7 +2,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type ErrorInfo, isRetryable, NOT_A_NAME } from "#api/allocation/error-info.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
-import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import type { Eligibility } from "#rules/gameserver/eligibility.ts";
@@ -50,7 +50,7 @@ export class Dispatcher {
   constructor(options: DispatcherOptions) {
     this.#options = options;
     this.#lane = options.admission.updates;
-    this.#lane.onTime = () => this.drain();
+    this.#lane.onTime = () => this.advance();
     this.#committer = new Committer(options);
     this.#queue = new TicketQueue(options.cache.index);
     options.cache.hosts.subscribe((world) => this.#queue.wakeWorld(world));
@@ -65,7 +65,7 @@ export class Dispatcher {
   }
 
   /** Dispatches the queued requests that can proceed, and refuses those whose turn would come too late. Call it after the cache has changed. */
-  drain(): void {
+  advance(): void {
     const [queue, lane] = [this.#queue, this.#lane];
     // A request can select a server of another fleet than the one whose turn it got.
     const blocked = new Set<Ticket>();
@@ -97,7 +97,7 @@ export class Dispatcher {
   /** For changes that the cache does not see. */
   retryAll(): void {
     this.#queue.wakeAll();
-    this.drain();
+    this.advance();
   }
 
   /** What the request would get now. */
@@ -116,7 +116,7 @@ export class Dispatcher {
   #enter(ticket: Ticket): void {
     const need = this.#dispatch(ticket, false);
     if (need) this.#enqueue(ticket, need);
-    this.drain();
+    this.advance();
   }
 
   /** The request is dispatched again when its time is up or its signal aborts. */
@@ -281,7 +281,7 @@ export class Dispatcher {
     const { cache } = this.#options;
     const host = ticket.world && cache.hosts.of(ticket.world.id);
     // The write that opens the world may fail too.
-    if (host && this.#busy.has(host) && exclusiveKeyOf(host.server) === undefined) return true;
+    if (host && this.#busy.has(host) && worldOf(host.server) === undefined) return true;
     return this.#busy
       .keys()
       .some(
@@ -295,7 +295,7 @@ export class Dispatcher {
     const { gameServer } = applyAllocation(server, ticket.spec, clock.now(), gates, maxListItems);
     cache.project(entry, gameServer);
     nodeCounts.anticipate(gameServer);
-    ticket.attempts++;
+    ticket.selections++;
     if (!this.#busy.has(entry)) {
       this.#busy.set(entry, new Batch());
       const endTurn = this.#lane.start(ticket, fleetKey(server));
@@ -319,13 +319,13 @@ export class Dispatcher {
     cache.project(entry, undefined);
     nodeCounts.anticipate(entry.server);
     // These requests matched a projection, which may be out of date, so they select again too.
-    for (const ticket of next.tickets) ticket.attempts--;
+    for (const ticket of next.tickets) ticket.selections--;
     for (const ticket of [...retry, ...next.tickets]) {
       if (ticket.call.signal.aborted) ticket.outcome.reject(ticket.call.signal.reason);
       else this.#enqueue(ticket, "dispatch");
     }
     this.#queue.writeEnded();
-    this.drain();
+    this.advance();
   }
 
   #explain(ticket: Ticket, selected?: Selected): void {

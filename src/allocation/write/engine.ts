@@ -43,8 +43,8 @@ import { newReplicaId, newWriter } from "./write-marks.ts";
 export type { AllocationResult };
 
 export interface EngineMetrics {
-  /** A request was allocated a server at this attempt, counted from 1. */
-  succeeded(attempts: number): void;
+  /** A request was allocated a server at this selection, counted from 1. */
+  succeeded(selections: number): void;
   /** The number of waiting requests changed. */
   waiting(count: number): void;
   /** A server was taken from Ready, but its caller did not get the response. */
@@ -141,13 +141,13 @@ export class AllocationEngine {
         dispatcher.reject(ticket, new StaleRecord("server", "the key has a server"));
       if (!cache.observe(server)) return;
       this.#abandoned.observe(server);
-      dispatcher.drain();
+      dispatcher.advance();
     };
     const reweigh = (set: GameServerSet, before: GameServerSet | undefined, after: GameServerSet | undefined): void => {
       weights.replace(before, after);
       if ((allocationWeight(before) === 0) === (allocationWeight(after) === 0)) return;
       cache.setChanged(set);
-      dispatcher.drain();
+      dispatcher.advance();
     };
     options.weightedSets?.addHandler({
       add: (set) => reweigh(set, undefined, set),
@@ -157,11 +157,11 @@ export class AllocationEngine {
     nodeCounts.subscribe((node) => index.nodeChanged(node));
     nodeCounts.subscribeToAvailability((node) => {
       cache.nodeChanged(node);
-      dispatcher.drain();
+      dispatcher.advance();
     });
     const remove = (server: GameServer): void => {
       cache.delete(server);
-      dispatcher.drain();
+      dispatcher.advance();
     };
     gameServers.addHandler({ add: observe, update: observe, delete: remove });
   }
@@ -232,8 +232,8 @@ export class AllocationEngine {
   }
 
   /** `result` is undefined after an error. */
-  #ended({ call, taken, attempts }: Ticket, result: AllocationResult | undefined): void {
-    if (result?.state === "Allocated" && !result.replayed) this.#options.metrics?.succeeded(attempts);
+  #ended({ call, taken, selections }: Ticket, result: AllocationResult | undefined): void {
+    if (result?.state === "Allocated" && !result.replayed) this.#options.metrics?.succeeded(selections);
     if (result?.state === "Allocated" && !hasLeft(call)) {
       if (result.replayed) this.#abandoned.delivered(result.gameServer);
     } else if (taken && --taken.callers === 0) this.#abandoned.abandoned(taken.server);
@@ -271,7 +271,7 @@ export class AllocationEngine {
       retryUntil,
       waits: !call.waitUntil.hasPassed,
       outcome: Promise.withResolvers(),
-      attempts: 0,
+      selections: 0,
     };
   }
 

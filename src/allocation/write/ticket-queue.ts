@@ -41,7 +41,7 @@ function worldKey({ world, spec: { counters, lists } }: Ticket): string {
 
 const newLine = (): Line => ({ ends: new SortedList(inOrder), length: 0 });
 
-/** Holds blocked requests. A change costs one attempt for each group that it can help. */
+/** Holds blocked requests. A change costs one selection for each group that it can help. */
 export class TicketQueue {
   readonly #index: CandidateIndex;
   readonly #groups = new Map<string, Group>();

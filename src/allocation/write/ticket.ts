@@ -2,7 +2,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { takesAll } from "#rules/allocation/decide-world.ts";
-import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import type { Requester } from "../admit/admission.ts";
@@ -10,7 +10,7 @@ import type { Job } from "../admit/job.ts";
 import type { Key } from "../keys/key.ts";
 import type { CompiledSelector } from "../select/candidate-index.ts";
 
-/** The world that a request names with its exclusive key. */
+/** The world that a request names. */
 export interface World {
   /** From `worldId`. */
   readonly id: string;
@@ -41,7 +41,7 @@ export interface Ticket extends Job, Requester {
   fleet?: string;
   outcome: PromiseWithResolvers<AllocationResult>;
   /** How often a server was selected. */
-  attempts: number;
+  selections: number;
   /** The last selection found no server. */
   foundNoServer?: boolean;
   /** The request may hold a server, so it cannot be refused any more. */
@@ -69,13 +69,13 @@ export const isWanted = ({ call, retryUntil }: Ticket): boolean =>
 export function matchesTicket(ticket: Ticket, server: GameServer): boolean {
   const { namespace, selectors, world } = ticket;
   if (server.metadata.namespace !== namespace) return false;
-  if (world && !world.opens) return exclusiveKeyOf(server) === world.key && world.hasRoom(server);
+  if (world && !world.opens) return worldOf(server) === world.key && world.hasRoom(server);
   return selectors.some(({ matches }) => matches(server)) && canOpen(ticket, server);
 }
 
 /** A server hosts at most one world, and must have room for its first request. */
 export const canOpen = ({ world, spec }: Ticket, server: GameServer): boolean =>
-  !world || (exclusiveKeyOf(server) === undefined && takesAll(server, spec));
+  !world || (worldOf(server) === undefined && takesAll(server, spec));
 
 /** Once a server has rejected a request, sizes are checked in advance so that a full fleet does not cost a write for each server. */
 export function fits({ unfit, spec }: Ticket, { metadata }: GameServer): boolean {

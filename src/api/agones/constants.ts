@@ -13,8 +13,8 @@ export const SAFE_TO_EVICT_LABEL = "agones.dev/safe-to-evict";
  * fleet's allocations that its servers receive, from 0 to 100.
  */
 export const ALLOCATION_WEIGHT_LABEL = "stadion.dev/allocation-weight";
-/** On the server of a named world: its exclusive key, or a hash of a key that is not a valid label value. */
-export const EXCLUSIVE_KEY_LABEL = "stadion.dev/exclusive-key";
+/** On the server of a named world: its name, or a hash of a name that is not a valid label value. */
+export const WORLD_LABEL = "stadion.dev/exclusive-key";
 
 export const SDK_VERSION_ANNOTATION = "agones.dev/sdk-version";
 export const CONTAINER_ANNOTATION = "agones.dev/container";

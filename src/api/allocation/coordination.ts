@@ -24,7 +24,7 @@ export const RECLAIMED_ANNOTATION = "stadion.dev/reclaimed-server";
 
 /**
  * An idempotency key has a `server` record where it allocates, and a `cluster` record where a multi-cluster request arrives.
- * An exclusive key has a `world` record.
+ * A world has a `world` record.
  */
 export type KeyPurpose = "server" | "cluster" | "world";
 
@@ -36,7 +36,7 @@ export const isWorldRecord = ({ metadata }: KubeObject): boolean => metadata.nam
 const text = (description: string) => Type.String({ description });
 
 const AllocationKeySpec = Type.Object({
-  key: text("The idempotency key or exclusive key."),
+  key: text("The idempotency key, or the world's name."),
   requestHash: text("Identifies the request that first used an idempotency key."),
   unorderedHash: Type.Optional(
     text("Identifies that request whatever the order of its values, if they were not sorted."),
@@ -114,7 +114,7 @@ export const ALLOCATIONDEMANDS = customResource<AllocationDemand>({ ...DEMAND_NA
 
 export function coordinationDefinitions(): readonly CustomResourceDefinition[] {
   const key = objectSchema(
-    "The state of an idempotency key or exclusive key. Managed by Stadion.",
+    "The state of an idempotency key or a world. Managed by Stadion.",
     { spec: AllocationKeySpec },
     ["spec"],
   );

@@ -25,8 +25,8 @@ export const MAX_HELD_BYTES = 64 * 1024;
 export const MAX_PENDING_REQUESTS = 12_500;
 /** Of those, requests with `waitSeconds`. The rest of the queue stays available to requests that do not wait. */
 export const MAX_WAITING_REQUESTS = 6250;
-/** Waiting requests that hold a seat of the API server, by default. It suits the priority levels of the chart. */
-export const DEFAULT_MAX_SEATED_WAITS = 50;
+/** Waiting requests that hold a slot of the API server, by default. It suits the priority levels of the chart. */
+export const DEFAULT_MAX_API_WAITS = 50;
 /** Game servers that one process updates at once, by default. It bounds the servers that departing callers can leave behind. */
 export const DEFAULT_MAX_WRITES = 10;
 /** The minimum time for which an idempotency key is remembered. */

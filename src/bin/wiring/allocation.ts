@@ -47,7 +47,7 @@ export function inProcessAllocator(
     client,
     taints: nodeTaints(config),
     maxWrites: config.maxAllocationWrites,
-    maxSeatedWaits: config.maxWaitingAllocations,
+    maxApiWaits: config.maxWaitingAllocations,
     maxListItems: config.maxListItems,
     reservedSecrets: config.reservedSecrets.split(",").map((name) => name.trim()),
     systemNamespace: config.podNamespace,
@@ -73,7 +73,7 @@ export function configuredAllocator(config: EngineSettings & ProcessorSettings, 
     log,
   });
   const { client } = context.surface;
-  return pipelineToProcessor(processor, { client, gates, maxSeatedWaits: config.maxWaitingAllocations, clock, log });
+  return pipelineToProcessor(processor, { client, gates, maxApiWaits: config.maxWaitingAllocations, clock, log });
 }
 
 export interface ServingLifecycle {

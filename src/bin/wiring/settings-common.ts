@@ -1,6 +1,6 @@
 /** Settings that several programs share. */
 import { LIST_MAX_ITEMS } from "#api/agones/constants.ts";
-import { DEFAULT_MAX_SEATED_WAITS, DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
+import { DEFAULT_MAX_API_WAITS, DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
 import { integer, oneOf, text } from "#runtime/config.ts";
 
 export const commonSettings = {
@@ -23,11 +23,11 @@ export const listSettings = {
 };
 
 /** For the program behind the aggregated API. */
-export const seatSettings = {
+export const apiWaitSettings = {
   "max-waiting-allocations": integer({
-    default: DEFAULT_MAX_SEATED_WAITS,
+    default: DEFAULT_MAX_API_WAITS,
     min: 1,
-    help: "allocations that this replica lets wait for a server, each on a seat of the API server; it holds twice as many in all",
+    help: "allocations that this replica lets wait for a server, each on a slot of the API server; it holds twice as many in all",
   }),
 };
 

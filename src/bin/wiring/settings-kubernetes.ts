@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { boolean, duration, integer, number, oneOf, port, text } from "#runtime/config.ts";
-import { commonSettings, engineSettings, seatSettings } from "./settings-common.ts";
+import { apiWaitSettings, commonSettings, engineSettings } from "./settings-common.ts";
 import { gamePodSettings, nodeSdkHost } from "./settings-game-pods.ts";
 import { consolidationSettings, taintSettings } from "./settings-nodes.ts";
 
@@ -114,7 +114,7 @@ export const EXTENSIONS = {
       help: "how long to keep serving after a shutdown signal, while the readiness check fails",
     }),
     ...engineSettings,
-    ...seatSettings,
+    ...apiWaitSettings,
     "allocation-batch-wait-time": duration({ default: 500, help: NO_EFFECT }),
     "processor-grpc-address": text({
       default: "",

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
 import type { ErrorInfo } from "#api/allocation/error-info.ts";
 import type { GameServerAllocation, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import {
@@ -17,6 +17,7 @@ import { errorInfoIn } from "#operations/allocation-failure.ts";
 import { clusterLinesOf, isEmptyElsewhere } from "#operations/clusters.ts";
 import { StadionError } from "#operations/errors.ts";
 import { readManifests } from "#operations/manifests.ts";
+import { type Match, withMatchId } from "#operations/match-id.ts";
 import { DEFAULT_HOLD_SECONDS, DEFAULT_SEAT_LIST } from "#operations/seats.ts";
 import { addLabel, addRequirements, checkLabelsAreNew, type Requirements, selectorOf } from "../allocation-labels.ts";
 import { addLatencies, type ClusterFlags, withClusterFlags } from "../allocation-latencies.ts";
@@ -32,11 +33,13 @@ interface AllocateOptions extends ClusterFlags, SeatFlags {
   readonly output: OutputFormat;
   readonly selector?: Requirements;
   readonly label?: Labels;
+  readonly matchId?: string;
   readonly key?: string;
   /** In seconds. */
   readonly wait?: number;
   readonly claimTimeout?: number;
   readonly confirm?: boolean;
+  readonly world?: string;
   readonly exclusiveKey?: string;
   readonly exclude?: readonly string[];
   readonly explain?: boolean;
@@ -64,7 +67,8 @@ export function addAllocate(program: Command, session: Session): void {
       seconds(MAX_HOLD_SECONDS),
     )
     .option("--backfill", "prefer an Allocated server that has room for the seats")
-    .option("--key <key>", "idempotency key: repeating the command returns the same server", nonEmpty)
+    .option("--match-id <id>", "name the match: repeating the command returns the same server", nonEmpty)
+    .option("--key <key>", "like --match-id, but send this idempotency key unchanged and set no label", nonEmpty)
     .option(
       "--wait <duration>",
       `wait for a server if none is available, such as 20 (seconds) or 20s; up to ${MAX_WAIT_SECONDS}s`,
@@ -75,8 +79,12 @@ export function addAllocate(program: Command, session: Session): void {
       "shut the server down unless the match is confirmed in this time",
       seconds(MAX_CLAIM_TIMEOUT_SECONDS),
     )
-    .option("--confirm", "confirm the match of the earlier command with the same --key, instead of allocating")
-    .option("--exclusive-key <key>", "name a world: the first command takes a server, and later ones join it", nonEmpty)
+    .option(
+      "--confirm",
+      "confirm the match of the earlier command with the same fleet and --match-id, or --key, instead of allocating",
+    )
+    .option("--world <name>", "name a world: the first command takes a server, and later ones join it", nonEmpty)
+    .addOption(new Option("--exclusive-key <key>", "alias of --world").argParser(nonEmpty).conflicts("world"))
     .option(
       "--exclude <server>",
       "never choose this server, such as one that the players have lost; can be repeated",
@@ -104,10 +112,10 @@ export function addAllocate(program: Command, session: Session): void {
 Exit code 4 means that no server was available. Examples:
   npx stadion allocate arena
   npx stadion allocate arena -o json
-  npx stadion allocate --selector mode=duel --label match=17
-  npx stadion allocate arena --key match-17 --wait 20s --claim-timeout 60s
-  npx stadion allocate --key match-17 --confirm
-  npx stadion allocate worlds --exclusive-key castle --region eu
+  npx stadion allocate --selector mode=duel --label map=harbor
+  npx stadion allocate arena --match-id match-17 --wait 20s --claim-timeout 60s
+  npx stadion allocate arena --match-id match-17 --confirm
+  npx stadion allocate worlds --world castle --region eu
   npx stadion allocate lobby --backfill --seat ana --seat ben --hold 30s
   npx stadion allocate arena --latency ana:eu=18,ana:us=110 --max-latency 120
   npx stadion allocate -f allocation.yaml`,
@@ -151,7 +159,7 @@ function withFlags(
     waitSeconds: wait,
     claimTimeoutSeconds: claimTimeout,
     confirm: options.confirm,
-    exclusiveKey: options.exclusiveKey,
+    exclusiveKey: options.world ?? options.exclusiveKey,
     excludeServers: options.exclude,
     explain,
     metadata,
@@ -161,6 +169,15 @@ function withFlags(
   // A malformed spec is left for the API to reject.
   if (given.length === 0 || !isJsonObject(request.spec ?? {})) return request;
   return { ...request, spec: { ...request.spec, ...Object.fromEntries(given) } };
+}
+
+function withMatchFlag(
+  request: GameServerAllocation,
+  { matchId, namespace, fleet }: Partial<Match> & Omit<Match, "matchId">,
+): GameServerAllocation {
+  const spec = request.spec ?? {};
+  if (matchId === undefined || !isJsonObject(spec)) return request;
+  return { ...request, spec: withMatchId(spec, { namespace, fleet, matchId }) };
 }
 
 async function allocate(session: Session, fleet: string | undefined, options: AllocateOptions): Promise<void> {
@@ -173,7 +190,7 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
   const namespace = request.metadata.namespace ?? options.namespace;
   if (label && filename === undefined)
     await checkLabelsAreNew(connection.client, { namespace, fleet, selector }, label);
-  const flagged = withSeatFlags(withFlags(request, options), options);
+  const flagged = withMatchFlag(withSeatFlags(withFlags(request, options), options), { ...options, namespace, fleet });
   const sending = connection.transport.exchange({
     method: "POST",
     path: pathOf(GAMESERVERALLOCATIONS, namespace),

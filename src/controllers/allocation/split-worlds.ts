@@ -2,7 +2,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { quoted } from "#api/meta/quote.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
-import { exclusiveKeyOf, isInMatch } from "#rules/allocation/match-marks.ts";
+import { worldOf, isInMatch } from "#rules/allocation/match-marks.ts";
 
 export interface SplitWorldOptions {
   readonly informers: { readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "addIndex" | "lister"> };
@@ -11,22 +11,22 @@ export interface SplitWorldOptions {
 
 const BY_WORLD = "world";
 
-function worldOf(server: GameServer): string | undefined {
-  const key = isInMatch(server) && exclusiveKeyOf(server);
+function runningWorldOf(server: GameServer): string | undefined {
+  const key = isInMatch(server) && worldOf(server);
   return key ? `${server.metadata.namespace}/${key}` : undefined;
 }
 
 /** Warns when a world runs on two servers, as when an SDK server reports it late after an etcd restore. Both matches go on. */
 export function warnOfSplitWorlds({ informers: { gameServers }, recorder }: SplitWorldOptions): void {
-  gameServers.addIndex(BY_WORLD, (server) => [worldOf(server)].filter((world) => world !== undefined));
+  gameServers.addIndex(BY_WORLD, (server) => [runningWorldOf(server)].filter((world) => world !== undefined));
   const check = (server: GameServer, old?: GameServer): void => {
-    const world = worldOf(server);
-    if (!world || (old && worldOf(old) === world)) return;
+    const world = runningWorldOf(server);
+    if (!world || (old && runningWorldOf(old) === world)) return;
     const other = gameServers.lister
       .byIndex(BY_WORLD, world)
       .find(({ metadata }) => metadata.uid !== server.metadata.uid);
     if (!other) return;
-    const message = `World ${quoted(exclusiveKeyOf(server) ?? "")} also runs on game server ${other.metadata.name}`;
+    const message = `World ${quoted(worldOf(server) ?? "")} also runs on game server ${other.metadata.name}`;
     recorder.event(server, "Warning", "WorldSplit", message);
   };
   gameServers.addHandler({ add: check, update: check });

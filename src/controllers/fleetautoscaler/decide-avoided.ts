@@ -4,7 +4,7 @@ import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
@@ -32,7 +32,7 @@ export interface Fill {
 export const avoidedServers = ({ servers, eligibilityOf }: FleetView): readonly GameServer[] =>
   servers().filter(
     (server) =>
-      ((eligibilityOf && eligibilityOf(server).rank !== "Normal") || exclusiveKeyOf(server)) && !isBeingDeleted(server),
+      ((eligibilityOf && eligibilityOf(server).rank !== "Normal") || worldOf(server)) && !isBeingDeleted(server),
   );
 
 /**

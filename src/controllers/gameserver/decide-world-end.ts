@@ -1,19 +1,19 @@
 import { READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
 import { isBeingDeleted, isDevelopment, isInSet, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { quoted } from "#api/meta/quote.ts";
-import { exclusiveKeyOf, withoutMatchMarks } from "#rules/allocation/match-marks.ts";
+import { withoutMatchMarks, worldOf } from "#rules/allocation/match-marks.ts";
 import { ownPod, type PodSnapshot, type PodVerdict } from "./decide-pod-health.ts";
 
 /**
- * Frees the exclusive key of a failed server that no set will delete, once the process that hosted the world has stopped.
+ * Frees the world of a failed server that no set will delete, once the process that hosted it has stopped.
  * Any other server holds its key until it is gone, which follows the end of its Pod.
  */
 export function decideWorldEnd(snapshot: PodSnapshot): PodVerdict {
   const { gameServer } = snapshot;
   if (!isTerminal(gameServer) || isBeingDeleted(gameServer) || isInSet(gameServer)) return undefined;
-  const key = exclusiveKeyOf(gameServer);
+  const key = worldOf(gameServer);
   if (!key || !(isDevelopment(gameServer) || hasStopped(snapshot))) return undefined;
-  const message = `The game has stopped, so the exclusive key ${quoted(key)} is free`;
+  const message = `The game has stopped, so the world ${quoted(key)} can open on another server`;
   return { gameServer: withoutMatchMarks(gameServer), note: { type: "Normal", reason: "WorldEnded", message } };
 }
 

@@ -1,9 +1,9 @@
-/** When the server of a named world lets go of its exclusive key. */
+/** When the server of a named world lets go of it. */
 import { expect, test } from "vitest";
-import { EXCLUSIVE_KEY_LABEL } from "#api/agones/constants.ts";
+import { WORLD_LABEL } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
-import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { containerOf, GameServerRig } from "#tests/controller-harness/gameserver-rig.ts";
 
@@ -12,14 +12,14 @@ async function hosting() {
   const { gameServer } = applyAllocation(await rig.ready(), { exclusiveKey: "castle" }, 0, gates);
   await rig.api.client.update(GAMESERVERS, gameServer);
   await rig.settle();
-  return { rig, key: () => rig.get().then(exclusiveKeyOf) };
+  return { rig, key: () => rig.get().then(worldOf) };
 }
 
 test("a server that returns to Ready loses its label, even if its SDK server left it in place", async () => {
   const { rig } = await hosting();
   await rig.setState("RequestReady");
   const { metadata, status } = await rig.get();
-  expect([status?.state, metadata.labels?.[EXCLUSIVE_KEY_LABEL]]).toEqual(["Ready", undefined]);
+  expect([status?.state, metadata.labels?.[WORLD_LABEL]]).toEqual(["Ready", undefined]);
 });
 
 test("an Unhealthy server without a set keeps its key until its game has stopped", async () => {

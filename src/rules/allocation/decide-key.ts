@@ -3,7 +3,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { AllocationKeySpec, KeyPurpose } from "#api/allocation/coordination.ts";
 import { type JsonObject, parseJson } from "#api/meta/json.ts";
-import { exclusiveKeyOf, hasMatchMarks, isBetweenMatches, withoutMatchMarks } from "./match-marks.ts";
+import { hasMatchMarks, isBetweenMatches, withoutMatchMarks, worldOf } from "./match-marks.ts";
 
 /** `EXPIRY.ID,…`: attempts for idempotency keys whose result may not be recorded yet. */
 export const ATTEMPTS_ANNOTATION = "stadion.dev/allocation-attempts";
@@ -32,7 +32,7 @@ export function decideKey(
   if (!record || !server) return { type: "free" };
   const { key, attempt } = record;
   const isWorld = purpose === "world";
-  if (isWorld ? exclusiveKeyOf(server) === key : marksOf(server, ATTEMPTS_ANNOTATION).includes(attempt?.id ?? ""))
+  if (isWorld ? worldOf(server) === key : marksOf(server, ATTEMPTS_ANNOTATION).includes(attempt?.id ?? ""))
     return { type: "held", server };
   if (server.metadata.resourceVersion === attempt?.resourceVersion) return { type: "pending", server };
   return isWorld && isBetweenMatches(server) && hasMatchMarks(server) ? { type: "stale", server } : { type: "free" };

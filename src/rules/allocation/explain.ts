@@ -5,7 +5,7 @@ import type { GameServerSelector, SelectorExplanation } from "#api/allocation/ga
 import { MAX_EXPLAIN_TESTS } from "#api/allocation/limits.ts";
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "../gameserver/eligibility.ts";
 import { selectorMatcher } from "./match.ts";
-import { avoidsWorlds, exclusiveKeyOf } from "./match-marks.ts";
+import { avoidsWorlds, worldOf } from "./match-marks.ts";
 
 export interface Clause {
   readonly clause: string;
@@ -18,7 +18,7 @@ export const selectorClauses = (selector: GameServerSelector, gates: FeatureGate
 
 /** The condition that keeps the selector out of named worlds, if it has one. */
 export const worldClauses = (selector: GameServerSelector): Clause[] =>
-  avoidsWorlds(selector) ? [{ clause: "hosts no named world", matches: (server) => !exclusiveKeyOf(server) }] : [];
+  avoidsWorlds(selector) ? [{ clause: "hosts no named world", matches: (server) => !worldOf(server) }] : [];
 
 /** The condition that each eligibility fails, from worst to best. */
 const CONDITIONS: readonly (readonly [Eligibility, string])[] = [

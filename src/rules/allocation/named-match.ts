@@ -9,7 +9,7 @@ import type {
 import { own } from "./match.ts";
 
 /** The clients put the match ID in this label. */
-const MATCH_LABEL = "match";
+export const MATCH_LABEL = "match";
 
 type Bounds = Partial<Record<keyof CounterSelector, unknown>>;
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
 import { HELD_SEATS_ANNOTATION } from "#rules/allocation/seats.ts";
 import { decideList } from "../counts/decide-list.ts";
 import { openLobby, signal } from "../testing/lobby-fixture.ts";
@@ -65,7 +65,7 @@ describe.each(["unreachable", "held", "lost-response"] as const)(
       await clock.advance(35_000);
       expect(await append("a")).toContain(response);
       await sdk.endErrors();
-      expect([sdk.state, exclusiveKeyOf(stored()), seats()]).toEqual(end);
+      expect([sdk.state, worldOf(stored()), seats()]).toEqual(end);
     });
   },
 );

@@ -3,7 +3,7 @@ import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { pendingClaim } from "#rules/allocation/claim.ts";
-import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
 import { expiredSeats, HELD_SEATS_ANNOTATION, whySeatsAreKept } from "#rules/allocation/seats.ts";
 import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/sdk-write.ts";
 import { decideList } from "../counts/decide-list.ts";
@@ -190,7 +190,7 @@ describe("leaving the match while seats are held", () => {
     lobby.allocate({ addValues: ["a", "b"], holdSeconds: 30 }, { exclusiveKey: "castle" });
     await lobby.call(lobby.sdk.session.ready());
     await lobby.clock.advance(1000);
-    return { ...lobby, summary: () => [lobby.sdk.state, exclusiveKeyOf(lobby.stored()), lobby.seats()] };
+    return { ...lobby, summary: () => [lobby.sdk.state, worldOf(lobby.stored()), lobby.seats()] };
   }
 
   test("is cancelled by a player who arrives", async () => {

@@ -5,7 +5,7 @@ import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { seatsMatcher } from "#rules/allocation/hold-seats.ts";
-import { exclusiveKeyOf } from "#rules/allocation/match-marks.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
 import { allHolds, hasHadSeats, heldValues, seatHolds } from "#rules/allocation/seats.ts";
 import { ALLOCATION_WRITES_ANNOTATION, allocationIdOf } from "#rules/gameserver/allocation-id.ts";
 import { decideCounter } from "../counts/decide-counter.ts";
@@ -52,7 +52,7 @@ const playersOf = ({ status }: GameServer): readonly string[] => status?.lists?.
 
 const observe = (server: GameServer): Observed => ({
   isAllocated: server.status?.state === "Allocated",
-  hasWorld: exclusiveKeyOf(server) !== undefined,
+  hasWorld: worldOf(server) !== undefined,
   players: playersOf(server),
   score: Number(server.status?.counters?.score?.count),
   map: server.metadata.labels?.["agones.dev/sdk-map"],

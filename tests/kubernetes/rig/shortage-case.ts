@@ -10,7 +10,7 @@ import { bundle } from "../../../tools/build/bundle.ts";
 import { census, serversOf } from "../controllers/objects.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
-/** More than the seats and queues of any priority level can hold. */
+/** More than the slots and queues of any priority level can hold. */
 const CALLERS = 600;
 const SERVERS = 5;
 

@@ -21,7 +21,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: The state of an idempotency key or exclusive key. Managed by Stadion.
+          description: The state of an idempotency key or a world. Managed by Stadion.
           properties:
             spec:
               type: object
@@ -31,7 +31,7 @@ spec:
               properties:
                 key:
                   type: string
-                  description: The idempotency key or exclusive key.
+                  description: The idempotency key, or the world's name.
                 requestHash:
                   type: string
                   description: Identifies the request that first used an idempotency key.

@@ -1,5 +1,5 @@
 {{- /*
-API Priority and Fairness. An allocation occupies a seat of the API server until it ends, so it must not share a priority level
+API Priority and Fairness. An allocation occupies a slot of the API server until it ends, so it must not share a priority level
 with the requests that it waits for. docs/reference/flow-control.md explains the numbers.
 */}}
 
@@ -15,11 +15,11 @@ with the requests that it waits for. docs/reference/flow-control.md explains the
 {{- define "stadion.flowControl" }}
 {{- $values := dict "enabled" "auto" "waitingAllocations" "auto" "allocationShares" 60 }}
 {{- range $key, $value := .Values.stadion.flowControl }}{{ $_ := set $values $key $value }}{{ end }}
-{{- /* GKE refuses these objects, and its API server can have a fifth of the default seats. */}}
+{{- /* GKE refuses these objects, and its API server can have a fifth of the default slots. */}}
 {{- $isGke := include "stadion.isGke" . | empty | not }}
 {{- /* The list of APIs names no kinds if Helm knows nothing about the cluster. */}}
 {{- $mayBeGke := or $isGke (not (.Capabilities.APIVersions.Has "flowcontrol.apiserver.k8s.io/v1/FlowSchema")) }}
-{{- /* Such values rely on the priority levels. Without them, that many waiting allocations can take the controller's seats. */}}
+{{- /* Such values rely on the priority levels. Without them, that many waiting allocations can take the controller's slots. */}}
 {{- $needsLevels := or (ne (int $values.allocationShares) 60) (gt (int $values.waitingAllocations) 40) }}
 {{- $wanted := or (not $mayBeGke) (and $needsLevels (not $isGke)) }}
 {{- /* An installer who may not create roles is unlikely to have rights for these kinds. */}}
@@ -30,7 +30,7 @@ with the requests that it waits for. docs/reference/flow-control.md explains the
 {{- toJson $values }}
 {{- end }}
 
-{{- /* Takes root, name and shares. The level lends nothing, because lent seats take up to 10 s to return. Its queues are like workload-low's. */}}
+{{- /* Takes root, name and shares. The level lends nothing, because lent slots take up to 10 s to return. Its queues are like workload-low's. */}}
 {{- define "stadion.priorityLevel" }}
 ---
 apiVersion: flowcontrol.apiserver.k8s.io/v1

@@ -3,7 +3,7 @@
 import { child, type FieldError, forbidden, invalid, key, tooLong } from "../../meta/field.ts";
 import { isLabelValue, isQualifiedName } from "../../meta/names.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes, type ObjectMeta } from "../../meta/object.ts";
-import { EXCLUSIVE_KEY_LABEL } from "../constants.ts";
+import { WORLD_LABEL } from "../constants.ts";
 
 type StringMap = Readonly<Record<string, string>> | null | undefined;
 
@@ -32,9 +32,7 @@ function validateLabels(labels: StringMap, path: string): readonly FieldError[] 
   return Object.entries(labels ?? {}).flatMap(([name, value]) => [
     ...isQualifiedName(name).map((message) => invalid(path, name, message)),
     ...isLabelValue(value).map((message) => invalid(path, value, message)),
-    ...(name === EXCLUSIVE_KEY_LABEL
-      ? [forbidden(key(path, name), "is set only by an allocation's exclusiveKey")]
-      : []),
+    ...(name === WORLD_LABEL ? [forbidden(key(path, name), "is set only by an allocation's exclusiveKey")] : []),
   ]);
 }
 
