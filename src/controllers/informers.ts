@@ -8,10 +8,10 @@ import {
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import { ALL_RESTARTING, restartSettings } from "#api/core/container-exit.ts";
 import type { Node } from "#api/core/node.ts";
 import type { ContainerState, ContainerStatus, Pod } from "#api/core/pod.ts";
 import { whyFailed } from "#api/core/pod-failure.ts";
-import { ALL_RESTARTING, restartSettings } from "#api/core/pod-restart.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
 import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { shareEqualParts, trimNode } from "#kube/caches/cache-transforms.ts";

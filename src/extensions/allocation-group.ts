@@ -15,6 +15,7 @@ import { findUnknown } from "#api/agones/schema/structural-schema.ts";
 import { typeError } from "#api/agones/schema/type-error.ts";
 import { isRoutine, usesAdditions } from "#api/allocation/additions.ts";
 import { convertSelectors, defaultAllocation, withIdempotencyKey } from "#api/allocation/defaults.ts";
+import { INCLUDE_REASON, toCause } from "#api/allocation/error-info.ts";
 import {
   type GameServerAllocation,
   GameServerAllocationSpec,
@@ -23,7 +24,6 @@ import {
 } from "#api/allocation/gameserverallocation.ts";
 import { describeCluster } from "#api/allocation/placement.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
-import { INCLUDE_REASON, toCause } from "#api/allocation/status-causes.ts";
 import type { ApiGroup } from "#api/meta/admission.ts";
 import { parseDuration } from "#api/meta/duration.ts";
 import type { ApiRequest, ApiResponse } from "#api/meta/exchange.ts";

@@ -2,11 +2,11 @@
 
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { ErrorInfo } from "#api/allocation/error-info.ts";
+import { INCLUDE_REASON } from "#api/allocation/error-info.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { type ClusterExplanation, describeCluster } from "#api/allocation/placement.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
-import { INCLUDE_REASON } from "#api/allocation/status-causes.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Connection } from "#local/connection.ts";

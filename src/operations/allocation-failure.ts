@@ -1,6 +1,6 @@
 /** What `stadion allocate` and `start()` tell of an allocation that gave no server. */
 import type { ErrorInfo } from "#api/allocation/error-info.ts";
-import { fromCauses } from "#api/allocation/status-causes.ts";
+import { fromCauses } from "#api/allocation/error-info.ts";
 import { StatusError } from "#api/meta/status.ts";
 import type { AllocationFailure } from "./errors.ts";
 

@@ -7,9 +7,9 @@ import { CLAIMED_ANNOTATION, pendingClaim } from "#rules/allocation/claim.ts";
 import {
   ALLOCATION_WRITES_ANNOTATION,
   allocationIdOf,
+  lastSdkWrite,
   SDK_ALLOCATION_ANNOTATION,
-} from "#rules/gameserver/allocation-id.ts";
-import { lastSdkWrite } from "#rules/gameserver/sdk-write.ts";
+} from "#rules/gameserver/write-ids.ts";
 
 /** Holds the resource version that was written back. A patch that changed nothing would leave the object at its older version. */
 const RECOVERED_ANNOTATION = "stadion.dev/recovered-version";

@@ -13,7 +13,7 @@ import { isHealthPaused } from "#api/core/health-pause.ts";
 import type { Writer } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
-import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/sdk-write.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";

@@ -7,7 +7,7 @@ import { isNewerVersion } from "#api/meta/object-order.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import { Backoff } from "#kube/backoff.ts";
 import type { Writer } from "#kube/client.ts";
-import { allocationIdOf } from "#rules/gameserver/allocation-id.ts";
+import { allocationIdOf } from "#rules/gameserver/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { allocatorWrites, isRolledBack, recovered } from "./decide-rollback.ts";

@@ -4,11 +4,10 @@ import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Call } from "../call.ts";
 import { SortedList } from "../select/sorted-list.ts";
+import { RecentNamespaces, Tally } from "./counts.ts";
 import { Departures } from "./departures.ts";
 import { fleetsOf, type Job, type Line, overloadFor, queueDeadline, RETRY_MS } from "./job.ts";
 import { Lane } from "./lane.ts";
-import { RecentNamespaces } from "./recent-namespaces.ts";
-import { Tally } from "./tally.ts";
 
 const KINDS = {
   /** Reads and updates for a confirmation. Nothing else shares these slots, because a late confirmation ends a match. */

@@ -1,11 +1,11 @@
 import { LRUCache } from "lru-cache";
 import type { Clock } from "#runtime/clock.ts";
 import { CallTimes, type Measurement, OUTDATED_MS } from "./call-times.ts";
+import type { RecentNamespaces } from "./counts.ts";
+import { Tally } from "./counts.ts";
 import { CAUTIOUS_MS, CROWDED, decideStart, FAST_MS, fits, isSimilar, type Verdict } from "./decide-start.ts";
 import type { Departures } from "./departures.ts";
 import { type Job, type Line, reserveMs } from "./job.ts";
-import type { RecentNamespaces } from "./recent-namespaces.ts";
-import { Tally } from "./tally.ts";
 
 /** The calls that run at once before any has been measured. */
 const INITIAL_SLOTS = 4;

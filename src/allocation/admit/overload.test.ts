@@ -3,7 +3,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
-import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/abandoned.ts";
+import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/claim.ts";
 import {
   failing,
   nameOf,

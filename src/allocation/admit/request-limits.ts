@@ -6,9 +6,9 @@ import type { Logger } from "#runtime/logger.ts";
 import { overloaded } from "../failure.ts";
 import { type Failed, refused, type Step } from "../outcome.ts";
 import { newReplicaId } from "../write/write-marks.ts";
+import { Tally } from "./counts.ts";
 import { fleetsOf } from "./job.ts";
 import { ReturningCallers } from "./returning-callers.ts";
-import { Tally } from "./tally.ts";
 
 export interface RequestLimitOptions {
   readonly client: Writer;

@@ -5,7 +5,7 @@ import { ALLOCATIONKEYS, EXPIRES_LABEL } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import { pendingClaim } from "#rules/allocation/claim.ts";
-import { currentAllocation } from "#rules/gameserver/allocation-id.ts";
+import { currentAllocation } from "#rules/gameserver/write-ids.ts";
 import {
   atCall,
   change,

@@ -2,8 +2,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Reason } from "#api/allocation/error-info.ts";
 import { quoted } from "#api/meta/quote.ts";
-import { withAbandoned } from "#rules/allocation/abandoned.ts";
-import { CLAIMED_ANNOTATION, pendingClaim } from "#rules/allocation/claim.ts";
+import { CLAIMED_ANNOTATION, pendingClaim, withAbandoned } from "#rules/allocation/claim.ts";
 import { isSameMatch } from "#rules/allocation/match-marks.ts";
 import { Refusal, statusFailure } from "../failure.ts";
 import type { Ticket } from "../write/ticket.ts";

@@ -18,7 +18,7 @@ import { isInMatch, isSameMatch } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Ticket } from "../write/ticket.ts";
 import { attemptId, keyTag } from "../write/write-marks.ts";
-import type { Key } from "./key.ts";
+import type { Key } from "./key-record.ts";
 import { KeyRecord } from "./key-record.ts";
 import type { KeyedContext } from "./with-keys.ts";
 

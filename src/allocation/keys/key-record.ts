@@ -17,6 +17,7 @@ import { quoted } from "#api/meta/quote.ts";
 import { isAlreadyExists, isConflict, isNotFound, isRejected, statusError, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { decideKey, fenced, type KeyState } from "#rules/allocation/decide-key.ts";
+import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
@@ -217,3 +218,18 @@ export async function retrying<T>(
 }
 
 const nounOf = (purpose: KeyPurpose): string => (purpose === "world" ? "world name" : "idempotency key");
+
+/** One key of a request. Each method can throw `StaleRecord`, which starts the request over. */
+export interface Key {
+  /** The API calls that `record` makes. */
+  readonly calls: number;
+  /** Runs before a server is selected. Resolves with the result of an earlier request, if there is one. */
+  check?(isRetry: boolean): Promise<AllocationResult | undefined>;
+  /** Runs before each write, with the version to be replaced. Resolves with a mark that the write must carry. */
+  record(server: GameServer): Promise<string | undefined>;
+  finish(result: AllocationResult): Promise<void>;
+  /** The request was refused, and no write of it was applied. */
+  withdraw?(): Promise<void>;
+  /** Some request may have written a server for the key. */
+  readonly mayHoldServer?: boolean;
+}

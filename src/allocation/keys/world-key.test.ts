@@ -7,8 +7,7 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
-import { isAbandoned } from "#rules/allocation/abandoned.ts";
-import { pendingClaim } from "#rules/allocation/claim.ts";
+import { isAbandoned, pendingClaim } from "#rules/allocation/claim.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { seatHolds } from "#rules/allocation/seats.ts";
 import { retired, withDrainWarning } from "#rules/gameserver/drain.ts";

@@ -12,7 +12,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Ticket, World } from "../write/ticket.ts";
-import type { Key } from "./key.ts";
+import type { Key } from "./key-record.ts";
 import { KeyRecord } from "./key-record.ts";
 import type { KeyedContext } from "./with-keys.ts";
 

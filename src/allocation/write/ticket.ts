@@ -7,7 +7,7 @@ import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import type { Requester } from "../admit/admission.ts";
 import type { Job } from "../admit/job.ts";
-import type { Key } from "../keys/key.ts";
+import type { Key } from "../keys/key-record.ts";
 import type { CompiledSelector } from "../select/candidate-index.ts";
 
 /** The world that a request names. */

@@ -3,7 +3,7 @@
 import { hash } from "node:crypto";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { ATTEMPTS_ANNOTATION, marksOf } from "#rules/allocation/decide-key.ts";
-import { ALLOCATION_WRITES_ANNOTATION as WRITES_ANNOTATION } from "#rules/gameserver/allocation-id.ts";
+import { ALLOCATION_WRITES_ANNOTATION as WRITES_ANNOTATION } from "#rules/gameserver/write-ids.ts";
 
 const MAX_WRITERS = 16;
 

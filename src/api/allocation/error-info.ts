@@ -1,6 +1,7 @@
 /** Why a request got no server, in the form of `google.rpc.ErrorInfo`. */
 import * as Type from "typebox";
 import { MapOf } from "../agones/schema/schema.ts";
+import type { Status, StatusCause } from "../meta/status.ts";
 
 /** For each reason, whether the same request can succeed later and is safe to repeat without an idempotency key. */
 const RETRYABLE = {
@@ -66,3 +67,27 @@ export const outcomeUnknown = (cluster?: string): ErrorInfo => ({
   reason: "OUTCOME_UNKNOWN",
   ...(cluster !== undefined && { metadata: { cluster } }),
 });
+
+/** With this query parameter, a request that has only Agones' fields gets the reason too. */
+export const INCLUDE_REASON = "includeReason";
+
+const PINNED = "status.pinnedCluster";
+const INFO = "status.errorInfo";
+
+export function toCause({ reason: name, metadata = {} }: ErrorInfo): StatusCause {
+  const reason = name.toLowerCase().replace(/(?:^|_)(.)/g, (_, letter: string) => letter.toUpperCase());
+  const { cluster, message } = metadata;
+  return name === "OUTCOME_UNKNOWN" && cluster !== undefined
+    ? { reason, message: cluster, field: PINNED }
+    : { reason, ...(message && { message }), field: INFO };
+}
+
+export function fromCauses({ details }: Status): ErrorInfo | undefined {
+  const { reason, message, field } = details?.causes?.find(({ field }) => field === PINNED || field === INFO) ?? {};
+  if (!reason) return undefined;
+  if (field === PINNED) return outcomeUnknown(message);
+  return {
+    reason: reason.replace(/\B[A-Z]/g, "_$&").toUpperCase() as Reason,
+    ...(message && { metadata: { message } }),
+  };
+}

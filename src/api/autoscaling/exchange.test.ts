@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { checkWasmHash, WasmHashError, wasmHash } from "#controllers/fleetautoscaler/wasm.ts";
-import { WebhookUrlError, webhookUrl } from "#controllers/fleetautoscaler/webhook-url.ts";
+import { WebhookUrlError, webhookUrl } from "#controllers/fleetautoscaler/policy-server.ts";
+import { checkWasmHash, WasmHashError, wasmHash } from "#controllers/fleetautoscaler/wasm-plugin.ts";
 import { featureGates } from "../agones/feature-gates.ts";
 import { fleet } from "../agones/testing/gameserver-fixture.ts";
 import { titled } from "../meta/testing/contract-case.ts";

@@ -1,7 +1,7 @@
 /** The fixed list of reasons why a game server ends. */
 import { END_REASON_ANNOTATION } from "../agones/constants.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
-import type { StopFailure } from "../core/failed-stop.ts";
+import type { StopFailure } from "../core/container-exit.ts";
 
 export type Outcome =
   /** The game ended by itself. */

@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { ErrorInfo } from "#api/allocation/error-info.ts";
+import { INCLUDE_REASON } from "#api/allocation/error-info.ts";
 import type { GameServerAllocation, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import {
   MAX_CLAIM_TIMEOUT_SECONDS,
@@ -9,7 +10,6 @@ import {
 } from "#api/allocation/limits.ts";
 import { describeCluster } from "#api/allocation/placement.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
-import { INCLUDE_REASON } from "#api/allocation/status-causes.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { pathOf } from "#kube/resource.ts";

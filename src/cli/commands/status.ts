@@ -15,8 +15,8 @@ import { decideAllocationStatus } from "#operations/allocation-status/decide-all
 import { isDown } from "#operations/allocation-status/decide-request-cause.ts";
 import { listDetails, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import { StadionError } from "#operations/errors.ts";
-import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/abandoned.ts";
 import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
+import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/claim.ts";
 import { MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";

@@ -1,5 +1,5 @@
 /** What to try after a game server has failed. */
-import type { StopFailure } from "#api/core/failed-stop.ts";
+import type { StopFailure } from "#api/core/container-exit.ts";
 import type { EndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 

@@ -1,7 +1,7 @@
 /** Waits for a node's pods when the agent stops them all, and leaves a report for the command that asked. */
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { failedStop, type StopFailure } from "#api/core/failed-stop.ts";
+import { failedStop, type StopFailure } from "#api/core/container-exit.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { isLive } from "./pod/decide-pod.ts";
 import type { PodWorkers } from "./pod/pod-workers.ts";

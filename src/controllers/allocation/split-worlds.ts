@@ -2,7 +2,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { quoted } from "#api/meta/quote.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
-import { worldOf, isInMatch } from "#rules/allocation/match-marks.ts";
+import { isInMatch, worldOf } from "#rules/allocation/match-marks.ts";
 
 export interface SplitWorldOptions {
   readonly informers: { readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "addIndex" | "lister"> };

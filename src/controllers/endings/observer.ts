@@ -1,6 +1,6 @@
 import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { failedStop } from "#api/core/failed-stop.ts";
+import { failedStop } from "#api/core/container-exit.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { END_REASONS } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";

@@ -9,8 +9,7 @@ import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { buildFleet } from "../testing/fixtures.ts";
 import { plugin, wasiPlugin } from "./testing/plugin-fixture.ts";
-import { wasmHash } from "./wasm.ts";
-import { openWasmPlugin } from "./wasm-plugin.ts";
+import { openWasmPlugin, wasmHash } from "./wasm-plugin.ts";
 
 const review = reviewOf(buildFleet(3), "review-1", featureGates());
 const never = new AbortController().signal;

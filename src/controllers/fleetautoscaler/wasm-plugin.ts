@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { extname } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { WasmPolicy } from "#api/autoscaling/policy.ts";
@@ -7,7 +8,6 @@ import type { Logger } from "#runtime/logger.ts";
 import type { Reviewer } from "./evaluate.ts";
 import { PluginError } from "./extism-host.ts";
 import { PolicyServer, type ResolveService } from "./policy-server.ts";
-import { checkWasmHash } from "./wasm.ts";
 import type { WasmCall, WasmReply, WasmWorkerOptions } from "./wasm-worker.ts";
 import { readResponse } from "./webhook.ts";
 
@@ -101,4 +101,22 @@ function callThread(thread: Worker, call: WasmCall, signal: AbortSignal, log: Lo
     signal.addEventListener("abort", onAbort, { once: true });
     thread.postMessage(call);
   });
+}
+
+/** The module does not match the policy's hash. */
+export class WasmHashError extends Error {
+  override readonly name = "WasmHashError";
+  readonly code = "WasmHashMismatch";
+}
+
+/** SHA-256 of a module, in lower-case hexadecimal. */
+export const wasmHash = (module: Uint8Array): string => createHash("sha256").update(module).digest("hex");
+
+/** Throws `WasmHashError` if the policy has a hash and the module's differs, ignoring case. */
+export function checkWasmHash({ hash }: Pick<WasmPolicy, "hash">, module: Uint8Array): void {
+  if (!hash) return;
+  const found = wasmHash(module);
+  if (found !== hash.toLowerCase()) {
+    throw new WasmHashError(`hash mismatch for module 'main': expected ${hash.toLowerCase()}, found ${found}`);
+  }
 }

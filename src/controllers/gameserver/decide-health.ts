@@ -1,9 +1,9 @@
 import { CONTAINER_ANNOTATION, READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeforeReady, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { restartsAfter } from "#api/core/container-exit.ts";
 import type { ContainerStatus, Pod } from "#api/core/pod.ts";
 import { containerFailure } from "#api/core/pod-failure.ts";
-import { restartsAfter } from "#api/core/pod-restart.ts";
 import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
 import { type PodRules, withState } from "./decide-step.ts";
 

@@ -13,8 +13,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { keyRecordName } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { allocationTimes } from "../gameserver/state-times.ts";
-import { isAbandoned, withAbandoned } from "./abandoned.ts";
-import { claimAnnotations } from "./claim.ts";
+import { claimAnnotations, isAbandoned, withAbandoned } from "./claim.ts";
 import { withRequestedHolds } from "./hold-seats.ts";
 import { withMatchMarks } from "./match-marks.ts";
 

@@ -1,4 +1,4 @@
-/** The annotations behind `claimTimeoutSeconds`. */
+/** Allocated servers to which no player may come: unconfirmed claims, and callers who never received the response. */
 import { LAST_ALLOCATED_ANNOTATION, SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 
@@ -46,4 +46,22 @@ export function claimAnnotations(
     if (keyRecord) annotations[CLAIM_KEY_ANNOTATION] = keyRecord;
   }
   return annotations;
+}
+
+/** With the value `true`: the server was taken from Ready, but its caller had left. The next allocation removes it. */
+export const ABANDONED_LABEL = "stadion.dev/abandoned";
+
+/** False once the match is confirmed, because the game may have found its players by other means. */
+export const isAbandoned = ({ metadata, status }: GameServer): boolean =>
+  metadata.labels?.[ABANDONED_LABEL] !== undefined &&
+  status?.state === "Allocated" &&
+  !metadata.deletionTimestamp &&
+  metadata.annotations?.[CLAIMED_ANNOTATION] === undefined;
+
+/** Sets or removes the label. Returns the same object if nothing changes. */
+export function withAbandoned(server: GameServer, abandoned: boolean): GameServer {
+  if ((server.metadata.labels?.[ABANDONED_LABEL] !== undefined) === abandoned) return server;
+  const { [ABANDONED_LABEL]: _, ...others } = server.metadata.labels ?? {};
+  const labels = abandoned ? { ...others, [ABANDONED_LABEL]: "true" } : others;
+  return { ...server, metadata: { ...server.metadata, labels } };
 }

@@ -4,7 +4,7 @@
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
-import { lastSdkWrite, SEATS_WRITER_PREFIX } from "../gameserver/sdk-write.ts";
+import { lastSdkWrite, SEATS_WRITER_PREFIX } from "../gameserver/write-ids.ts";
 
 /** A JSON array of `SeatHold`. Absent if no seat is held. */
 export const HELD_SEATS_ANNOTATION = "stadion.dev/held-seats";

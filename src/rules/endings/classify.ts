@@ -7,8 +7,7 @@ import type { Node } from "#api/core/node.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { END_REASONS, type EndReason, type Outcome, storedEndReason } from "#api/endings/end-reason.ts";
 import { isControlledBy } from "#api/meta/object.ts";
-import { isAbandoned } from "../allocation/abandoned.ts";
-import { pendingClaim } from "../allocation/claim.ts";
+import { isAbandoned, pendingClaim } from "../allocation/claim.ts";
 import { gameExit, isStop, previousExit } from "./game-exit.ts";
 
 /** A server's Pod and node when it changed. Undefined if they no longer exist. */

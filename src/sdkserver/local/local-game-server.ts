@@ -9,8 +9,7 @@ import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { applyJsonPatch, JsonPatchError } from "#api/meta/patch/json-patch.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { Patch, Writer } from "#kube/client.ts";
-import { SDK_ALLOCATION_ANNOTATION } from "#rules/gameserver/allocation-id.ts";
-import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/sdk-write.ts";
+import { SDK_ALLOCATION_ANNOTATION, SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
 import type { GameServerListener, GameServerSource } from "../game-server-source.ts";
 
 export class LocalGameServer implements GameServerSource, Pick<Writer, "patch"> {

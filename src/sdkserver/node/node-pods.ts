@@ -1,8 +1,8 @@
 /** What the node SDK server needs to know about the Pods on its node. */
 import { CONTAINER_ANNOTATION } from "#api/agones/constants.ts";
 import { isGameServerPod } from "#api/agones/gameserver/predicates.ts";
+import { ALL_RESTARTING, restartSettings, restartsAfter } from "#api/core/container-exit.ts";
 import type { ContainerStatus, Pod } from "#api/core/pod.ts";
-import { ALL_RESTARTING, restartSettings, restartsAfter } from "#api/core/pod-restart.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
 

@@ -1,7 +1,6 @@
 /** How a game's changes and the end of a hold affect the record of held seats. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isAbandoned, withAbandoned } from "#rules/allocation/abandoned.ts";
-import { CLAIMED_ANNOTATION, pendingClaim } from "#rules/allocation/claim.ts";
+import { CLAIMED_ANNOTATION, isAbandoned, pendingClaim, withAbandoned } from "#rules/allocation/claim.ts";
 import {
   allHolds,
   EXPIRED_SEATS_ANNOTATION,

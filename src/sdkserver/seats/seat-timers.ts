@@ -1,7 +1,7 @@
 /** Times each hold from the moment this process first sees it. A restart therefore gives it its full time again. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { allHolds, hasHadSeats, seatHolds } from "#rules/allocation/seats.ts";
-import { lastSdkWrite, SEATS_WRITER_PREFIX } from "#rules/gameserver/sdk-write.ts";
+import { lastSdkWrite, SEATS_WRITER_PREFIX } from "#rules/gameserver/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { confirmation, type ListChange } from "../counts/decide-list.ts";
 import { NO_VALUES } from "../counts/decide-values.ts";

@@ -5,7 +5,7 @@ import { applyAllocation } from "#rules/allocation/apply.ts";
 import { pendingClaim } from "#rules/allocation/claim.ts";
 import { worldOf } from "#rules/allocation/match-marks.ts";
 import { expiredSeats, HELD_SEATS_ANNOTATION, whySeatsAreKept } from "#rules/allocation/seats.ts";
-import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/sdk-write.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
 import { decideList } from "../counts/decide-list.ts";
 import { openLobby, signal } from "../testing/lobby-fixture.ts";
 

@@ -7,7 +7,7 @@ import { applyAllocation } from "#rules/allocation/apply.ts";
 import { seatsMatcher } from "#rules/allocation/hold-seats.ts";
 import { worldOf } from "#rules/allocation/match-marks.ts";
 import { allHolds, hasHadSeats, heldValues, seatHolds } from "#rules/allocation/seats.ts";
-import { ALLOCATION_WRITES_ANNOTATION, allocationIdOf } from "#rules/gameserver/allocation-id.ts";
+import { ALLOCATION_WRITES_ANNOTATION, allocationIdOf } from "#rules/gameserver/write-ids.ts";
 import { decideCounter } from "../counts/decide-counter.ts";
 import { decideList, decideRemoval } from "../counts/decide-list.ts";
 import type { Fault } from "./fake-gameserver-api.ts";

@@ -6,7 +6,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
-import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/sdk-write.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
 import { applyCounts, isCountsChange } from "../counts/decide-counts.ts";
 import type { Change, StateChange } from "./decide-types.ts";
 import { allocationStamp, entries } from "./decide-write.ts";

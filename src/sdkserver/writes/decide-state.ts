@@ -9,7 +9,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { allHolds } from "#rules/allocation/seats.ts";
-import { hasUnseenAllocation } from "#rules/gameserver/allocation-id.ts";
+import { hasUnseenAllocation } from "#rules/gameserver/write-ids.ts";
 import { lastAddition, type Ordered } from "../counts/decide-list.ts";
 import type { Change, StateChange, WriteEvent } from "./decide-types.ts";
 

@@ -2,10 +2,10 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { buildGameServer } from "#controllers/testing/fixtures.ts";
-import { withAbandoned } from "#rules/allocation/abandoned.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
-import { currentAllocation } from "#rules/gameserver/allocation-id.ts";
+import { withAbandoned } from "#rules/allocation/claim.ts";
 import { allocationTimes, matchStart, readyTime } from "#rules/gameserver/state-times.ts";
+import { currentAllocation } from "#rules/gameserver/write-ids.ts";
 import type { StateChange } from "#sdkserver/writes/decide-types.ts";
 import { allocationStamp, decideWrite } from "#sdkserver/writes/decide-write.ts";
 import { PendingChanges } from "#sdkserver/writes/pending-changes.ts";

@@ -2,7 +2,7 @@
 
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import { SEATS_WRITER_PREFIX } from "#rules/gameserver/sdk-write.ts";
+import { SEATS_WRITER_PREFIX } from "#rules/gameserver/write-ids.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Change, StateChange } from "./decide-types.ts";
 import type { PendingChange } from "./pending-changes.ts";

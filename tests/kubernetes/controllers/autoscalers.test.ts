@@ -12,7 +12,7 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import type { Event } from "#api/core/event.ts";
 import { EVENTS } from "#api/core/resources.ts";
 import { plugin } from "#controllers/fleetautoscaler/testing/plugin-fixture.ts";
-import { wasmHash } from "#controllers/fleetautoscaler/wasm.ts";
+import { wasmHash } from "#controllers/fleetautoscaler/wasm-plugin.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { changeObject, fleetOf, templateOf } from "#tests/controller-harness/changes.ts";

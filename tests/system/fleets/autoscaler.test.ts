@@ -11,7 +11,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { plugin } from "#controllers/fleetautoscaler/testing/plugin-fixture.ts";
-import { wasmHash } from "#controllers/fleetautoscaler/wasm.ts";
+import { wasmHash } from "#controllers/fleetautoscaler/wasm-plugin.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";

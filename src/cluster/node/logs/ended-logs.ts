@@ -8,7 +8,7 @@
  */
 import { mkdir, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { failedStop } from "#api/core/failed-stop.ts";
+import { failedStop } from "#api/core/container-exit.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";

@@ -1,6 +1,7 @@
 /** Container state, restart policy and restart back-off. */
+
+import { restartsAfter } from "#api/core/container-exit.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { restartsAfter } from "#api/core/pod-restart.ts";
 
 /** A completed run of a container. Times are milliseconds since the epoch. */
 export interface Termination {

@@ -6,7 +6,7 @@
  *
  * Level-triggered: every poke decides from the full current state, so the type and number of events do not matter.
  */
-import { failedStop } from "#api/core/failed-stop.ts";
+import { failedStop } from "#api/core/container-exit.ts";
 import { DEFAULT_GRACE_SECONDS, type Pod, type PodStatus } from "#api/core/pod.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";

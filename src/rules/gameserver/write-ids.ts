@@ -1,4 +1,4 @@
-/** Identifies allocations, so that a game's request can be ordered against them without a clock. */
+/** Identifies the writes of allocators and SDK servers, so that each can order its own against the others without a clock. */
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 
@@ -23,4 +23,21 @@ export const currentAllocation = ({ metadata, status }: GameServer): string | un
 export function hasUnseenAllocation(gameServer: GameServer, seen: string | undefined): boolean {
   const id = currentAllocation(gameServer);
   return id !== undefined && id !== seen && id !== gameServer.metadata.annotations?.[SDK_ALLOCATION_ANNOTATION];
+}
+
+/**
+ * `WRITER.SERIAL` of the last SDK write. After a lost response or a restart it shows which changes were applied, so
+ * that none is applied twice.
+ */
+export const SDK_WRITE_ANNOTATION = "stadion.dev/sdk-write";
+
+/** Starts the ID of every writer that handles held seats, so that announcing this costs no write. */
+export const SEATS_WRITER_PREFIX = "2-";
+
+/** Undefined if no SDK server of Stadion has written to the server. */
+export function lastSdkWrite({
+  metadata,
+}: GameServer): { readonly writer: string; readonly serial: number } | undefined {
+  const [, writer, serial] = /^(.*)\.(\d+)$/.exec(metadata.annotations?.[SDK_WRITE_ANNOTATION] ?? "") ?? [];
+  return writer === undefined ? undefined : { writer, serial: Number(serial) };
 }
