@@ -33,7 +33,7 @@ export interface Call extends Timing {
   readonly willReturn?: boolean;
   /** A multi-cluster request may have taken the idempotency key to another cluster. */
   readonly mayBePinned?: boolean;
-  /** A multi-cluster request is looking for a named match, so any other selector is skipped. */
+  /** A dry run that looks for a named match. Nobody reads why it finds none. */
   readonly isSearch?: boolean;
 }
 

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
+import { REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { CLAIMED_ANNOTATION } from "#rules/allocation/claim.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
@@ -75,7 +76,9 @@ test("a world is joined", async () => {
 
 test("repeats and confirmations follow a pin", async () => {
   const { endpoint, send } = await openReleased();
-  for (const more of [{}, { multiClusterSetting: { enabled: false } }, { confirm: true }])
+  // The request names a world, so it may select only one cluster.
+  const inUs = { multiClusterSetting: { policySelector: { matchLabels: { [REGION_LABEL]: "us" } } } };
+  for (const more of [inUs, { multiClusterSetting: { enabled: false } }, { confirm: true }])
     expect(await send({ ...KEY_REQUESTS.pinned, ...more })).toMatchObject({ outcome: "us" });
   expect(endpoint("eu").calls).toHaveLength(0);
 });

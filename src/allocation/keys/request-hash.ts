@@ -17,7 +17,7 @@ export function requestHashes(spec: GameServerAllocationSpec): RequestHashes {
   return { requestHash: ordered, ...(unordered !== ordered && { unorderedHash: unordered }) };
 }
 
-/** Whether the request made the record. Its search for a named match, which has fewer selectors, may have done so. */
+/** Whether the request made the record. It may have gone to a named match without its fallbacks. */
 export function isRepeat(spec: GameServerAllocationSpec, stored: RequestHashes): boolean {
   const isSame = (selectors: GameServerAllocationSpec["selectors"]): boolean =>
     Object.values(requestHashes({ ...spec, selectors })).some(
@@ -25,7 +25,7 @@ export function isRepeat(spec: GameServerAllocationSpec, stored: RequestHashes):
     );
   if (isSame(spec.selectors)) return true;
   const search = searchOf(spec);
-  return search !== undefined && isSame(search.selectors);
+  return search.length > 0 && isSame(search);
 }
 
 const withSortedValues = (spec: GameServerAllocationSpec): GameServerAllocationSpec => ({

@@ -29,6 +29,8 @@ export interface Cluster {
   standing(): Standing;
   /** Call it as soon as a request has chosen the cluster, so that a recovering one gets one request at a time. */
   choose(): Send;
+  /** Whether a dry run finds a server. It says nothing about the cluster's health. Never rejects. */
+  finds(search: GameServerAllocation, call: Call, local: Allocate): Promise<boolean>;
   /** Starts a round of probes. */
   probe(): void;
   /** Running calls finish. */

@@ -15,10 +15,6 @@ const CONFIRMATION_LABEL = "stadion.dev/forwarded-confirmation";
 
 /** In the policy selector of a setting that is not enabled, which every version ignores. */
 const FORWARDED_LABEL = "stadion.dev/forwarded";
-const SEARCH = "search";
-
-export const isForwardedSearch = ({ multiClusterSetting }: GameServerAllocationSpec): boolean =>
-  multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL] === SEARCH;
 
 /** Such a request follows no pin, because two clusters can each pin one key to the other. Earlier releases mark only confirmations. */
 export const isForwarded = ({ selectors, multiClusterSetting }: GameServerAllocationSpec): boolean =>
@@ -26,13 +22,9 @@ export const isForwarded = ({ selectors, multiClusterSetting }: GameServerAlloca
   multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL] !== undefined;
 
 /** With multi-cluster allocation off, which prevents loops, and with the deprecated fields, which old Agones versions read. */
-export function forwardedRequest(
-  allocation: GameServerAllocation,
-  namespace: string,
-  isSearch = false,
-): AllocationRequest {
+export function forwardedRequest(allocation: GameServerAllocation, namespace: string): AllocationRequest {
   const { spec = {} } = allocation;
-  const policySelector = { matchLabels: { [FORWARDED_LABEL]: isSearch ? SEARCH : "true" } };
+  const policySelector = { matchLabels: { [FORWARDED_LABEL]: "true" } };
   const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>
     toRequest({ ...allocation, spec: { ...spec, selectors, multiClusterSetting: { enabled: false, policySelector } } });
   const guarded =

@@ -1,7 +1,8 @@
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
-import { failed, type Outcome } from "../outcome.ts";
+import type { Call } from "../call.ts";
+import { type Allocate, failed, type Outcome } from "../outcome.ts";
 import type { ApiCheck } from "./api-check.ts";
 import type { Cluster, Send, Visit } from "./cluster.ts";
 import type { Standing } from "./decide-clusters.ts";
@@ -38,6 +39,11 @@ export class LocalCluster implements Cluster {
     this.#health.choose();
     return (allocation, visit) =>
       this.#allocate({ ...allocation, metadata: { ...allocation.metadata, namespace: this.#namespace } }, visit);
+  }
+
+  async finds(search: GameServerAllocation, call: Call, local: Allocate): Promise<boolean> {
+    const request = { ...search, metadata: { ...search.metadata, namespace: this.#namespace } };
+    return (await local(request, call)).type === "allocated";
   }
 
   probe(): void {

@@ -1,7 +1,7 @@
 /** Tries one request's clusters, one at a time, until one allocates. */
 import { randomUUID } from "node:crypto";
 import { FORWARDED_KEY_PREFIX } from "#api/allocation/coordination.ts";
-import { type ErrorInfo, isNotAName } from "#api/allocation/error-info.ts";
+import type { ErrorInfo } from "#api/allocation/error-info.ts";
 import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import type { ClusterExplanation } from "#api/allocation/placement.ts";
 import { quoted } from "#api/meta/quote.ts";
@@ -16,20 +16,18 @@ import { badPolicy, type Failure, failure, failureOf, isOverload, noServer, Refu
 import type { ClusterPin } from "../keys/cluster-pin.ts";
 import { ELSEWHERE } from "../keys/one-place.ts";
 import { type Allocate, allocated, failed, type Outcome, refused } from "../outcome.ts";
-import { keyOf } from "../select/select.ts";
 import type { Cluster, Send, Visit } from "./cluster.ts";
 import type { ClusterMetrics } from "./cluster-metrics.ts";
 import { decideCandidates, type Standing } from "./decide-clusters.ts";
 import { decideWait, MAX_WAIT_ROUNDS, responseMs } from "./decide-time.ts";
 import { failureReason } from "./failure-reason.ts";
+import { findMatch } from "./find-match.ts";
 
 interface Context {
   /** The steps that allocate in this cluster. */
   readonly local: Allocate;
   /** Absent without an idempotency key. */
   readonly key: { readonly pin: ClusterPin; readonly isUsedLocally: () => Promise<boolean> } | undefined;
-  /** The searches whose selectors turned out to describe a kind of server, such as a game mode. */
-  readonly notNames: { has(search: string): boolean; set(search: string, value: true): unknown };
   readonly metrics: ClusterMetrics | undefined;
   readonly clock: Clock;
   readonly log: Logger;
@@ -94,7 +92,7 @@ export class MultiClusterRequest {
 
   /** Round 0 does not wait, because a server that is free anywhere is better. Later rounds wait in the clusters that were empty. */
   async #tryAll(): Promise<void> {
-    if ((await this.#search()) || (await this.#round(0, this.#choices))) return;
+    if ((await this.#goToNamedMatch()) || (await this.#round(0, this.#choices))) return;
     for (let round = 1; round <= MAX_WAIT_ROUNDS && this.#waitMs > 0; round++) {
       const empty = this.#all.filter(hasResponded);
       // A cluster that was skipped may have recovered.
@@ -107,40 +105,28 @@ export class MultiClusterRequest {
     }
   }
 
-  /** Looks for a named match in every working cluster, before any may take a fallback. Resolves with true if the request has its result. */
-  async #search(): Promise<boolean> {
-    const { metadata, spec = {} } = this.#allocation;
-    const search = spec.multiClusterSetting?.enabled && this.#all.length > 1 ? searchOf(spec) : undefined;
-    if (!search) return false;
-    const { selectors, isCertain } = search;
-    const id = keyOf([metadata.namespace, selectors]);
-    const allocation = { ...this.#allocation, spec: { ...spec, selectors } };
-    // A player's match is theirs however far it is, but a label may be a game mode.
-    const targets = (isCertain ? this.#all : this.#choices).filter(
-      ({ policy }) => !this.#call.dryRun || endpointsOf(policy).length === 0,
+  /** Goes to the cluster that has the match which the request names, however far it is. Resolves with true if the request has its result. */
+  async #goToNamedMatch(): Promise<boolean> {
+    const { spec = {} } = this.#allocation;
+    const selectors = spec.multiClusterSetting?.enabled && this.#all.length > 1 ? searchOf(spec) : [];
+    if (selectors.length === 0) return false;
+    const reachable = this.#all.filter(
+      ({ policy, cluster }) => cluster.standing() !== "down" && !(this.#call.dryRun && endpointsOf(policy).length > 0),
     );
-    const tried = new Set<Target>();
-    while (!this.#context.notNames.has(id) && this.#remainingMs >= 1) {
-      const next = targets.find((each) => !tried.has(each) && each.cluster.standing() !== "down");
-      if (!next) break;
-      const { explanation: unchosen } = next;
-      const chosen = await this.#choose(next, tried);
-      next.explanation = unchosen;
-      if (!chosen) break;
-      const { target, send } = chosen;
-      if (await this.#mustStayLocal(target)) return true;
-      tried.add(target);
-      const { explanation } = target;
-      const sendSearch: Send = (_, visit) => send(allocation, { ...visit, isSearch: true });
-      const isFinal = await this.#try(target, sendSearch, 0, { hasFallback: true, isOptional: true });
-      // The key's record there is that of the whole request, which an earlier call ended with a fallback.
-      const hasFallenBack = target.info?.reason === "KEY_REUSED";
-      if (isFinal && !hasFallenBack) return true;
-      if (target.info && isNotAName(target.info)) this.#context.notNames.set(id, true);
-      Object.assign(target, { explanation, info: undefined });
-      this.#outcome = undefined;
-      if (hasFallenBack) break;
+    const named = { ...this.#allocation, spec: { ...spec, selectors } };
+    const home = await findMatch(named, reachable, { ...this.#call, deadline: this.#deadline }, this.#context.local);
+    if (!home || home === this.#choices[0]) return false;
+    const { explanation } = home;
+    const chosen = await this.#choose(home, new Set());
+    if (chosen?.target === home) {
+      if (await this.#mustStayLocal(home)) return true;
+      // Without the fallbacks, so that a full match does not start a new one there.
+      const send: Send = (_, visit) => chosen.send(named, visit);
+      const isFinal = await this.#try(home, send, 0, { hasFallback: true, isOptional: true });
+      // An earlier call may have left the key there, with a fallback.
+      if (isFinal && home.info?.reason !== "KEY_REUSED") return true;
     }
+    Object.assign(home, { explanation, info: undefined });
     if (!this.#hasLostPin) this.#outcome = undefined;
     return this.#hasLostPin;
   }

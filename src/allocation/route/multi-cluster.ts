@@ -1,5 +1,4 @@
 /** Sends requests with `multiClusterSetting.enabled` to the clusters that GameServerAllocationPolicies name. */
-import { LRUCache } from "lru-cache";
 import { type GameServerAllocation, GROUP } from "#api/allocation/gameserverallocation.ts";
 import { invalid } from "#api/meta/field.ts";
 import { labelSelectorMatcher, SelectorError } from "#api/meta/label-selector.ts";
@@ -17,7 +16,7 @@ import { shown } from "../protocol/mistakes.ts";
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
 import { type Choice, decideClusters } from "./decide-clusters.ts";
-import { isForwarded, isForwardedSearch } from "./forwarded-request.ts";
+import { isForwarded } from "./forwarded-request.ts";
 import { MultiClusterRequest } from "./multi-cluster-request.ts";
 import { policyScope } from "./policy-scope.ts";
 import { routeConfirmation } from "./route-confirmation.ts";
@@ -25,7 +24,6 @@ import { routeConfirmation } from "./route-confirmation.ts";
 const NO_REMOTE_DRY_RUN = "a dry run cannot be sent to another cluster";
 /** How often a request follows its key between this cluster and its pin. */
 const MAX_MOVES = 4;
-const MAX_NOT_NAMES = 4096;
 
 export interface MultiCluster {
   /** Other requests go straight to the local cluster. */
@@ -40,7 +38,6 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
   const checkApi = apiCheck(client, clock);
   const monitor = new ClusterMonitor(checkApi, options);
   const inScope = policyScope(log);
-  const notNames = new LRUCache<string, true>({ max: MAX_NOT_NAMES });
 
   const policiesOf = async (allocation: GameServerAllocation, call: Call) => {
     const matches = policyMatcher(allocation);
@@ -75,7 +72,6 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
     const context = {
       local,
       key: requester && { pin: new ClusterPin(keys, requester), isUsedLocally: () => isUsedLocally(keys, requester) },
-      notNames,
       metrics: options.metrics?.clusters,
       clock,
       log,
@@ -87,7 +83,7 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
   const route: Step = async (request, call, local) => {
     const { spec = {}, metadata } = request;
     if (spec.confirm) return confirm(request, call, local);
-    if (isForwardedSearch(spec)) return local(request, { ...call, isSearch: true });
+    if (call.dryRun && isForwarded(spec)) return local(request, { ...call, isSearch: true });
     const { enabled = false } = spec.multiClusterSetting ?? {};
     const mayBePinned =
       Boolean(spec.idempotencyKey) &&

@@ -51,11 +51,53 @@ test("a key that found a named match replays, also without the multi-cluster set
     expect((await send(repeat)).status).toMatchObject({ gameServerName: status?.gameServerName, replayed: true });
 });
 
-test("a label that several lobbies share keeps the request in its best cluster", async () => {
-  const { send, far } = await open();
-  for (const _ of names(2)) await send({ metadata: { labels: { mode: "duel" } }, ...LOCAL_ONLY });
-  expect(await send({ ...orNew({ mode: "duel" }), idempotencyKey: "k" })).toMatchObject({ outcome: "local" });
+const withValue = (list: string, containsValue: string) => [
+  { gameServerState: "Allocated" as const, lists: { [list]: { containsValue } } },
+  {},
+];
+const SEAT = { lists: { players: { addValues: ["ana"], holdSeconds: 30 } } };
+
+test.each([
+  ["a game mode", orNew({ mode: "duel" })],
+  ["a map", { selectors: withValue("maps", "harbor"), ...SEAT }],
+])("a selector for %s keeps the request in its best cluster", async (_, request) => {
+  const { world, send, far } = await open();
+  await world.make(serverOf("lobby", { lists: { players: { capacity: 4n, values: [] } } }));
+  expect(await send({ ...request, idempotencyKey: "k" })).toMatchObject({ outcome: "local" });
   expect(far.calls).toEqual([]);
+});
+
+test.each([{}, SEAT])(
+  "a player is found in another cluster, although an idle server still lists them",
+  async (seat) => {
+    const { world, send } = await open();
+    await world.make(serverOf("idle", { lists: { players: { capacity: 4n, values: ["ana"] } } }));
+    expect(await send({ selectors: withValue("players", "ana"), ...seat })).toMatchObject({ outcome: "far" });
+  },
+);
+
+test("a search changes nothing in a cluster that ignores dry runs, and a found match gets no fallback", async () => {
+  const { send, far } = await open();
+  await send({ ...orNew({ match: "m1" }), ...SEAT, idempotencyKey: "k" });
+  const [search, join] = far.calls.map(({ request }) => request);
+  expect(search).toMatchObject({ idempotencyKey: "", lists: {} });
+  expect(search?.metadata?.labels ?? {}).toEqual({});
+  for (const request of [search, join]) expect(request?.gameServerSelectors).toHaveLength(1);
+});
+
+test.each(["hanging", "failing", "silent"] as const)("a %s cluster fails no new match in another", async (behavior) => {
+  const { world, start, far, clock } = await open();
+  far.behavior = behavior;
+  const results = [];
+  for (const match of names(5)) {
+    results.push(start({ ...orNew({ match }), idempotencyKey: match }));
+    await world.settle();
+    await clock.advance(100);
+  }
+  for (const { outcome, ms } of await world.until(Promise.all(results))) {
+    expect(outcome).toBe("local");
+    expect(ms).toBeLessThan(1500);
+  }
 });
 
 test("a world stays in the one cluster that its request selects", async () => {

@@ -53,7 +53,7 @@ export class RemoteCall {
   }
 
   async send(routes: readonly Route[], namespace: string): Promise<Outcome> {
-    const request = forwardedRequest(this.#allocation, namespace, this.#visit.isSearch);
+    const request = forwardedRequest(this.#allocation, namespace);
     let outcome = await this.#retry(
       routes,
       this.#hasKey ? request : { ...request, idempotencyKey: this.#visit.fallbackKey },

@@ -4,6 +4,7 @@ import type { ConnectionInfo } from "#api/multicluster/gameserverallocationpolic
 import { CLUSTER_STATES } from "#api/multicluster/health-report.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import type { Call } from "../call.ts";
 import { badPolicy, failure, Refusal } from "../failure.ts";
 import { type Outcome, refused } from "../outcome.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
@@ -13,6 +14,7 @@ import type { Standing } from "./decide-clusters.ts";
 import { MAX_PROBED_ENDPOINTS_PER_POLICY } from "./decide-probed.ts";
 import { type RemoteTimeouts, slowMsOf } from "./decide-time.ts";
 import { EndpointHealth, type HealthStatus } from "./endpoint-health.ts";
+import { forwardedRequest } from "./forwarded-request.ts";
 import { RemoteCall, type Route } from "./remote-call.ts";
 import type { Endpoint } from "./remote-endpoint.ts";
 
@@ -73,6 +75,20 @@ export class RemoteCluster implements Cluster {
     routes[0]?.health.choose();
     return (allocation, visit) =>
       this.#allocate(visit.isOptional && working.length > 0 ? working : routes, allocation, visit);
+  }
+
+  async finds(search: GameServerAllocation, { deadline, signal }: Call): Promise<boolean> {
+    if (this.#routes.length === 0) await this.#readSecret(SECRET_AGE_MS.inUse);
+    const endpoint = this.#bestFirst()[0]?.endpoint;
+    if (!endpoint) return false;
+    const request = forwardedRequest(search, this.#connection.namespace);
+    return endpoint
+      .connect(deadline.remainingMs, signal)
+      .then(() => endpoint.allocate(request, deadline.remainingMs, signal, true))
+      .then(
+        ({ type }) => type === "allocated",
+        () => false,
+      );
   }
 
   probe(): void {

@@ -38,9 +38,14 @@ export interface Endpoint {
   connect(timeoutMs: number, signal: AbortSignal): Promise<void>;
   /**
    * Tells the allocator that it has `timeoutMs`, but waits until `signal` aborts. Never rejects. A failure has a
-   * `status` if the request itself is wrong.
+   * `status` if the request itself is wrong. Agones ignores `dryRun`.
    */
-  allocate(request: AllocationRequest, timeoutMs: number, signal: AbortSignal): Promise<Outcome<AllocationResponse>>;
+  allocate(
+    request: AllocationRequest,
+    timeoutMs: number,
+    signal: AbortSignal,
+    dryRun?: boolean,
+  ): Promise<Outcome<AllocationResponse>>;
   /** Running calls finish. Later ones use a new connection. */
   disconnect(): void;
 }
@@ -132,9 +137,13 @@ export class RemoteEndpoint implements Endpoint {
     request: AllocationRequest,
     timeoutMs: number,
     signal: AbortSignal,
+    dryRun = false,
   ): Promise<Outcome<AllocationResponse>> {
     if (!this.#connection || signal.aborted) return refused(failure("Unavailable", NOT_SENT));
-    const headers = { "grpc-timeout": `${Math.min(Math.ceil(timeoutMs), 99_999_999)}m` };
+    const headers = {
+      "grpc-timeout": `${Math.min(Math.ceil(timeoutMs), 99_999_999)}m`,
+      ...(dryRun && { "dry-run": "All" }),
+    };
     return createClient(AllocationService, this.#connection.transport)
       .allocate(request, { signal, headers })
       .then(

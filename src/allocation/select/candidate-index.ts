@@ -1,5 +1,6 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import type { NameTest } from "#rules/allocation/named-match.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
@@ -16,6 +17,7 @@ export interface CompiledSelector extends Query {
   readonly fleet: string | undefined;
   /** From `labelTerms`. */
   readonly labels: readonly string[];
+  readonly source: GameServerSelector;
   readonly namesMatch: NameTest;
 }
 

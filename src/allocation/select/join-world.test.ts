@@ -37,12 +37,19 @@ test("a world does not open on a public lobby, even the only one of its mode", a
   expect(await send({ ...LOBBY, exclusiveKey: "guild" })).toBe("b");
   const selectors = [{ ...RUNNING, matchLabels: labels }, { matchLabels: FLEET }];
   expect(await send({ selectors, metadata: { labels }, exclusiveKey: "clan" })).toBe("c");
+  expect(await send({ selectors: selectors.slice(0, 1), exclusiveKey: "typo" })).toMatch(/^WORLD_NOT_FOUND/);
 });
 
 test("a world opens on a match that the request names", async () => {
   const { send } = await open();
   await send({ metadata: { labels: { match: "m1" } } });
   expect(await send({ selectors: [{ ...RUNNING, matchLabels: { match: "m1" } }], exclusiveKey: "guild" })).toBe("a");
+});
+
+test("a world opens on a server whose name the request selects", async () => {
+  const { send } = await open();
+  await send({ metadata: { labels: { server: "a" } } });
+  expect(await send({ selectors: [{ ...RUNNING, matchLabels: { server: "a" } }], exclusiveKey: "guild" })).toBe("a");
 });
 
 test("a room code joins its world, also through a replica that has not seen it, and a wrong code joins nothing", async () => {

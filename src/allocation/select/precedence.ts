@@ -1,7 +1,7 @@
 /** The order in which a request's selectors, the servers' eligibility and a canary's weight decide. */
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { Peers } from "#rules/allocation/named-match.ts";
+import { type Peers, surelyNamesMatch } from "#rules/allocation/named-match.ts";
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { Ticket } from "../write/ticket.ts";
 import type { CandidateIndex, CompiledSelector } from "./candidate-index.ts";
@@ -23,14 +23,21 @@ const peersIn = (index: CandidateIndex, namespace: string): Peers => ({
   idle: () => index.oneReadyOfEachFleet(namespace),
 });
 
-/** A world opens on a running match only if the request names it. A search takes nothing else either. */
+/** A world opens on a running match only if the request names the match, or the server in a label. */
 export function usableSelectors(
-  { namespace, selectors, world, call }: Ticket,
+  { namespace, selectors, world, spec }: Ticket,
   index: CandidateIndex,
 ): readonly CompiledSelector[] {
-  if (!world && !call.isSearch) return selectors;
-  const peers = peersIn(index, namespace);
-  return selectors.filter(({ state, namesMatch }) => state === "Ready" || namesMatch(peers));
+  if (!world) return selectors;
+  const namesServer = ([key, value]: [string, string]): boolean =>
+    index
+      .withLabel(namespace, key, value)
+      .take(1)
+      .some(({ metadata }) => metadata.name === value);
+  return selectors.filter(
+    ({ state, source }) =>
+      state === "Ready" || surelyNamesMatch(source, spec) || Object.entries(source.matchLabels ?? {}).some(namesServer),
+  );
 }
 
 /** Tries every selector on normal servers before any on a last resort, except that a named match is taken wherever it runs. */

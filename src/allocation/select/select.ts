@@ -59,6 +59,7 @@ export function compileSelectors(
       scope,
       state,
       labels: labelTerms(scope, selector.matchLabels),
+      source: selector,
       namesMatch: nameTest(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
       matches: both(both(matches, hasSeats), isAllowed),

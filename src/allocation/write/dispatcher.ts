@@ -1,5 +1,5 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { type ErrorInfo, isRetryable, NOT_A_NAME } from "#api/allocation/error-info.ts";
+import { type ErrorInfo, isRetryable } from "#api/allocation/error-info.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { worldOf } from "#rules/allocation/match-marks.ts";
@@ -15,7 +15,7 @@ import type { Entry } from "../select/allocation-cache.ts";
 import type { CompiledSelector } from "../select/candidate-index.ts";
 import { explainTicket } from "../select/explain-ticket.ts";
 import { notFound, refusalOf } from "../select/join-world.ts";
-import { type Selected, selectServer, usableSelectors } from "../select/precedence.ts";
+import { type Selected, selectServer } from "../select/precedence.ts";
 import type { Matcher } from "../select/ranking.ts";
 import { select } from "../select/select.ts";
 import type { TieBreaker } from "../select/tie-breaker.ts";
@@ -104,7 +104,7 @@ export class Dispatcher {
   preview(ticket: Ticket): AllocationResult {
     const { clock, gates, maxListItems } = this.#options;
     const selected = this.#select(ticket);
-    this.#explain(ticket, selected);
+    if (!ticket.call.isSearch) this.#explain(ticket, selected);
     if (!selected) return this.#unallocated(ticket);
     return {
       state: "Allocated",
@@ -194,8 +194,8 @@ export class Dispatcher {
 
   #whyNoServer(ticket: Ticket): ErrorInfo | undefined {
     const { world } = ticket;
-    const { hosts, index } = this.#options.cache;
-    if (!world) return usableSelectors(ticket, index).length === 0 && ticket.call.isSearch ? NOT_A_NAME : undefined;
+    const { hosts } = this.#options.cache;
+    if (!world) return undefined;
     const host = hosts.of(world.id);
     return host ? refusalOf(ticket, world, host, this.#options) : notFound(ticket, world);
   }

@@ -225,7 +225,7 @@ export class AllocationEngine {
       const isRefused = result
         ? result.state === "UnAllocated"
         : (ticket.hasWaited || ticket.foundNoServer) && !ticket.taken;
-      if (isRefused && !call.willReturn && !call.isSearch && needsServer(ticket, context.cache))
+      if (isRefused && !call.willReturn && needsServer(ticket, context.cache))
         this.#refusals.refused(ticket.namespace, spec);
       this.#ended(ticket, result);
     }

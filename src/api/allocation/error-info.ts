@@ -57,11 +57,6 @@ export const isRetryable = ({ reason }: ErrorInfo): boolean => RETRYABLE[reason]
 /** The request's latency limit ruled out every region. */
 export const isTooFar = ({ metadata }: ErrorInfo): boolean => metadata?.maxLatencyMs !== undefined;
 
-/** Refuses the search for a named match, if its selectors describe a kind of server instead. */
-export const NOT_A_NAME: ErrorInfo = { reason: "NO_SERVER", metadata: { namesMatch: "false" } };
-
-export const isNotAName = ({ metadata }: ErrorInfo): boolean => metadata?.namesMatch === "false";
-
 /** `cluster` is the one that the request's idempotency key is pinned to. */
 export const outcomeUnknown = (cluster?: string): ErrorInfo => ({
   reason: "OUTCOME_UNKNOWN",

@@ -30,31 +30,32 @@ interface Names {
   readonly labels: readonly (readonly [string, string])[];
 }
 
+const asksForRoom = ({ counters, lists, players }: GameServerSelector): boolean =>
+  [...Object.values(counters ?? {}), ...Object.values(lists ?? {}), players ?? {}].some(
+    ({ minAvailable, maxAvailable, minCount, maxCount }: Bounds) =>
+      minAvailable || maxAvailable || minCount || maxCount,
+  );
+
 /**
  * Games show room through capacity or a flag, so a label names nothing if it is a boolean or the request changes it. Beside a
  * condition on capacity, it names a match only if the request would give it to a new one.
  */
 function namesIn(selector: GameServerSelector, spec: GameServerAllocationSpec): Names {
-  const { gameServerState, matchLabels, counters, lists, players } = selector;
+  const { gameServerState, matchLabels, lists } = selector;
   if (gameServerState !== "Allocated") return { members: [], labels: [] };
   const members = Object.entries(lists ?? {}).flatMap(([key, { containsValue }]) =>
     containsValue ? [[key, containsValue] as const] : [],
   );
-  const bounds = [...Object.values(counters ?? {}), ...Object.values(lists ?? {}), players ?? {}];
-  const asksForRoom = bounds.some(({ minAvailable, maxAvailable, minCount, maxCount }: Bounds) =>
-    Boolean(minAvailable || maxAvailable || minCount || maxCount),
-  );
   const labels = Object.entries(matchLabels ?? {}).filter(([key, value]) => {
     const written = own(spec.metadata?.labels, key);
     if (key === FLEET_LABEL || /^(true|false)$/i.test(value)) return false;
-    if (written === undefined) return !asksForRoom;
-    // Public lobbies get their mode this way too, and a world must not open on the only one.
-    return written === value && (key === MATCH_LABEL || !spec.exclusiveKey);
+    if (written === undefined) return !asksForRoom(selector);
+    return written === value;
   });
   return { members, labels };
 }
 
-/** A selector names a match by a list value that idle servers lack, such as a player, or by a label that no other server has. */
+/** Within a cluster, a selector names a match by a list value that idle servers lack, such as a player, or by a label that no other server has. */
 export function nameTest(selector: GameServerSelector, spec: GameServerAllocationSpec): NameTest {
   const { members, labels } = namesIn(selector, spec);
   return (peers) =>
@@ -63,27 +64,25 @@ export function nameTest(selector: GameServerSelector, spec: GameServerAllocatio
     ) || labels.some(([key, value]) => !peers.isShared(key, value));
 }
 
-/** The part of a request that every cluster is asked before any takes a fallback. */
-export interface Search {
-  readonly selectors: readonly GameServerSelector[];
-  /** They name a player or a match ID. Any other label may turn out to be shared. */
-  readonly isCertain: boolean;
+/**
+ * Whether the request alone shows that a selector names a match: by the match ID, or by a player. A label that only one server
+ * has could still be a game mode, which is no reason to go to a far region, or to open a world among strangers.
+ */
+export function surelyNamesMatch(selector: GameServerSelector, spec: GameServerAllocationSpec): boolean {
+  if (selector.gameServerState !== "Allocated") return false;
+  if (own(selector.matchLabels, MATCH_LABEL) !== undefined) return true;
+  const seatLists = Object.entries(spec.lists ?? {}).flatMap(([name, { holdSeconds }]) => (holdSeconds ? name : []));
+  const ready = spec.selectors?.find(({ gameServerState }) => gameServerState !== "Allocated");
+  return namesIn(selector, spec).members.some(
+    ([list, value]) =>
+      own(ready?.lists, list)?.containsValue !== value &&
+      (seatLists.length > 0 ? seatLists.includes(list) : !asksForRoom(selector)),
+  );
 }
 
-/** The leading selectors that may name a match, as far as the request alone shows. Undefined if there are none. */
-export function searchOf(spec: GameServerAllocationSpec): Search | undefined {
+/** The leading selectors that surely name a match. Every cluster is asked for them before any takes a fallback. */
+export function searchOf(spec: GameServerAllocationSpec): readonly GameServerSelector[] {
   const { selectors = [], exclusiveKey } = spec;
-  if (exclusiveKey || selectors[0]?.gameServerState !== "Allocated") return undefined;
-  // What a new server must have too describes a kind of server.
-  const ready = selectors.find(({ gameServerState }) => gameServerState !== "Allocated");
-  const certaintyOf = (selector: GameServerSelector): boolean | undefined => {
-    const names = namesIn(selector, spec);
-    const labels = names.labels.filter(([key, value]) => own(ready?.matchLabels, key) !== value);
-    if (names.members.some(([key, value]) => own(ready?.lists, key)?.containsValue !== value)) return true;
-    return labels.length > 0 ? labels.some(([key]) => key === MATCH_LABEL) : undefined;
-  };
-  const isCertain = certaintyOf(selectors[0]);
-  if (isCertain === undefined) return undefined;
-  const end = selectors.findIndex((selector) => certaintyOf(selector) !== isCertain);
-  return { selectors: end < 0 ? selectors : selectors.slice(0, end), isCertain };
+  const end = selectors.findIndex((selector) => !surelyNamesMatch(selector, spec));
+  return exclusiveKey ? [] : end < 0 ? selectors : selectors.slice(0, end);
 }
