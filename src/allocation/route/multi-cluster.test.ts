@@ -287,6 +287,21 @@ test("an endpoint without a port gets 443", () => {
   ]);
 });
 
+test("another cluster is asked for a named match in a dry run, and an excluded server is not the match", async () => {
+  const running = (name: string) => serverOf(name, { state: "Allocated" }, { match: "m1" });
+  const far = await openTestCluster([running("lost"), running("match")]);
+  const dryRuns: boolean[] = [];
+  const recording: Allocate = (request, call) => {
+    dryRuns.push(call.dryRun);
+    return far.allocate(request, call);
+  };
+  const { allocate } = await openOrigin([LOCAL, await remote(recording)]);
+  const selectors = [{ gameServerState: "Allocated" as const, matchLabels: { match: "m1" } }, {}];
+  expect(await allocate({ selectors, excludeServers: ["lost"] })).toMatchObject({ gameServerName: "match" });
+  expect(await allocate({ selectors, excludeServers: ["lost", "match"] })).toMatchObject({ gameServerName: "home" });
+  expect(dryRuns).toEqual([true, false, true]);
+});
+
 test("a confirmation follows its key to the other cluster, with or without the multi-cluster setting", async () => {
   const far = await openTestCluster([serverOf("far"), serverOf("spare")]);
   const { allocate } = await openOrigin([await remote(far.allocate), LOCAL]);

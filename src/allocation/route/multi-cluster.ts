@@ -3,7 +3,7 @@ import { type GameServerAllocation, GROUP } from "#api/allocation/gameserverallo
 import { invalid } from "#api/meta/field.ts";
 import { labelSelectorMatcher, SelectorError } from "#api/meta/label-selector.ts";
 import { badRequest, invalidObject } from "#api/meta/status.ts";
-import { endpointsOf } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { endpointsOf, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { requesterOf } from "../admit/admission.ts";
 import type { Call } from "../call.ts";
@@ -60,7 +60,9 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
   const acrossClusters = async (allocation: GameServerAllocation, call: Call, local: Allocate): Promise<Outcome> => {
     const policies = await policiesOf(allocation, call);
     if (policies.length === 0) {
-      const message = `no GameServerAllocationPolicy matches in namespace ${shown(allocation.metadata.namespace ?? "")}`;
+      const region = allocation.spec?.multiClusterSetting?.policySelector?.matchLabels?.[REGION_LABEL];
+      const wanted = region === undefined ? "" : ` the region ${shown(region)}`;
+      const message = `no GameServerAllocationPolicy matches${wanted} in namespace ${shown(allocation.metadata.namespace ?? "")}`;
       throw badPolicy("no multi-cluster allocation policy is specified", { message });
     }
     const { multiClusterSetting = {}, exclusiveKey } = allocation.spec ?? {};

@@ -107,4 +107,6 @@ test("a world stays in the one cluster that its request selects", async () => {
   expect((await send({ exclusiveKey: "guild", ...inRegion("far") })).error?.reported.reason).toBe("UNAVAILABLE");
   const { error } = await send({ exclusiveKey: "guild", ...inRegion("far", "local") });
   expect(error?.reported.reason).toBe("BAD_POLICY");
+  const multiClusterSetting = { policySelector: { matchLabels: { [REGION_LABEL]: "farr" } } };
+  expect((await send({ multiClusterSetting })).error?.reported.metadata?.message).toContain('"farr"');
 });

@@ -42,6 +42,20 @@ test("--exclusive-key and --confirm are sent in the spec, and an empty key is a 
   expect(await run("allocate --exclusive-key=")).toMatchObject({ code: 2 });
 });
 
+test("--match-id sets the key and the label that the clients set, and for a world no key", async () => {
+  const { run } = await open(echo);
+  const specOf = async (flags: string) => JSON.parse((await run(`allocate ${flags} -o json`)).out).spec;
+  const metadata = { labels: { match: "m" }, annotations: { match: "m" } };
+  expect(await specOf("arena --match-id m")).toMatchObject({
+    idempotencyKey: "630a71f9650b58f5d84c5d41c28db192",
+    metadata,
+  });
+  expect(await specOf("--match-id m --world castle")).toEqual({ exclusiveKey: "castle", metadata });
+  expect((await specOf("--match-id a/b")).metadata.labels.match).toMatch(/^[0-9a-f]{32}$/);
+  for (const flags of ["--match-id m --key k", "--match-id m --label match=n", "--world a --exclusive-key b"])
+    expect(await run(`allocate ${flags}`)).toMatchObject({ code: 2 });
+});
+
 test("--exclude and --region are sent in the spec, and neither can be empty", async () => {
   const { run } = await open(echo);
   const { out } = await run("allocate --exclude a --exclude gameservers/b --exclusive-key castle --region eu -o json");

@@ -9,6 +9,7 @@ import { ROOT } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { fleet } from "#tests/process-harness/manifests.ts";
 import { Program } from "#tests/process-harness/program.ts";
+import { AllocatorClient } from "../../../clients/node/src/index.ts";
 import type { LocalCluster } from "../../../src/index.ts";
 
 const EXAMPLE = join(ROOT, "examples", "matchmaker");
@@ -86,6 +87,13 @@ test("a named world is shared by every protocol, and starts again after its game
   const confirmation = await postAllocation(port, { namespace: "default", idempotencyKey: "opening", confirm: true });
   expect(confirmation.body).toMatchObject({ code: 9, details: [{ reason: "SERVER_ENDED" }] });
   expect((await cluster.allocate(world)).gameServerName).not.toBe(gameServerName);
+});
+
+test("the library and a client give one match ID the same server", async () => {
+  const request = { fleet: "duel", matchId: "shared", waitSeconds: 30 };
+  const { gameServerName } = await cluster.allocate(request);
+  await using client = new AllocatorClient({ url: cluster.allocatorUrl });
+  expect(await client.allocate(request)).toMatchObject({ name: gameServerName });
 });
 
 test("the library chooses a region by latency or by name, and excludes servers", async () => {
