@@ -61,7 +61,8 @@ describe("a described default matches what an object without the field gets", ()
   const minimal: Readonly<Record<string, JsonObject>> = {
     GameServer: { spec: server },
     GameServerSet: { spec: { priorities: [{}], template: { spec: {} } } },
-    Fleet: { spec: { priorities: [{}], strategy: { canary: {} }, template: { spec: {} } } },
+    // The default of `replicas` depends on the fleet's autoscalers, and is tested with admission.
+    Fleet: { spec: { replicas: 0, priorities: [{}], strategy: { canary: {} }, template: { spec: {} } } },
     FleetAutoscaler: { spec: { policy: { wasm: {} } }, status: {} },
     GameServerAllocationPolicy: { spec: {} },
     GameServerAllocation: { spec: { priorities: [{}] } },

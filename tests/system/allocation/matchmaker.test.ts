@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { GrpcClient, postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { askUdp, type GameAddress } from "#tests/process-harness/ask.ts";
 import { ROOT } from "#tests/process-harness/cluster.ts";
@@ -92,7 +92,8 @@ test("a named world is shared by every protocol, and starts again after its game
 test("the library and a client give one match ID the same server", async () => {
   const request = { fleet: "duel", matchId: "shared", waitSeconds: 30 };
   const { gameServerName } = await cluster.allocate(request);
-  await using client = new AllocatorClient({ url: cluster.allocatorUrl });
+  const client = new AllocatorClient({ url: cluster.allocatorUrl });
+  onTestFinished(() => client.close());
   expect(await client.allocate(request)).toMatchObject({ name: gameServerName });
 });
 
