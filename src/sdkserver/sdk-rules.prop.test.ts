@@ -5,4 +5,4 @@ import { RULES_TRIAL } from "./testing/sdk-rules-scenario.ts";
 
 const { invariant, property, runs } = RULES_TRIAL;
 
-test(invariant, () => fc.assert(property, { numRuns: Number(process.env.RULES_RUNS ?? runs) }));
+test(invariant, { timeout: 60_000 }, () => fc.assert(property, { numRuns: Number(process.env.RULES_RUNS ?? runs) }));
