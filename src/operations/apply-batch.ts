@@ -19,6 +19,9 @@ import { type AnyResource, Resources, UnknownKindError } from "./resources.ts";
 export const isKind = ({ apiVersion, kind }: KubeObject, type: Pick<AnyResource, "group" | "kind">): boolean =>
   kind === type.kind && (apiVersion.includes("/") ? apiVersion.split("/")[0] : "") === type.group;
 
+const fleetNameOf = (autoscaler: KubeObject): string | undefined =>
+  (autoscaler as { spec?: { fleetName?: string } }).spec?.fleetName;
+
 interface Definition {
   readonly spec: {
     readonly group: string;
@@ -60,7 +63,15 @@ export class ApplyBatch {
   }
 
   #send(manifest: KubeObject, onlyNew = false): Promise<Applied> {
-    return applyManifest(this.#transport, manifest, this.#namespace, this.#resources, { ...this.#options, onlyNew });
+    const options = { ...this.#options, onlyNew, keepsSize: this.#hasAutoscaler(manifest) };
+    return applyManifest(this.#transport, manifest, this.#namespace, this.#resources, options);
+  }
+
+  /** The cluster keeps a fleet's size only for a stored autoscaler, and one in this batch may follow its fleet. */
+  #hasAutoscaler(fleet: KubeObject): boolean {
+    const targets = (each: KubeObject): boolean =>
+      fleetNameOf(each) === fleet.metadata.name && this.#namespaceOf(each) === this.#namespaceOf(fleet);
+    return isKind(fleet, FLEETS) && this.#manifests.some((each) => targets(each) && isKind(each, FLEETAUTOSCALERS));
   }
 
   #namespaceOf({ metadata }: KubeObject): string {
@@ -141,7 +152,7 @@ export class ApplyBatch {
 
   async #checkFleetName(autoscaler: KubeObject): Promise<void> {
     const namespace = this.#namespaceOf(autoscaler);
-    const { fleetName } = (autoscaler as { spec?: { fleetName?: string } }).spec ?? {};
+    const fleetName = fleetNameOf(autoscaler);
     if (!this.#fleets.has(namespace)) this.#fleets.set(namespace, this.#fleetNames(namespace));
     const names = await this.#fleets.get(namespace);
     if (!fleetName || !names || names.has(fleetName)) return;

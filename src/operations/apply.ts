@@ -20,6 +20,8 @@ export interface Applied {
   readonly resource: AnyResource;
   /** The template of an existing Fleet changed, which starts a rollout. */
   readonly replacesServers?: boolean;
+  /** The `spec.replicas` of an existing Fleet changed. */
+  readonly resized?: { readonly from: number; readonly to: number };
 }
 
 export interface ApplyOptions {
@@ -27,6 +29,8 @@ export interface ApplyOptions {
   readonly dryRun?: boolean;
   /** Fails if the object already exists. */
   readonly onlyNew?: boolean;
+  /** A Fleet keeps its stored `spec.replicas` if the manifest has none. */
+  readonly keepsSize?: boolean;
   /** Called for each warning from the server. */
   readonly warned?: (warning: string) => void;
   /** Recorded on a Fleet whose template is new or changes, unless the manifest states a cause itself. */
@@ -44,7 +48,7 @@ export async function applyManifest(
   manifest: KubeObject,
   defaultNamespace: string,
   resources = new Resources(transport),
-  { dryRun = false, onlyNew = false, warned, changeCause, signal }: ApplyOptions = {},
+  { dryRun = false, onlyNew = false, keepsSize = false, warned, changeCause, signal }: ApplyOptions = {},
 ): Promise<Applied> {
   const resource = await resources.of(manifest);
   const namespace = resource.namespaced ? (manifest.metadata.namespace ?? defaultNamespace) : undefined;
@@ -92,7 +96,8 @@ export async function applyManifest(
     if (isNotFound(error)) return create();
     throw error;
   }
-  const patch = threeWayPatch(lastApplied(stored), wanted, stored);
+  const changes = threeWayPatch(lastApplied(stored), wanted, stored);
+  const patch = keepsSize ? withoutSizeReset(changes) : changes;
   if (Object.keys(patch).length === 0) return { object: stored, outcome: "unchanged", resource };
   const request = { method: "PATCH", path, query, body: patch, contentType: "application/merge-patch+json" } as const;
   // Defaults make an unchanged template differ from the stored one, so only the server can tell whether it changes.
@@ -107,7 +112,17 @@ export async function applyManifest(
   // A dry run never changes the resource version.
   const isSame = dryRun ? deepEqual(contentOf(object), contentOf(stored)) : versionOf(object) === versionOf(stored);
   const replacesServers = isFleet && !semanticEqual(templateOf(object), templateOf(stored));
-  return { object, outcome: isSame ? "unchanged" : "configured", resource, replacesServers };
+  const [from, to] = [sizeOf(stored), sizeOf(object)];
+  const resized = isFleet && from !== to && { resized: { from, to } };
+  return { object, outcome: isSame ? "unchanged" : "configured", resource, replacesServers, ...resized };
+}
+
+const sizeOf = (fleet: JsonObject): number => (fleet as { spec?: { replicas?: number } }).spec?.replicas ?? 0;
+
+function withoutSizeReset(patch: JsonObject): JsonObject {
+  if (!isJsonObject(patch.spec) || patch.spec.replicas !== null) return patch;
+  const { replicas: _, ...spec } = patch.spec;
+  return { ...patch, spec };
 }
 
 /** Omits what a controller's write between two reads would change. */

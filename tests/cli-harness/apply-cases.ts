@@ -161,6 +161,21 @@ spec:
     expect((await run(["get", "namespace", "previewed"])).code).toBe(1);
   });
 
+  test.each([
+    ["its new autoscaler", autoscaler("arena"), 3],
+    ["an autoscaler that is rejected", autoscaler("arena").replace("bufferSize", "buferSize"), 3],
+    ["another fleet's autoscaler", autoscaler("other"), 0],
+  ])("a fleet whose replicas are removed ahead of %s gets the size that --dry-run says", async (_, next, size) => {
+    const { run, apply, preview } = await setUp();
+    await apply(FLEET.replace("replicas: 0", "replicas: 3"));
+    const documents = [FLEET.replace("  replicas: 0\n", ""), next];
+    const change = size === 3 ? "" : "replicas would go from 3 to 0, and ";
+    expect((await preview(...documents)).out).toContain(`(dry run): ${change}its servers would not be replaced`);
+    const { out } = await apply(documents.join("---\n"), ["-o", "yaml"]);
+    expect(out).toContain(`\n  replicas: ${size}\n`);
+    expect((await run(["get", "fleet", "arena", "-o", "jsonpath={.spec.replicas}"])).out).toBe(`${size}`);
+  });
+
   test("warns about an autoscaler without a fleet", async () => {
     const { apply } = await setUp();
     expect(await apply(`${autoscaler("arena")}---\n${FLEET}`)).toMatchObject({ code: 0, err: "" });

@@ -97,10 +97,11 @@ async function warnOfUnmapped(
       );
 }
 
-function preview({ object, outcome, resource, replacesServers }: Applied): string {
+function preview({ object, outcome, resource, replacesServers, resized }: Applied): string {
   if (outcome !== "configured" || !isResource(resource, FLEETS)) return `${outcome} (dry run)`;
   const when = (object.spec as JsonObject).paused ? " once it is resumed" : "";
-  return `${outcome} (dry run): its servers would ${replacesServers ? `be replaced${when}` : "not be replaced"}`;
+  const size = resized ? `replicas would go from ${resized.from} to ${resized.to}, and ` : "";
+  return `${outcome} (dry run): ${size}its servers would ${replacesServers ? `be replaced${when}` : "not be replaced"}`;
 }
 
 /** Finding no server is not an error, because the same files may create the fleet. */
