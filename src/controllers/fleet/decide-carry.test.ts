@@ -186,6 +186,26 @@ describe("a canary", () => {
   );
 });
 
+describe("during a drain, a canary", () => {
+  sizesAre(
+    [
+      [
+        "keeps its Ready servers while stable ones are missing",
+        { v1: { allocated: 3 }, v2: { ready: 4 } },
+        { v1: 5, v2: 4 },
+      ],
+      ["keeps its spare server", { v1: { allocated: 1, ready: 2 }, v2: { ready: 5 } }, { v1: 4, v2: 5 }],
+      [
+        "keeps the stable revision's spare server",
+        { v1: { ready: 3 }, v2: { allocated: 2, ready: 3 } },
+        { v1: 3, v2: 5 },
+      ],
+      ["follows a scale-down", { v1: { ready: 8 }, v2: { ready: 12 } }, { v1: 3, v2: 5 }],
+    ],
+    { ...at(60), replicas: 7, status: { canary: { step: 0 } }, seen: { sinceDrain: 0 } },
+  );
+});
+
 describe("after an abort, the new version's idle servers", () => {
   sizesAre(
     [

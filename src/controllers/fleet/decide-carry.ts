@@ -83,9 +83,10 @@ function beside(view: View, current: number, yields: number): Targets {
 /** A canary has `percent` of the idle servers, and makes up for those that the carrier cannot start. */
 function split(view: View, percent: number): Targets {
   const { fleet, current, carrier, others, health, idle } = view;
+  const { busy, ready } = replicaCounts(current);
   const missing = troubleOf(carrier) === undefined ? 0 : idle - replicaCounts(carrier).ready;
   const share = Math.max((idle * percent) / 100, missing);
-  const wanted = Math.min(trialSize(view), Math.max(1, replicaCounts(current).busy + Math.ceil(share)));
+  const wanted = Math.min(trialSize(view), Math.max(1, busy + Math.ceil(share)));
   const needed = idle - Math.min(health.available, Math.floor(share)) - (fleet.spec.paused ? 0 : headroom(view));
   // Without a tolerance for spare servers, a canary would resize both sets for every match. A failing one gets none,
   // because its spare servers would use up the room that the carrier needs.
@@ -94,9 +95,16 @@ function split(view: View, percent: number): Targets {
     const { spec } = replicaCounts(set);
     return spec >= target && spec <= target + tolerance ? spec : target + Math.floor(tolerance / 2);
   };
+  // During a drain, a Ready server that one set gives up may not start again in the other. Each therefore keeps those
+  // that the other lacks, including the one that rounding the share adds.
+  const kept = (set: GameServerSet | undefined, readyInOther: number): number => {
+    if (!set || !health.isDraining || health.trouble) return 0;
+    return retire([set], idle + 1 - readyInOther).get(set) ?? 0;
+  };
+  const size = Math.max(steady(current, wanted), kept(current, replicaCounts(carrier).ready));
   return {
-    current: steady(current, wanted),
-    carrier: steady(carrier, carrierSize(view, needed)),
+    current: size,
+    carrier: Math.max(steady(carrier, carrierSize(view, needed)), kept(carrier, Math.min(ready, size - busy))),
     retiring: retire(others, needed - expectedSupply(view)),
     carrierReplaces: true,
   };
