@@ -36,6 +36,19 @@ test.each<[Partial<EarlierRevision>, string]>([
   expect([status.earlierRevisions?.[0], rejected]).toEqual([{ ...known, outcome, matches: FAILING }, ["v0"]]);
 });
 
+test.each<[string, number | undefined, Partial<EarlierRevision>]>([
+  ["a release", undefined, { outcome: "Stable" }],
+  ["an undo", 0, { outcome: "Undone", wasStable: true }],
+])("a failed fallback recovers during %s by completing matches", (_, restoredRevision, record) => {
+  const known = { revision: 1, gameServerSet: "v1" };
+  const matches = { completed: 3, failed: 3 };
+  const { status } = pass({
+    sets: { v1: { ready: 20, ended: matches }, v2: {} },
+    status: { restoredRevision, earlierRevisions: [{ ...known, outcome: "Blocked", matches: FAILING }] },
+  });
+  expect(status.earlierRevisions).toEqual([{ ...known, ...record, matches }]);
+});
+
 describe("when v3 replaces a build whose matches fail", () => {
   test("the fleet falls back on the stable revision if that still has a set", () => {
     const sets = { v1: { ready: 10 }, v2: { ready: 10 } };

@@ -19,7 +19,8 @@ export function decideMatches({ current, old, rollout }: Revisions, totalOf: Tot
   const matches = current ? judged(current, rollout.matches, totalOf) : rollout.matches;
   const earlierRevisions = rollout.earlierRevisions?.map((record) => {
     const set = old.find((each) => earlierRevisionOf(rollout, each) === record);
-    return set ? withMatches(record, judged(set, record.matches, totalOf)) : record;
+    const counts = set && judged(set, record.matches, totalOf);
+    return counts ? withMatches(rollout, record, counts) : record;
   });
   return { ...rollout, ...(matches && { matches }), ...(earlierRevisions && { earlierRevisions }) };
 }
@@ -38,9 +39,15 @@ function judged(
   return { completed, failed, ...(failing && { failing }) };
 }
 
-/** An earlier revision that has failed stays so. It is stored as Blocked, which Stadion 0.3 and its CRD understand. */
-function withMatches(record: EarlierRevision, matches: RevisionMatches | undefined): EarlierRevision {
-  if (!matches?.failing) return !matches || record.matches?.failing ? record : { ...record, matches };
+/**
+ * An earlier revision that has failed is stored as Blocked, which Stadion 0.3 and its CRD understand. Only the fallback
+ * can recover, because no other gets enough new matches to show that the cause is gone.
+ */
+function withMatches(rollout: RolloutStatus, record: EarlierRevision, matches: RevisionMatches): EarlierRevision {
   const { wasStable: _, outcome, ...rest } = record;
-  return { ...rest, outcome: outcome === "Aborted" ? outcome : "Blocked", matches };
+  if (matches.failing) return { ...rest, outcome: outcome === "Aborted" ? outcome : "Blocked", matches };
+  if (!record.matches?.failing) return { ...record, matches };
+  if (record.revision !== rollout.stableRevision) return record;
+  const isUndo = rollout.restoredRevision !== undefined;
+  return isUndo ? { ...rest, outcome: "Undone", wasStable: true, matches } : { ...rest, outcome: "Stable", matches };
 }
