@@ -1,7 +1,11 @@
 /** How a revision is judged by its matches. v2 is being rolled out, and v1 is stable. */
 import { describe, expect, test } from "vitest";
 import type { EarlierRevision, RevisionMatches } from "#api/agones/fleet/fleet-rollout.ts";
-import { pass, type Situation, withSteps } from "./testing/pass-fixture.ts";
+import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import type { Pod } from "#api/core/pod.ts";
+import { controllerReference } from "#api/meta/object.ts";
+import { countsAs } from "./decide-matches.ts";
+import { NOW, pass, type Situation, withSteps } from "./testing/pass-fixture.ts";
 
 const FAILING = { completed: 0, failed: 3, failing: true };
 
@@ -69,4 +73,28 @@ describe("when v3 replaces a build whose matches fail", () => {
       status: { earlierRevisions: [{ outcome: "Blocked", matches: FAILING }] },
     });
   });
+});
+
+test.each([
+  ["state", 0, "completed"],
+  ["lastState", 0, "completed"],
+  ["state", 1, "failed"],
+  ["lastState", 139, "failed"],
+])("a match whose server is Unhealthy with a container %s of exit code %i counts as %s", (field, exitCode, count) => {
+  const server = (state: GameServerState): GameServer => ({
+    apiVersion: "agones.dev/v1",
+    kind: "GameServer",
+    metadata: { name: "s", uid: "u1" },
+    spec: { container: "game", template: { spec: { containers: [] } } },
+    status: { state },
+  });
+  const game = { name: "game", image: "", imageID: "", ready: false, restartCount: 0 };
+  const pod: Pod = {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { ownerReferences: [controllerReference(server("Allocated"))] },
+    spec: { containers: [] },
+    status: { phase: "Running", containerStatuses: [{ ...game, [field]: { terminated: { exitCode } } }] },
+  };
+  expect(countsAs(server("Allocated"), server("Unhealthy"), { pod, node: undefined }, NOW)).toBe(count);
 });

@@ -1,6 +1,10 @@
 /** Judges each revision by how its matches end. The result is only recorded: it aborts no rollout. */
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { EarlierRevision, RevisionMatches, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { classifyEnding, hasEnded, matchOutcome, type Surroundings } from "#rules/endings/classify.ts";
+import { gameExit, previousExit } from "#rules/endings/game-exit.ts";
+import { matchStart } from "#rules/gameserver/state-times.ts";
 import { earlierRevisionOf } from "./decide-outcomes.ts";
 import type { Revisions } from "./decide-revision.ts";
 
@@ -13,6 +17,29 @@ type TotalOf = (set: GameServerSet, stored: EndedMatches | undefined) => EndedMa
 const MIN_FAILED = 3;
 /** Counting stops once this many matches have completed, so that a later outage is not blamed on the build. */
 const ENOUGH_COMPLETED = 10;
+
+/** A world may never end other than by a failure. */
+const LONG_MATCH_MS = 3_600_000;
+
+/**
+ * How the match that ended between two versions of a server counts, if it does. Unlike in a canary, there is no other
+ * build to compare with, so any way in which a working game may end all its matches counts as completed.
+ */
+export function countsAs(
+  before: GameServer,
+  after: GameServer,
+  around: Surroundings,
+  now: number,
+): keyof EndedMatches | undefined {
+  const outcome = matchOutcome(before, after, around);
+  const reason = outcome && hasEnded(after) ? classifyEnding(before, after, around) : undefined;
+  if (outcome === "Completed" || reason === "MaxAllocatedSeconds") return "completed";
+  if (outcome !== "Failed") return undefined;
+  // Without sidecar containers, even an exit with 0 makes a server Unhealthy.
+  const exit = gameExit(after, around.pod) ?? previousExit(after, around.pod);
+  const isLong = now - (matchStart(before) ?? Infinity) >= LONG_MATCH_MS;
+  return isLong || (reason === "Crashed" && exit?.exitCode === 0) ? "completed" : "failed";
+}
 
 /** The status with the matches of every revision that still has a set. */
 export function decideMatches({ current, old, rollout }: Revisions, totalOf: TotalOf): RolloutStatus {

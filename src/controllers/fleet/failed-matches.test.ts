@@ -87,7 +87,7 @@ test("worlds that crash after an hour do not fail their build", async () => {
   expect(await history(arena)).toMatchObject([{ outcome: "Stable", matches: { completed: 3, failed: 0 } }]);
 });
 
-test("matches that reach maxAllocatedSeconds count neither in a canary nor in the history", async () => {
+test("matches that reach maxAllocatedSeconds do not count in a canary, and outweigh crashes in the history", async () => {
   const template = { spec: { ...templateOf("good").spec, lifetime: { maxAllocatedSeconds: 20 } } };
   const arena = await open({ template, strategy: { canary: { steps: [{ weight: 100 }] } } });
   const { world, traffic } = arena;
@@ -95,11 +95,10 @@ test("matches that reach maxAllocatedSeconds count neither in a canary nor in th
   for (let each = 0; each < 3; each++) await traffic.request();
   expect(inState(await world.servers(), "Allocated").map(versionOf)).toEqual(times(3, "good2"));
   await traffic.idle(50_000, 5000);
-  const { abort, canary, matches } = await traffic.rollout();
-  expect([inState(await world.servers(), "Allocated"), abort, canary?.matches, matches]).toEqual([
-    [],
-    undefined,
-    0,
-    undefined,
-  ]);
+  const { abort, canary } = await traffic.rollout();
+  expect([inState(await world.servers(), "Allocated"), abort, canary?.matches]).toEqual([[], undefined, 0]);
+  await traffic.ask("promote");
+  await traffic.idle(6000);
+  await play(arena, 3, "crash");
+  expect((await history(arena)).at(-1)).toMatchObject({ outcome: "Stable", matches: { completed: 3, failed: 3 } });
 });

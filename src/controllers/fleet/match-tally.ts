@@ -1,14 +1,9 @@
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { controllerOf } from "#api/meta/object.ts";
-import { matchOutcome } from "#rules/endings/classify.ts";
-import { matchStart } from "#rules/gameserver/state-times.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { type ControllerInformers, surroundingsOf } from "../informers.ts";
-import type { EndedMatches } from "./decide-matches.ts";
-
-/** A match that lasts this long counts as completed even if it then fails, because a world may never end in another way. */
-const LONG_MATCH_MS = 3_600_000;
+import { countsAs, type EndedMatches } from "./decide-matches.ts";
 
 /** Counts the matches that end in each set, from the informers' events. It misses those that end while no controller runs. */
 export class MatchTally {
@@ -21,11 +16,8 @@ export class MatchTally {
       const set = controllerOf(after)?.uid;
       const total = this.#totals.get(set);
       if (!total) return;
-      const outcome = matchOutcome(before, after, surroundingsOf(informers, after));
-      if (outcome !== "Completed" && outcome !== "Failed") return;
-      const isLong = clock.now() - (matchStart(before) ?? Infinity) >= LONG_MATCH_MS;
-      const field = outcome === "Failed" && !isLong ? "failed" : "completed";
-      this.#totals.set(set, { ...total, [field]: total[field] + 1 });
+      const field = countsAs(before, after, surroundingsOf(informers, after), clock.now());
+      if (field) this.#totals.set(set, { ...total, [field]: total[field] + 1 });
     };
     informers.gameServers.addHandler({ update: count });
     informers.gameServerSets.addHandler({ delete: ({ metadata }) => void this.#totals.delete(metadata.uid) });
