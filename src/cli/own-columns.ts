@@ -6,6 +6,7 @@ import { AUTOSCALING_GROUP, type FleetAutoscaler } from "#api/autoscaling/fleeta
 import { isJsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { AnyResource } from "#operations/resources.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
+import { failingRevisions } from "#rules/fleet/rollout.ts";
 
 interface OwnColumns<T> {
   /** Where they are inserted among the server's columns. */
@@ -35,7 +36,9 @@ const FLEET_COLUMNS: OwnColumns<Fleet> = {
     Rollout: (fleet) => {
       const phase = fleet.status?.rollout?.phase;
       if (isBeingDrained(fleet)) return "Deleting";
-      return fleet.spec.paused && phase === "Complete" ? "Complete,Paused" : phase;
+      const isHeld = fleet.spec.paused && phase === "Complete";
+      const isFailing = failingRevisions(fleet).length > 0;
+      return phase && `${phase}${isHeld ? ",Paused" : ""}${isFailing ? ",MatchesFailing" : ""}`;
     },
   },
 };

@@ -121,6 +121,28 @@ test("history and undo say in how many matches a revision failed", async () => {
   expect(await run("rollout undo arena --to-revision 2")).toMatchObject({ code: 0, err });
 });
 
+test("status and get say that the revision which takes new matches is failing", async () => {
+  const matches = { completed: 1, failed: 6, failing: true };
+  const { run, report } = await setUp({ phase: "Complete", stableRevision: 3, matches });
+  expect(await run("rollout status arena")).toEqual({
+    code: 0,
+    out: "Fleet arena, revision 3: Complete: why",
+    err: "Warning: revision 3 failed in 6 of 7 matches, and still takes new ones. Undo it, or release a fix.",
+  });
+  expect((await run("get fleets")).out).toMatch(/ Complete,MatchesFailing$/);
+
+  const earlierRevisions = [{ revision: 2, outcome: "Blocked", matches } as const];
+  await report({ phase: "Progressing", stableRevision: 2, canary: { step: 0 }, earlierRevisions });
+  expect((await run("rollout status arena --timeout 400ms")).err).toMatch(
+    /^Warning: revision 2 failed in 6 of 7 matches, .* rollout promote --full\.\nerror: [^\n]+$/,
+  );
+  expect((await run("get fleets")).out).toMatch(/ Progressing,MatchesFailing$/);
+
+  await report({ phase: "Complete", stableRevision: 3, earlierRevisions });
+  expect((await run("rollout status arena")).err).toBe("");
+  expect((await run("get fleets")).out).toMatch(/ Complete$/);
+});
+
 describe("undo", () => {
   test("replaces the whole template, keeps the replica count and records a change cause", async () => {
     const { run, stored } = await setUp();

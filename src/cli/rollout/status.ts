@@ -5,7 +5,7 @@ import { formatDuration } from "#api/meta/duration.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage, type OutageOptions } from "#operations/outage.ts";
-import { describeServing, rolloutState } from "#rules/fleet/rollout.ts";
+import { describeMatches, describeServing, failingRevisions, isInCanary, rolloutState } from "#rules/fleet/rollout.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
 
 const FIRST_POLL_MS = 100;
@@ -32,6 +32,7 @@ export async function followRollout(
   const { namespace = "", name = "", uid } = first.metadata;
   const outage = new Outage(context);
   const started = clock.monotonic();
+  const warned = new Set<number>();
   let [fleet, printed, unblockedAt] = [first, "", started];
   for (let pause = FIRST_POLL_MS; ; pause = Math.min(2 * pause, MAX_POLL_MS)) {
     const state = rolloutState(fleet);
@@ -44,6 +45,12 @@ export async function followRollout(
     if (line !== printed && (!isPending || printed === "")) {
       terminal[options.output === "table" ? "out" : "err"](line);
       printed = line;
+    }
+    for (const { revision, ...matches } of isPending ? [] : failingRevisions(fleet)) {
+      if (warned.has(revision)) continue;
+      warned.add(revision);
+      const advice = adviceOn(fleet, revision);
+      terminal.err(`Warning: revision ${revision} ${describeMatches(matches)}, and still takes new ones.${advice}`);
     }
     if (end) {
       const report = { name, namespace, paused: fleet.spec.paused ?? false, ...fleet.status?.rollout, ...state };
@@ -60,6 +67,14 @@ export async function followRollout(
     }
     if (fleet.metadata.uid !== uid) throw new StadionError("Refused", `fleet ${name} was deleted and created again`);
   }
+}
+
+/** What to do about a failing revision, unless a rolling update is already replacing it. */
+function adviceOn({ status }: Fleet, revision: number): string {
+  const rollout = status?.rollout ?? {};
+  if (revision === rollout.revision) return " Undo it, or release a fix.";
+  if (rollout.phase === "Blocked" || rollout.phase === "Aborted") return " Undo to an earlier one, or release a fix.";
+  return isInCanary(rollout) ? " To replace it without the canary, use rollout promote --full." : "";
 }
 
 /** `undefined` while the wait continues. */

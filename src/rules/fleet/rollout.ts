@@ -87,6 +87,19 @@ export function describeServing(fleet: Fleet): string | undefined {
   return revision === undefined ? undefined : `Revision ${revision} is serving new matches.`;
 }
 
+/** The revisions that take new matches although most of their matches fail. */
+export function failingRevisions(fleet: Fleet): readonly (RevisionMatches & { readonly revision: number })[] {
+  const rollout = fleet.status?.rollout ?? {};
+  const fallback = fallbackRevision(fleet);
+  const isShared = isInCanary(rollout) || !rollout.started;
+  const serving =
+    fallback === undefined ? [rollout.revision, isShared ? rollout.stableRevision : undefined] : [fallback];
+  return [...new Set(serving)].flatMap((revision) => {
+    const matches = matchesOf(rollout, revision);
+    return revision !== undefined && matches?.failing ? [{ ...matches, revision }] : [];
+  });
+}
+
 /** The label selector that lists a fleet's ControllerRevisions in its namespace. */
 export const revisionSelector = ({ metadata }: Fleet): string => `${FLEET_LABEL}=${metadata.name}`;
 
