@@ -39,7 +39,8 @@ export function findRevision(fleet: Fleet, revisions: readonly Revision[], numbe
   if (found) return found;
   const kept = revisions.map((each) => each.number).join(", ") || "none";
   const wanted = number > 0 ? `revision ${number}` : `earlier revision${revisions.length > 1 ? " that worked" : ""}`;
-  throw refused(fleet, `has no ${wanted} (revisions kept: ${kept})`);
+  const hint = number === 0 && revisions.length > 1 ? ". To return to one anyway, add --to-revision" : "";
+  throw refused(fleet, `has no ${wanted} (revisions kept: ${kept})${hint}`);
 }
 
 export interface RevisionRoles {

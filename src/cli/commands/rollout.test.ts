@@ -144,6 +144,12 @@ test("status and get say that the revision which takes new matches is failing", 
 });
 
 describe("undo", () => {
+  test("changes nothing if no other revision worked, and says how to choose one", async () => {
+    const earlierRevisions = [1, 2].map((revision) => ({ revision, outcome: "Blocked" as const }));
+    const { run } = await setUp({ phase: "Complete", stableRevision: 3, earlierRevisions });
+    expect(await run("rollout undo arena")).toEqual({ code: 1, out: "", err: expect.stringMatching(/--to-revision$/) });
+  });
+
   test("replaces the whole template, keeps the replica count and records a change cause", async () => {
     const { run, stored } = await setUp();
     expect((await run("rollout undo arena --to-revision 3")).out).toBe("fleets/arena is already at revision 3");
