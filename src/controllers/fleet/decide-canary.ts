@@ -10,7 +10,7 @@ export interface CanarySnapshot {
   readonly rollout: RolloutStatus;
   /** Matches that the stored status does not count yet. */
   readonly ended: MatchCounts;
-  /** The new version's matches that are running, or that ended too recently to be judged. */
+  /** The new revision's matches that are running, or that ended too recently to be judged. */
   readonly running: number;
   /** Some of those have failed. */
   readonly hasRecentFailures: boolean;

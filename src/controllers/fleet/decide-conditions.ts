@@ -21,8 +21,8 @@ type Verdict<T extends keyof typeof FLEET_CONDITIONS> = AnyVerdict<(typeof FLEET
 interface View {
   readonly rollout: RolloutStatus;
   readonly wanted: number;
-  readonly now: ReplicaCounts;
-  readonly rest: readonly ReplicaCounts[];
+  readonly inCurrent: ReplicaCounts;
+  readonly inOld: readonly ReplicaCounts[];
   /** Why up-to-date servers are failing to start, if they are. */
   readonly trouble: string | undefined;
   /** Like `trouble`, but also reports a long wait for nodes, which does not block a rollout. */
@@ -42,18 +42,18 @@ export function decideConditions(snapshot: ConditionsSnapshot): readonly Conditi
   const { current, old, health, sizing, rollout } = plan;
   const { trouble } = health;
   const carrier = "carrier" in sizing ? sizing.carrier : undefined;
-  const rest = old.map(replicaCounts);
+  const inOld = old.map(replicaCounts);
   const view: View = {
     wanted: fleet.spec.replicas ?? 0,
-    now: replicaCounts(current),
-    rest,
+    inCurrent: replicaCounts(current),
+    inOld,
     rollout,
     trouble,
     stall: trouble ?? (lacksNodes(current) ? troubleOf(current) : undefined),
     carrierTrouble: troubleOf(carrier) ?? waitingOf(carrier),
     waiting: waitingOf(current),
-    rolling: carrier !== undefined || rest.some(({ spec, replicas, busy }) => spec > busy || replicas > busy),
-    busyInOld: sum(rest, ({ busy }) => busy),
+    rolling: carrier !== undefined || inOld.some(({ spec, replicas, busy }) => spec > busy || replicas > busy),
+    busyInOld: sum(inOld, ({ busy }) => busy),
   };
   const verdicts = {
     Available: available(view),
@@ -70,8 +70,8 @@ function replacementBlocked(sets: readonly GameServerSet[]): Verdict<"Replacemen
 }
 
 function available(view: View): Verdict<"Available"> {
-  const { wanted, now, rest, stall, carrierTrouble, waiting, busyInOld } = view;
-  const ready = sum([...rest, now], (each) => each.ready);
+  const { wanted, inCurrent, inOld, stall, carrierTrouble, waiting, busyInOld } = view;
+  const ready = sum([...inOld, inCurrent], (each) => each.ready);
   if (ready > 0)
     return {
       status: "True",
@@ -79,20 +79,21 @@ function available(view: View): Verdict<"Available"> {
       message: `${ready} ${ready === 1 ? "server is" : "servers are"} Ready`,
     };
   if (wanted === 0) return { status: "False", reason: "NoServersWanted", message: "" };
-  const used = now.busy + busyInOld;
+  const used = inCurrent.busy + busyInOld;
   const why = carrierTrouble ?? stall ?? waiting;
   const message = `${why ? `${why}; ` : ""}${used} of ${wanted} servers are in use, none is Ready`;
   return { status: "False", reason: "NoServersReady", message };
 }
 
-function progressing({ rollout, wanted, now, stall, waiting, rolling, busyInOld }: View): Verdict<"Progressing"> {
+function progressing({ rollout, wanted, inCurrent, stall, waiting, rolling, busyInOld }: View): Verdict<"Progressing"> {
   const { phase, reason, message: progress = "" } = rollout;
   if (phase === "Aborted" || phase === "Paused") return { status: "False", reason: phase, message: progress };
   const left = Math.max(0, wanted - busyInOld);
-  const up = now.ready + now.busy;
+  const up = inCurrent.ready + inCurrent.busy;
   const onlyOutdated = wanted > 0 && left === 0 && up === 0;
   const isRolling = rolling || onlyOutdated;
-  const complete = now.spec === left && now.replicas === Math.max(left, now.busy) && up === now.replicas;
+  const complete =
+    inCurrent.spec === left && inCurrent.replicas === Math.max(left, inCurrent.busy) && up === inCurrent.replicas;
   if (complete && !isRolling && phase === "Complete") return { status: "False", reason: "UpToDate", message: "" };
   if (stall !== undefined) return { status: "False", reason: "Stalled", message: stall };
   const counts = onlyOutdated

@@ -27,7 +27,7 @@ export interface Observation extends Pick<CanarySnapshot, "ended" | "running" | 
   readonly sinceLastStart: number;
   /** The time since a node with idle servers of the fleet, or every node, was out of service. */
   readonly sinceDrain: number;
-  /** The time since that, or since the stable version's servers waited for a node. */
+  /** The time since that, or since the stable revision's servers waited for a node. */
   readonly sinceShortage: number;
   /** Why the latest server failed that did so during its probation. */
   readonly earlyFailure: string | undefined;

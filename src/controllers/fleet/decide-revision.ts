@@ -36,7 +36,7 @@ export interface Revisions {
 }
 
 /**
- * When several sets have the fleet's template, the oldest is current and the others are drained like old versions. `now`
+ * When several sets have the fleet's template, the oldest is current and the others are drained like old revisions. `now`
  * is in milliseconds since the epoch.
  */
 export function decideRevision(fleet: Fleet, sets: readonly GameServerSet[], now: number): Revisions {
@@ -171,7 +171,7 @@ function withRoles(
     const outcome = fallbackOutcome(rollout, fallback, old);
     return withOutcome({ ...rollout, gameServerSet }, fallback, { revision, outcome });
   }
-  // Without a version to return to, an abort or canary would leave the fleet empty.
+  // Without a revision to return to, an abort or canary would leave the fleet empty.
   const isStable = current !== undefined && gameServerSet === stableGameServerSet;
   return { ...rest, gameServerSet, ...(isStable && { stableRevision: rollout.revision, stableGameServerSet, canary }) };
 }

@@ -65,9 +65,9 @@ export function roll(snapshot: ShrinkSnapshot, keepsOne: boolean): Sizes {
   if (old.length > 0 && [...old, current].some(isBehind)) return { current: Math.min(left, spec), old: new Map() };
 
   const surge = maxSurge(fleet);
-  const rest = old.map(replicaCounts);
-  const room = (fleet.spec.replicas ?? 0) + surge - sum(rest, (each) => Math.max(each.spec, each.replicas));
+  const inOld = old.map(replicaCounts);
+  const room = (fleet.spec.replicas ?? 0) + surge - sum(inOld, (each) => Math.max(each.spec, each.replicas));
   const isStepInFlight = spec > replicas;
-  const step = rest.every((each) => each.spec === 0) ? left : isStepInFlight ? spec : spec + surge;
+  const step = inOld.every((each) => each.spec === 0) ? left : isStepInFlight ? spec : spec + surge;
   return { current: Math.min(left, Math.max(spec, Math.min(step, room))), old: decideShrink(snapshot) };
 }

@@ -119,7 +119,7 @@ function smallestSize(counts: ReplicaCounts, budget: Budget): number {
   return Math.min(counts.spec, Math.max(counts.busy, counts.spec - removable));
 }
 
-/** Once only servers in use remain, a lower target deletes nothing and stops the set from replacing them with the old version. */
+/** Once only servers in use remain, a lower target deletes nothing and stops the set from replacing them with the old revision. */
 function targetFor({ spec, busy, replicas }: ReplicaCounts, size: number, budget: Budget, fix: boolean): number {
   const onlyBusyRemain = size <= busy;
   if (fix) return onlyBusyRemain || (busy > 0 && replicas === busy) ? 0 : size;
@@ -136,7 +136,7 @@ function minReadyAfterStep(fleet: Fleet): number {
  * How far the Ready floor must drop for the update to continue; normally zero.
  *
  * An old set with both Ready and unready servers cannot shrink without risking the Ready ones. If such unready servers use up
- * the `slack` of `maxSurge + maxUnavailable` and never start, no set can grow or shrink. This happens when a partly broken version is replaced
+ * the `slack` of `maxSurge + maxUnavailable` and never start, no set can grow or shrink. This happens when a partly broken revision is replaced
  * in the middle of its own rollout.
  */
 function deadlockAllowance(old: readonly ReplicaCounts[], slack: number): number {

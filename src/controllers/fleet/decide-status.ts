@@ -20,7 +20,7 @@ function merged(
 }
 
 /**
- * Sums the status of all the fleet's sets, active or not. The template's counters and lists are reported as zero before
+ * Sums the status of all the fleet's sets, current and old. The template's counters and lists are reported as zero before
  * the first set exists, so that an autoscaler can use them.
  */
 export function decideStatus(fleet: Fleet, sets: readonly GameServerSet[], gates: FeatureGates): FleetStatus {

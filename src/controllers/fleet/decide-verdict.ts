@@ -1,7 +1,7 @@
 /** Judges a canary by its matches. `docs/reference/rollouts.md` explains the rule. */
 import type { CanaryStatus } from "#api/agones/fleet/fleet-rollout.ts";
 
-/** Matches that ended, by version. Matches include failures. */
+/** Matches that ended, by revision. Matches include failures. */
 export type MatchCounts = Required<
   Pick<CanaryStatus, "matches" | "failures" | "stableMatches" | "stableFailures" | "expectedFailures">
 >;
@@ -26,7 +26,7 @@ export const addCounts = (a: Partial<MatchCounts>, b: Partial<MatchCounts>): Mat
 };
 
 /**
- * Adds the failures to expect of the new version in a short period: the share of its matches that the stable version
+ * Adds the failures to expect of the new revision in a short period: the share of its matches that the stable revision
  * lost in the same period. `running` are the matches still running at its end.
  */
 export function withExpectedFailures(
@@ -40,7 +40,7 @@ export function withExpectedFailures(
 
 /** A build at the limit is taken for a bad one with at most this probability, each time it is judged. */
 const SIGNIFICANCE = 0.01;
-/** Keeps the stable version's first few matches from setting a high baseline. */
+/** Keeps the stable revision's first few matches from setting a high baseline. */
 const MIN_BASELINE_MATCHES = 10;
 
 export type Verdict = "Passing" | "Undecided" | "Failing";

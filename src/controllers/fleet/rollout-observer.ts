@@ -16,7 +16,7 @@ import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, type Observation, probatio
 import type { Revisions } from "./decide-revision.ts";
 import { addCounts, type MatchCounts, NO_MATCHES, withExpectedFailures } from "./decide-verdict.ts";
 
-/** How long a failure waits to be judged, so that the stable version's failures in a shared outage are seen with it. */
+/** How long a failure waits to be judged, so that the stable revision's failures in a shared outage are seen with it. */
 const PERIOD_MS = 5000;
 
 /** What is known of one rollout. Times are monotonic. */

@@ -71,12 +71,12 @@ spec:
                                 format: int32
                                 minimum: 1
                                 maximum: 100
-                                description: The percentage of allocations that the new version receives. At least the previous step's.
+                                description: The percentage of allocations that the new revision receives. At least the previous step's.
                               minMatches:
                                 type: integer
                                 format: int32
                                 minimum: 1
-                                description: How many matches must end on the new version during this step.
+                                description: How many matches must end on the new revision during this step.
                               minSeconds:
                                 type: integer
                                 format: int32
@@ -91,7 +91,7 @@ spec:
                           minimum: 0
                           maximum: 100
                           default: 10
-                          description: "By how many percentage points the new version's share of failed matches may exceed the stable version's. Default: 10."
+                          description: "By how many percentage points the new revision's share of failed matches may exceed the stable revision's. Default: 10."
                       description: Tries a new template on a share of the matches before the rolling update, and aborts if too many fail. A Stadion extension.
                       nullable: true
                   description: How servers are replaced when the template changes. Allocated servers are never deleted.
@@ -4995,43 +4995,43 @@ spec:
                           type: integer
                           format: int32
                           minimum: 0
-                          description: The percentage of allocations that the new version receives.
+                          description: The percentage of allocations that the new revision receives.
                         promoted:
                           type: boolean
                           description: The canary has passed its last step, and the rolling update has taken over.
                         stepStartTime:
                           type: string
                           format: date-time
-                          description: When the step began. Absent until the new version has an available server.
+                          description: When the step began. Absent until the new revision has an available server.
                         stepMatches:
                           type: integer
                           format: int32
                           minimum: 0
-                          description: Matches that ended on the new version during this step.
+                          description: Matches that ended on the new revision during this step.
                         matches:
                           type: integer
                           format: int32
                           minimum: 0
-                          description: Matches that ended on the new version, including failed ones.
+                          description: Matches that ended on the new revision, including failed ones.
                         failures:
                           type: integer
                           format: int32
                           minimum: 0
-                          description: Matches that failed on the new version.
+                          description: Matches that failed on the new revision.
                         stableMatches:
                           type: integer
                           format: int32
                           minimum: 0
-                          description: Matches that ended on the stable version during the canary, including failed ones.
+                          description: Matches that ended on the stable revision during the canary, including failed ones.
                         stableFailures:
                           type: integer
                           format: int32
                           minimum: 0
-                          description: Matches that failed on the stable version during the canary.
+                          description: Matches that failed on the stable revision during the canary.
                         expectedFailures:
                           type: number
                           minimum: 0
-                          description: How many of the new version's matches would have failed at the stable version's rate at the time.
+                          description: How many of the new revision's matches would have failed at the stable revision's rate at the time.
                       description: The progress of the current revision's canary. Absent if it was released without one.
                     earlierRevisions:
                       type: array

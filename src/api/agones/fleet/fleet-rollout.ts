@@ -12,10 +12,10 @@ const CanaryStep = Type.Object({
   weight: Int32({
     minimum: 1,
     maximum: 100,
-    description: "The percentage of allocations that the new version receives. At least the previous step's.",
+    description: "The percentage of allocations that the new revision receives. At least the previous step's.",
   }),
   minMatches: Type.Optional(
-    Int32({ minimum: 1, description: "How many matches must end on the new version during this step." }),
+    Int32({ minimum: 1, description: "How many matches must end on the new revision during this step." }),
   ),
   minSeconds: Type.Optional(Int32({ minimum: 1, description: "How long this step must last." })),
 });
@@ -34,7 +34,7 @@ export const CanaryStrategy = Type.Object(
         maximum: 100,
         default: 10,
         description:
-          "By how many percentage points the new version's share of failed matches may exceed the stable version's. Default: 10.",
+          "By how many percentage points the new revision's share of failed matches may exceed the stable revision's. Default: 10.",
       }),
     ),
   },
@@ -48,19 +48,19 @@ export type CanaryStrategy = Readonly<Static<typeof CanaryStrategy>>;
 const CanaryStatus = Type.Object(
   {
     step: count("The index of the current step, from 0."),
-    weight: count("The percentage of allocations that the new version receives."),
+    weight: count("The percentage of allocations that the new revision receives."),
     promoted: flag("The canary has passed its last step, and the rolling update has taken over."),
-    stepStartTime: time("When the step began. Absent until the new version has an available server."),
-    stepMatches: count("Matches that ended on the new version during this step."),
-    matches: count("Matches that ended on the new version, including failed ones."),
-    failures: count("Matches that failed on the new version."),
-    stableMatches: count("Matches that ended on the stable version during the canary, including failed ones."),
-    stableFailures: count("Matches that failed on the stable version during the canary."),
+    stepStartTime: time("When the step began. Absent until the new revision has an available server."),
+    stepMatches: count("Matches that ended on the new revision during this step."),
+    matches: count("Matches that ended on the new revision, including failed ones."),
+    failures: count("Matches that failed on the new revision."),
+    stableMatches: count("Matches that ended on the stable revision during the canary, including failed ones."),
+    stableFailures: count("Matches that failed on the stable revision during the canary."),
     expectedFailures: Type.Optional(
       Type.Number({
         minimum: 0,
         description:
-          "How many of the new version's matches would have failed at the stable version's rate at the time.",
+          "How many of the new revision's matches would have failed at the stable revision's rate at the time.",
       }),
     ),
   },
