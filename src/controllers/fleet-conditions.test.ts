@@ -130,7 +130,7 @@ describe("a set", () => {
     expect(eventsWithReason(world, "ServersStuck")).toHaveLength(1);
     expect(await conditionOfFleet(world, "Progressing")).toMatchObject({
       reason: "Stalled",
-      message: available?.message,
+      message: available?.message.replace("2 of 2 ", ""),
     });
     await world.nodes.add("node-1");
     await settled(world);
@@ -216,7 +216,7 @@ describe("a set", () => {
     const servers = [{ ...gameServer, status: { state: "RequestReady" as const } }];
     const snapshot = { set: buildSet("set", 1), servers, rejection: undefined, backOff: undefined };
     const now = Date.parse("2031-01-01");
-    const conditions = decideConditions({
+    const { conditions } = decideConditions({
       ...snapshot,
       replacementFailure: undefined,
       scheduledAt: () => undefined,

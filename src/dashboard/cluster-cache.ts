@@ -208,7 +208,7 @@ export class ClusterCache {
 function trimPod(pod: Pod): Pod {
   const { resourceVersion, ownerReferences, deletionTimestamp } = pod.metadata;
   const conditions = pod.status?.conditions?.filter(
-    (each) => each.status === "False" || each === disruptionTarget(pod),
+    (each) => each.type === "PodScheduled" || each === disruptionTarget(pod),
   );
   return {
     ...pod,

@@ -1,24 +1,25 @@
 /** Finds what needs attention, and why. Uses Stadion's conditions where they exist, and otherwise the fields that Agones also sets. */
 
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, StartProblem } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
+import type { Pod } from "#api/core/pod.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { AllocationStatus, CauseReason } from "#rules/allocation/allocation-status.ts";
 import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/claim.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
+import { diagnoseFleet, diagnoseServer } from "#rules/fleet/diagnose.ts";
 import { describeServing } from "#rules/fleet/rollout.ts";
+import { describeRetry } from "#rules/fleet/start-messages.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { describeEnding, type EndedServer, endedFleetKey, endedServer } from "./endings.ts";
 import type { Lifecycle } from "./lifecycles.ts";
 import type { Page, Problem } from "./protocol.ts";
-import { countPhases, createdAt, paginate, phaseOf, refOf } from "./summaries.ts";
+import { countPhases, paginate, phaseOf, refOf } from "./summaries.ts";
 
 const MAX_PROBLEMS = 20;
-const SLOW_START_MS = 120_000;
 export const RECENT_FAILURE_MS = 300_000;
-const ROUTINE_WAITS: readonly (string | undefined)[] = [undefined, "ContainerCreating", "PodInitializing"];
 
 type Finding = Pick<Problem, "severity" | "title" | "cause">;
 type WithConditions = { readonly status?: { readonly conditions?: readonly Condition[] | null } };
@@ -28,13 +29,20 @@ const warning = (title: string, cause = ""): Finding => ({ severity: "warning", 
 
 export const ROLLOUT_TITLES = { Aborted: "Rollout is aborted", Blocked: "Rollout is blocked" } as const;
 
+const FAILED_STARTS = "Servers do not start";
+
+/** For one server. */
+const START_TITLES: Record<StartProblem["reason"], string> = {
+  CreationRefused: "Server cannot be created",
+  ServersUnschedulable: "Server cannot be scheduled",
+  StartsFail: "Container cannot start",
+  FailsAfterReady: "Container cannot start",
+  ContainersWaiting: "Container cannot start",
+  ServersStuck: "Server is not Ready after two minutes",
+};
+
 const NO_SERVER = ["No Ready servers", "Autoscaler is at its maximum"];
-const NO_PLACE = [
-  ...NO_SERVER,
-  "Server cannot be scheduled",
-  "Servers do not start",
-  "Idle servers cannot be replaced",
-];
+const NO_PLACE = [...NO_SERVER, "Server cannot be scheduled", FAILED_STARTS, "Idle servers cannot be replaced"];
 
 /** By cause, the titles of the problems that only repeat it. */
 const SYMPTOMS: Partial<Record<CauseReason, readonly string[]>> = {
@@ -71,10 +79,12 @@ export function findProblems(
   const add = (key: string, problem: Problem): void => {
     const cause = causes.get(key);
     if (cause && SYMPTOMS[cause]?.includes(problem.title)) return;
+    const isSaid = found.get(key)?.some(({ title }) => title === FAILED_STARTS);
+    if (isSaid && Object.values(START_TITLES).includes(problem.title)) return;
     if (!found.get(key)?.push(problem)) found.set(key, [problem]);
   };
   for (const fleet of cache.fleets.in(namespace)) {
-    const finding = fleetFinding(cache, fleet);
+    const finding = fleetFinding(cache, fleet, now);
     if (finding) add(objectKey(fleet), { kind: "Fleet", ...refOf(fleet), ...finding });
   }
   for (const autoscaler of cache.autoscalers.in(namespace)) {
@@ -118,7 +128,6 @@ export function serverProblems(cache: ClusterCache, server: GameServer, now: num
 
 function serverFinding(cache: ClusterCache, lifecycle: Lifecycle, now: number): Finding | undefined {
   const { server } = lifecycle;
-  const pod = lifecycle.pod?.status;
   if (isAbandoned(server))
     return warning(
       "Server was allocated to a caller that had left",
@@ -127,23 +136,11 @@ function serverFinding(cache: ClusterCache, lifecycle: Lifecycle, now: number): 
   const phase = phaseOf(server);
   const ended = phase === "Failed" && endedServer(cache, refOf(server).uid);
   if (ended) return error("Server has failed", describeEnding(ended.ending));
-  // A server that is reused passes through RequestReady long after its creation.
-  if (phase !== "Starting" || server.status?.state === "RequestReady") return undefined;
-  const unscheduled = pod?.conditions?.find(({ type, status }) => type === "PodScheduled" && status === "False");
-  if (unscheduled) return error("Server cannot be scheduled", unscheduled.message ?? unscheduled.reason);
-  const waiting = [...(pod?.initContainerStatuses ?? []), ...(pod?.containerStatuses ?? [])]
-    .map(({ state }) => state?.waiting)
-    .find((each) => !ROUTINE_WAITS.includes(each?.reason));
-  if (waiting) return error("Container cannot start", [waiting.reason, waiting.message].filter(Boolean).join(": "));
-  if (now - createdAt(server) < SLOW_START_MS) return undefined;
-  const cause =
-    pod?.phase === "Running"
-      ? "The game is running but has not called Ready()."
-      : `It is still in state ${server.status?.state}.`;
-  return warning("Server is not Ready after two minutes", cause);
+  const problem = phase === "Starting" ? diagnoseServer(server, lifecycle.pod, now) : undefined;
+  return problem && (problem.reason === "ServersStuck" ? warning : error)(START_TITLES[problem.reason], problem.detail);
 }
 
-function fleetFinding(cache: ClusterCache, fleet: Fleet): Finding | undefined {
+function fleetFinding(cache: ClusterCache, fleet: Fleet, now: number): Finding | undefined {
   if (fleet.metadata.deletionTimestamp) return undefined;
   const { phase, revision, message } = fleet.status?.rollout ?? {};
   if (phase === "Aborted" || phase === "Blocked") {
@@ -152,17 +149,15 @@ function fleetFinding(cache: ClusterCache, fleet: Fleet): Finding | undefined {
     return serving ? warning(ROLLOUT_TITLES[phase], `${serving} ${cause}`) : error(ROLLOUT_TITLES[phase], cause);
   }
   const key = objectKey(fleet);
-  const stalled = conditionWith(fleet, "Stalled");
-  if (stalled) return error("Servers do not start", stalled.message);
-  for (const set of cache.sets.lister.byIndex("fleet", key)) {
-    const failing = set.spec.replicas > 0 && conditionWith(set, "StartsFail", "FailsAfterReady", "CreationRefused");
-    if (failing) return error("Servers do not start", failing.message);
-  }
+  const servers = cache.servers.lister.byIndex("fleet", key);
+  const podOf = ({ metadata }: GameServer): Pod | undefined => cache.lifecycles.get(metadata.uid)?.pod;
+  const { problem } = diagnoseFleet(fleet, cache.sets.lister.byIndex("fleet", key), { servers, podOf, now }) ?? {};
+  if (problem) return error(FAILED_STARTS, describeRetry(problem));
   const blocked = conditionWith(fleet, "NewServersNotReady");
   if (blocked) return warning(ROLLOUT_TITLES.Blocked, blocked.message);
   const kept = conditionWith(fleet, "ReplacementNotReady");
   if (kept) return warning("Idle servers cannot be replaced", kept.message);
-  const { Ready, Allocated, Reserved, Starting } = countPhases(cache.servers.lister.byIndex("fleet", key));
+  const { Ready, Allocated, Reserved, Starting } = countPhases(servers);
   if (Ready > 0 || !fleet.spec.replicas) return undefined;
   return warning(
     "No Ready servers",

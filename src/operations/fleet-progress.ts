@@ -6,14 +6,16 @@ import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
 import { failureLine } from "#api/core/pod-failure.ts";
 import { EVENTS } from "#api/core/resources.ts";
+import { semanticEqual } from "#api/meta/equality.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import type { Client } from "#kube/client.ts";
+import { startProblemWith } from "#rules/fleet/diagnose.ts";
+import { describeCause } from "#rules/fleet/start-messages.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { StadionError } from "./errors.ts";
 import { namespaceFlag, stadionAt } from "./hints.ts";
 import { Outage, type Printer } from "./outage.ts";
-import { keepsFailing, type StartFailure, startFailureOf } from "./start-failure.ts";
 
 /** Polling interval, in addition to watch events. */
 const POLL_MS = 500;
@@ -25,6 +27,8 @@ const WARNINGS_MS = 2_000;
 const SLOW_MS = 15_000;
 /** A game that has not called Ready after this long may lack SDK integration. */
 const SILENT_MS = 5_000;
+/** The set's delay starts at 1 s and doubles with each failed attempt, so this is the delay after the fourth in a row. */
+const GIVE_UP_DELAY_SECONDS = 8;
 /** The state of a server whose process runs and has not called Ready. */
 const SILENT = "Scheduled";
 const MUST_SPEAK = [
@@ -171,6 +175,25 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
     signal.throwIfAborted();
   }
 }
+
+interface StartFailure {
+  readonly cause: string;
+  /** Between attempts. */
+  readonly delaySeconds: number;
+}
+
+/** Of the fleet's current template. */
+function startFailureOf(fleet: Fleet, sets: readonly GameServerSet[]): StartFailure | undefined {
+  const current = sets.find(
+    ({ spec, metadata }) => !metadata.deletionTimestamp && semanticEqual(spec.template, fleet.spec.template),
+  );
+  const problem = startProblemWith(current, "StartsFail", "FailsAfterReady");
+  return problem && { cause: describeCause(problem), delaySeconds: problem.retrySeconds ?? 0 };
+}
+
+/** `atStart` is the failure from before the wait. Its cause may have been fixed since, so one more attempt must fail. */
+const keepsFailing = (now: StartFailure, atStart: StartFailure | undefined): boolean =>
+  now.delaySeconds >= GIVE_UP_DELAY_SECONDS && now.delaySeconds > (atStart?.delaySeconds ?? 0);
 
 function earlierFailure({ cause, delaySeconds }: StartFailure, { dataDir, fleet, namespace }: WaitOptions): string {
   const restart = `${stadionAt(dataDir)} rollout restart ${fleet}${namespaceFlag(namespace)}`;

@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { expandVariables } from "#api/core/variables.ts";
-import { withPause } from "#controllers/decide-pause.ts";
 import { waitForFleet } from "#operations/fleet-progress.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { gameServer, gameServerSpec, openCommandLine } from "#tests/cli-harness/command-line.ts";
@@ -17,8 +16,8 @@ async function waitThrough(delays: readonly number[], { failFast = true, timeout
     const delay = delays[Math.floor((clock.monotonic() - started) / 2000)];
     if (type === GAMESERVERS)
       return { items: delay === undefined ? [{ metadata: {}, status: { state: "Ready" } }] : [] };
-    const conditions = [{ type: "BackingOff", status: "True", message: withPause("no map", (delay ?? 0) * 1000) }];
-    const set = { metadata: {}, spec: { template: isCurrent ? template : {} }, status: { conditions } };
+    const startProblems = [{ reason: "StartsFail", detail: "no map", retrySeconds: delay }];
+    const set = { metadata: {}, spec: { template: isCurrent ? template : {} }, status: { startProblems } };
     return { items: type === GAMESERVERSETS && delay ? [set] : [] };
   };
   const client = { list, get: async () => ({ spec: { replicas: 1, template } }), watch: async () => [] };
@@ -34,13 +33,18 @@ async function waitThrough(delays: readonly number[], { failFast = true, timeout
 }
 
 test.each([
-  ["four failed starts", [0, 2, 4, 8, 8], {}, /^TimedOut: .* after 6 s, and its game keeps failing: no map$/],
+  [
+    "four failed starts",
+    [0, 2, 4, 8, 8],
+    {},
+    /^TimedOut: .* after 6 s, and its game keeps failing: no map; [^;]*Ready$/,
+  ],
   ["three failed starts", [0, 2, 4, 4, 4], {}, /^Ready/],
   ["failures before the wait", [64, 64, 64], {}, /^Ready/],
   ["failures before the wait, and one more", [64, 64, 128], {}, /keeps failing/],
   ["failures of an older version", [0, 8, 16], { isCurrent: false }, /^Ready/],
   ["failures with failFast off", [0, 8, 16], { failFast: false }, /^Ready/],
-  ["failures until the timeout", [0, 2, 4], { timeoutMs: 4000 }, /^TimedOut: .* after 4 s; no map$/],
+  ["failures until the timeout", [0, 2, 4], { timeoutMs: 4000 }, /^TimedOut: .* after 4 s; no map; [^;]*Ready$/],
 ])(
   "waitForFleet fails early only if the current template keeps failing during the wait: %s",
   async (_, delays, options, result) => {

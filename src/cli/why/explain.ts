@@ -1,6 +1,5 @@
 /** Gathers what the cluster knows about a game server or a fleet. The results are the JSON output of `stadion why`. */
 import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
@@ -12,13 +11,13 @@ import type { Labels } from "#api/meta/label-selector.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
-import { isBeingDrained } from "#rules/fleet/draining.ts";
-import { describeServing } from "#rules/fleet/rollout.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { matchStart } from "#rules/gameserver/state-times.ts";
+import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { adviceFor } from "./advice.ts";
 import { isLogOf } from "./ended-servers.ts";
 import { endingOfEvents, knownReason } from "./event-ending.ts";
+import { explainFleetState, type FleetState } from "./fleet-state.ts";
 import { optional, recordedEndings, type Source } from "./source.ts";
 
 export interface TimelineEntry {
@@ -50,12 +49,8 @@ export interface ServerExplanation extends Explanation {
   readonly hasLog: boolean;
 }
 
-export interface FleetExplanation extends Explanation {
+export interface FleetExplanation extends Explanation, FleetState {
   readonly kind: "Fleet";
-  /** What its conditions say, unless they are at rest. */
-  readonly conditions: readonly string[];
-  /** Set while its rollout is blocked or aborted, or while it is being deleted with `--drain`. */
-  readonly state?: string | undefined;
   /** Failures during a match first, then the newest first. */
   readonly failures: readonly Ending[];
 }
@@ -163,8 +158,6 @@ async function explainRecord(source: Source, namespace: string, name: string): P
   return record && explainServer(source, namespace, server, record.ending.gameServerUID);
 }
 
-const HEALTHY_REASONS: ReadonlySet<string> = new Set(["ServersReady", "NoServersWanted", "UpToDate", "NotBlocked"]);
-
 /** Undefined if the fleet neither exists nor has records. */
 export async function explainFleet(
   source: Source,
@@ -177,10 +170,7 @@ export async function explainFleet(
     recordedEndings(source, namespace, `${FLEET_LABEL}=${name}`),
   ]);
   if (!fleet && endings.length === 0) return undefined;
-  const { readyReplicas = 0, allocatedReplicas = 0, conditions = [] } = fleet?.status ?? {};
-  const notable = conditions
-    .filter(({ reason }) => !HEALTHY_REASONS.has(reason))
-    .map(({ reason, message }) => `${reason}: ${message}`);
+  const { readyReplicas = 0, allocatedReplicas = 0 } = fleet?.status ?? {};
   const failures = endings.map(({ ending }) => ending).sort((a, b) => Number(b.inMatch) - Number(a.inMatch));
   const summary = fleet
     ? `${readyReplicas} Ready and ${allocatedReplicas} Allocated of ${fleet.spec.replicas ?? 0} desired`
@@ -196,21 +186,11 @@ export async function explainFleet(
     name,
     namespace,
     summary,
-    conditions: notable,
-    state: fleet && describeState(fleet),
+    ...(fleet ? await explainFleetState(source, fleet) : { conditions: [], findings: [] }),
     failures,
     advice,
     output,
   };
-}
-
-function describeState(fleet: Fleet): string | undefined {
-  if (isBeingDrained(fleet)) return "Deleting: a delete --drain has not finished";
-  const { phase, revision, message } = fleet.status?.rollout ?? {};
-  if (phase !== "Blocked" && phase !== "Aborted") return undefined;
-  return [describeServing(fleet), `Revision ${revision} is ${phase.toLowerCase()}: ${message}`]
-    .filter(Boolean)
-    .join(" ");
 }
 
 type Cause = Pick<Ending, "reason" | "inMatch" | "exitCode" | "signal" | "stopFailure">;
@@ -242,22 +222,11 @@ function describeServer(server: GameServer, pod: Pod | undefined): Pick<Explanat
     const ending = state === "Unhealthy" ? "It has failed and has no record yet" : "It is shutting down";
     return { summary: server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION] ?? ending };
   }
-  if (isBeforeReadyCall(server)) return { summary: `It is ${state}: ${describeStart(pod)}` };
+  if (isBeforeReadyCall(server)) return { summary: `It is ${state}: ${whyNotReady(server, pod)}` };
   const warning = drainWarning(server);
   const deadline = warning?.deadline ? ` by ${new Date(warning.deadline).toISOString()}` : "";
   const warned = warning ? `, and has been asked to finish${deadline} (${warning.reason})` : "";
   return { summary: `It is ${state}${nodeName ? ` on ${nodeName}` : ""}${warned}` };
-}
-
-function describeStart(pod: Pod | undefined): string {
-  if (!pod) return "no Pod was found";
-  const { conditions, initContainerStatuses = [], containerStatuses = [], phase } = pod.status ?? {};
-  const unschedulable = conditions?.find(({ reason }) => reason === "Unschedulable");
-  if (unschedulable) return `its Pod is unschedulable: ${unschedulable.message}`;
-  const blocked = [...initContainerStatuses, ...containerStatuses].find(({ state }) => state?.waiting?.reason);
-  const { reason, message } = blocked?.state?.waiting ?? {};
-  if (blocked) return `container ${blocked.name} is waiting: ${reason}${message ? `: ${message}` : ""}`;
-  return phase === "Running" ? "the game is running but has not called Ready()" : `its Pod is ${phase ?? "new"}`;
 }
 
 const entry = (time: string | null | undefined, message: string): TimelineEntry[] => (time ? [{ time, message }] : []);

@@ -46,15 +46,8 @@ function factLines({ ending, labels: all = {}, endedAt }: ServerExplanation): st
   );
 }
 
-/** The conditions that only repeat a fleet's `state`, in other words. */
-const RESTATED = /^(Stalled|NewServersNotReady|Aborted|NoServersWanted):/;
-
-/** Several conditions can report one cause, each with its own consequence after a semicolon. */
-const causeOf = (condition: string): string => condition.replace(/^\w+: /, "").replace(/;.*/s, "");
-
-function fleetLines({ state, conditions, failures, output }: FleetExplanation): string[] {
-  const shown = state ? [state, ...conditions.filter((condition) => !RESTATED.test(condition))] : conditions;
-  const lines = [...Map.groupBy(shown, causeOf).values()].map(([first = ""]) => `  ${oneLine(first)}`);
+function fleetLines({ findings, failures, output }: FleetExplanation): string[] {
+  const lines = findings.map((finding) => `  ${oneLine(finding)}`);
   const [first] = failures;
   if (!first) return [...lines, "", "No failures are recorded."];
   const rows = failures

@@ -1,4 +1,5 @@
 /** Reads the traces that game servers leave. One that cannot be read leaves the others intact. */
+
 import { text } from "node:stream/consumers";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";

@@ -9,7 +9,7 @@ import { disruptionTarget } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, signalOf } from "#rules/endings/game-exit.ts";
 import { templateHash } from "#rules/fleet/rollout.ts";
 import { matchStart } from "#rules/gameserver/state-times.ts";
-import { obstacleOf } from "../gameserverset/why-not-ready.ts";
+import { describeObstacle, obstacleOf } from "#rules/gameserver/why-not-ready.ts";
 
 const MAX_MESSAGE_LENGTH = 512;
 /** Of all keys and values together. */
@@ -82,12 +82,13 @@ const wasInMatch = (server: GameServer): boolean =>
   server.status?.state === "Allocated" || matchStart(server) !== undefined;
 
 export function endingMessage(server: GameServer, pod: Pod | undefined): string | undefined {
+  const obstacle = obstacleOf(server, pod);
   const message =
     server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION] ??
     // Without a reason, the cached message quotes the game's output.
     (pod?.status?.reason ? pod.status.message : undefined) ??
     disruptionTarget(pod)?.message ??
-    obstacleOf(server, pod)?.message;
+    (obstacle && describeObstacle(obstacle));
   return message?.slice(0, MAX_MESSAGE_LENGTH).toWellFormed();
 }
 

@@ -2,7 +2,7 @@ import type { FLEET_CONDITIONS } from "#api/agones/fleet/condition-types.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { type Condition, conditionOf } from "#api/meta/conditions.ts";
-import { lacksNodes } from "#rules/fleet/set-conditions.ts";
+import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { type Verdict as AnyVerdict, withVerdicts } from "../decide-conditions.ts";
 import { troubleOf, waitingOf } from "./decide-health.ts";
 import type { RolloutPlan } from "./decide-rollout.ts";

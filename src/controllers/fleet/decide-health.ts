@@ -1,11 +1,12 @@
 /** Decides how a revision's servers are doing, whether it has passed its probation, and whose fault a problem is. */
 
 import { defaultHealth } from "#api/agones/defaults.ts";
-import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, GameServerSet, StartProblem } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { conditionOf } from "#api/meta/conditions.ts";
-import { availability, lacksNodes } from "#rules/fleet/set-conditions.ts";
-import { STUCK_MS } from "../gameserverset/decide-conditions.ts";
+import { lacksNodes, startProblemWith } from "#rules/fleet/diagnose.ts";
+import { describeProblem } from "#rules/fleet/start-messages.ts";
+import { STUCK_MS } from "#rules/fleet/start-problems.ts";
 import type { CanarySnapshot } from "./decide-canary.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
@@ -115,30 +116,24 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
   };
 }
 
-/** Why a set's servers are failing or cannot be created, if so. */
-export function failureOf(set: GameServerSet | undefined): string | undefined {
-  const backingOff = conditionOf(set?.status?.conditions, "BackingOff");
-  if (backingOff?.status === "True") return backingOff.message;
-  const { reason, message } = availability(set) ?? {};
-  return reason === "CreationRefused" ? message : undefined;
+function describe(set: GameServerSet | undefined, ...reasons: readonly StartProblem["reason"][]): string | undefined {
+  const problem = startProblemWith(set, ...reasons);
+  return problem && describeProblem(problem);
 }
 
-export const failsAfterReady = (set: GameServerSet | undefined): boolean =>
-  conditionOf(set?.status?.conditions, "BackingOff")?.reason === "FailsAfterReady";
+/** Why a set's servers are failing or cannot be created, if so. */
+export const failureOf = (set: GameServerSet | undefined): string | undefined =>
+  describe(set, "CreationRefused", "StartsFail", "FailsAfterReady");
+
+export const failsAfterReady = (set: GameServerSet | undefined): boolean => !!startProblemWith(set, "FailsAfterReady");
 
 /** Like `failureOf`, but also reports servers that take too long to start. */
-export function troubleOf(set: GameServerSet | undefined): string | undefined {
-  const { reason, message } = availability(set) ?? {};
-  return failureOf(set) ?? (reason === "ServersStuck" ? message : undefined);
-}
+export const troubleOf = (set: GameServerSet | undefined): string | undefined =>
+  failureOf(set) ?? describe(set, "ServersStuck");
 
-/** A start-up blocker that may clear soon, such as a node being added or an image becoming available. */
-export function waitingOf(set: GameServerSet | undefined): string | undefined {
-  const { reason, message } = availability(set) ?? {};
-  // Drop the set's trailing replica counts; the fleet appends its own.
-  const waits = reason === "ServersUnschedulable" || reason === "ContainersWaiting";
-  return waits ? message?.replace(/; [^;]*$/, "") : undefined;
-}
+/** An obstacle that may still clear soon, as when a node is being added or an image pushed. */
+export const waitingOf = (set: GameServerSet | undefined): string | undefined =>
+  startProblemWith(set, "ServersStuck") ? undefined : describe(set, "ServersUnschedulable", "ContainersWaiting");
 
 export type Shortage = "nodes" | "quota";
 
@@ -147,9 +142,8 @@ export type Shortage = "nodes" | "quota";
  * only if the template `fits`.
  */
 export function shortageOf(set: GameServerSet | undefined, fits: boolean): Shortage | undefined {
-  const { reason } = availability(set) ?? {};
-  if (lacksNodes(set) && (fits || reason !== "ServersStuck")) return "nodes";
-  return reason === "CreationRefused" ? "quota" : undefined;
+  if (lacksNodes(set) && (fits || !startProblemWith(set, "ServersStuck"))) return "nodes";
+  return startProblemWith(set, "CreationRefused") ? "quota" : undefined;
 }
 
 export function isServing(set: GameServerSet | undefined): boolean {
@@ -163,7 +157,7 @@ export const failsToStart = (set: GameServerSet | undefined): boolean =>
 
 /** True if the status is stale (`observedGeneration < generation`), so its replica counts cannot be used. */
 export function isBehind(set: GameServerSet | undefined): boolean {
-  const observed = availability(set)?.observedGeneration;
+  const observed = conditionOf(set?.status?.conditions, "Available")?.observedGeneration;
   return observed !== undefined && observed < (set?.metadata.generation ?? 0);
 }
 

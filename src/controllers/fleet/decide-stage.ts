@@ -2,8 +2,8 @@
 
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
+import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isInCanary, type RolloutState } from "#rules/fleet/rollout.ts";
-import { lacksNodes } from "#rules/fleet/set-conditions.ts";
 import { isManual, stepOf } from "./decide-canary.ts";
 import { type Health, isServing, probationMs, troubleOf } from "./decide-health.ts";
 import { earlierRevisionOf } from "./decide-outcomes.ts";

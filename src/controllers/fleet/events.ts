@@ -1,7 +1,6 @@
 import type { FleetStatus } from "#api/agones/fleet/fleet.ts";
 import { changedConditions } from "#api/meta/conditions.ts";
 import { describeMatches, matchesOf } from "#rules/fleet/rollout.ts";
-import { withoutPause } from "../decide-pause.ts";
 
 export interface FleetEvent {
   readonly type: "Normal" | "Warning";
@@ -32,7 +31,7 @@ function problemEvent(before: FleetStatus | undefined, after: FleetStatus): Flee
     problem && {
       type: problem.reason === "ServersInUse" ? "Normal" : "Warning",
       reason: problem.type === "RolloutBlocked" ? problem.type : problem.reason,
-      message: withoutPause(problem.message),
+      message: problem.message,
     }
   );
 }

@@ -13,15 +13,17 @@ import type { Client } from "#kube/client.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import { describeProblem, isFailedStart } from "#rules/fleet/start-messages.ts";
+import { type FailedStart, type PodEvidence, podEvidence, stuckAfter } from "#rules/fleet/start-problems.ts";
+import { endedWithNode, heldUpBy } from "#rules/gameserver/why-not-ready.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { CreationMetrics, WorkQueueMetrics } from "#runtime/metrics.ts";
-import { withoutPause } from "../decide-pause.ts";
 import { forEachConcurrently } from "../for-each-concurrently.ts";
 import { BY_NODE, BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";
-import { type BackOff, type ConditionsSnapshot, decideConditions, stuckAfter } from "./decide-conditions.ts";
+import { decideConditions } from "./decide-conditions.ts";
 import { decideOverflow } from "./decide-overflow.ts";
 import { decideUnlinks, isReplacement, replacementSurge, withoutSurge } from "./decide-replacements.ts";
 import { decideScale } from "./decide-scale.ts";
@@ -29,7 +31,6 @@ import { decideStatus } from "./decide-status.ts";
 import { PassPacer } from "./pass-pacer.ts";
 import { ServerRequests } from "./server-requests.ts";
 import { StartFailures } from "./start-failures.ts";
-import { endedWithNode, heldUpBy, obstacleOf, scheduledAt, whyNotReady } from "./why-not-ready.ts";
 
 export interface GameServerSetLimits {
   /** The maximum creations and deletions per pass. */
@@ -69,8 +70,6 @@ export interface GameServerSetOptions {
   readonly random?: () => number;
 }
 
-type Why = Pick<ConditionsSnapshot, "why" | "obstacleOf" | "scheduledAt">;
-
 /** Per-set state kept between passes. Safe to lose on restart. */
 interface Memory {
   readonly requests: ServerRequests;
@@ -79,7 +78,7 @@ interface Memory {
   readonly replacementFailures: StartFailures;
   readonly pacer: PassPacer;
   /** The most recent start failure. */
-  failure?: Omit<BackOff, "pauseMs">;
+  failure?: FailedStart;
   /** Why the latest replacement failed. */
   replacementFailure?: string;
 }
@@ -200,11 +199,7 @@ class SetReconciler {
 
     const { portSetting } = this.#options;
     const podOf = (server: GameServer): Pod | undefined => informers.pods.lister.get(objectKey(server));
-    const why: Why = {
-      why: (server) => whyNotReady(server, podOf(server), portSetting),
-      obstacleOf: (server) => obstacleOf(server, podOf(server), portSetting),
-      scheduledAt: (server) => scheduledAt(podOf(server)),
-    };
+    const why = podEvidence(podOf, portSetting);
     const isExempt = (server: GameServer): boolean => endedWithNode(server, podOf(server));
     const [regular, replacements] = [servers.filter(isRegular), servers.filter(isReplacement)];
     const failedReplacement = replacementFailures.observe(replacements, now, isExempt);
@@ -321,7 +316,12 @@ class SetReconciler {
   }
 
   /** Also records one event for each condition that starts reporting a problem. */
-  async #writeStatus(set: GameServerSet, servers: readonly GameServer[], memory: Memory, why: Why): Promise<void> {
+  async #writeStatus(
+    set: GameServerSet,
+    servers: readonly GameServer[],
+    memory: Memory,
+    why: PodEvidence,
+  ): Promise<void> {
     const { gates, clock, client, recorder } = this.#options;
     const {
       failures,
@@ -332,7 +332,7 @@ class SetReconciler {
     const backOff = pauseMs === undefined ? undefined : { pauseMs, ...failure };
     const replacementFailure =
       replacementFailures.rejection ?? (replacementFailures.pauseMs ? memory.replacementFailure : undefined);
-    const conditions = decideConditions({
+    const health = decideConditions({
       set,
       servers,
       rejection,
@@ -341,10 +341,12 @@ class SetReconciler {
       ...why,
       now: clock.now(),
     });
-    const status = { ...decideStatus(set, withoutSurge(servers), gates), conditions };
+    const status = { ...decideStatus(set, withoutSurge(servers), gates), ...health };
     if (set.status && deepEqual(set.status, status)) return;
     this.#own.wrote(await client.updateStatus(GAMESERVERSETS, { ...set, status }));
-    for (const { type, reason, message } of changedConditions(set.status?.conditions, conditions, WARNINGS))
-      recorder.event(set, "Warning", type === "BackingOff" ? "BackOff" : reason, withoutPause(message));
+    const failedStart = health.startProblems?.find(isFailedStart);
+    for (const { type, reason, message } of changedConditions(set.status?.conditions, health.conditions, WARNINGS))
+      if (type === "BackingOff" && failedStart) recorder.event(set, "Warning", "BackOff", describeProblem(failedStart));
+      else recorder.event(set, "Warning", reason, message);
   }
 }

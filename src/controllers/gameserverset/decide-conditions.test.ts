@@ -1,8 +1,11 @@
 /** A fleet's rollout is blocked, or makes room, by these conditions. */
 import { expect, test } from "vitest";
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { problemsInConditions } from "#rules/fleet/start-messages.ts";
+import { stuckAfter } from "#rules/fleet/start-problems.ts";
+import type { Obstacle } from "#rules/gameserver/why-not-ready.ts";
 import { buildGameServer, buildSet } from "../testing/fixtures.ts";
-import { type ConditionsSnapshot, decideConditions, type Obstacle, stuckAfter } from "./decide-conditions.ts";
+import { type ConditionsSnapshot, decideConditions } from "./decide-conditions.ts";
 
 const NOW = Date.UTC(2030, 0, 1, 12);
 const aged = (state: GameServerState, seconds: number, annotations = {}) =>
@@ -12,10 +15,10 @@ const aged = (state: GameServerState, seconds: number, annotations = {}) =>
 const ready = aged("Ready", 600);
 const backOff = { pauseMs: 1000, cause: "exit code 1", afterReady: false };
 const blocked = (name: string, reason: Obstacle["reason"]): Partial<ConditionsSnapshot> => ({
-  obstacleOf: ({ metadata }) => (metadata.name === name ? { reason, message: "" } : undefined),
+  obstacleOf: ({ metadata }) => (metadata.name === name ? { reason, detail: "in the way; for now" } : undefined),
 });
 
-const conditions = (snapshot: Partial<ConditionsSnapshot>) =>
+const decide = (snapshot: Partial<ConditionsSnapshot>) =>
   decideConditions({
     set: buildSet("set", 2),
     servers: [],
@@ -23,11 +26,12 @@ const conditions = (snapshot: Partial<ConditionsSnapshot>) =>
     backOff: undefined,
     replacementFailure: undefined,
     scheduledAt: () => undefined,
-    why: () => "",
+    why: () => "it is slow",
     obstacleOf: () => undefined,
     now: NOW,
     ...snapshot,
   });
+const conditions = (snapshot: Partial<ConditionsSnapshot>) => decide(snapshot).conditions;
 
 test.each<[string, Partial<ConditionsSnapshot>, ...string[]]>([
   ["enough servers", { servers: [ready, aged("Allocated", 900)] }, "EnoughServers"],
@@ -101,4 +105,21 @@ test("a set is checked again when its next starting server would be stuck", () =
   const timing = { now: NOW, scheduledAt: () => undefined };
   expect(stuckAfter([...others, aged("Scheduled", 20), aged("Starting", 100)], timing)).toBe(20_000);
   expect(stuckAfter(others, timing)).toBeUndefined();
+});
+
+test.each<[string[], Partial<ConditionsSnapshot>]>([
+  [[], { servers: [ready, aged("Starting", 5)] }],
+  [["CreationRefused"], { rejection: "quota: 2 of 2" }],
+  [["CreationRefused", "StartsFail"], { backOff: { ...backOff, podRefused: true } }],
+  [["FailsAfterReady"], { backOff: { cause: "exit code 1: a; b", afterReady: true, pauseMs: 16_000 } }],
+  [["ContainersWaiting"], { servers: [ready, aged("Starting", 5)], ...blocked("s5", "ContainersWaiting") }],
+  [
+    ["ServersUnschedulable", "StartsFail"],
+    { servers: [ready, aged("Starting", 5)], backOff, ...blocked("s5", "ServersUnschedulable") },
+  ],
+  [["ServersStuck"], { servers: [ready, aged("Scheduled", 120)] }],
+])("the start problems %j can be read from the conditions alone", (reasons, snapshot) => {
+  const { conditions, startProblems = [] } = decide(snapshot);
+  expect(startProblems.map(({ reason }) => reason)).toEqual(reasons);
+  expect(problemsInConditions(buildSet("s", 2, { conditions: [...conditions] }))).toEqual(startProblems);
 });

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import type { GameServerSpec, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod, PodStatus } from "#api/core/pod.ts";
+import { heldUpBy, obstacleOf, whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { trimPod } from "../informers.ts";
 import { buildGameServer } from "../testing/fixtures.ts";
-import { heldUpBy, obstacleOf, whyNotReady } from "./why-not-ready.ts";
 
 const pod = (status: PodStatus): Pod => ({
   apiVersion: "v1",
@@ -15,7 +15,7 @@ const pod = (status: PodStatus): Pod => ({
 const container = { name: "game", image: "", imageID: "", ready: false, restartCount: 0 };
 
 test.each<readonly [string, GameServerState, Pod | undefined, string]>([
-  ["a server without a Pod", "Creating", undefined, "the server is Creating and has no Pod"],
+  ["a server without a Pod", "Creating", undefined, "the server is Creating and no Pod was found"],
   [
     "an unschedulable Pod",
     "Starting",
@@ -111,11 +111,11 @@ test("reports a container error that needs a fix as an obstacle, but not a trans
   const unmapped = waits("ErrImagePull", "map it by stadion images add");
   expect(obstacleOf(server, unmapped)).toEqual({
     reason: "ContainersWaiting",
-    message: "container game is waiting: ErrImagePull: map it by stadion images add",
+    detail: "container game is waiting: ErrImagePull: map it by stadion images add",
   });
   expect(heldUpBy(unmapped)).toBe("container game is waiting: ErrImagePull: map it by stadion images add");
   for (const reason of ["CreateContainerError", "RunContainerError"])
-    expect(obstacleOf(server, waits(reason, "no such file"))?.message).toBe(
+    expect(obstacleOf(server, waits(reason, "no such file"))?.detail).toBe(
       `container game is waiting: ${reason}: no such file`,
     );
   const starts = waits("ContainerCreating", "");
@@ -134,7 +134,7 @@ test.each(["initContainerStatuses", "containerStatuses"] as const)(
     const cached = (reason: string) =>
       trimPod(pod({ phase: "Pending", [field]: [waiting("logs", "PodInitializing"), waiting("maps", reason)] }));
     const message = "container maps is waiting: ImagePullBackOff";
-    expect(obstacleOf(server, cached("ImagePullBackOff"))).toEqual({ reason: "ContainersWaiting", message });
+    expect(obstacleOf(server, cached("ImagePullBackOff"))).toEqual({ reason: "ContainersWaiting", detail: message });
     expect(heldUpBy(cached("ImagePullBackOff"))).toBe(message);
     expect(whyNotReady(server, cached("CrashLoopBackOff"))).toBe("container maps is waiting: CrashLoopBackOff");
     expect(cached("ContainerCreating").status).not.toHaveProperty(field);

@@ -10,10 +10,10 @@ import type { Informer } from "#kube/runtime/informer.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { isMarkedForAge } from "#rules/gameserver/lifetime.ts";
+import { scheduledAt } from "#rules/gameserver/why-not-ready.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
-import { scheduledAt } from "../gameserverset/why-not-ready.ts";
 import { SdkCheck } from "../sdk-check.ts";
 import { decideLifetime, type Period, periodOf } from "./decide-lifetime.ts";
 

@@ -5,10 +5,10 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
 import { barringTaint, nodeMatches } from "#api/core/node-affinity.ts";
-import { type Condition, conditionOf } from "#api/meta/conditions.ts";
+import { conditionOf } from "#api/meta/conditions.ts";
 import type { Cause } from "#rules/allocation/allocation-status.ts";
+import { diagnoseFleet, lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
-import { availability, lacksNodes } from "#rules/fleet/set-conditions.ts";
 import { isUnreachable, MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 
 export interface FleetFacts {
@@ -111,33 +111,14 @@ export function drain(leaving: readonly Node[], isLocal: boolean): Finding {
   };
 }
 
-/** Why the set's servers do not start, if they do not. */
-function troubleOf(set: GameServerSet): Condition | undefined {
-  const available = availability(set);
-  if (lacksNodes(set) || available?.reason === "CreationRefused") return available;
-  const backingOff = conditionOf(set.status?.conditions, "BackingOff");
-  if (backingOff?.status === "True") return backingOff;
-  return available?.reason === "ContainersWaiting" || available?.reason === "ServersStuck" ? available : undefined;
-}
-
-/** A condition's message starts with the name of one server, and ends with counts. */
-const gistOf = ({ message }: Condition, set: GameServerSet): string =>
-  message
-    .replace(new RegExp(`^${RegExp.escape(set.metadata.name ?? "")}-\\w+: `), "")
-    .replace(/; (\d+ of \d+ servers |servers are failing ).*$/s, "")
-    .replace(/\.$/, "");
-
 /** A broken build is no cause while a working one starts servers, or while matches fill the fleet. */
 function failedStarts({ fleet, sets, inUse }: FleetFacts, { nodes, isLocal }: Hosts): Finding | undefined {
   const { rollout } = fleet.status ?? {};
-  const starting = sets.filter(
-    ({ spec, status }) => spec.replicas > (status?.allocatedReplicas ?? 0) + (status?.reservedReplicas ?? 0),
-  );
-  const set = starting.find(({ metadata }) => metadata.name === rollout?.stableGameServerSet) ?? starting[0];
-  const trouble = set && troubleOf(set);
-  if (!trouble || !starting.every(troubleOf) || inUse >= (fleet.spec.replicas ?? 0)) return undefined;
-  const [name, subject, gist] = [nameOf(fleet), subjectOf(fleet), gistOf(trouble, set)];
-  if (lacksNodes(set)) {
+  const diagnosis = diagnoseFleet(fleet, sets);
+  if (!diagnosis || diagnosis.hasWorkingSet || inUse >= (fleet.spec.replicas ?? 0)) return undefined;
+  const { set, problem } = diagnosis;
+  const [name, subject, gist] = [nameOf(fleet), subjectOf(fleet), problem.detail.replace(/\.$/, "")];
+  if (problem.reason === "ServersUnschedulable") {
     const leaving = nodes.filter((node) => nodeDeparture(node)).map(nameOf);
     const draining = leaving.length > 0 ? ` Draining: ${listed(leaving)}.` : "";
     const more = isLocal
@@ -146,12 +127,12 @@ function failedStarts({ fleet, sets, inUse }: FleetFacts, { nodes, isLocal }: Ho
     return {
       reason: "NoNode",
       subject: "full",
-      message: `No node has room for the new servers of fleet ${name}: ${gist.replace(/^Pod is unschedulable: /, "")}.${draining}`,
+      message: `No node has room for the new servers of fleet ${name}: ${gist}.${draining}`,
       advice: `Lower the game's resource requests, or ${more}. To see what the nodes have`,
       command: "describe nodes",
     };
   }
-  if (trouble.reason === "CreationRefused")
+  if (problem.reason === "CreationRefused")
     return {
       reason: "CreationRefused",
       subject,
@@ -163,7 +144,7 @@ function failedStarts({ fleet, sets, inUse }: FleetFacts, { nodes, isLocal }: Ho
   const hasWorked = rollout?.earlierRevisions?.some(({ outcome }) => outcome === "Stable");
   const canUndo = isCurrent && (hasWorked || (rollout?.stableRevision ?? rollout?.revision) !== rollout?.revision);
   const revision = isCurrent ? rollout?.revision : rollout?.stableRevision;
-  const fails = trouble.reason === "FailsAfterReady" ? "fail just after they become Ready" : "do not become Ready";
+  const fails = problem.reason === "FailsAfterReady" ? "fail just after they become Ready" : "do not become Ready";
   return {
     reason: "BrokenBuild",
     subject,

@@ -66,7 +66,7 @@ export async function setUp({
       return frame;
     });
   const writes = () => exchange.mock.calls.filter(([{ method }]) => method !== "GET");
-  return { client, dashboard, call, expectFrame, writes };
+  return { client, folder, dashboard, call, expectFrame, writes };
 }
 
 export const signIn = async (url: string) => (await fetch(url, { redirect: "manual" })).headers.get("set-cookie");

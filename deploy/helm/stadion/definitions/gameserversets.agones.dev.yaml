@@ -4805,6 +4805,36 @@ spec:
                   format: int32
                   minimum: 0
                   description: The number of servers being deleted.
+                startProblems:
+                  type: array
+                  items:
+                    type: object
+                    required:
+                      - reason
+                      - detail
+                    properties:
+                      reason:
+                        type: string
+                        enum:
+                          - CreationRefused
+                          - ServersUnschedulable
+                          - StartsFail
+                          - FailsAfterReady
+                          - ContainersWaiting
+                          - ServersStuck
+                        description: Means the same as the reason of a condition.
+                      detail:
+                        type: string
+                        description: The cause, such as the game's exit or the scheduler's message.
+                      gameServerName:
+                        type: string
+                        description: A waiting server that has the problem.
+                      retrySeconds:
+                        type: integer
+                        format: int32
+                        minimum: 0
+                        description: The delay between attempts after a failed start.
+                  description: Why servers do not start, beginning with the problem to solve first. A Stadion extension.
               description: The observed state.
       subresources:
         status: {}

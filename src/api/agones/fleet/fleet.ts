@@ -51,9 +51,25 @@ const sharedStatus = {
   conditions: Type.Optional(Conditions),
 };
 
+export const StartProblem = Type.Object({
+  reason: OneOf(
+    ["CreationRefused", "ServersUnschedulable", "StartsFail", "FailsAfterReady", "ContainersWaiting", "ServersStuck"],
+    { description: "Means the same as the reason of a condition." },
+  ),
+  detail: Type.String({ description: "The cause, such as the game's exit or the scheduler's message." }),
+  gameServerName: Type.Optional(Type.String({ description: "A waiting server that has the problem." })),
+  retrySeconds: Type.Optional(Int32({ minimum: 0, description: "The delay between attempts after a failed start." })),
+});
+export type StartProblem = Readonly<Static<typeof StartProblem>>;
+
 export const GameServerSetStatus = Type.Object({
   ...sharedStatus,
   shutdownReplicas: replicaCount("The number of servers being deleted."),
+  startProblems: Type.Optional(
+    ArrayOf(StartProblem, {
+      description: "Why servers do not start, beginning with the problem to solve first. A Stadion extension.",
+    }),
+  ),
 });
 export type GameServerSetStatus = Readonly<Static<typeof GameServerSetStatus>>;
 

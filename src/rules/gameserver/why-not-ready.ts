@@ -1,18 +1,32 @@
+/** Why one server has not become Ready, from the server and its Pod. */
 import { ERROR_MESSAGE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { needsHostPort } from "#api/agones/gameserver/port-policy.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { containerFailure } from "#api/core/pod-failure.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
-import { morePorts } from "../ports/port-range.ts";
-import type { Obstacle } from "./decide-conditions.ts";
+
+/** A problem that blocks a server's start and will not clear on its own. */
+export interface Obstacle {
+  readonly reason: "ServersUnschedulable" | "ContainersWaiting";
+  readonly detail: string;
+}
+
+export const UNSCHEDULABLE = "Pod is unschedulable: ";
+
+export const describeObstacle = ({ reason, detail }: Obstacle): string =>
+  reason === "ServersUnschedulable" ? UNSCHEDULABLE + detail : detail;
+
+/** A message suffix that explains how to add host ports. Empty if the setting's name is unknown. */
+export const morePorts = (portSetting: string | undefined): string =>
+  portSetting === undefined ? "" : `; use ${portSetting} to add host ports`;
 
 /** The problem that blocks a server's start, if one is known. */
 export function obstacleOf(server: GameServer, pod: Pod | undefined, portSetting?: string): Obstacle | undefined {
   const noNode = whyNoNode(server, pod, portSetting);
-  if (noNode !== undefined) return { reason: "ServersUnschedulable", message: noNode };
-  const message = cannotBeMade(pod);
-  return message === undefined ? undefined : { reason: "ContainersWaiting", message };
+  if (noNode !== undefined) return { reason: "ServersUnschedulable", detail: noNode };
+  const detail = cannotBeMade(pod);
+  return detail === undefined ? undefined : { reason: "ContainersWaiting", detail };
 }
 
 /** True if the server's node was lost or shut down, which is not a failure of the game. */
@@ -53,6 +67,10 @@ function waitingOf(pod: Pod | undefined): readonly WaitingContainer[] {
   });
 }
 
+/** The kubelet keeps restarting a container. */
+export const isCrashLooping = (pod: Pod | undefined): boolean =>
+  waitingOf(pod).some(({ reason }) => reason === "CrashLoopBackOff");
+
 function cannotBeMade(pod: Pod | undefined): string | undefined {
   const waiting = waitingOf(pod).find(({ reason }) => CANNOT_BE_MADE.has(reason));
   return waiting && describeWaiting(waiting);
@@ -72,7 +90,7 @@ function whyNoNode({ spec }: GameServer, pod: Pod | undefined, portSetting?: str
   const { message = "the scheduler gave no reason" } = unschedulable;
   const outOfPorts = message.includes("free ports") && spec.ports?.some(needsHostPort);
   const cure = outOfPorts ? morePorts(portSetting) : "";
-  return `Pod is unschedulable: ${message.replace(/\.$/, "")}${cure}`;
+  return `${message.replace(/\.$/, "")}${cure}`;
 }
 
 /** The scheduler's condition on an unschedulable Pod. */
@@ -103,9 +121,9 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   if (state === "Unhealthy" && phase === "Running" && !disabled && periodSeconds)
     return `the game is running but did not call the SDK's Health() every ${periodSeconds} s`;
   if (state === "Error" || state === "Unhealthy") return `the server is ${state}; see its events for the cause`;
-  if (!pod) return `the server is ${state} and has no Pod`;
+  if (!pod) return `the server is ${state} and no Pod was found`;
   const noNode = whyNoNode(server, pod, portSetting);
-  if (noNode) return noNode;
+  if (noNode) return UNSCHEDULABLE + noNode;
   const [waiting] = waitingOf(pod);
   if (waiting) return describeWaiting(waiting);
   if (state === "Scheduled" && phase === "Running") return "the game is running but has not called the SDK's Ready()";

@@ -1,0 +1,76 @@
+/** What holds a fleet back now. */
+
+import { FLEET_LABEL, ROLE_GAMESERVER, ROLE_LABEL } from "#api/agones/constants.ts";
+import type { Fleet, StartProblem } from "#api/agones/fleet/fleet.ts";
+import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import { PODS } from "#api/core/resources.ts";
+import type { Condition } from "#api/meta/conditions.ts";
+import { listAll } from "#kube/list-all.ts";
+import { diagnoseFleet, type Observed, reportsProblems } from "#rules/fleet/diagnose.ts";
+import { isBeingDrained } from "#rules/fleet/draining.ts";
+import { describeServing } from "#rules/fleet/rollout.ts";
+import { describeRetry } from "#rules/fleet/start-messages.ts";
+import { systemClock } from "#runtime/clock.ts";
+import { optional, type Source } from "./source.ts";
+
+export interface FleetState {
+  /** What its conditions say, unless they are at rest. */
+  readonly conditions: readonly string[];
+  /** Set while its rollout is blocked or aborted, or while it is being deleted with `--drain`. */
+  readonly state?: string | undefined;
+  /** Why its servers do not start, if they do not. */
+  readonly startProblem?: StartProblem | undefined;
+  /** All of these as text, with each cause once. */
+  readonly findings: readonly string[];
+}
+
+const AT_REST: ReadonlySet<string> = new Set(["ServersReady", "NoServersWanted", "UpToDate", "NotBlocked"]);
+/** The reasons of the conditions that only repeat a fleet's `state`, in other words. */
+const RESTATED: ReadonlySet<string> = new Set(["Stalled", "NewServersNotReady", "Aborted"]);
+
+const lineOf = ({ reason, message }: Pick<Condition, "reason" | "message">): string => `${reason}: ${message}`;
+
+export async function explainFleetState(source: Source, fleet: Fleet): Promise<FleetState> {
+  const notable = (fleet.status?.conditions ?? []).filter(({ reason }) => !AT_REST.has(reason));
+  const state = describeState(fleet);
+  const startProblem = await findStartProblem(source, fleet);
+  const quotesProblem = (text: string | undefined): boolean => !!startProblem && !!text?.includes(startProblem.detail);
+  const others = notable.filter(({ reason, message }) => !(state && RESTATED.has(reason)) && !quotesProblem(message));
+  // A condition can quote another and add its own consequence.
+  const distinct = others.filter(
+    (each) => !others.some(({ message }) => message && message !== each.message && each.message.startsWith(message)),
+  );
+  const problem =
+    startProblem && !quotesProblem(state)
+      ? [{ reason: startProblem.reason, message: describeRetry(startProblem) }]
+      : [];
+  const findings = [...(state ? [state] : []), ...[...problem, ...distinct].map(lineOf)];
+  return { conditions: notable.map(lineOf), state, startProblem, findings };
+}
+
+async function findStartProblem(source: Source, fleet: Fleet): Promise<StartProblem | undefined> {
+  const { namespace, name } = fleet.metadata;
+  const own = { namespace, labelSelector: `${FLEET_LABEL}=${name}` };
+  const sets = await optional(source, "GameServerSets", listAll(source.client, GAMESERVERSETS, own));
+  return diagnoseFleet(fleet, sets, sets.every(reportsProblems) ? undefined : await observe(source, own))?.problem;
+}
+
+async function observe(source: Source, own: { namespace?: string; labelSelector: string }): Promise<Observed> {
+  const { client } = source;
+  const games = { namespace: own.namespace, labelSelector: `${ROLE_LABEL}=${ROLE_GAMESERVER}` };
+  const [servers, pods] = await Promise.all([
+    optional(source, "GameServers", listAll(client, GAMESERVERS, own)),
+    optional(source, "Pods", listAll(client, PODS, games)),
+  ]);
+  const byName = new Map(pods.map((pod) => [pod.metadata.name, pod]));
+  return { servers, podOf: ({ metadata }) => byName.get(metadata.name), now: systemClock.now() };
+}
+
+function describeState(fleet: Fleet): string | undefined {
+  if (isBeingDrained(fleet)) return "Deleting: a delete --drain has not finished";
+  const { phase, revision, message } = fleet.status?.rollout ?? {};
+  if (phase !== "Blocked" && phase !== "Aborted") return undefined;
+  return [describeServing(fleet), `Revision ${revision} is ${phase.toLowerCase()}: ${message}`]
+    .filter(Boolean)
+    .join(" ");
+}
