@@ -1,15 +1,10 @@
 /** Allocation requests from the page: dry runs and real ones. */
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isActive } from "#api/agones/gameserver/predicates.ts";
 import { unknownMembers } from "#api/agones/schema/structural-schema.ts";
 import { typeError } from "#api/agones/schema/type-error.ts";
 import { convertSelectors, defaultAllocation } from "#api/allocation/defaults.ts";
-import {
-  type GameServerAllocation,
-  GameServerAllocationSpec,
-  type GameServerSelector,
-} from "#api/allocation/gameserverallocation.ts";
+import { type GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
@@ -19,15 +14,9 @@ import { byName } from "#api/meta/object-order.ts";
 import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
 import { decodeYaml } from "#net/http/body-text.ts";
-import type { EligibilityOf } from "#operations/eligibility.ts";
-import { roomMatcher } from "#rules/allocation/decide-world.ts";
-import { type Clause, eligibilityClauses, selectorClauses, worldClauses } from "#rules/allocation/explain.ts";
-import { seatClauses } from "#rules/allocation/hold-seats.ts";
-import { isInMatch, worldOf } from "#rules/allocation/match-marks.ts";
-import { nameTest, type Peers } from "#rules/allocation/named-match.ts";
-import { ALLOCATABLE, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { Backend } from "./options.ts";
 import type { Allocation, DryRun } from "./protocol.ts";
+import { explainSelection } from "./selection.ts";
 import { toYaml } from "./server-views.ts";
 import { addressesOf, refOf } from "./summaries.ts";
 import { requireName } from "./view-query.ts";
@@ -50,16 +39,22 @@ export async function dryRun({ caches, curl }: Pick<Backend, "caches" | "curl">,
     throw servers.error ?? statusError("ServiceUnavailable", "The game servers are still loading");
   const candidates = servers.in(namespace).toSorted(byName);
   const { spec = {} } = convertSelectors(defaultAllocation(request, GATES));
-  const eligibilityOf = cache.eligibility();
-  const choices = choicesOf(spec, candidates);
-  const chosen = chosenEligibility(spec, choices, candidates, eligibilityOf);
-  const eligible = eligibilityClauses(eligibilityOf, chosen);
+  const { selectors, used, eligibility, refusal } = explainSelection(spec, candidates, GATES, cache.eligibility());
+  const examples = (some: readonly GameServer[]): string[] =>
+    some.slice(0, MAX_EXAMPLES).map((server) => refOf(server).name);
   return {
     yaml: toYaml(request),
     curl: await curl(stringifyJson(allocatorRequest(request))),
     multiCluster: spec.multiClusterSetting?.enabled === true,
-    ...(chosen?.rank === "LastResort" && { lastResort: chosen.reason }),
-    selectors: choices.map(({ own, extra }) => explain(own, candidates, [...extra, ...eligible])),
+    used,
+    refusal,
+    ...(eligibility?.rank === "LastResort" && { lastResort: eligibility.reason }),
+    selectors: selectors.map(({ clauses, matched }) => ({
+      candidates: candidates.length,
+      clauses: clauses.map(({ clause, removed }) => ({ clause, removed: removed.length, examples: examples(removed) })),
+      matched: matched.length,
+      examples: examples(matched),
+    })),
   };
 }
 
@@ -83,76 +78,6 @@ function allocatorRequest(request: GameServerAllocation): object {
     ...(gameServerState && { gameServerState: gameServerState.toUpperCase() }),
   }));
   return { namespace: request.metadata.namespace, gameServerSelectors, ...rest };
-}
-
-/** One way for a request to get a server. */
-interface Choice {
-  readonly selector: GameServerSelector;
-  readonly own: readonly Clause[];
-  /** Shown only if they remove a server. */
-  readonly extra: readonly Clause[];
-}
-
-/** A request for a running world can only join it. */
-function choicesOf(spec: GameServerAllocationSpec, candidates: readonly GameServer[]): Choice[] {
-  const { exclusiveKey, selectors = [] } = spec;
-  const isHost = (server: GameServer): boolean => worldOf(server) === exclusiveKey;
-  if (exclusiveKey && candidates.some(isHost)) {
-    const hasRoom = roomMatcher(spec, GATES);
-    const own: Clause[] = [
-      { clause: `hosts the world ${exclusiveKey}`, matches: isHost },
-      { clause: "takes the request's players", matches: (server) => isInMatch(server) && hasRoom(server) },
-    ];
-    return [{ selector: {}, own, extra: [] }];
-  }
-  return selectors.map((selector) => ({
-    selector,
-    own: selectorClauses(selector, GATES),
-    extra: [...worldClauses(selector), ...seatClauses(spec)],
-  }));
-}
-
-/** The eligibility of the server that the request would get, leaving aside a canary's weight. */
-function chosenEligibility(
-  spec: GameServerAllocationSpec,
-  choices: readonly Choice[],
-  candidates: readonly GameServer[],
-  eligibilityOf: EligibilityOf,
-): Eligibility | undefined {
-  const running = candidates.filter((server) => isActive(server) && eligibilityOf(server).rank !== "Never");
-  const peers: Peers = {
-    isShared: (key, value) => running.filter(({ metadata }) => metadata.labels?.[key] === value).length > 1,
-    idle: () => running.filter(({ status }) => status?.state === "Ready"),
-  };
-  const found = new Set<Eligibility>();
-  for (const { selector, own, extra } of choices) {
-    const matching = [...own, ...extra].reduce((left, { matches }) => left.filter(matches), running);
-    const ranks = new Set(matching.map(eligibilityOf));
-    const best = ALLOCATABLE.find((each) => ranks.has(each));
-    if (!best) continue;
-    if (best.rank === "Normal" || nameTest(selector, spec)(peers)) return best;
-    found.add(best);
-  }
-  return ALLOCATABLE.find((each) => found.has(each));
-}
-
-function explain(
-  own: readonly Clause[],
-  candidates: readonly GameServer[],
-  extra: readonly Clause[],
-): DryRun["selectors"][number] {
-  const examples = (servers: readonly GameServer[]): string[] =>
-    servers.slice(0, MAX_EXAMPLES).map((server) => refOf(server).name);
-  let remaining = candidates;
-  const clauses = [...own, ...extra].flatMap((each) => {
-    const { clause, matches } = each;
-    const { kept = [], removed = [] } = Object.groupBy(remaining, (server) => (matches(server) ? "kept" : "removed"));
-    remaining = kept;
-    return extra.includes(each) && removed.length === 0
-      ? []
-      : { clause, removed: removed.length, examples: examples(removed) };
-  });
-  return { candidates: candidates.length, clauses, matched: remaining.length, examples: examples(remaining) };
 }
 
 /** Unknown fields are errors, because a misspelled selector would match every server. */

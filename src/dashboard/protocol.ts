@@ -366,6 +366,10 @@ export interface DryRun {
   readonly yaml: string;
   readonly curl: string;
   readonly multiCluster: boolean;
+  /** The position of the selector that gives the server. Absent if none does. */
+  readonly used?: number | undefined;
+  /** Why the request cannot get its world. */
+  readonly refusal?: string | undefined;
   /** Set if the request would get a last resort: the reason. */
   readonly lastResort?: string;
   readonly selectors: readonly {

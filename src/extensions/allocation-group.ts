@@ -1,7 +1,7 @@
 import { arrivingNow, endOfWaits, newCall } from "#allocation/call.ts";
 import { type Failure, isOverload } from "#allocation/failure.ts";
 import { type Allocate, type Failed, reportedInfo, retryAfterSeconds } from "#allocation/outcome.ts";
-import { MAX_MISTAKES, type Mistake, misspelled, shown } from "#allocation/protocol/mistakes.ts";
+import { MAX_MISTAKES, type Mistake, misspelled } from "#allocation/protocol/mistakes.ts";
 import { unallocatedStatus } from "#allocation/protocol/rpc-failure.ts";
 import {
   type CountMistakes,
@@ -28,6 +28,7 @@ import type { ApiGroup } from "#api/meta/admission.ts";
 import { parseDuration } from "#api/meta/duration.ts";
 import type { ApiRequest, ApiResponse } from "#api/meta/exchange.ts";
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
+import { shown } from "#api/meta/quote.ts";
 import { badRequest, type Status, type StatusCause, StatusError, statusError } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import { pageNotFound } from "#net/http/respond.ts";

@@ -1,9 +1,10 @@
 /** Finds what protobuf's decoders would silently drop from a request. A dropped selector matches every server. */
+
 import type { DescEnum, DescField, DescMessage } from "@bufbuild/protobuf";
 import { isWrapperDesc } from "@bufbuild/protobuf/wkt";
 import { child, index, key } from "#api/meta/field.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import { quoted } from "#api/meta/quote.ts";
+import { shown } from "#api/meta/quote.ts";
 import { type AllocationRequest, AllocationRequestSchema } from "#proto/gen/allocation/allocation_pb.ts";
 import { nearestName } from "#runtime/nearest-word.ts";
 
@@ -15,13 +16,8 @@ export interface Mistake {
 }
 
 export const MAX_MISTAKES = 10;
-const MAX_SHOWN = 160;
 /** Longer than any name of the protocol by more than a typo. */
 const MAX_COMPARED = 48;
-
-/** Quotes the start of a caller's text. */
-export const shown = (text: string): string =>
-  quoted(text.length > MAX_SHOWN ? `${text.slice(0, MAX_SHOWN)}...` : text);
 
 export function misspelled(type: Mistake["type"], what: string, typed: string, words: readonly string[]): Mistake {
   const suggestion = typed.length > MAX_COMPARED ? undefined : nearestName(typed, words);

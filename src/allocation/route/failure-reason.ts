@@ -1,7 +1,9 @@
 /** The reason of a request that got no server from any cluster. */
+
 import { type ErrorInfo, isRetryable, type Reason } from "#api/allocation/error-info.ts";
 import type { ClusterExplanation, LatencySetting } from "#api/allocation/placement.ts";
-import { misspelled, shown } from "../protocol/mistakes.ts";
+import { shown } from "#api/meta/quote.ts";
+import { misspelled } from "../protocol/mistakes.ts";
 
 export interface Tried {
   readonly explanation: ClusterExplanation;

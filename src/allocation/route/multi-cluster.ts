@@ -2,6 +2,7 @@
 import { type GameServerAllocation, GROUP } from "#api/allocation/gameserverallocation.ts";
 import { invalid } from "#api/meta/field.ts";
 import { labelSelectorMatcher, SelectorError } from "#api/meta/label-selector.ts";
+import { shown } from "#api/meta/quote.ts";
 import { badRequest, invalidObject } from "#api/meta/status.ts";
 import { endpointsOf, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Runnable } from "#runtime/runnable.ts";
@@ -12,7 +13,6 @@ import { ClusterPin } from "../keys/cluster-pin.ts";
 import type { KeyContext } from "../keys/key-record.ts";
 import { ELSEWHERE, isUsedLocally } from "../keys/one-place.ts";
 import { type Allocate, type Outcome, refused, type Step } from "../outcome.ts";
-import { shown } from "../protocol/mistakes.ts";
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
 import { type Choice, decideClusters } from "./decide-clusters.ts";

@@ -1,11 +1,11 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
-import { type Clause, eligibilityClauses, explainSelectors } from "#rules/allocation/explain.ts";
-import { seatClauses } from "#rules/allocation/hold-seats.ts";
+import { clausesFor, explainSelectors, joinClauses } from "#rules/allocation/explain.ts";
+import type { Clause } from "#rules/allocation/match.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
-import { canOpen, fits, type Ticket } from "../write/ticket.ts";
+import { fits, type Ticket } from "../write/ticket.ts";
 import type { AllocationCache } from "./allocation-cache.ts";
-import { type Selected, usableSelectors } from "./precedence.ts";
+import { peersIn, type Selected } from "./precedence.ts";
 import type { Matcher } from "./ranking.ts";
 
 interface ExplainContext {
@@ -15,33 +15,20 @@ interface ExplainContext {
   readonly isLiving: Matcher;
 }
 
-/** Explains a request's selectors, followed by the engine's own conditions. */
+/** Explains a request's selectors, followed by the conditions that only the engine knows. */
 export function explainTicket(
   ticket: Ticket,
   selected: Selected | undefined,
   { cache, gates, maxListItems, isLiving }: ExplainContext,
 ): SelectorExplanation[] {
   const { world, namespace, spec } = ticket;
+  const servers = cache.serversIn(namespace);
   const host = world && cache.hosts.of(world.id);
-  if (host) {
-    const candidates = cache.serversIn(namespace).length;
-    const clauses = [
-      { clause: `hosts the world ${world.key}`, removed: candidates - 1 },
-      { clause: "takes the request's players", removed: selected ? 0 : 1 },
-    ];
-    return [{ candidates, clauses, matched: selected ? 1 : 0 }];
-  }
-  const chosen = selected && cache.eligibilityOf(selected.server);
-  const isAllowed: Matcher = ({ metadata }) => !spec.excludeServers?.includes(metadata.name ?? "");
-  const usable = usableSelectors(ticket, cache.index);
-  const isFree: Matcher = (server) => usable.some(({ matches }) => matches(server));
+  if (host) return explainSelectors([joinClauses(world.key, host.server, !!selected)], servers);
+  const { eligibilityOf, index } = cache;
+  const chosen = selected && eligibilityOf(selected.server);
   const extra: Clause[] = [
-    ...seatClauses(ticket.spec, maxListItems),
-    ...(spec.excludeServers?.length ? [{ clause: "is not in excludeServers", matches: isAllowed }] : []),
-    ...eligibilityClauses(cache.eligibilityOf, chosen),
     { clause: "process is running", matches: isLiving },
-    { clause: "has room, and hosts no other world", matches: (server) => canOpen(ticket, server) },
-    ...(world ? [{ clause: "has no match, or one that the request names", matches: isFree }] : []),
     { clause: "accepts the update", matches: (server) => fits(ticket, server) },
   ];
   const turn = selected?.turn;
@@ -50,7 +37,9 @@ export function explainTicket(
       clause: `canary weight chose the ${turn.isCanary ? "new" : "stable"} version`,
       matches: (server) => fleetOf(server) !== turn.fleet || turn.matches(server),
     });
-  const explanation = explainSelectors(spec.selectors ?? [], cache.serversIn(namespace), gates, extra);
+  const peers = peersIn(index, namespace);
+  const context = { gates, maxListItems, peers, eligibilityOf, chosen, extra };
+  const explanation = explainSelectors(clausesFor(spec, context), servers);
   if (!selected || chosen?.rank !== "LastResort") return explanation;
   const note = { clause: `last resort: ${chosen.reason}`, removed: 0 };
   return explanation.map((each, position) =>

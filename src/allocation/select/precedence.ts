@@ -1,8 +1,9 @@
-/** The order in which a request's selectors, the servers' eligibility and a canary's weight decide. */
+/** Applies the order of selectors and eligibility to the index, and then a canary's weight. */
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { type Peers, surelyNamesMatch } from "#rules/allocation/named-match.ts";
-import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
+import { mayOpenWorld, type Peers } from "#rules/allocation/named-match.ts";
+import { type Find, findByPrecedence, findFirst } from "#rules/allocation/precedence.ts";
+import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { Ticket } from "../write/ticket.ts";
 import type { CandidateIndex, CompiledSelector } from "./candidate-index.ts";
 import { narrowed, type Turn, type VersionWeights } from "./version-weights.ts";
@@ -15,53 +16,31 @@ export interface Selected {
   readonly turn?: Turn;
 }
 
-/** Finds the best match among the servers of one eligibility. */
-type Find = (selector: CompiledSelector, eligibility: Eligibility) => Selected | undefined;
-
-const peersIn = (index: CandidateIndex, namespace: string): Peers => ({
-  isShared: (key, value) => !index.withLabel(namespace, key, value).drop(1).next().done,
+export const peersIn = (index: CandidateIndex, namespace: string): Peers => ({
+  withLabel: (key, value) => index.withLabel(namespace, key, value),
   idle: () => index.oneReadyOfEachFleet(namespace),
 });
 
-/** A world opens on a running match only if the request names the match, or the server in a label. */
-export function usableSelectors(
+function usableSelectors(
   { namespace, selectors, world, spec }: Ticket,
   index: CandidateIndex,
 ): readonly CompiledSelector[] {
   if (!world) return selectors;
-  const namesServer = ([key, value]: [string, string]): boolean =>
-    index
-      .withLabel(namespace, key, value)
-      .take(1)
-      .some(({ metadata }) => metadata.name === value);
-  return selectors.filter(
-    ({ state, source }) =>
-      state === "Ready" || surelyNamesMatch(source, spec) || Object.entries(source.matchLabels ?? {}).some(namesServer),
-  );
+  const peers = peersIn(index, namespace);
+  return selectors.filter(({ source }) => mayOpenWorld(source, spec, peers));
 }
 
-/** Tries every selector on normal servers before any on a last resort, except that a named match is taken wherever it runs. */
 export function selectServer(
   ticket: Ticket,
   index: CandidateIndex,
   weights: VersionWeights,
-  find: Find,
+  find: Find<CompiledSelector, Selected>,
 ): Selected | undefined {
-  const peers = peersIn(index, ticket.namespace);
   const selectors = usableSelectors(ticket, index);
-  for (const eligibility of ALLOCATABLE)
-    for (const selector of selectors) {
-      if (selector.namesMatch(peers)) {
-        const match = eligibility === ELIGIBILITY.normal && findFirst([selector], ALLOCATABLE, find);
-        if (match) return match;
-        continue;
-      }
-      const selected = find(selector, eligibility);
-      if (!selected) continue;
-      const turn = weights.otherTurn(ticket, selected.server);
-      return (turn && findForTurn(turn, selectors.slice(selectors.indexOf(selector)), eligibility, find)) || selected;
-    }
-  return undefined;
+  return findByPrecedence(selectors, peersIn(index, ticket.namespace), find, ({ server }, selector, eligibility) => {
+    const turn = weights.otherTurn(ticket, server);
+    return turn && findForTurn(turn, selectors.slice(selectors.indexOf(selector)), eligibility, find);
+  });
 }
 
 /**
@@ -72,7 +51,7 @@ function findForTurn(
   turn: Turn,
   selectors: readonly CompiledSelector[],
   eligibility: Eligibility,
-  find: Find,
+  find: Find<CompiledSelector, Selected>,
 ): Selected | undefined {
   const ofFleet = selectors.filter(({ fleet = turn.fleet }) => fleet === turn.fleet);
   const end = ofFleet.findIndex(({ state }) => state === "Ready") + 1 || ofFleet.length;
@@ -84,17 +63,4 @@ function findForTurn(
     find,
   );
   return selected && { ...selected, turn };
-}
-
-function findFirst(
-  selectors: readonly CompiledSelector[],
-  eligibilities: readonly Eligibility[],
-  find: Find,
-): Selected | undefined {
-  for (const eligibility of eligibilities)
-    for (const selector of selectors) {
-      const selected = find(selector, eligibility);
-      if (selected) return selected;
-    }
-  return undefined;
 }

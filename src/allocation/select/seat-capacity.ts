@@ -1,8 +1,9 @@
 /** Tells a party that is too large for a fleet's servers from one that found them full. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { ErrorInfo } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { shown } from "../protocol/mistakes.ts";
+import { shown } from "#api/meta/quote.ts";
 
 type Servers = ReadonlyMap<unknown, GameServer>;
 

@@ -1,6 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { byName } from "#api/meta/object-order.ts";
-import { isInMatch, worldOf } from "#rules/allocation/match-marks.ts";
+import { byWorldClaim } from "#rules/allocation/join-world.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
 import { deleteFrom } from "./selector-watches.ts";
 
 export const worldId = (namespace: string | undefined, key: string): string => `${namespace}/${key}`;
@@ -16,11 +16,8 @@ export class WorldHosts<Entry extends { readonly server: GameServer }> {
     this.#listeners.push(listener);
   }
 
-  /** Every replica chooses the same one of several, so that new players meet. */
   of(world: string): Entry | undefined {
-    return [...(this.#byWorld.get(world) ?? [])].sort(
-      (a, b) => Number(isInMatch(b.server)) - Number(isInMatch(a.server)) || byName(a.server, b.server),
-    )[0];
+    return [...(this.#byWorld.get(world) ?? [])].sort((a, b) => byWorldClaim(a.server, b.server))[0];
   }
 
   /** `server` is undefined once it has been deleted. */

@@ -1,7 +1,9 @@
 /** The options beside a request's body, which the allocator service and the aggregated API read alike. */
+
 import { Counter, type Registry } from "prom-client";
+import { shown } from "#api/meta/quote.ts";
 import { badRequest } from "#api/meta/status.ts";
-import { type Mistake, shown } from "../protocol/mistakes.ts";
+import type { Mistake } from "../protocol/mistakes.ts";
 
 const VALIDATIONS = ["Strict", "Warn", "Ignore"] as const;
 export type FieldValidation = (typeof VALIDATIONS)[number];

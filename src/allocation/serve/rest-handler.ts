@@ -1,8 +1,10 @@
 /** `POST /gameserverallocation`, with the JSON and status codes of grpc-gateway. */
+
 import type { IncomingMessage } from "node:http";
 import { type JsonObject, toJson } from "@bufbuild/protobuf";
 import { isRoutine, usesAdditions } from "#api/allocation/additions.ts";
 import { MAX_REQUEST_BYTES } from "#api/allocation/limits.ts";
+import { shown } from "#api/meta/quote.ts";
 import { StatusError } from "#api/meta/status.ts";
 import type { HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
 import { timeoutMs } from "#net/grpc/grpc-timeout.ts";
@@ -19,7 +21,7 @@ import { type Failure, failureOf } from "../failure.ts";
 import { refused } from "../outcome.ts";
 import { DETAIL_TYPES } from "../protocol/details.ts";
 import { withProtocolSpelling } from "../protocol/manifest-spelling.ts";
-import { MAX_MISTAKES, type Mistake, misspelled, mistakesInJson, shown } from "../protocol/mistakes.ts";
+import { MAX_MISTAKES, type Mistake, misspelled, mistakesInJson } from "../protocol/mistakes.ts";
 import {
   codeName,
   failureHeaders,

@@ -2,6 +2,8 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type ErrorInfo, isRetryable } from "#api/allocation/error-info.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
+import { canOpen } from "#rules/allocation/decide-world.ts";
+import { joinRefusal, worldNotFound } from "#rules/allocation/join-world.ts";
 import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
@@ -14,7 +16,6 @@ import { notUpdated, Refusal } from "../failure.ts";
 import type { Entry } from "../select/allocation-cache.ts";
 import type { CompiledSelector } from "../select/candidate-index.ts";
 import { explainTicket } from "../select/explain-ticket.ts";
-import { notFound, refusalOf } from "../select/join-world.ts";
 import { type Selected, selectServer } from "../select/precedence.ts";
 import type { Matcher } from "../select/ranking.ts";
 import { select } from "../select/select.ts";
@@ -22,7 +23,7 @@ import type { TieBreaker } from "../select/tie-breaker.ts";
 import type { VersionWeights } from "../select/version-weights.ts";
 import { Batch } from "./batch.ts";
 import { Committer, type CommitterOptions } from "./committer.ts";
-import { canOpen, fits, matchesTicket, type Ticket, type World } from "./ticket.ts";
+import { fits, matchesTicket, type Ticket, type World } from "./ticket.ts";
 import { type Need, TicketQueue } from "./ticket-queue.ts";
 
 export interface DispatcherOptions extends CommitterOptions {
@@ -197,7 +198,14 @@ export class Dispatcher {
     const { hosts } = this.#options.cache;
     if (!world) return undefined;
     const host = hosts.of(world.id);
-    return host ? refusalOf(ticket, world, host, this.#options) : notFound(ticket, world);
+    return host ? this.#joinRefusal(ticket, world, host) : worldNotFound(ticket.spec, world.key);
+  }
+
+  /** Judges the server as it will be once its pending write is committed. */
+  #joinRefusal({ spec }: Ticket, world: World, { server: stored, projected }: Entry): ErrorInfo | undefined {
+    const { cache, isLiving } = this.#options;
+    const server = projected ?? stored;
+    return joinRefusal(spec, world, { server, eligibility: cache.eligibilityOf(stored), isLiving: isLiving(server) });
   }
 
   /** Waiting cannot help the request. */
@@ -231,7 +239,7 @@ export class Dispatcher {
 
   #join(ticket: Ticket, world: World, host: Entry): Selected | undefined {
     const server = host.projected ?? host.server;
-    if (refusalOf(ticket, world, host, this.#options) || !fits(ticket, server)) return undefined;
+    if (this.#joinRefusal(ticket, world, host) || !fits(ticket, server)) return undefined;
     return { server, busy: !host.indexed || this.#busy.get(host)?.accepts(ticket) === false };
   }
 
@@ -245,7 +253,7 @@ export class Dispatcher {
     if (selector.state !== "Allocated") return undefined;
     for (const { server, projected } of this.#busy.keys()) {
       if (projected?.metadata.namespace !== ticket.namespace || !selector.matches(projected)) continue;
-      if (!canOpen(ticket, projected)) continue;
+      if (!canOpen(ticket.spec, projected)) continue;
       if (this.#options.cache.eligibilityOf(server) === eligibility && fits(ticket, projected) && also(projected))
         return projected;
     }
@@ -266,7 +274,7 @@ export class Dispatcher {
       const entry = cache.entryOf(server);
       if (!entry || !isLiving(server) || !fits(ticket, server) || this.#busy.get(entry)?.accepts(ticket) === false)
         return false;
-      if (!canOpen(ticket, server)) return false;
+      if (!canOpen(ticket.spec, server)) return false;
       if (staysInShare && !this.#busy.has(entry) && !ties?.isOwn(server)) return false;
       if (contested > 0 && !ties?.isOwn(server)) contested--;
       else if (entry.avoidUntil === 0 || entry.avoidUntil <= clock.monotonic()) return true;

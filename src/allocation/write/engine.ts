@@ -8,8 +8,7 @@ import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
-import { roomMatcher } from "#rules/allocation/decide-world.ts";
-import { fleetsNamedBy } from "#rules/allocation/match.ts";
+import { worldRequest } from "#rules/allocation/join-world.ts";
 import { type AllocationResult, allocationResponse, type ServerResult } from "#rules/allocation/response.ts";
 import { allocationWeight, eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -253,14 +252,7 @@ export class AllocationEngine {
       spec,
       call,
       selectors,
-      world: key
-        ? {
-            id: worldId(namespace, key),
-            key,
-            fleets: fleetsNamedBy(spec.selectors ?? []),
-            hasRoom: roomMatcher(spec, gates, maxListItems),
-          }
-        : undefined,
+      world: key ? { id: worldId(namespace, key), ...worldRequest(key, spec, gates, maxListItems) } : undefined,
       keys: [],
       calls: 1,
       // The result of an idempotency key is stored after the slot is given back.

@@ -1,7 +1,8 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
-import { takesAll } from "#rules/allocation/decide-world.ts";
+import { canOpen } from "#rules/allocation/decide-world.ts";
+import type { WorldRequest } from "#rules/allocation/join-world.ts";
 import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Deadline } from "#runtime/deadline.ts";
@@ -11,14 +12,9 @@ import type { Key } from "../keys/key-record.ts";
 import type { CompiledSelector } from "../select/candidate-index.ts";
 
 /** The world that a request names. */
-export interface World {
+export interface World extends WorldRequest {
   /** From `worldId`. */
   readonly id: string;
-  readonly key: string;
-  /** The fleets that the request is limited to, if it is. */
-  readonly fleets: readonly string[] | undefined;
-  /** Whether the world's server can take the request. */
-  readonly hasRoom: (server: GameServer) => boolean;
   /** The world had no server when the request last selected one. */
   opens?: boolean;
 }
@@ -70,12 +66,8 @@ export function matchesTicket(ticket: Ticket, server: GameServer): boolean {
   const { namespace, selectors, world } = ticket;
   if (server.metadata.namespace !== namespace) return false;
   if (world && !world.opens) return worldOf(server) === world.key && world.hasRoom(server);
-  return selectors.some(({ matches }) => matches(server)) && canOpen(ticket, server);
+  return selectors.some(({ matches }) => matches(server)) && canOpen(ticket.spec, server);
 }
-
-/** A server hosts at most one world, and must have room for its first request. */
-export const canOpen = ({ world, spec }: Ticket, server: GameServer): boolean =>
-  !world || (worldOf(server) === undefined && takesAll(server, spec));
 
 /** Once a server has rejected a request, sizes are checked in advance so that a full fleet does not cost a write for each server. */
 export function fits({ unfit, spec }: Ticket, { metadata }: GameServer): boolean {

@@ -19,6 +19,12 @@ export function quoted(text: string): string {
   return `"${text.toWellFormed().replace(UNSHOWN, (character) => NAMED.get(character) ?? escaped(character))}"`;
 }
 
+const MAX_SHOWN = 160;
+
+/** Quotes the start of a caller's text. */
+export const shown = (text: string): string =>
+  quoted(text.length > MAX_SHOWN ? `${text.slice(0, MAX_SHOWN)}...` : text);
+
 function escaped(character: string): string {
   const code = character.codePointAt(0) ?? 0;
   const hex = (digits: number): string => code.toString(16).padStart(digits, "0");

@@ -1,4 +1,5 @@
 /** The rules of named worlds: who may open or join one. */
+
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { INT64_MAX } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -6,9 +7,14 @@ import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocati
 import { quoted } from "#api/meta/quote.ts";
 import { seatsMatcher } from "./hold-seats.ts";
 import { own, selectorMatcher } from "./match.ts";
+import { worldOf } from "./match-marks.ts";
+
+/** A server hosts at most one world, and must have room for its first request. True for a request without a world. */
+export const canOpen = (spec: GameServerAllocationSpec, server: GameServer): boolean =>
+  !spec.exclusiveKey || (worldOf(server) === undefined && takesAll(server, spec));
 
 /** False if a counter or list of the server would drop some of what the request adds. Held seats have a test of their own. */
-export function takesAll({ status }: GameServer, { counters = {}, lists = {} }: GameServerAllocationSpec): boolean {
+function takesAll({ status }: GameServer, { counters = {}, lists = {} }: GameServerAllocationSpec): boolean {
   return (
     Object.entries(status?.counters ?? {}).every(([name, { count = 0n, capacity = 0n }]) => {
       const change = counters?.[name];

@@ -1,24 +1,74 @@
-/** Reports how many game servers each clause of a selector removes. */
+/** The conditions that a server must meet for a request, and the servers that each removes. */
+
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import type { GameServerSelector, SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
+import type {
+  GameServerAllocationSpec,
+  GameServerSelector,
+  SelectorExplanation,
+} from "#api/allocation/gameserverallocation.ts";
 import { MAX_EXPLAIN_TESTS } from "#api/allocation/limits.ts";
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "../gameserver/eligibility.ts";
-import { selectorMatcher } from "./match.ts";
+import { canOpen } from "./decide-world.ts";
+import { seatClauses } from "./hold-seats.ts";
+import { type Clause, selectorMatcher } from "./match.ts";
 import { avoidsWorlds, worldOf } from "./match-marks.ts";
+import { mayOpenWorld, type Peers } from "./named-match.ts";
 
-export interface Clause {
-  readonly clause: string;
-  readonly matches: (server: GameServer) => boolean;
+/** The conditions of one way to get a server, in the order in which they are reported. */
+export interface Clauses {
+  /** Those that the caller wrote. */
+  readonly own: readonly Clause[];
+  /** Reported only if they remove a server. */
+  readonly implied: readonly Clause[];
 }
 
-/** The selector's conditions, in the order in which they are reported. */
-export const selectorClauses = (selector: GameServerSelector, gates: FeatureGates): Clause[] =>
-  splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) }));
+export interface ClauseContext {
+  readonly gates: FeatureGates;
+  readonly maxListItems?: number | undefined;
+  readonly peers: Peers;
+  readonly eligibilityOf: (server: GameServer) => Eligibility;
+  /** That of the server that the request gets, if it is known. */
+  readonly chosen: Eligibility | undefined;
+  /** Applied last. */
+  readonly extra?: readonly Clause[];
+}
 
-/** The condition that keeps the selector out of named worlds, if it has one. */
-export const worldClauses = (selector: GameServerSelector): Clause[] =>
-  avoidsWorlds(selector) ? [{ clause: "hosts no named world", matches: (server) => !worldOf(server) }] : [];
+/** The conditions of each selector, for a request that joins no running world. */
+export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContext): IteratorObject<Clauses> {
+  const { gates, maxListItems, peers, eligibilityOf, chosen, extra = [] } = context;
+  const excluded = new Set(spec.excludeServers);
+  const ofRequest: Clause[] = [
+    ...seatClauses(spec, maxListItems),
+    ...when(excluded.size > 0, "is not in excludeServers", ({ metadata }) => !excluded.has(metadata.name ?? "")),
+    ...eligibilityClauses(eligibilityOf, chosen),
+    ...when(!!spec.exclusiveKey, "has room, and hosts no other world", (server) => canOpen(spec, server)),
+  ];
+  return (spec.selectors ?? []).values().map((selector) => {
+    const isUnusable = !!spec.exclusiveKey && !mayOpenWorld(selector, spec, peers);
+    return {
+      own: splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) })),
+      implied: [
+        ...when(avoidsWorlds(selector), "hosts no named world", (server) => !worldOf(server)),
+        ...ofRequest,
+        ...when(isUnusable, "has no match, or one that the request names", () => false),
+        ...extra,
+      ],
+    };
+  });
+}
+
+/** A request for a running world can only join it, whatever its selectors say. */
+export const joinClauses = (key: string, host: GameServer, isTaken: boolean): Clauses => ({
+  own: [
+    { clause: `hosts the world ${key}`, matches: ({ metadata }) => metadata.uid === host.metadata.uid },
+    { clause: "takes the request's players", matches: () => isTaken },
+  ],
+  implied: [],
+});
+
+const when = (applies: boolean, clause: string, matches: Clause["matches"]): Clause[] =>
+  applies ? [{ clause, matches }] : [];
 
 /** The condition that each eligibility fails, from worst to best. */
 const CONDITIONS: readonly (readonly [Eligibility, string])[] = [
@@ -31,7 +81,7 @@ const CONDITIONS: readonly (readonly [Eligibility, string])[] = [
 ];
 
 /** Removes the servers that are never allocated, and the last resorts that are worse than the server that was `chosen`. */
-export function eligibilityClauses(
+function eligibilityClauses(
   eligibilityOf: (server: GameServer) => Eligibility,
   chosen: Eligibility | undefined,
 ): Clause[] {
@@ -42,34 +92,41 @@ export function eligibilityClauses(
   }));
 }
 
+export interface SelectorTrace {
+  readonly clauses: readonly { readonly clause: string; readonly removed: readonly GameServer[] }[];
+  readonly matched: readonly GameServer[];
+}
+
 /**
- * Applies each selector's clauses in order, then `extra`. A server is counted under the first clause that it fails. Selectors
- * that would exceed `MAX_EXPLAIN_TESTS` are left out, so that a diagnosis cannot stall other allocations.
+ * Lists a server under the first clause that it fails. Selectors that would exceed `MAX_EXPLAIN_TESTS` are left out, so that
+ * a diagnosis cannot stall other allocations.
  */
-export function explainSelectors(
-  selectors: readonly GameServerSelector[],
-  servers: readonly GameServer[],
-  gates: FeatureGates,
-  extra: readonly Clause[] = [],
-): SelectorExplanation[] {
-  const explanation: SelectorExplanation[] = [];
+export function traceSelectors(selectors: Iterable<Clauses>, servers: readonly GameServer[]): SelectorTrace[] {
+  const traces: SelectorTrace[] = [];
   let tests = 0;
-  for (const selector of selectors) {
+  for (const { own, implied } of selectors) {
     const clauses = [];
     let remaining = servers;
-    const own = selectorClauses(selector, gates);
-    for (const [position, { clause, matches }] of [...own, ...worldClauses(selector), ...extra].entries()) {
-      const before = remaining.length;
-      tests += before;
-      if (tests > MAX_EXPLAIN_TESTS) return explanation;
-      remaining = remaining.filter(matches);
-      const removed = before - remaining.length;
-      if (position < own.length || removed > 0) clauses.push({ clause, removed });
+    for (const [position, { clause, matches }] of [...own, ...implied].entries()) {
+      tests += remaining.length;
+      if (tests > MAX_EXPLAIN_TESTS) return traces;
+      const [kept, removed]: [GameServer[], GameServer[]] = [[], []];
+      for (const server of remaining) (matches(server) ? kept : removed).push(server);
+      remaining = kept;
+      if (position < own.length || removed.length > 0) clauses.push({ clause, removed });
     }
-    explanation.push({ candidates: servers.length, clauses, matched: remaining.length });
+    traces.push({ clauses, matched: remaining });
   }
-  return explanation;
+  return traces;
 }
+
+/** The same as counts. */
+export const explainSelectors = (selectors: Iterable<Clauses>, servers: readonly GameServer[]): SelectorExplanation[] =>
+  traceSelectors(selectors, servers).map(({ clauses, matched }) => ({
+    candidates: servers.length,
+    clauses: clauses.map(({ clause, removed }) => ({ clause, removed: removed.length })),
+    matched: matched.length,
+  }));
 
 /** One line for each selector. */
 export function explanationLines(explanation: readonly SelectorExplanation[]): string[] {

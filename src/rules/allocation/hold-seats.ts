@@ -3,7 +3,7 @@ import { LIST_MAX_ITEMS } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
-import type { Clause } from "./explain.ts";
+import type { Clause } from "./match.ts";
 import { allHolds, type SeatHold, withoutHeld, withSeatHolds } from "./seats.ts";
 
 type Request = Pick<GameServerAllocationSpec, "lists" | "metadata">;

@@ -79,3 +79,9 @@ function within(value: bigint, min: bigint | undefined, max: bigint | undefined)
 export function own<T>(map: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {
   return map && Object.hasOwn(map, name) ? map[name] : undefined;
 }
+
+/** One condition on a server, with its description. */
+export interface Clause {
+  readonly clause: string;
+  readonly matches: (server: GameServer) => boolean;
+}

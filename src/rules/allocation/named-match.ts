@@ -15,8 +15,8 @@ type Bounds = Partial<Record<keyof CounterSelector, unknown>>;
 
 /** The servers among which a selector may name one. */
 export interface Peers {
-  /** True if several servers have the label. */
-  isShared(key: string, value: string): boolean;
+  /** The Ready and Allocated servers that have the label, and may take players. */
+  withLabel(key: string, value: string): IteratorObject<GameServer>;
   /** Ready servers, which show what a server has before any match. One of each fleet is enough. */
   idle(): readonly GameServer[];
 }
@@ -61,7 +61,7 @@ export function nameTest(selector: GameServerSelector, spec: GameServerAllocatio
   return (peers) =>
     members.some(
       ([key, value]) => !peers.idle().some(({ status }) => own(status?.lists, key)?.values?.includes(value)),
-    ) || labels.some(([key, value]) => !peers.isShared(key, value));
+    ) || labels.some(([key, value]) => peers.withLabel(key, value).drop(1).next().done);
 }
 
 /**
@@ -78,6 +78,15 @@ export function surelyNamesMatch(selector: GameServerSelector, spec: GameServerA
       own(ready?.lists, list)?.containsValue !== value &&
       (seatLists.length > 0 ? seatLists.includes(list) : !asksForRoom(selector)),
   );
+}
+
+/** A world opens on a running match only if the request names the match, or the server in a label that no other has. */
+export function mayOpenWorld(selector: GameServerSelector, spec: GameServerAllocationSpec, peers: Peers): boolean {
+  if (selector.gameServerState !== "Allocated" || surelyNamesMatch(selector, spec)) return true;
+  return Object.entries(selector.matchLabels ?? {}).some(([key, value]) => {
+    const [first, second] = peers.withLabel(key, value).take(2);
+    return first?.metadata.name === value && !second;
+  });
 }
 
 /** The leading selectors that surely name a match. Every cluster is asked for them before any takes a fallback. */

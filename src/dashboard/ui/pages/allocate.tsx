@@ -150,12 +150,11 @@ function Outcome({
 
 function Explanation({
   namespace,
-  dryRun: { selectors, multiCluster, lastResort },
+  dryRun: { selectors, multiCluster, lastResort, used, refusal },
 }: {
   namespace: string;
   dryRun: DryRun;
 }): VNode {
-  const used = selectors.findIndex(({ matched }) => matched > 0);
   const names = (examples: readonly string[], count: number): VNode => (
     <div class="row muted">
       {examples.map((name) => (
@@ -169,7 +168,7 @@ function Explanation({
   );
   return (
     <>
-      {used < 0 && <Notice tone="warning">No server matches this request.</Notice>}
+      {used === undefined && <Notice tone="warning">No server matches this request{refusal && `: ${refusal}`}.</Notice>}
       {lastResort && <Notice tone="warning">The request would get a last resort: {lastResort}.</Notice>}
       {multiCluster && <Notice tone="info">The dry run covers only this cluster.</Notice>}
       {[...selectors.entries()].map(([index, { candidates, clauses, matched, examples }]) => {
