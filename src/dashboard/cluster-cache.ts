@@ -1,4 +1,5 @@
 /** The dashboard's copy of the cluster. All open pages share its watches. */
+
 import { LRUCache } from "lru-cache";
 import { ROLE_GAMESERVER, ROLE_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
@@ -20,11 +21,13 @@ import {
 } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { CLUSTERHEALTHREPORTS, type ClusterHealthReport } from "#api/multicluster/health-report.ts";
 import { trimNode } from "#kube/caches/cache-transforms.ts";
+import { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { Reader } from "#kube/client.ts";
 import { type EligibilityOf, observedEligibility } from "#operations/eligibility.ts";
 import { disruptionTarget } from "#rules/endings/classify.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { silentLogger } from "#runtime/logger.ts";
 import { History, SAMPLE_MS } from "./history.ts";
 import { Lifecycles } from "./lifecycles.ts";
 import { drainOf } from "./server-drain.ts";
@@ -45,9 +48,7 @@ export class ClusterCache {
   readonly demands: Source<AllocationDemand>;
   readonly policies: Source<GameServerAllocationPolicy>;
   readonly healthReports: Source<ClusterHealthReport>;
-  readonly lifecycles: Lifecycles = new Lifecycles((name) =>
-    this.nodes.informer.synced ? this.nodes.lister.get(name) : "unknown",
-  );
+  readonly lifecycles: Lifecycles;
   readonly history: History = new History();
   /** Resolves when there is something to show, which may be an error. */
   readonly settled: Promise<void>;
@@ -86,7 +87,16 @@ export class ClusterCache {
     this.sets.informer.addIndex("fleet", (set) => [fleetKey(set)]);
     this.autoscalers.informer.addIndex("fleet", ({ metadata, spec }) => [`${metadata.namespace}/${spec.fleetName}`]);
     this.#warnings.informer.addIndex("uid", ({ involvedObject }) => [involvedObject.uid ?? ""]);
-    this.#record();
+    const informers = {
+      gameServers: this.servers.informer,
+      gameServerSets: this.sets.informer,
+      fleets: this.fleets.informer,
+      pods: this.#pods.informer,
+      nodes: this.nodes.informer,
+    };
+    const tracker = new EndingTracker({ informers, clock, log: silentLogger, isBystander: true });
+    this.lifecycles = new Lifecycles(tracker);
+    this.#record(tracker);
     this.settled = this.#start();
     void this.servers.informer.ready().then(() => this.#probe(client, namespace));
   }
@@ -181,7 +191,7 @@ export class ClusterCache {
     }
   }
 
-  #record(): void {
+  #record(tracker: EndingTracker): void {
     const { lifecycles, history, servers } = this;
     const onPod = (pod: Pod): void => lifecycles.observePod(pod);
     const onWarning = (event: Event): void => lifecycles.observeWarning(event);
@@ -195,12 +205,10 @@ export class ClusterCache {
       if (pod) onPod(pod);
       this.#warnings.lister.byIndex("uid", refOf(server).uid).forEach(onWarning);
     };
-    servers.informer.addHandler({
-      add: onServer,
-      update: onServer,
-      delete: (server) => lifecycles.remove(server, this.#clock.now()),
-    });
-    this.#pods.informer.addHandler({ add: onPod, update: onPod, delete: (pod) => lifecycles.observePodRemoval(pod) });
+    servers.informer.addHandler({ add: onServer, update: onServer });
+    this.#pods.informer.addHandler({ add: onPod, update: onPod });
+    void tracker.run(this.#stop.signal);
+    servers.informer.addHandler({ delete: (server) => lifecycles.remove(server, this.#clock.now()) });
     this.#warnings.informer.addHandler({ add: onWarning, update: onWarning });
   }
 }

@@ -1,14 +1,13 @@
 /** Ended servers, from the cluster's GameServerRecords and from what the dashboard saw. A record wins where both exist. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { failureLine } from "#api/core/pod-failure.ts";
-import { describeFailedStop, END_REASONS, type EndReason, isFailure } from "#api/endings/end-reason.ts";
-import type { GameServerRecord } from "#api/endings/record.ts";
-import { gameExit, previousExit, signalOf } from "#rules/endings/game-exit.ts";
-import { matchStart } from "#rules/gameserver/state-times.ts";
+import { describeFailedStop, END_REASONS, storedEndReason } from "#api/endings/end-reason.ts";
+import type { Ending as Facts, GameServerRecord } from "#api/endings/record.ts";
+import type { EndedServer as Report } from "#kube/caches/endings/tracker.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
-import { hasFailed, type Lifecycle, rankOf, reasonOf, wasInMatch } from "./lifecycles.ts";
+import { hasFailed, type Lifecycle, rankOf } from "./lifecycles.ts";
 import type { Ending, Ref } from "./protocol.ts";
-import { fleetLabelOf, refOf, shorten, timeOf } from "./summaries.ts";
+import { refOf, shorten, timeOf } from "./summaries.ts";
 
 const MAX_OUTPUT_LENGTH = 16 * 1024;
 const FAILED_MATCH_MS = 24 * 3_600_000;
@@ -56,70 +55,60 @@ export const endedFleetKey = ({ namespace, fleet }: EndedServer): string => `${n
 /** Undefined if the server is still running, or unknown. */
 export function endedServer(cache: ClusterCache, uid: string): EndedServer | undefined {
   const lifecycle = cache.lifecycles.get(uid);
-  const seen = lifecycle && observedEnding(lifecycle);
+  const seen = lifecycle && cache.lifecycles.reportOf(lifecycle);
   const [record] = cache.records.lister.byIndex("uid", uid);
-  return record ? recordedEnding(record, seen) : seen;
+  if (!record) return seen && describeServer(withOwnEvidence(seen, lifecycle), lifecycle, undefined);
+  const { exitCode, signal } = seen?.ending ?? {};
+  const ending = { exitCode, signal, ...record.spec };
+  const report = { namespace: refOf(record).namespace, ending, output: record.spec.output ?? seen?.output };
+  return describeServer(report, lifecycle, record);
 }
 
-function recordedEnding(record: GameServerRecord, seen: EndedServer | undefined): EndedServer {
-  const { spec } = record;
-  const { reason, inMatch, fleetName } = spec;
-  const output = spec.output?.slice(-MAX_OUTPUT_LENGTH) ?? seen?.output;
-  // A newer controller may know more reasons.
-  const isKnown = Object.hasOwn(END_REASONS, reason);
+/** Stands in for the reason of a server that became Unhealthy, if its Pod was never seen. */
+const UNKNOWN = "Unhealthy" as Facts["reason"];
+
+/** Adds what the server's events say. A Pod that the dashboard cannot read does not count as deleted. */
+function withOwnEvidence(report: Report, { server, pod, warning, claimTimedOut, goneAt = 0 }: Lifecycle): Report {
+  const { ending } = report;
+  const isUnknown = !pod && ending.reason === "PodDeleted";
+  const reason = claimTimedOut ? "ClaimTimeout" : isUnknown ? (storedEndReason(server) ?? UNKNOWN) : ending.reason;
+  // This event only points at the Pod.
+  const event = warning?.startsWith("Issue with Gameserver pod") ? undefined : warning;
+  // A server without a last state had ended before the dashboard started.
+  const endedAt = ending.lastState ? ending.endedAt : new Date(goneAt).toISOString();
+  return { ...report, ending: { ...ending, reason, endedAt, message: ending.message ?? event } };
+}
+
+function describeServer(
+  { namespace, ending, output: all }: Report,
+  lifecycle: Lifecycle | undefined,
+  record: GameServerRecord | undefined,
+): EndedServer {
+  const { fleetName, message } = ending;
+  const output = all?.slice(-MAX_OUTPUT_LENGTH);
+  const failed = hasFailed(ending);
   return {
-    namespace: refOf(record).namespace,
-    name: spec.gameServerName,
-    uid: spec.gameServerUID,
+    namespace,
+    name: ending.gameServerName,
+    uid: ending.gameServerUID,
     fleet: fleetName,
-    node: spec.nodeName,
-    labels: seen?.labels ?? { ...spec.labels, ...(fleetName && { [FLEET_LABEL]: fleetName }) },
+    node: ending.nodeName,
+    labels: lifecycle?.server.metadata.labels ?? { ...ending.labels, ...(fleetName && { [FLEET_LABEL]: fleetName }) },
     ending: {
-      time: timeOf(spec.endedAt) ?? 0,
-      failed: !isKnown || isFailure(reason) || spec.stopFailure !== undefined,
-      inMatch,
-      matchStart: timeOf(spec.matchStartedAt),
-      reason: shorten(reason),
-      summary: (isKnown ? END_REASONS[reason].summary : shorten(reason)) + describeFailedStop(spec.stopFailure),
-      detail: spec.message && shorten(spec.message),
-      exitCode: spec.exitCode ?? seen?.ending.exitCode,
-      signal: spec.signal?.slice(0, 16) ?? seen?.ending.signal,
-      lastLine: lastLineOf(output),
-    },
-    output,
-    lifecycle: seen?.lifecycle,
-    record,
-  };
-}
-
-function observedEnding(lifecycle: Lifecycle): EndedServer | undefined {
-  const { server, pod, end, goneAt } = lifecycle;
-  if (!end) return undefined;
-  const reason = reasonOf(lifecycle);
-  const failed = hasFailed(lifecycle);
-  const inMatch = wasInMatch(lifecycle);
-  const exit = gameExit(server, pod) ?? (failed ? previousExit(server, pod) : undefined);
-  const output = exit?.message?.slice(-MAX_OUTPUT_LENGTH);
-  return {
-    ...refOf(server),
-    fleet: fleetLabelOf(server),
-    node: server.status?.nodeName,
-    labels: server.metadata.labels ?? {},
-    ending: {
-      time: end.time ?? goneAt ?? 0,
+      time: timeOf(ending.endedAt) ?? 0,
       failed,
-      inMatch,
-      matchStart: inMatch ? matchStart(server) : undefined,
-      reason: reason ?? "Unhealthy",
-      summary: summaryOf(reason, end.before?.status?.state),
-      detail: failed ? detailOf(lifecycle) : undefined,
-      exitCode: exit?.exitCode,
-      signal: exit && signalOf(exit),
+      inMatch: ending.inMatch,
+      matchStart: timeOf(ending.matchStartedAt),
+      reason: shorten(ending.reason),
+      summary: summaryOf(ending) + describeFailedStop(ending.stopFailure),
+      detail: failed && message ? shorten(message) : undefined,
+      exitCode: ending.exitCode,
+      signal: ending.signal?.slice(0, 16),
       lastLine: failed ? lastLineOf(output) : undefined,
     },
     output,
     lifecycle,
-    record: undefined,
+    record,
   };
 }
 
@@ -130,17 +119,12 @@ const lastLineOf = (output = ""): string | undefined =>
   failureLine(output.trimEnd().replace(SIGNAL_NOTICE, "")) || undefined;
 
 /** Agones stores no reason for a scale-down, so a plain Shutdown is not attributed to the game. */
-function summaryOf(reason: EndReason | undefined, stateBefore: string | undefined): string {
-  if (!reason) return "The server became Unhealthy";
-  if (reason === "Completed" && stateBefore === "Allocated") return "The match finished";
+function summaryOf({ reason, lastState, inMatch }: Facts): string {
+  if (reason === UNKNOWN) return "The server became Unhealthy";
+  if (!Object.hasOwn(END_REASONS, reason)) return shorten(reason);
+  if (reason === "Completed" && inMatch) return "The match finished";
   if (reason !== "Completed" && reason !== "Deleted") return END_REASONS[reason].summary;
-  return `${reason === "Deleted" ? "Deleted" : "Shut down"}${stateBefore ? ` while ${stateBefore}` : ""}`;
-}
-
-function detailOf({ pod, warning }: Lifecycle): string | undefined {
-  // This event only points at the Pod.
-  const detail = pod?.status?.message || (warning?.startsWith("Issue with Gameserver pod") ? undefined : warning);
-  return detail && shorten(detail);
+  return `${reason === "Deleted" ? "Deleted" : "Shut down"}${lastState ? ` while ${shorten(lastState)}` : ""}`;
 }
 
 /** The cause in one or two sentences. */

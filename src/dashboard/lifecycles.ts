@@ -1,14 +1,12 @@
-/** Records what the API forgets: each server's state changes, and what its Pod and node were like when it ended. */
+/** Records what the API forgets: each server's state changes, its last Pod and how it ended. */
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Event } from "#api/core/event.ts";
-import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { type EndReason, isFailure, storedEndReason } from "#api/endings/end-reason.ts";
+import { END_REASONS, isFailure } from "#api/endings/end-reason.ts";
+import type { Ending } from "#api/endings/record.ts";
 import { controllerOf } from "#api/meta/object.ts";
-import { isNewerVersion } from "#api/meta/object-order.ts";
-import { classifyEnding, hasEnded } from "#rules/endings/classify.ts";
-import { gameExit } from "#rules/endings/game-exit.ts";
+import type { EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
 import { MAX_ENDED, type Transition } from "./protocol.ts";
 import { phaseOf, refOf, stateOf } from "./summaries.ts";
 
@@ -22,33 +20,27 @@ export interface Lifecycle {
   /** The message of the event that reported it Unhealthy or in Error. */
   warning?: string;
   claimTimedOut?: boolean;
-  end?: End;
+  /** The tracker's final report. */
+  report?: EndedServer;
   /** When the server was removed from the API. */
   goneAt?: number;
-  /** Its Pod was removed first, without the game having exited. */
-  lostPod?: boolean;
 }
 
-interface End {
-  /** Absent if the server had ended before the dashboard started. */
-  readonly time: number | undefined;
-  readonly before: GameServer | undefined;
-  readonly after: GameServer;
-  readonly node: Node | undefined;
-  pod: Pod | undefined;
-}
-
-/** Finds a node by name. Returns `"unknown"` if nodes cannot be read. */
-export type FindNode = (name: string) => Node | undefined | "unknown";
+type Tracker = Pick<EndingTracker, "pending" | "onEnding">;
 
 export class Lifecycles {
   readonly #byUid = new Map<string, Lifecycle>();
   /** Removed servers by `rankOf`, oldest first. */
   readonly #gone: readonly Lifecycle[][] = [[], [], []];
-  readonly #findNode: FindNode;
+  readonly #tracker: Tracker;
 
-  constructor(findNode: FindNode = () => "unknown") {
-    this.#findNode = findNode;
+  /** The tracker must see each version of a server after `observe`, and its deletion before `remove`. */
+  constructor(tracker: Tracker) {
+    this.#tracker = tracker;
+    tracker.onEnding((report) => {
+      const lifecycle = this.get(report.ending.gameServerUID);
+      if (lifecycle) lifecycle.report = report;
+    });
   }
 
   /** The servers that were removed while the dashboard ran. */
@@ -60,13 +52,15 @@ export class Lifecycles {
     return this.#byUid.get(uid ?? "");
   }
 
+  /** Undefined while the server runs. It can change until the game has exited. */
+  reportOf({ report, server }: Lifecycle): EndedServer | undefined {
+    return report ?? this.#tracker.pending(server.metadata.uid);
+  }
+
   /** `time` is absent for the servers of the first list. */
   observe(server: GameServer, time: number | undefined): void {
     const { uid } = refOf(server);
-    const known = this.get(uid);
-    const lifecycle = known ?? { server, timeline: [] };
-    this.#byUid.set(uid, lifecycle);
-    if (hasEnded(server)) lifecycle.end ??= this.#endOf(known, server, time);
+    const lifecycle = this.#byUid.getOrInsertComputed(uid, () => ({ server, timeline: [] }));
     lifecycle.server = server;
     const state = stateOf(server);
     if (lifecycle.timeline.at(-1)?.state === state) return;
@@ -76,17 +70,7 @@ export class Lifecycles {
 
   observePod(pod: Pod): void {
     const lifecycle = this.get(controllerOf(pod)?.uid);
-    if (!lifecycle) return;
-    lifecycle.pod = pod;
-    const { end } = lifecycle;
-    // The Pod watch can lag behind the server watch.
-    if (end && (!end.pod || !isNewerVersion(pod, end.after))) end.pod = pod;
-  }
-
-  observePodRemoval(pod: Pod): void {
-    const lifecycle = this.get(controllerOf(pod)?.uid);
-    if (!lifecycle || lifecycle.end || pod.metadata.deletionTimestamp) return;
-    lifecycle.lostPod = !gameExit(lifecycle.server, pod);
+    if (lifecycle) lifecycle.pod = pod;
   }
 
   observeWarning({ involvedObject, reason, message }: Event): void {
@@ -98,26 +82,13 @@ export class Lifecycles {
   remove(server: GameServer, time: number): void {
     const lifecycle = this.get(server.metadata.uid);
     if (!lifecycle) return;
-    lifecycle.end ??= this.#endOf(lifecycle, server, time);
     lifecycle.goneAt = time;
-    this.#gone[rankOf({ failed: hasFailed(lifecycle), inMatch: wasInMatch(lifecycle) })]?.push(lifecycle);
+    const { ending } = this.reportOf(lifecycle) ?? {};
+    this.#gone[rankOf({ failed: !!ending && hasFailed(ending), inMatch: !!ending?.inMatch })]?.push(lifecycle);
     if (this.#gone.reduce((sum, { length }) => sum + length, 0) <= MAX_ENDED) return;
     // Shortening the longest list keeps routine shutdowns and crash loops from pushing out a failed match.
     const dropped = this.#gone.reduce((longest, each) => (each.length > longest.length ? each : longest)).shift();
     if (dropped) this.#byUid.delete(refOf(dropped.server).uid);
-  }
-
-  #endOf(known: Lifecycle | undefined, after: GameServer, time: number | undefined): End {
-    const { nodeName = "", address = "" } = after.status ?? {};
-    const node = known ? this.#findNode(nodeName) : "unknown";
-    // A node that cannot be read must not count as lost.
-    const healthy = {
-      apiVersion: "v1",
-      kind: "Node",
-      metadata: {},
-      status: { addresses: [{ type: "ExternalIP", address }] },
-    } as const;
-    return { time, before: known?.server, after, node: node === "unknown" ? healthy : node, pod: known?.pod };
   }
 }
 
@@ -130,21 +101,6 @@ export function rankOf({ failed, inMatch }: { readonly failed: boolean; readonly
   return inMatch ? 0 : 1;
 }
 
-export const wasInMatch = ({ end }: Lifecycle): boolean => end?.before?.status?.state === "Allocated";
-
-/** Undefined while the server runs, and if it became Unhealthy but its Pod, which would say why, was never seen. */
-export function reasonOf({ end, lostPod, claimTimedOut }: Lifecycle): EndReason | undefined {
-  if (!end) return undefined;
-  if (claimTimedOut) return "ClaimTimeout";
-  const { before, after, node, pod } = end;
-  if (!pod && after.status?.state === "Unhealthy") return storedEndReason(after);
-  // The server watch can lag too, and a deletion that followed the ending did not cause it.
-  const isLater = pod && isNewerVersion(pod, after);
-  const podThen = isLater ? { ...pod, metadata: { ...pod.metadata, deletionTimestamp: undefined } } : pod;
-  return classifyEnding(before, after, { node, pod: lostPod ? undefined : podThen });
-}
-
-export function hasFailed(lifecycle: Lifecycle): boolean {
-  const reason = reasonOf(lifecycle);
-  return reason ? isFailure(reason) : lifecycle.end !== undefined;
-}
+/** A newer controller may know more reasons. */
+export const hasFailed = ({ reason, stopFailure }: Ending): boolean =>
+  !Object.hasOwn(END_REASONS, reason) || isFailure(reason) || stopFailure !== undefined;

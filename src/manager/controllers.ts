@@ -7,7 +7,6 @@ import { warnOfKeptSeats } from "#controllers/allocation/seat-warnings.ts";
 import { warnOfSplitWorlds } from "#controllers/allocation/split-worlds.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
-import { EndingObserver } from "#controllers/endings/observer.ts";
 import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
@@ -21,6 +20,7 @@ import { type ControllerInformers, createControllerInformers } from "#controller
 import { createLifetimeController } from "#controllers/lifetime/controller.ts";
 import { PortAllocator } from "#controllers/ports/port-allocator.ts";
 import type { PortRange } from "#controllers/ports/port-range.ts";
+import { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import type { Controller } from "#kube/runtime/controller.ts";
@@ -63,7 +63,7 @@ export interface WiredControllers {
   readonly informers: ControllerInformers;
   readonly autoscalers: Informer<FleetAutoscaler>;
   readonly nodeCounts: NodeCounts;
-  readonly endings: EndingObserver;
+  readonly endings: EndingTracker;
   /** A recorder that runs with the controllers. */
   readonly recorderFor: (component: string) => EventRecorder;
   readonly controllers: readonly Controller[];
@@ -139,7 +139,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       recorder: recorderFor("fleetautoscaler-controller"),
     }),
   ];
-  const endings = new EndingObserver(shared);
+  const endings = new EndingTracker(shared);
   const records = new RecordKeeper({
     ...shared,
     recorder: recorderFor("endings-controller"),

@@ -11,7 +11,6 @@ import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { createScheduler } from "#cluster/scheduler/scheduler.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
-import { type EndedServer, EndingObserver } from "#controllers/endings/observer.ts";
 import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
@@ -24,6 +23,7 @@ import { createControllerInformers } from "#controllers/informers.ts";
 import { createLifetimeController } from "#controllers/lifetime/controller.ts";
 import { PortAllocator } from "#controllers/ports/port-allocator.ts";
 import { portRanges } from "#controllers/ports/port-range.ts";
+import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
 import { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
@@ -99,7 +99,7 @@ export class World {
     const pod = { gates, version: "0.0.0", sidecar: { image: "sdk", requestsRateLimit: "500ms" } };
     const idleMs = this.#options.consolidateAfterMs;
     const consolidator = idleMs ? new Consolidator({ ...shared, idleMs, nodeCounts, pod }) : undefined;
-    const endings = new EndingObserver(shared);
+    const endings = new EndingTracker(shared);
     const records = new RecordKeeper(shared);
     endings.onEnding((ended) => {
       this.ended.push(ended);

@@ -1,9 +1,9 @@
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { STOP_FAILURES } from "#api/endings/end-reason.ts";
+import type { EndedServer } from "#kube/caches/endings/tracker.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
-import type { EndedServer } from "./observer.ts";
 
 /** For one fleet's failed stops of one kind. A game that ignores SIGTERM fails every stop, which must not cost a write each. */
 const REPORT_RATE = { burst: 10, refillMs: 600_000 };

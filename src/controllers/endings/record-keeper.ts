@@ -4,6 +4,7 @@ import { isFailure } from "#api/endings/end-reason.ts";
 import { type Ending, GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
 import { isAlreadyExists, isNamespaceTerminating, isRejected, isThrottled, unlessNotFound } from "#api/meta/status.ts";
 import { Backoff } from "#kube/backoff.ts";
+import type { EndedServer } from "#kube/caches/endings/tracker.ts";
 import type { Client } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -13,7 +14,6 @@ import type { Runnable } from "#runtime/runnable.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
 import { decideRetention, RECORD_LIMITS, type RecordRef } from "./decide-retention.ts";
 import { FailedStops } from "./failed-stops.ts";
-import type { EndedServer } from "./observer.ts";
 
 /** For all records together. */
 const CREATION_RATE = { burst: 20, refillMs: 1000 };

@@ -1,15 +1,15 @@
 import { Counter, type Registry } from "prom-client";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { END_REASONS, STOP_FAILURES } from "#api/endings/end-reason.ts";
+import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { Lister } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
-import type { EndingObserver } from "../endings/observer.ts";
 
 /** How long the series of a deleted fleet outlast its last server, so that the final counts are scraped. */
 const KEEP_MS = 600_000;
 
 export interface EndingMetricsSources {
-  readonly endings?: Pick<EndingObserver, "onEnding">;
+  readonly endings?: Pick<EndingTracker, "onEnding">;
   readonly fleets: { readonly lister: Lister<Fleet> };
   readonly clock: Clock;
 }

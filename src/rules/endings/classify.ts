@@ -13,7 +13,8 @@ import { gameExit, isStop, previousExit } from "./game-exit.ts";
 /** A server's Pod and node when it changed. Undefined if they no longer exist. */
 export interface Surroundings {
   readonly pod: Pod | undefined;
-  readonly node: Node | undefined;
+  /** `unknown` if nodes cannot be read. */
+  readonly node: Node | undefined | "unknown";
 }
 
 /** True once a server is Shutdown, Unhealthy, in Error or being deleted. */
@@ -103,7 +104,7 @@ function disruption(server: GameServer, { pod, node }: Surroundings): EndReason 
   const isUnexplained = !pod?.status?.reason && !pod?.metadata.deletionTimestamp;
   if (isUnexplained && (exitReason === "Unknown" || exitReason === "ContainerStatusUnknown")) return "NodeLost";
   const address = server.status?.address;
-  if (address && isLost(node, address)) return "NodeLost";
+  if (address && node !== "unknown" && isLost(node, address)) return "NodeLost";
   if (pod && !pod.metadata.deletionTimestamp) return undefined;
   // Stadion itself deletes the Pod of a server that is being deleted.
   const isExplained = server.metadata.deletionTimestamp && (pod || storedEndReason(server));

@@ -1,66 +1,165 @@
 /** What the dashboard remembers, and the limits on it. */
-import { expect, test } from "vitest";
+
+import { EventEmitter, on } from "node:events";
+import { expect, onTestFinished, test } from "vitest";
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
-import type { Pod } from "#api/core/pod.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { EVENTS, NODES, PODS } from "#api/core/resources.ts";
+import type { KubeObject, ResourceType } from "#api/meta/object.ts";
+import { statusError } from "#api/meta/status.ts";
+import { createControllerInformers } from "#controllers/informers.ts";
+import { ClusterCache } from "#dashboard/cluster-cache.ts";
+import { endedServer } from "#dashboard/endings.ts";
 import { History, SAMPLE_MS } from "#dashboard/history.ts";
-import { Lifecycles, reasonOf } from "#dashboard/lifecycles.ts";
 import { MAX_ENDED } from "#dashboard/protocol.ts";
+import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
+import type { Client } from "#kube/client.ts";
+import { silentLogger } from "#runtime/logger.ts";
+import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { storedServer } from "#tests/process-harness/dashboard.ts";
 
-test("keeps at most MAX_ENDED ended servers, and neither shutdowns nor a crash loop evict a failed match", () => {
-  const lifecycles = new Lifecycles();
-  const runThrough = (uid: string, ...states: GameServerState[]) => {
-    for (const state of states) lifecycles.observe(storedServer({ uid }, { state }), 0);
-    lifecycles.remove(storedServer({ uid }), 0);
-  };
-  runThrough("match", "Allocated", "Unhealthy", "Shutdown");
-  for (let index = 0; index < 2 * MAX_ENDED; index++) {
-    runThrough(`routine-${index}`, "Allocated", "Shutdown");
-    runThrough(`loop-${index}`, "Scheduled", "Unhealthy", "Shutdown");
-  }
-  expect(lifecycles.gone).toHaveLength(MAX_ENDED);
-  const uids = ["match", "routine-0", "loop-0", "routine-999", "loop-999"];
-  expect(uids.filter((uid) => lifecycles.get(uid))).toEqual(["match", "routine-999", "loop-999"]);
-});
+type Change = readonly [ResourceType<KubeObject>, "ADDED" | "MODIFIED" | "DELETED", KubeObject];
 
-const CRASHED = { containerStatuses: [{ name: "game", state: { terminated: { exitCode: 139 } } }] };
-const STOPPED = { containerStatuses: [{ name: "game", state: { terminated: { exitCode: 143 } } }] };
+const NODE = { metadata: { name: "node-0" }, status: { addresses: [{ type: "ExternalIP", address: "192.0.2.1" }] } };
+
+/** A cluster whose watches deliver what the test sends, in its order. */
+function scriptedCluster(forbidden: readonly object[] = []) {
+  const [clock, changes, stop] = [new FakeClock(), new EventEmitter().setMaxListeners(0), new AbortController()];
+  onTestFinished(() => stop.abort());
+  const client = {
+    list: async (type: object) => {
+      if (forbidden.includes(type)) throw statusError("Forbidden", "no");
+      return { metadata: { resourceVersion: "1" }, items: type === NODES ? [NODE] : [] };
+    },
+    watch: async ({ plural }: ResourceType<KubeObject>) => on(changes, plural, stop),
+  } as unknown as Client;
+  const send = async (all: readonly Change[]): Promise<void> => {
+    await clock.advance(0);
+    for (const [{ plural }, type, object] of all) {
+      changes.emit(plural, { type, object });
+      await clock.advance(0);
+    }
+  };
+  return { client, clock, send, signal: stop.signal };
+}
+
+async function inDashboard(changes: readonly Change[], forbidden?: readonly object[]): Promise<ClusterCache> {
+  const { client, clock, send } = scriptedCluster(forbidden);
+  const cache = new ClusterCache(client, clock);
+  onTestFinished(() => cache.stop());
+  await send(changes);
+  return cache;
+}
+
+async function inController(changes: readonly Change[]): Promise<EndedServer[]> {
+  const { client, clock, send, signal } = scriptedCluster();
+  const informers = createControllerInformers(client, { clock, log: silentLogger });
+  const tracker = new EndingTracker({ informers, clock, log: silentLogger });
+  const reports: EndedServer[] = [];
+  tracker.onEnding((report) => reports.push(report));
+  for (const each of [...Object.values(informers), tracker]) void each.run(signal);
+  await send(changes);
+  return reports;
+}
+
+const server = (type: Change[1], state: GameServerState, metadata = {}, uid = "s"): Change => [
+  GAMESERVERS,
+  type,
+  storedServer({ name: uid, uid, ...metadata }, { state }),
+];
+const pod = (type: Change[1], status = {}, more = {}): Change => {
+  const ownerReferences = [{ apiVersion: "agones.dev/v1", kind: "GameServer", name: "s", uid: "s", controller: true }];
+  const annotations = { "agones.dev/container": "game" };
+  const metadata = { namespace: "default", name: "s", uid: "p", ownerReferences, annotations, ...more };
+  return [PODS, type, { apiVersion: "v1", kind: "Pod", metadata, spec: { containers: [] }, status } as KubeObject];
+};
+const exited = (exitCode: number) => ({
+  phase: exitCode === 0 ? "Succeeded" : "Failed",
+  containerStatuses: [{ name: "game", state: { terminated: { exitCode, message: "bye" } } }],
+});
 const DELETING = { deletionTimestamp: "2030-01-01T00:00:00Z" };
 
-test.each([
-  ["Crashed", "Unhealthy", { resourceVersion: "4" }, CRASHED],
-  ["PodDeleted", "Shutdown", { resourceVersion: "4", ...DELETING }, {}],
-  ["Completed", "Shutdown", { resourceVersion: "6", ...DELETING }, STOPPED],
-] as const)(
-  "the reason is %s whether the Pod or the GameServer update arrives first",
-  (reason, state, metadata, status) => {
-    const pod = (metadata: object, status: object) =>
-      ({ metadata: { ownerReferences: [{ uid: "s", controller: true }], ...metadata }, status }) as unknown as Pod;
-    for (const podFirst of [true, false]) {
-      const lifecycles = new Lifecycles();
-      lifecycles.observe(storedServer({ uid: "s", resourceVersion: "1" }, { state: "Allocated" }), 0);
-      lifecycles.observePod(pod({ resourceVersion: "2" }, {}));
-      if (podFirst) lifecycles.observePod(pod(metadata, status));
-      lifecycles.observe(storedServer({ uid: "s", resourceVersion: "5" }, { state }), 1);
-      if (!podFirst) lifecycles.observePod(pod(metadata, status));
-      expect(reasonOf(lifecycles.get("s")!)).toBe(reason);
+/** Gives the changes their resource versions. */
+const history = (...changes: Change[]): Change[] =>
+  changes.map(([resource, type, object], at) => [
+    resource,
+    type,
+    { ...object, metadata: { ...object.metadata, resourceVersion: `${at + 2}` } },
+  ]);
+
+/** Every order in which two watches can deliver their changes. */
+const interleavings = (a: readonly Change[], b: readonly Change[]): Change[][] =>
+  a[0] && b[0]
+    ? [
+        ...interleavings(a.slice(1), b).map((rest) => [a[0] as Change, ...rest]),
+        ...interleavings(a, b.slice(1)).map((rest) => [b[0] as Change, ...rest]),
+      ]
+    : [[...a, ...b]];
+
+const RUNNING = [server("ADDED", "Allocated"), pod("ADDED")];
+const CRASH = [pod("MODIFIED", exited(139)), server("MODIFIED", "Unhealthy")];
+const cleanUp = (exitCode: number): Change[] => [
+  server("MODIFIED", "Shutdown", DELETING),
+  pod("MODIFIED", exited(exitCode), DELETING),
+  pod("DELETED", exited(exitCode), DELETING),
+  server("DELETED", "Shutdown", DELETING),
+];
+
+test.each<[string, number, Change[]]>([
+  ["Crashed", 139, CRASH],
+  ["Completed", 143, [server("MODIFIED", "Shutdown")]],
+  ["Completed", 3, [server("MODIFIED", "Shutdown")]],
+  ["HealthTimeout", 143, [server("MODIFIED", "Unhealthy")]],
+  ["PodDeleted", 143, [pod("MODIFIED", {}, DELETING), server("MODIFIED", "Shutdown")]],
+  ["Deleted", 143, [server("MODIFIED", "Allocated", DELETING)]],
+])(
+  "the dashboard shows %s and exit code %i as the controller does, however its watches lag",
+  async (reason, exitCode, end) => {
+    const changes = history(...RUNNING, ...end, ...cleanUp(exitCode));
+    const [{ ending, output } = {}] = await inController(changes);
+    expect(ending).toMatchObject({ reason, exitCode, inMatch: true });
+    const failed = (reason !== "Completed" && reason !== "Deleted") || !!ending?.stopFailure;
+    const later = (type: object): Change[] => changes.slice(2).filter(([resource]) => resource === type);
+    for (const order of interleavings(later(GAMESERVERS), later(PODS))) {
+      const shown = endedServer(await inDashboard([...changes.slice(0, 2), ...order]), "s");
+      const delivered = order.map(([, , { metadata }]) => metadata.resourceVersion).join(" ");
+      expect(shown, delivered).toMatchObject({ output, ending: { reason, exitCode, failed, inMatch: true } });
     }
   },
 );
 
-test("a claim timeout is given as the reason, even if its event arrives after the server ended", () => {
-  const lifecycles = new Lifecycles();
-  const metadata = { uid: "abandoned" };
-  lifecycles.observe(storedServer(metadata, { state: "Shutdown" }), 0);
-  lifecycles.remove(storedServer(metadata), 1);
-  lifecycles.observeWarning({
-    apiVersion: "v1",
-    kind: "Event",
-    metadata: {},
-    involvedObject: metadata,
-    reason: "ClaimTimeout",
-  });
-  expect(lifecycles.gone.map(reasonOf)).toEqual(["ClaimTimeout"]);
+test.each([
+  ["nodes", [NODES], "Crashed"],
+  ["nodes and Pods", [NODES, PODS], "Unhealthy"],
+])("without permission to read %s, a crash is not blamed on them, and shows at once", async (_, forbidden, reason) => {
+  const cache = await inDashboard(history(...RUNNING, ...CRASH), forbidden);
+  expect(endedServer(cache, "s")?.ending).toMatchObject({ reason, failed: true, inMatch: true });
+});
+
+test("keeps at most MAX_ENDED ended servers, and neither shutdowns nor a crash loop evict a failed match", async () => {
+  const runThrough = (uid: string, first: GameServerState, last: GameServerState): Change[] => [
+    server("ADDED", first, {}, uid),
+    server("MODIFIED", last, {}, uid),
+    server("DELETED", last, {}, uid),
+  ];
+  const others = Array.from({ length: MAX_ENDED }, (_, index) => [
+    ...runThrough(`routine-${index}`, "Allocated", "Shutdown"),
+    ...runThrough(`loop-${index}`, "Scheduled", "Unhealthy"),
+  ]);
+  const { lifecycles } = await inDashboard(history(...runThrough("match", "Allocated", "Unhealthy"), ...others.flat()));
+  expect(lifecycles.gone).toHaveLength(MAX_ENDED);
+  const uids = ["match", "routine-0", "loop-0", "routine-499", "loop-499"];
+  expect(uids.filter((uid) => lifecycles.get(uid))).toEqual(["match", "routine-499", "loop-499"]);
+});
+
+test("a claim timeout is given as the reason, even if its event arrives after the server ended", async () => {
+  const event = { metadata: { name: "e" }, involvedObject: { uid: "s" }, reason: "ClaimTimeout" };
+  const changes = history(server("ADDED", "Shutdown"), server("DELETED", "Shutdown"), [
+    EVENTS,
+    "ADDED",
+    event as never,
+  ]);
+  expect(endedServer(await inDashboard(changes), "s")?.ending.reason).toBe("ClaimTimeout");
 });
 
 test("the allocation rate counts each change of last-allocated but no other update, and is undefined during an outage", () => {

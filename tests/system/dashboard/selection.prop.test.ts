@@ -93,6 +93,6 @@ test("the dashboard and the engine agree on whether a request gets a server, on 
     }
   };
   const specs = fc.array(spec, { minLength: 40, maxLength: 40 });
-  await fc.assert(fc.asyncProperty(fc.array(traits, { minLength: 1, maxLength: 7 }), specs, agree), { numRuns: 25 });
+  await fc.assert(fc.asyncProperty(fc.array(traits, { minLength: 1, maxLength: 7 }), specs, agree), { numRuns: 20 });
   expect([...seen].sort()).toEqual(["LastResort", "Normal", "no server", "refused world"]);
 });

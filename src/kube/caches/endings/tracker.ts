@@ -1,24 +1,29 @@
 import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { failedStop } from "#api/core/container-exit.ts";
+import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { END_REASONS } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { controllerOf, isControlledBy, objectKey } from "#api/meta/object.ts";
+import { isNewerVersion } from "#api/meta/object-order.ts";
 import { timeText } from "#api/meta/time.ts";
-import { classifyEnding, hasEnded, isOrderlyStop, reviseReason } from "#rules/endings/classify.ts";
+import { classifyEnding, hasEnded, isOrderlyStop, reviseReason, type Surroundings } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, previousExit } from "#rules/endings/game-exit.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
-import type { ControllerInformers } from "../informers.ts";
-import { describeEnding, describeExit, endingMessage, outputOf } from "./describe-ending.ts";
+import type { Informer } from "../../runtime/informer.ts";
+import { describeEnding, describeExit, type EndingSnapshot, endingMessage, outputOf } from "./describe-ending.ts";
 import { StateTimer, type Timing } from "./state-timer.ts";
 
 /** How long a report waits for the game's exit. It exceeds a Pod's default grace period of 30 s. */
 const EXIT_WAIT_MS = 45_000;
 /** Limits how long a Pod's own grace period extends that wait. */
 const MAX_GRACE_SECONDS = 86_400;
+
+const MAX_POD_VERSIONS = 8;
 
 export interface EndedServer {
   readonly namespace: string;
@@ -27,19 +32,38 @@ export interface EndedServer {
   readonly output: string | undefined;
 }
 
-export interface EndingObserverOptions {
-  readonly informers: ControllerInformers;
+export interface EndingTrackerOptions {
+  /** Sets, fleets, nodes and Pods only add detail, and need not have synced. */
+  readonly informers: {
+    readonly gameServers: Informer<GameServer>;
+    readonly gameServerSets: Informer<GameServerSet>;
+    readonly fleets: Informer<Fleet>;
+    readonly pods: Informer<Pod>;
+    readonly nodes: Informer<Node>;
+  };
+  /**
+   * For a process that only watches. The controller's own writes keep its caches in order, but here either watch can be far
+   * behind the other, so resource versions decide whether a change of a Pod came before its server's end.
+   */
+  readonly isBystander?: boolean;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** An ended server whose game may still be running. */
-interface Stopping {
-  readonly server: GameServer;
+/** Why a server ended, as one version of its Pod shows it. */
+interface Verdict {
   readonly ending: Ending;
   exit: GameExit | undefined;
   /** See `isOrderlyStop`. */
   readonly isOrderly: boolean;
+  readonly hasPod: boolean;
+}
+
+/** An ended server whose game may still be running. */
+interface Stopping extends Verdict {
+  readonly server: GameServer;
+  /** Decides again, with another version of the Pod. */
+  readonly decide: (pod: Pod | undefined) => Verdict;
   /** Whether the Pod's deletion, which starts its grace period, has been seen. */
   isTerminating: boolean;
   cancelTimeout: () => void;
@@ -50,9 +74,9 @@ interface Stopping {
  * decided when the server ends, because the cleanup that follows destroys the evidence. A server that had already ended
  * at startup is reported too, so a report can repeat after a change of leader but is not lost.
  */
-export class EndingObserver implements Runnable {
-  readonly name = "ending observer";
-  readonly #options: EndingObserverOptions;
+export class EndingTracker implements Runnable {
+  readonly name = "ending tracker";
+  readonly #options: EndingTrackerOptions;
   readonly #timer: StateTimer;
   readonly #listeners: ((ended: EndedServer) => void)[] = [];
   /** The maps are keyed by the server's UID. */
@@ -60,8 +84,10 @@ export class EndingObserver implements Runnable {
   readonly #stopping = new Map<string | undefined, Stopping>();
   /** The last version of each Pod that disappeared before its server ended. */
   readonly #lostPods = new Map<string | undefined, Pod>();
+  /** For a bystander: the versions of each stopping Pod whose server has not been seen to end, oldest first. */
+  readonly #podVersions = new Map<string | undefined, Pod[]>();
 
-  constructor(options: EndingObserverOptions) {
+  constructor(options: EndingTrackerOptions) {
     this.#options = options;
     this.#timer = new StateTimer(options.clock);
   }
@@ -70,17 +96,29 @@ export class EndingObserver implements Runnable {
     this.#listeners.push(listener);
   }
 
-  /** All caches must have synced. */
+  /** What is known so far of a server that has ended and is not reported yet. */
+  pending(uid: string | undefined): EndedServer | undefined {
+    const stopping = this.#stopping.get(uid);
+    return stopping && reportOf(stopping, this.#podOf(stopping.server));
+  }
+
   async run(signal: AbortSignal): Promise<void> {
     const { gameServers, pods } = this.#options.informers;
     let isNew = false;
     const removers = [
       gameServers.addHandler({
-        add: (server) => this.#added(server, isNew),
+        add: (server) => this.#added(server, isNew && gameServers.synced),
         update: (server, old) => this.#changed(server, old),
         delete: (server) => this.#deleted(server),
       }),
-      pods.addHandler({ update: (pod) => this.#podChanged(pod), delete: (pod) => this.#podDeleted(pod) }),
+      pods.addHandler({
+        add: (pod) => this.#podChanged(pod),
+        update: (pod, old) => {
+          this.#keepVersion(pod, old);
+          this.#podChanged(pod);
+        },
+        delete: (pod) => this.#podDeleted(pod),
+      }),
     ];
     isNew = true;
     await aborted(signal);
@@ -111,40 +149,48 @@ export class EndingObserver implements Runnable {
   }
 
   #end(before: GameServer | undefined, server: GameServer, timing: Timing | undefined): void {
-    const { informers, clock } = this.#options;
+    const { informers, clock, isBystander } = this.#options;
     const { uid, namespace, labels } = server.metadata;
     const cachedPod = this.#podOf(server);
     const pod = cachedPod ?? this.#lostPods.get(uid);
     this.#lostPods.delete(uid);
     this.#timings.set(uid, "ended");
-    const node = informers.nodes.lister.get(server.status?.nodeName ?? "");
-    const reason = classifyEnding(before, server, { pod, node });
-    const ending = describeEnding({
-      reason,
+    const node = informers.nodes.synced ? informers.nodes.lister.get(server.status?.nodeName ?? "") : "unknown";
+    const moment = {
       before,
       server,
-      pod,
       set: informers.gameServerSets.lister.get(`${namespace}/${labels?.[GAMESERVERSET_LABEL]}`),
       fleet: informers.fleets.lister.get(`${namespace}/${labels?.[FLEET_LABEL]}`),
       stateSeconds: before && timing && this.#timer.stop(timing, before),
       now: clock.now(),
-    });
-    const hasCrashed = reason === "Crashed" || reason === "OutOfMemory";
-    this.#stopping.set(uid, {
-      server,
-      ending,
-      exit: gameExit(server, pod) ?? (hasCrashed ? previousExit(server, pod) : undefined),
-      isOrderly: isOrderlyStop(reason, before ?? server),
-      isTerminating: false,
-      cancelTimeout: this.#reportAfter(EXIT_WAIT_MS, server),
-    });
+    };
+    // A deletion that followed the ending did not cause it.
+    const decide = (seen: Pod | undefined): Verdict =>
+      verdictOf(moment, {
+        node,
+        pod: isBystander && seen && isNewerVersion(seen, server) ? withDeletion(seen, undefined) : seen,
+      });
+    const versions = pod && isBystander ? [...(this.#podVersions.get(uid) ?? []), pod] : [];
+    this.#podVersions.delete(uid);
+    const verdict = decide(versions.findLast((each) => !isNewerVersion(each, server)) ?? pod);
+    const cancelTimeout = this.#reportAfter(EXIT_WAIT_MS, server);
+    this.#stopping.set(uid, { ...verdict, server, decide, isTerminating: false, cancelTimeout });
     // A lost node reports no exit.
-    if (cachedPod && reason !== "NodeLost") this.#podChanged(cachedPod);
-    else this.#report(uid, pod);
+    if (cachedPod && verdict.ending.reason !== "NodeLost") this.#podChanged(cachedPod);
+    else if (informers.pods.synced) this.#report(uid, pod);
   }
 
   #reportAfter(ms: number, server: GameServer): () => void {
     return this.#options.clock.after(ms, () => this.#report(server.metadata.uid, this.#podOf(server)));
+  }
+
+  /** The Pod watch may be ahead, and then the cache no longer has the version from when the server ended. */
+  #keepVersion(pod: Pod, old: Pod): void {
+    if (!this.#options.isBystander) return;
+    const uid = controllerOf(pod)?.uid;
+    const hasExit = pod.status?.containerStatuses?.some(({ state }) => state?.terminated);
+    if (typeof this.#timings.get(uid) !== "object" || !(pod.metadata.deletionTimestamp || hasExit)) return;
+    this.#podVersions.set(uid, [...(this.#podVersions.get(uid) ?? [old]), pod].slice(-MAX_POD_VERSIONS));
   }
 
   #podChanged(pod: Pod): void {
@@ -152,6 +198,7 @@ export class EndingObserver implements Runnable {
     const uid = controllerOf(pod)?.uid;
     const stopping = this.#stopping.get(uid);
     if (!stopping) return;
+    if (this.#isLateEvidence(stopping, pod)) Object.assign(stopping, stopping.decide(pod));
     stopping.exit ??= gameExit(stopping.server, pod);
     if (stopping.isOrderly && !stopping.isTerminating && pod.metadata.deletionTimestamp) {
       const graceSeconds = Number(stopping.server.spec.template.spec?.terminationGracePeriodSeconds ?? 0);
@@ -167,10 +214,15 @@ export class EndingObserver implements Runnable {
 
   #podDeleted(pod: Pod): void {
     const uid = controllerOf(pod)?.uid;
+    const lost = withDeletion(pod, pod.metadata.deletionTimestamp ?? timeText(this.#options.clock.now()));
+    const stopping = this.#stopping.get(uid);
+    if (stopping && this.#isLateEvidence(stopping, pod)) Object.assign(stopping, stopping.decide(lost));
     this.#report(uid, pod);
-    if (typeof this.#timings.get(uid) !== "object") return;
-    const deletionTimestamp = pod.metadata.deletionTimestamp ?? timeText(this.#options.clock.now());
-    this.#lostPods.set(uid, { ...pod, metadata: { ...pod.metadata, deletionTimestamp } });
+    if (typeof this.#timings.get(uid) === "object") this.#lostPods.set(uid, lost);
+  }
+
+  #isLateEvidence({ server, hasPod }: Stopping, pod: Pod): boolean {
+    return !!this.#options.isBystander && (!hasPod || !isNewerVersion(pod, server));
   }
 
   #report(uid: string | undefined, pod: Pod | undefined): void {
@@ -178,15 +230,8 @@ export class EndingObserver implements Runnable {
     if (!stopping) return;
     this.#stopping.delete(uid);
     stopping.cancelTimeout();
-    const { server, isOrderly } = stopping;
-    const exit = stopping.exit ?? gameExit(server, pod);
-    const reason = reviseReason(stopping.ending.reason, server, pod);
-    const revised = reason !== stopping.ending.reason && { reason, message: endingMessage(server, pod) };
-    const stopFailure = isOrderly && isOrderlyStop(reason, server) && exit && failedStop(exit);
-    const ending = { ...stopping.ending, ...revised, ...describeExit(exit), ...(stopFailure && { stopFailure }) };
-    const { namespace = "" } = server.metadata;
-    this.#options.log.info({ gsKey: objectKey(server), ending }, "GameServer ended");
-    const ended = { namespace, ending, output: outputOf(server, exit) };
+    const ended = reportOf(stopping, pod);
+    this.#options.log.info({ gsKey: objectKey(stopping.server), ending: ended.ending }, "GameServer ended");
     for (const listener of this.#listeners) listener(ended);
   }
 
@@ -194,4 +239,33 @@ export class EndingObserver implements Runnable {
     const pod = this.#options.informers.pods.lister.get(objectKey(server));
     return pod && isControlledBy(pod, server) ? pod : undefined;
   }
+}
+
+const withDeletion = (pod: Pod, deletionTimestamp: string | undefined): Pod => ({
+  ...pod,
+  metadata: { ...pod.metadata, deletionTimestamp },
+});
+
+function verdictOf(moment: Omit<EndingSnapshot, "reason" | "pod">, around: Surroundings): Verdict {
+  const { before, server } = moment;
+  const { pod } = around;
+  const reason = classifyEnding(before, server, around);
+  const hasCrashed = reason === "Crashed" || reason === "OutOfMemory";
+  return {
+    ending: describeEnding({ ...moment, reason, pod }),
+    exit: gameExit(server, pod) ?? (hasCrashed ? previousExit(server, pod) : undefined),
+    isOrderly: isOrderlyStop(reason, before ?? server),
+    hasPod: pod !== undefined,
+  };
+}
+
+/** Adds what the Pod's latest status shows. */
+function reportOf(stopping: Stopping, pod: Pod | undefined): EndedServer {
+  const { server, isOrderly } = stopping;
+  const exit = stopping.exit ?? gameExit(server, pod);
+  const reason = reviseReason(stopping.ending.reason, server, pod);
+  const revised = reason !== stopping.ending.reason && { reason, message: endingMessage(server, pod) };
+  const stopFailure = isOrderly && isOrderlyStop(reason, server) && exit && failedStop(exit);
+  const ending = { ...stopping.ending, ...revised, ...describeExit(exit), ...(stopFailure && { stopFailure }) };
+  return { namespace: server.metadata.namespace ?? "", ending, output: outputOf(server, exit) };
 }

@@ -2,12 +2,12 @@ import { Registry } from "prom-client";
 import { expect, onTestFinished, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
+import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { endingMetrics } from "../metrics/ending-metrics.ts";
 import { buildGameServer } from "../testing/fixtures.ts";
-import { type EndedServer, EndingObserver } from "./observer.ts";
 
 /** A cache whose events the test orders. */
 function cache() {
@@ -15,6 +15,7 @@ function cache() {
   let handler: InformerHandler<KubeObject> = {};
   return {
     lister,
+    synced: true,
     addHandler: (added: typeof handler) => {
       handler = added;
       for (const object of lister.values()) added.add?.(object);
@@ -54,7 +55,7 @@ function start(...existing: GameServer[]) {
   const { gameServers: servers, pods } = informers;
   const lines: object[] = [];
   const log = { ...silentLogger, info: (fields: object) => lines.push(fields) };
-  const endings = new EndingObserver({ informers: informers as never, clock, log });
+  const endings = new EndingTracker({ informers: informers as never, clock, log });
   const ended: EndedServer[] = [];
   endings.onEnding((each) => ended.push(each));
   const registry = new Registry();
