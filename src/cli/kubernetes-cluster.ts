@@ -21,6 +21,8 @@ export interface ClusterFlags {
 export interface KubernetesCluster {
   /** The API server's URL. */
   readonly server: string;
+  /** The context's name. */
+  readonly name: string;
   /** The context's namespace. */
   readonly namespace: string;
   /** How a command for this cluster starts, for hints. */
@@ -49,6 +51,7 @@ export async function loadKubernetesCluster(
   );
   return {
     server: access.server,
+    name: access.context ?? new URL(access.server).host,
     namespace: access.namespace,
     commandPrefix: `${programName()} ${flags.join(" ")}`,
     connect: () => {

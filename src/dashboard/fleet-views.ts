@@ -16,6 +16,7 @@ import { fallbackRevision, type Revision, revisionsOf, revisionWith } from "#rul
 import { messageOf } from "#runtime/describe-error.ts";
 import { allocationStatusOf, answerOf } from "./allocation-status.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
+import { clusterRows } from "./clusters.ts";
 import { leavingNodes, nodeNotices } from "./departures.ts";
 import { type EndedServer, endedFleetKey, endedServers, failedMatches, groupEndings } from "./endings.ts";
 import { conditionWith, findProblems, RECENT_FAILURE_MS, ROLLOUT_TITLES, worstProblems } from "./problems.ts";
@@ -115,6 +116,7 @@ export function overviewView(context: ViewContext): View {
     failedMatches: latestFailures(health.failed),
     problems: worstProblems([...health.problems.values()].flat()),
     leavingNodes: leavingNodes(cache, namespace),
+    clusters: clusterRows(context),
     fleets: fleetRows(context, health),
     history: cache.history.series((key) => !namespace || key.startsWith(`${namespace}/`)),
   };

@@ -10,7 +10,7 @@ export interface DashboardOptions {
   /** 0 picks a free port. */
   readonly port: number;
   readonly readOnly: boolean;
-  /** The cluster's name on the page. */
+  /** The cluster's name on the page, unless its allocation policies give one. */
   readonly cluster: string;
   /** Used when the page needs one namespace and none is selected. */
   readonly namespace: string;

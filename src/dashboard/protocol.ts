@@ -111,6 +111,19 @@ export interface LeavingNode {
   readonly counts: Counts;
 }
 
+/** One allocation policy. */
+export interface ClusterRow extends Ref {
+  readonly cluster: string;
+  /** It is the cluster that the dashboard shows. */
+  readonly isOwn: boolean;
+  readonly region: string;
+  readonly priority: number;
+  readonly state: "Healthy" | "Unknown" | "Recovering" | "Down" | "Misconfigured";
+  readonly roundTripMs?: number;
+  readonly lastError?: string;
+  readonly lastErrorTime?: number;
+}
+
 export interface ServerRow extends Ref {
   /** For an ended server, the reason. */
   readonly state: string;
@@ -124,6 +137,8 @@ export interface ServerRow extends Ref {
   readonly revision?: number;
   /** `old` and `serving` have an earlier template. The fleet has fallen back on `serving`, from `aborted` or `blocked`. */
   readonly role?: "old" | "serving" | "aborted" | "blocked";
+  readonly world?: string;
+  readonly matchId?: string;
   readonly players?: Pick<Usage, "count" | "capacity">;
   readonly matchStart?: number;
   readonly drain?: Drain;
@@ -267,6 +282,7 @@ export interface OverviewView {
   readonly failedMatches: Page<ServerRow>;
   readonly problems: Page<Problem>;
   readonly leavingNodes: Page<LeavingNode>;
+  readonly clusters: Page<ClusterRow>;
   readonly fleets: Page<FleetRow>;
   readonly history: readonly Sample[];
 }
@@ -360,34 +376,6 @@ export interface Frame {
   /** The resources that the user may not list or watch. */
   readonly forbidden: readonly string[];
   readonly view: View;
-}
-
-export interface DryRun {
-  readonly yaml: string;
-  readonly curl: string;
-  readonly multiCluster: boolean;
-  /** The position of the selector that gives the server. Absent if none does. */
-  readonly used?: number | undefined;
-  /** Why the request cannot get its world. */
-  readonly refusal?: string | undefined;
-  /** Set if the request would get a last resort: the reason. */
-  readonly lastResort?: string;
-  readonly selectors: readonly {
-    readonly candidates: number;
-    readonly matched: number;
-    readonly examples: readonly string[];
-    readonly clauses: readonly {
-      readonly clause: string;
-      readonly removed: number;
-      readonly examples: readonly string[];
-    }[];
-  }[];
-}
-
-export interface Allocation {
-  readonly state: string;
-  readonly name: string;
-  readonly addresses: ServerRow["addresses"];
 }
 
 export const total = (counts: Counts): number => PHASES.reduce((sum, phase) => sum + counts[phase], 0);

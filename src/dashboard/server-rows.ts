@@ -9,6 +9,7 @@ import { fleetKey } from "#rules/fleet/children.ts";
 import { fallbackRevision, revisionsOf, revisionWith } from "#rules/fleet/rollout.ts";
 import { matchStart } from "#rules/gameserver/state-times.ts";
 import type { EndedServer, EndingGroup } from "./endings.ts";
+import { namesInLabels, namesOf, shortNames } from "./match-names.ts";
 import type { NodeNotice, ServerRow } from "./protocol.ts";
 import { drainOf } from "./server-drain.ts";
 import { addressesOf, createdAt, fleetLabelOf, imageOf, phaseOf, refOf, stateOf, timeOf } from "./summaries.ts";
@@ -57,9 +58,12 @@ function roleOf({ metadata, spec }: GameServerSet, fleet: Fleet): ServerRow["rol
 
 export const groupRow = (group: EndingGroup): ServerRow => ({ ...endedRow(group[0]), similar: group.length - 1 });
 
-export function endedRow({ namespace, name, uid, fleet, node, ending, lifecycle, record }: EndedServer): ServerRow {
+export function endedRow(ended: EndedServer): ServerRow {
+  const { namespace, name, uid, fleet, node, labels, ending, lifecycle, record } = ended;
   return {
-    ...(lifecycle ? basicRow(lifecycle.server) : { addresses: [], created: timeOf(record?.spec.createdAt) }),
+    ...(lifecycle
+      ? basicRow(lifecycle.server)
+      : { addresses: [], created: timeOf(record?.spec.createdAt), ...shortNames(namesInLabels(labels)) }),
     namespace,
     name,
     uid,
@@ -68,6 +72,7 @@ export function endedRow({ namespace, name, uid, fleet, node, ending, lifecycle,
     state: ending.reason,
     phase: ending.failed ? "Failed" : "Stopping",
     revision: record?.spec.revision,
+    ...(!ending.inMatch && { world: undefined, matchId: undefined }),
     ending,
   };
 }
@@ -81,6 +86,7 @@ const basicRow = (server: GameServer): ServerRow => ({
   addresses: addressesOf(server.status),
   created: createdAt(server),
   image: imageOf(server.spec),
+  ...shortNames(namesOf(server)),
 });
 
 /** From the list or counter named `players`, or else from player tracking. */

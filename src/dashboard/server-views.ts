@@ -11,6 +11,7 @@ import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { nodeNotices } from "./departures.ts";
 import { type EndedServer, endedServer, endedServers, endingKey, groupEndings } from "./endings.ts";
+import { digestMatcher, namesOf } from "./match-names.ts";
 import { serverProblems, worstProblems } from "./problems.ts";
 import {
   AVOIDED_FILTER,
@@ -51,6 +52,7 @@ export function serversView(context: ViewContext): View {
     server.status?.nodeName,
     stateOf(server),
     imageOf(server.spec),
+    ...Object.values(namesOf(server)),
     ...addressesOf(server.status).map(({ address }) => address),
   ];
   const eligibilityOf = cache.eligibility();
@@ -86,16 +88,18 @@ export function endedView(context: ViewContext): View {
     ending.summary,
     ending.signal,
     ending.lastLine,
+    ...Object.values(lifecycle ? namesOf(lifecycle.server) : {}),
     ...addressesOf(lifecycle?.server.status).map(({ address }) => address),
   ];
   const hasPhase = ({ ending: { failed, inMatch } }: EndedServer): boolean =>
     phase === FAILED_MATCH_FILTER ? failed && inMatch : phase === (failed ? "Failed" : "Stopping");
+  const hasDigest = digestMatcher(query.searchText);
   const matching = endedServers(cache, namespace).filter(
     (server) =>
       (!fleet || server.fleet === fleet) &&
       (!node || server.node === node) &&
       (!phase || hasPhase(server)) &&
-      (search.length === 0 || matchesSearch(search, server, searchable(server))),
+      (search.length === 0 || hasDigest(server.labels) || matchesSearch(search, server, searchable(server))),
   );
   const example = query.uid ? endedServer(cache, query.uid) : undefined;
   const alike = example ? matching.filter((server) => endingKey(server) === endingKey(example)) : matching;

@@ -11,7 +11,8 @@ import type { Ref } from "./protocol.ts";
 import type { Source } from "./source.ts";
 
 const VIEWS = ["overview", "fleets", "fleet", "servers", "ended", "server", "allocate"] as const;
-const MAX_SEARCH_LENGTH = 300;
+/** Enough for any world's name or match ID. */
+const MAX_SEARCH_LENGTH = 1024;
 
 /** Empty strings mean no filter. */
 export interface ViewQuery {
@@ -24,6 +25,8 @@ export interface ViewQuery {
   readonly phase: string;
   /** Lower-case words that must all occur. */
   readonly search: readonly string[];
+  /** The search as it was typed. */
+  readonly searchText: string;
   readonly page: number;
 }
 
@@ -70,6 +73,7 @@ export function parseViewQuery(parameters: URLSearchParams): ViewQuery {
     node: text("node"),
     phase: text("state"),
     search: text("q").toLowerCase().split(/\s+/).filter(Boolean),
+    searchText: text("q").trim(),
     page: Number.parseInt(text("page"), 10) || 1,
   };
 }

@@ -1,4 +1,5 @@
 /** Streams a view as server-sent events. Each event replaces the last, so a slow page skips states instead of queueing them. */
+
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { CONTROLLER_REVISIONS, EVENTS } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
@@ -7,6 +8,7 @@ import { describeApiFailure } from "#kube/api-failure.ts";
 import type { ListOptions } from "#kube/client.ts";
 import { revisionSelector } from "#rules/fleet/rollout.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import { ownClusterName } from "./clusters.ts";
 import { fleetsView, fleetView, overviewView } from "./fleet-views.ts";
 import type { Backend } from "./options.ts";
 import type { Frame, View } from "./protocol.ts";
@@ -47,7 +49,7 @@ export async function* streamView(backend: Backend, query: ViewQuery, signal: Ab
     const cache = caches.for(namespace);
     const { outage } = cache;
     const frame: Frame = {
-      cluster,
+      cluster: ownClusterName(cache) ?? cluster,
       commandPrefix,
       readOnly,
       restricted,

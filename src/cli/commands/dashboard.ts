@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import type { Command } from "commander";
 import { startDashboard } from "#dashboard/server.ts";
 import { readEndpoints, type ServiceEndpoints } from "#local/service-endpoints.ts";
@@ -49,7 +49,7 @@ async function serve(session: Session, flags: DashboardFlags): Promise<void> {
     clock: systemClock,
     port: flags.port,
     readOnly: flags.readOnly === true,
-    cluster: kubernetes ? new URL(kubernetes.server).host : "Local cluster",
+    cluster: kubernetes?.name ?? localName(dataDir),
     namespace: flags.namespace ?? kubernetes?.namespace ?? "default",
     commandPrefix: session.commandPrefix,
     curl: async (json) => curlCommand(kubernetes ? undefined : await readEndpoints(dataDir), json),
@@ -67,6 +67,12 @@ async function serve(session: Session, flags: DashboardFlags): Promise<void> {
   );
   if (flags.open) openBrowser(session, dashboard.launchUrl + fragment);
   if (!interrupted.aborted) await once(interrupted, "abort");
+}
+
+/** The default data folder has the same name in every project, so the project's folder tells the clusters apart. */
+function localName(dataDir: string): string {
+  const folder = resolve(dataDir);
+  return `${basename(basename(folder) === ".stadion" ? dirname(folder) : folder)} (local)`;
 }
 
 /** Without `local`, the address and the certificates are left for the user to fill in. */

@@ -23,13 +23,16 @@ function App(): VNode {
   const main = useRef<HTMLElement>(null);
   const outage = error?.status === 0 ? error.message : frame?.disconnected;
   useLayoutEffect(() => {
-    document.title = `${route.name ?? route.view.replace(/^./, (first) => first.toUpperCase())} · Stadion`;
+    const page = route.name ?? route.view.replace(/^./, (first) => first.toUpperCase());
+    document.title = printable([page, frame?.cluster, "Stadion"].filter(Boolean).join(" · "));
+  }, [subject, frame?.cluster]);
+  useLayoutEffect(() => {
     scrollTo(0, 0);
     if (frame && !document.activeElement?.closest(".toolbar")) main.current?.focus({ preventScroll: true });
   }, [subject]);
   return (
     <div class="app">
-      <Sidebar route={route} frame={frame} onSkip={() => main.current?.focus()} />
+      <Sidebar route={route} onSkip={() => main.current?.focus()} />
       <Toolbar route={route} live={live} />
       <main ref={main} tabIndex={-1}>
         {outage && (

@@ -17,6 +17,8 @@ export interface ClusterAccess {
   readonly certificates?: () => Promise<Pick<ClusterAccess, "authority" | "client">>;
   /** The default namespace for commands; `default` unless configured. */
   readonly namespace: string;
+  /** The name of the kubeconfig's context, if there is one. */
+  readonly context?: string;
 }
 
 /** Unusable cluster configuration. The message names the file and the missing or unsupported field. */

@@ -55,6 +55,7 @@ describe("a kubeconfig", () => {
     );
     const { token, ...access } = await kubeconfigAccess(file, { clock });
     expect(access).toEqual({
+      context: "here",
       server: "https://near.example:6443",
       authority: "CA",
       serverName: "kubernetes",
@@ -74,6 +75,7 @@ describe("a kubeconfig", () => {
     expect(access.authority).toBe("CA");
     expect(await access.token?.()).toBe("from a file");
     expect(await kubeconfigAccess(file, { context: "there", clock })).toEqual({
+      context: "there",
       server: "https://far.example:6443",
       namespace: "default",
     });
@@ -139,6 +141,7 @@ describe("several kubeconfigs", () => {
     });
     const { token, ...rest } = await access(first, absent(), "", second, third, first);
     expect(rest).toEqual({
+      context: "here",
       server: "https://near.example:6443",
       authority: "CA beside the second",
       namespace: "default",

@@ -32,7 +32,8 @@ export async function kubeconfigAccess(
   { context: wanted, clock, exec }: KubeconfigOptions,
 ): Promise<ClusterAccess> {
   const config = await loadAll([...new Set(files.split(delimiter).filter((file) => file !== ""))]);
-  const context = config.entry("contexts", "context", wanted ?? config.currentContext);
+  const contextName = wanted ?? config.currentContext;
+  const context = config.entry("contexts", "context", contextName);
   const cluster = config.entry("clusters", "cluster", context.text("cluster"));
   const user = config.user(context.optional("user"));
   cluster.refuse("cluster");
@@ -59,6 +60,7 @@ export async function kubeconfigAccess(
   if (plugin && !exec) throw plugin.accessError("exec credential plugins are not supported by this program");
   return {
     server,
+    context: contextName,
     namespace: context.optional("namespace") ?? "default",
     ...(authority !== undefined && { authority }),
     ...(serverName !== undefined && { serverName }),

@@ -13,7 +13,7 @@ const WORLD_ANNOTATION = WORLD_LABEL;
  */
 const STAY_ANNOTATION = "stadion.dev/match-id";
 
-const labelValueOf = (key: string): string =>
+export const worldLabelOf = (key: string): string =>
   isLabelValue(key).length === 0 ? key : `sha256-${hash("sha256", key).slice(0, 40)}`;
 
 /** Not every SDK server removes the marks, so they mean nothing in these states. */
@@ -29,7 +29,7 @@ function stayOf(server: GameServer): string | undefined {
 export function worldOf(server: GameServer): string | undefined {
   const { labels, annotations } = server.metadata;
   const key = annotations?.[WORLD_ANNOTATION];
-  return key && labels?.[WORLD_LABEL] === labelValueOf(key) && stayOf(server) ? key : undefined;
+  return key && labels?.[WORLD_LABEL] === worldLabelOf(key) && stayOf(server) ? key : undefined;
 }
 
 /** True if the selector would put strangers into a named world. To reach one, a selector must mention the world's label. */
@@ -72,7 +72,7 @@ export function withMatchMarks(base: GameServer, allocated: GameServer, spec: Ga
     ...cleared,
     metadata: {
       ...cleared.metadata,
-      ...(key && { labels: { ...labels, [WORLD_LABEL]: labelValueOf(key) } }),
+      ...(key && { labels: { ...labels, [WORLD_LABEL]: worldLabelOf(key) } }),
       annotations: { ...annotations, [STAY_ANNOTATION]: id, ...(key && { [WORLD_ANNOTATION]: key }) },
     },
   };

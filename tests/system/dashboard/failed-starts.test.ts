@@ -85,7 +85,8 @@ test.each(REPORTED.flatMap((row) => [[...row, "0.3.0"] as const, [...row, "curre
     await expectWhy(problem);
     expect(await run("status")).toContain(`: ${detail}.\n`);
     const causes = { items: [{ reason: cause, message: expect.stringContaining(`: ${detail}.`) }] };
-    await expectFrame("view=overview", { view: { answer: { causes }, problems: { total: 0 } } });
+    const [summary] = (await run("status")).split("\n");
+    await expectFrame("view=overview", { view: { answer: { summary, causes }, problems: { total: 0 } } });
   },
 );
 

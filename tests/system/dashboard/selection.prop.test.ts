@@ -38,7 +38,13 @@ function serverWith({ state, nodeName, fleet, labels, rooms, players }: Traits, 
 
 const selector: fc.Arbitrary<GameServerSelector> = fc.record({
   gameServerState: fc.constantFrom("Ready", "Allocated"),
-  matchLabels: often<Record<string, string>>({}, { [FLEET]: "arena" }, { match: "m1" }, { code: "K7" }, { server: "s0" }),
+  matchLabels: often<Record<string, string>>(
+    {},
+    { [FLEET]: "arena" },
+    { match: "m1" },
+    { code: "K7" },
+    { server: "s0" },
+  ),
   counters: often<NonNullable<GameServerSelector["counters"]>>({}, { rooms: { minAvailable: 1n } }),
   lists: often<NonNullable<GameServerSelector["lists"]>>({}, {}, { players: { containsValue: "ana" } }),
 });

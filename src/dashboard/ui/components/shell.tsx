@@ -24,7 +24,7 @@ function useListNamespace(route: Route): string | undefined {
   return namespace.current;
 }
 
-export function Sidebar({ route, frame, onSkip }: { route: Route; frame?: Frame; onSkip: () => void }): VNode {
+export function Sidebar({ route, onSkip }: { route: Route; onSkip: () => void }): VNode {
   const namespace = useListNamespace(route);
   return (
     <nav class="sidebar" aria-label="Main">
@@ -41,7 +41,6 @@ export function Sidebar({ route, frame, onSkip }: { route: Route; frame?: Frame;
           {title}
         </a>
       ))}
-      <p class="cluster">{frame?.cluster}</p>
     </nav>
   );
 }
@@ -50,6 +49,11 @@ export function Toolbar({ route, live: { frame, error } }: { route: Route; live:
   const offline = error || frame?.disconnected;
   return (
     <header class="toolbar">
+      {frame && (
+        <strong class="cluster" title={`Cluster: ${frame.cluster}`}>
+          {frame.cluster}
+        </strong>
+      )}
       {frame && <NamespacePicker route={route} frame={frame} />}
       <Search route={route} />
       <div class="row">
@@ -118,7 +122,7 @@ function Search({ route }: { route: Route }): VNode {
         ref={input}
         type="search"
         aria-label="Search"
-        placeholder="Search names, labels, nodes, addresses"
+        placeholder="Search servers, worlds, match IDs, labels"
         value={currentRoute().q ?? ""}
         onInput={(event) => search(event.currentTarget.value)}
       />

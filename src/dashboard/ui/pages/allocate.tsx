@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { AllocateView, Allocation, DryRun } from "../../protocol.ts";
+import type { Allocation, DryRun } from "../../allocation-protocol.ts";
+import type { AllocateView } from "../../protocol.ts";
 import { post } from "../api.ts";
 import { Badge, Card, CopyButton, Notice, PageHeader, type PageProps, Scroller } from "../components/basics.tsx";
 import { manifestOf, RequestFields, type RequestForm } from "../components/request-form.tsx";

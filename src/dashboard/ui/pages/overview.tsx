@@ -3,6 +3,7 @@ import { type OverviewView, total } from "../../protocol.ts";
 import { OverviewAnswer } from "../components/answer.tsx";
 import { Badge, Card, PageHeader, type PageProps } from "../components/basics.tsx";
 import { Charts } from "../components/charts.tsx";
+import { Clusters } from "../components/clusters.tsx";
 import { LeavingNodes } from "../components/departures.tsx";
 import { FailedMatches } from "../components/endings.tsx";
 import { Problems, Tiles } from "../components/status.tsx";
@@ -10,7 +11,7 @@ import { plural } from "../format.ts";
 import { FleetTable } from "./fleets.tsx";
 
 export function OverviewPage({ view, frame }: PageProps<OverviewView>): VNode {
-  const { answer, counts, fleets, failedMatches, problems, leavingNodes, history } = view;
+  const { answer, counts, fleets, failedMatches, problems, leavingNodes, clusters, history } = view;
   const { namespace, forbidden } = frame;
   const scope = namespace ? `namespace ${namespace}` : "all namespaces";
   const isComplete = !frame.disconnected && forbidden.length === 0;
@@ -30,6 +31,7 @@ export function OverviewPage({ view, frame }: PageProps<OverviewView>): VNode {
       <FailedMatches servers={failedMatches} namespace={namespace} />
       <Problems problems={problems} />
       <LeavingNodes nodes={leavingNodes} namespace={namespace} />
+      <Clusters clusters={clusters} frame={frame} />
       <Tiles counts={counts} namespace={namespace} />
       {fleets.total + total(counts) > 0 && <Charts history={history} />}
       <Card title="Fleets">

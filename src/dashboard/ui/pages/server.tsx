@@ -49,6 +49,8 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
           <Facts
             entries={{
               Address: addresses.length > 0 ? <Addresses addresses={addresses} /> : undefined,
+              World: server.world && <code>{server.world}</code>,
+              "Match ID": server.matchId && <code>{server.matchId}</code>,
               Fleet: fleet && <a href={fleetHref({ namespace, name: fleet })}>{fleet}</a>,
               Node: node ? (
                 <>

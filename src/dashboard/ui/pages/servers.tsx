@@ -86,6 +86,16 @@ const State = ({ server }: { server: ServerRow }): VNode => (
   </div>
 );
 
+/** A row that stands for several servers has no names of its own. */
+function Names({ server: { world, matchId, similar } }: { server: ServerRow }): VNode | null {
+  const names = [world && `World ${world}`, matchId && `Match ${matchId}`].filter(Boolean).join(" · ");
+  return names && !similar ? (
+    <div class="names muted" title={names}>
+      {names}
+    </div>
+  ) : null;
+}
+
 /** The list of running servers, or of ended ones. */
 export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNode {
   const { type, servers, fleets, recordsUnavailable } = view;
@@ -149,6 +159,7 @@ export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNo
                   <>
                     <a href={serverHref(server, server.ending && server.uid)}>{server.name}</a>
                     <Similar server={server} />
+                    <Names server={server} />
                   </>
                 ),
               },

@@ -1,0 +1,30 @@
+/** The responses to the allocation page's requests. */
+import type { ServerRow } from "./protocol.ts";
+
+export interface DryRun {
+  readonly yaml: string;
+  readonly curl: string;
+  readonly multiCluster: boolean;
+  /** The position of the selector that gives the server. Absent if none does. */
+  readonly used?: number | undefined;
+  /** Why the request cannot get its world. */
+  readonly refusal?: string | undefined;
+  /** Set if the request would get a last resort: the reason. */
+  readonly lastResort?: string;
+  readonly selectors: readonly {
+    readonly candidates: number;
+    readonly matched: number;
+    readonly examples: readonly string[];
+    readonly clauses: readonly {
+      readonly clause: string;
+      readonly removed: number;
+      readonly examples: readonly string[];
+    }[];
+  }[];
+}
+
+export interface Allocation {
+  readonly state: string;
+  readonly name: string;
+  readonly addresses: ServerRow["addresses"];
+}
