@@ -3,7 +3,7 @@
 import { EventEmitter, on } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
 import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
-import { GAMESERVERS } from "#api/agones/resources.ts";
+import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { EVENTS, NODES, PODS } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { statusError } from "#api/meta/status.ts";
@@ -16,6 +16,7 @@ import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts
 import type { Client } from "#kube/client.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
+import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { storedServer } from "#tests/process-harness/dashboard.ts";
 
 type Change = readonly [ResourceType<KubeObject>, "ADDED" | "MODIFIED" | "DELETED", KubeObject];
@@ -150,6 +151,21 @@ test("keeps at most MAX_ENDED ended servers, and neither shutdowns nor a crash l
   expect(lifecycles.gone).toHaveLength(MAX_ENDED);
   const uids = ["match", "routine-0", "loop-0", "routine-499", "loop-499"];
   expect(uids.filter((uid) => lifecycles.get(uid))).toEqual(["match", "routine-499", "loop-499"]);
+});
+
+test("an ending names its revision after the rollout has moved on", async () => {
+  const earlierRevisions = [{ revision: 1, gameServerSet: "old", outcome: "Stable" }];
+  const rollout = { revision: 2, gameServerSet: "new", earlierRevisions };
+  const metadata = { labels: { "agones.dev/fleet": "arena", "agones.dev/gameserverset": "old" } };
+  const set = { metadata: { namespace: "default", name: "old" }, spec: { template: templateOf("1") } };
+  const reports = await inController(
+    history(
+      [FLEETS, "ADDED", { ...fleetOf("arena", 1), status: { rollout } } as KubeObject],
+      [GAMESERVERSETS, "ADDED", set as never],
+      server("ADDED", "Shutdown", metadata),
+    ),
+  );
+  expect(reports).toMatchObject([{ ending: { revision: 1 } }]);
 });
 
 test("a claim timeout is given as the reason, even if its event arrives after the server ended", async () => {

@@ -95,7 +95,9 @@ export function endingMessage(server: GameServer, pod: Pod | undefined): string 
 function revisionOf({ metadata: { name } }: GameServerSet, fleet: Fleet | undefined): number | undefined {
   const rollout = fleet?.status?.rollout;
   if (rollout?.gameServerSet === name) return rollout?.revision;
-  return rollout?.stableGameServerSet === name ? rollout?.stableRevision : undefined;
+  return rollout?.stableGameServerSet === name
+    ? rollout?.stableRevision
+    : rollout?.earlierRevisions?.findLast(({ gameServerSet }) => gameServerSet === name)?.revision;
 }
 
 const hashes = new WeakMap<GameServerSet, string>();
