@@ -1,39 +1,55 @@
 /** Whether players are getting matches, from the dashboard's copy of the cluster. */
 
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
+import { matchesAny, type Requests } from "#operations/allocation-status/decide-requests.ts";
 import { snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
+import { forNewServer, newServer } from "#rules/allocation/new-server.ts";
+import { fleetKey } from "#rules/fleet/children.ts";
 import type { Answer } from "./protocol.ts";
+import type { Source } from "./source.ts";
 import { paginate, shorten } from "./summaries.ts";
 import type { ViewContext } from "./view-query.ts";
 
 const MAX_CAUSES = 4;
 const MAX_FLEETS = 8;
 
-export function allocationStatusOf({ cache, query: { namespace }, isLocal, now }: ViewContext): AllocationStatus {
+/** With `fleet`, the status is that of a cluster in which it is the only one. */
+export function allocationStatusOf(context: ViewContext, fleet?: Fleet): AllocationStatus {
+  const { cache, query, isLocal, now } = context;
+  const { namespace } = query;
+  const own = <T extends KubeObject>(source: Source<T>): readonly T[] =>
+    source.in(namespace).filter((each) => !fleet || fleetKey(each) === objectKey(fleet));
   const objects = {
     nodes: cache.nodes.in(""),
-    fleets: cache.fleets.in(namespace),
-    sets: cache.sets.in(namespace),
+    fleets: fleet ? [fleet] : cache.fleets.in(namespace),
     autoscalers: cache.autoscalers.in(namespace),
-    servers: cache.servers.in(namespace),
     policies: cache.policies.in(namespace),
     healthReports: cache.healthReports.in(namespace),
+    sets: own(cache.sets),
+    servers: own(cache.servers),
     demands: cache.demands.informer.synced ? cache.demands.in("") : undefined,
   };
   const snapshot = snapshotOf(objects, isLocal, now);
-  const requests = snapshot.requests?.filter((each) => !namespace || each.namespace === namespace);
+  const requests = snapshot.requests?.filter(
+    (each) => (!namespace || each.namespace === namespace) && (!fleet || isFor(each, fleet)),
+  );
   return decideAllocationStatus({ ...snapshot, requests });
 }
 
-/** With `fleetKey`, only what concerns that fleet is listed. */
-export function answerOf({ state, summary, causes, fleets }: AllocationStatus, fleetKey?: string): Answer {
+const isFor = ({ fleet: named, selectors = [] }: Requests, fleet: Fleet): boolean =>
+  named === fleet.metadata.name || matchesAny(selectors.map(forNewServer), [newServer(fleet)]);
+
+/** With `key`, only what concerns that fleet is listed. */
+export function answerOf({ state, summary, causes, fleets }: AllocationStatus, key?: string): Answer {
   const rows = fleets
     .map((row) => ({ ...row, uid: `${row.namespace}/${row.name}` }))
     .filter((row) => row.cause || row.served + row.refused + row.waiting + row.noRoom > 0)
-    .filter(({ uid }) => !fleetKey || uid === fleetKey);
+    .filter(({ uid }) => !key || uid === key);
   const shown = causes
-    .filter((cause) => !fleetKey || cause.fleets.includes(fleetKey))
+    .filter((cause) => !key || cause.fleets.includes(key))
     .map(({ fleets, message, ...cause }) => ({
       ...cause,
       message: shorten(message),

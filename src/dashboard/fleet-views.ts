@@ -138,6 +138,7 @@ export function fleetView(context: ViewContext): View {
   const fleet = cache.fleets.lister.get(key);
   if (!fleet) return { type: "missing", message: `There is no fleet ${name} in namespace ${namespace}.` };
   const health = healthOf(context);
+  const { state, summary } = allocationStatusOf(context, fleet);
   const autoscaler = autoscalerOf(cache, fleet);
   const events = eventRows([fleet, autoscaler].flatMap((object) => (object ? eventsOf(refOf(object).uid) : [])));
   const usage = (kind: Usage["kind"], field: "counters" | "lists"): Usage[] =>
@@ -155,7 +156,7 @@ export function fleetView(context: ViewContext): View {
   return {
     type: "fleet",
     fleet: fleetRow(cache, fleet, health),
-    answer: answerOf(health.status, key),
+    answer: answerOf({ ...health.status, state, summary }, key),
     scheduling: fleet.spec.scheduling ?? "Packed",
     strategy: fleet.spec.strategy?.type ?? "RollingUpdate",
     failedMatches: latestFailures(health.failedByFleet.get(key)),

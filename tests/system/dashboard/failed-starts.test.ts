@@ -1,10 +1,14 @@
 /** `stadion status`, `stadion why` and the dashboard give the same cause, whichever controller runs the fleet. */
+
 import { expect, test } from "vitest";
 import type { GameServerSetStatus, StartProblem } from "#api/agones/fleet/fleet.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { PodStatus } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
 import type { KubeObject } from "#api/meta/object.ts";
+import { timeText } from "#api/meta/time.ts";
+import { bucketOf } from "#rules/allocation/recent-requests.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import { storedServer } from "#tests/process-harness/dashboard.ts";
@@ -42,7 +46,7 @@ async function brokenFleet(status: GameServerSetStatus, podStatus?: PodStatus) {
     expect(JSON.parse(await run("why", "arena", "-o", "json")).startProblem).toEqual(problem);
     expect(await run("why", "arena")).toContain(problem.detail);
   };
-  return { run, expectWhy, expectFrame };
+  return { client, run, expectWhy, expectFrame };
 }
 
 const NO_ROOM: StartProblem = { reason: "ServersUnschedulable", detail: "0/1 nodes", gameServerName: "arena-1-a" };
@@ -105,4 +109,29 @@ test.each<[StartProblem, PodStatus]>([
   await expectWhy(problem);
   const items = [{ title: "Servers do not start", cause: expect.stringContaining(problem.detail) }];
   await expectFrame("view=overview", { view: { problems: { items } } });
+});
+
+test("a fleet's page has the headline for that fleet alone", async () => {
+  const { client, expectFrame } = await brokenFleet({ startProblems: [NO_ROOM] });
+  await client.create(FLEETS, fleetOf("duel", 1));
+  const now = Date.now();
+  const calls = { lastTime: timeText(now), counts: { [bucketOf(now)]: 2 } };
+  await client.create(ALLOCATIONDEMANDS, {
+    apiVersion: "stadion.dev/v1",
+    kind: "AllocationDemand",
+    metadata: { namespace: "default", name: "replica" },
+    spec: {
+      requests: [],
+      recent: [
+        { ...calls, outcome: "Served", fleet: "duel" },
+        { ...calls, outcome: "NoServer", selectors: [{ matchLabels: { "agones.dev/fleet": "arena" } }] },
+      ],
+    },
+  });
+  const page = (name: string, state: string, counts: string) =>
+    expectFrame(`view=fleet&namespace=default&name=${name}`, {
+      view: { answer: { state, summary: expect.stringContaining(counts) } },
+    });
+  await page("arena", "Refusing", "2 of 2");
+  await page("duel", "Serving", "none refused");
 });

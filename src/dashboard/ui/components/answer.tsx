@@ -33,16 +33,12 @@ export const OverviewAnswer = ({ answer, frame }: Props): VNode => (
 );
 
 export function FleetAnswer({ answer, frame }: Props): VNode | null {
-  const [row] = answer.fleets.items;
-  if (!row || frame.disconnected) return null;
-  const tone = !row.cause ? "success" : row.refused > 0 ? "error" : "warning";
+  if (answer.fleets.total === 0 || frame.disconnected) return null;
   return (
-    <section class={`card answer ${tone}`} aria-label="Matches">
+    <section class={`card answer ${TONES[answer.state]}`} aria-label="Matches">
       <h2>
-        <Icon name={tone} />
-        {answer.state === "Unknown"
-          ? answer.summary
-          : `${plural(row.served, "request")} served and ${formatNumber(row.refused)} refused in the last 5 minutes, ${formatNumber(row.waiting)} waiting.`}
+        <Icon name={TONES[answer.state]} />
+        {answer.summary}
       </h2>
       <Causes answer={answer} frame={frame} />
     </section>

@@ -29,13 +29,11 @@ export function Clusters({ clusters, frame }: { clusters: Page<ClusterRow>; fram
           {
             title: "Name",
             cell: ({ namespace, name, cluster, isOwn }) => (
-              <div class="row tight" title={`Policy ${name}`}>
-                <span>
-                  {hasNamespaces && <span class="muted">{namespace}/</span>}
-                  <strong>{cluster || name}</strong>
-                </span>
-                {isOwn && <span class="muted">this cluster</span>}
-              </div>
+              <span title={`Policy ${name}`}>
+                {hasNamespaces && <span class="muted">{namespace}/</span>}
+                <strong>{cluster || name}</strong>
+                {isOwn && <span class="muted"> (this cluster)</span>}
+              </span>
             ),
           },
           { title: "State", class: "wide", cell: ({ state }) => <Badge tone={TONES[state] ?? "info"}>{state}</Badge> },

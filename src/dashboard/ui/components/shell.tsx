@@ -122,7 +122,7 @@ function Search({ route }: { route: Route }): VNode {
         ref={input}
         type="search"
         aria-label="Search"
-        placeholder="Search servers, worlds, match IDs, labels"
+        placeholder="Search servers, worlds, match IDs"
         value={currentRoute().q ?? ""}
         onInput={(event) => search(event.currentTarget.value)}
       />
