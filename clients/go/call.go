@@ -46,6 +46,8 @@ type call struct {
 	round  int
 	// isOver is set by an error that rules out any further attempt.
 	isOver bool
+	// These are for the header Stadion-Call.
+	hasNextCluster, wasOverloaded bool
 }
 
 func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
@@ -102,8 +104,12 @@ func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 		if isCanceled(ctx) || c.remaining() <= 0 || (hasResponse && e.failedRecently()) {
 			continue
 		}
+		c.hasNextCluster = !c.sameCluster && i+1 < len(queue) && !queue[i+1].isDown()
 		body, err := c.tryEndpoint(ctx, e, i == len(queue)-1)
 		c.errors[e] = err
+		if !c.hasNextCluster {
+			c.wasOverloaded = err.is(ErrOverloaded)
+		}
 		// A match that has a server must not get another from the next cluster.
 		c.isOver = c.isOver || err.is(ErrServerEnded) || (err != nil && err.Reason == "KEY_REUSED")
 		if body != nil || c.isOver {
@@ -250,7 +256,7 @@ func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wa
 	if c.confirms != "" {
 		body["confirm"] = encode(true)
 	}
-	switch r, failure := e.send(ctx, encode(body), query, limit); {
+	switch r, failure := e.send(ctx, encode(body), query, c.header(wait), limit); {
 	case failure != nil && failure.wasConnected:
 		return nil, e.error(ErrOutcomeUnknown, failure.message)
 	case failure != nil:
@@ -260,6 +266,21 @@ func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wa
 	default:
 		return nil, r.toError(e.url)
 	}
+}
+
+// header lets the allocator count the call once, and only when it has ended.
+func (c *call) header(wait time.Duration) string {
+	header := digest(c.identity)
+	if c.hasNextCluster {
+		return header + ";next=url"
+	}
+	if wait < min(time.Until(c.waitEnd), c.remaining()-afterWait-time.Second) {
+		header += ";next=wait"
+	}
+	if c.wasOverloaded {
+		header += ";after=overload"
+	}
+	return header
 }
 
 // limit is how long an endpoint may stay silent. It leaves time for the next endpoint, or for one repeat on a new connection.

@@ -63,8 +63,8 @@ func (t *transport) current() (string, *http.Transport) {
 	return token, t.pool
 }
 
-// send makes a GET, which allocates nothing, if body is nil.
-func (t *transport) send(parent context.Context, body []byte, query string, limit time.Duration) (*response, *transportError) {
+// send makes a GET, which allocates nothing, if body is nil. call is the header Stadion-Call.
+func (t *transport) send(parent context.Context, body []byte, query, call string, limit time.Duration) (*response, *transportError) {
 	token, pool := t.current()
 	started := time.Now()
 	ctx, cancel := context.WithTimeout(parent, limit)
@@ -98,6 +98,9 @@ func (t *transport) send(parent context.Context, body []byte, query string, limi
 	request.Header.Set("Content-Type", "application/json")
 	// A little less than the limit, so that the allocator's own error still arrives.
 	request.Header.Set("Grpc-Timeout", fmt.Sprintf("%dm", max(1, (limit-min(limit/10, 250*time.Millisecond)).Milliseconds())))
+	if call != "" {
+		request.Header.Set("Stadion-Call", call)
+	}
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}

@@ -15,6 +15,8 @@ interface Post {
   readonly body: Record<string, unknown>;
   readonly url: string;
   readonly timeoutMs: number;
+  /** The header Stadion-Call. */
+  readonly call: string;
   readonly at: number;
 }
 
@@ -79,7 +81,8 @@ export class FaultProxy {
     let fault: Fault | undefined;
     if (method === "POST") {
       const timeoutMs = Number(/^(\d+)m$/.exec(String(incoming.headers["grpc-timeout"]))?.[1]);
-      this.posts.push({ body: JSON.parse(body), url, timeoutMs, at: performance.now() });
+      const call = String(incoming.headers["stadion-call"] ?? "");
+      this.posts.push({ body: JSON.parse(body), url, timeoutMs, call, at: performance.now() });
       fault = this.faults.shift() ?? this.always;
       if (this.isAgones) body = body.replace(new RegExp(`"(${STADION_FIELDS.join("|")})"`, "g"), '"ignored-$1"');
       if (this.is030) body = body.replace('"excludeServers"', '"unknown-excludeServers"');

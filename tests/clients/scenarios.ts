@@ -3,6 +3,7 @@ import { afterAll, beforeAll, onTestFinished, test } from "vitest";
 import { BUILD_TIMEOUT_MS, type Command } from "#tests/conformance/workspace.ts";
 import type { ClientOptions } from "../../clients/node/src/index.ts";
 import { type Client, Driver } from "./driver.ts";
+import { CALLS } from "./scenarios/calls.ts";
 import { CREDENTIALS } from "./scenarios/credentials.ts";
 import { FAILURES, SLOW_FAILURES } from "./scenarios/failures.ts";
 import { MATCHES } from "./scenarios/matches.ts";
@@ -24,7 +25,7 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     onTestFinished(async () => void (await client.close()));
     return client;
   };
-  const fast = { ...REQUESTS, ...MATCHES, ...REPLACEMENTS, ...WORLDS, ...FAILURES, ...CREDENTIALS };
+  const fast = { ...REQUESTS, ...MATCHES, ...REPLACEMENTS, ...WORLDS, ...FAILURES, ...CREDENTIALS, ...CALLS };
   for (const [name, scenario] of Object.entries(fast)) test(name, () => scenario(open));
   for (const [name, scenario] of Object.entries({ ...SLOW_REQUESTS, ...SLOW_FAILURES }))
     test(name, { tags: [...slowTags] }, () => scenario(open));

@@ -68,6 +68,8 @@ export class Call {
   readonly #passed: string[] = [];
   #key: string;
   #round = 0;
+  #hasNextCluster = false;
+  #wasOverloaded = false;
 
   constructor(plan: Plan, context: CallContext) {
     this.#plan = plan;
@@ -105,6 +107,7 @@ export class Call {
       if (this.#remainingMs <= 0 || (hasResponse && endpoint.failedRecently)) continue;
       const isLast = endpoint === queue.at(-1);
       const started = performance.now();
+      this.#hasNextCluster = !sameCluster && queue[queue.indexOf(endpoint) + 1]?.isDown === false;
       const outcome = (await this.#prepare(endpoint, isLast)) ?? (await this.#attempt(endpoint, isLast));
       if (!(outcome instanceof AllocatorError) || outcome instanceof NoServerError) endpoint.markUp();
       else if (isOneOf(outcome, UnavailableError, OutcomeUnknownError) && !outcome.cluster)
@@ -113,6 +116,7 @@ export class Call {
       // A match that has a server must not get another from the next cluster.
       if (outcome instanceof ServerEndedError || outcome.reason === "KEY_REUSED") throw outcome;
       this.#errors.set(endpoint, outcome);
+      if (!this.#hasNextCluster) this.#wasOverloaded = outcome instanceof OverloadedError;
       if (isOneOf(outcome, InvalidRequestError, NotAuthorizedError)) this.#open.delete(endpoint);
       hasResponse ||= isOneOf(outcome, NoServerError, OverloadedError);
       // The allocator has asked the other clusters, and asking them again would only delay the wait.
@@ -207,13 +211,29 @@ export class Call {
     };
     const query = `?fieldValidation=Strict${isDryRun ? "&dryRun=All" : ""}`;
     signal?.throwIfAborted();
-    const outcome = await endpoint.send({ body: JSON.stringify({ ...body, ...additions }), query, limitMs, signal });
+    const call = this.#callHeader(waitSeconds);
+    const outcome = await endpoint.send({
+      body: JSON.stringify({ ...body, ...additions }),
+      query,
+      call,
+      limitMs,
+      signal,
+    });
     if (!(outcome instanceof TransportError))
       return outcome.status === 200 && outcome.body?.gameServerName ? outcome.body : toError(outcome, endpoint.url);
     signal?.throwIfAborted();
     return new (outcome.wasConnected ? OutcomeUnknownError : UnavailableError)(outcome.message, {
       endpoint: endpoint.url,
     });
+  }
+
+  /** Lets the allocator count the call once, and only when it has ended. */
+  #callHeader(waitSeconds: number): string {
+    const id = digest(this.#plan.identity);
+    if (this.#hasNextCluster) return `${id};next=url`;
+    const lastWait = Math.min(this.#waitEnd, this.#deadline - AFTER_WAIT_MS - 1000);
+    const waitsLater = performance.now() + waitSeconds * 1000 < lastWait;
+    return id + (waitsLater ? ";next=wait" : "") + (this.#wasOverloaded ? ";after=overload" : "");
   }
 
   /** How long an endpoint may stay silent. It leaves time for the next endpoint, or for one repeat on a new connection. */

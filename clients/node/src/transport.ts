@@ -14,6 +14,8 @@ export interface Exchange {
   /** Without a body, the request is a GET, which allocates nothing. */
   readonly body?: string;
   readonly query?: string;
+  /** The header Stadion-Call. */
+  readonly call?: string;
   readonly limitMs: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -47,7 +49,7 @@ export class Transport {
   }
 
   /** An aborted request also gives a `TransportError`. */
-  send({ body, query = "", limitMs, signal }: Exchange): Promise<Response | TransportError> {
+  send({ body, query = "", call, limitMs, signal }: Exchange): Promise<Response | TransportError> {
     const { token, context } = this.#credentials.current();
     if (context !== this.#context) this.#retire();
     this.#context = context;
@@ -57,6 +59,7 @@ export class Transport {
       "content-type": "application/json",
       // A little less than the limit, so that the allocator's own error still arrives.
       "grpc-timeout": `${Math.ceil(limitMs - Math.min(limitMs / 10, 250))}m`,
+      ...(call && { "stadion-call": call }),
       ...(token && { authorization: `Bearer ${token}` }),
     };
     const request = protocol.request(this.#url + query, { method: body ? "POST" : "GET", headers, agent: this.#agent });

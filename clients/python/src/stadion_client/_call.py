@@ -69,6 +69,7 @@ class Call:
         # The servers and clusters that earlier keys led to.
         self._passed: list[str] = []
         self._round = 0
+        self._has_next_cluster = self._was_overloaded = False
         self.key = plan.key
         if plan.replaces:
             self._change_key(plan.replaces)
@@ -100,6 +101,7 @@ class Call:
             if self._remaining <= 0 or (has_response and endpoint.failed_recently):
                 continue
             is_last = endpoint is queue[-1]
+            self._has_next_cluster = not (self._same_cluster or is_last or queue[queue.index(endpoint) + 1].is_down)
             started = time.monotonic()
             outcome = self._prepare(endpoint, is_last) or self._attempt(endpoint, is_last)
             if isinstance(outcome, dict | NoServerError):
@@ -112,6 +114,8 @@ class Call:
             if isinstance(outcome, ServerEndedError) or outcome.reason == "KEY_REUSED":
                 raise outcome
             self._errors[endpoint] = outcome
+            if not self._has_next_cluster:
+                self._was_overloaded = isinstance(outcome, OverloadedError)
             if isinstance(outcome, InvalidRequestError | NotAuthorizedError):
                 self._give_up_on(endpoint)
             has_response |= isinstance(outcome, NoServerError | OverloadedError)
@@ -210,12 +214,20 @@ class Call:
         if self._plan.confirms:
             body["confirm"] = True
         try:
-            response = endpoint.send(json.dumps(body).encode(), query, limit, self._cancel)
+            response = endpoint.send(json.dumps(body).encode(), query, limit, self._cancel, self._header(wait))
         except TransportError as failure:
             return (OutcomeUnknownError if failure.was_connected else UnavailableError)(str(failure), endpoint.url)
         if response.status == 200 and response.body and response.body.get("gameServerName"):
             return response.body
         return response.to_error(endpoint.url)
+
+    def _header(self, wait: int) -> str:
+        """Lets the allocator count the call once, and only when it has ended."""
+        call = digest(self._plan.identity)
+        if self._has_next_cluster:
+            return f"{call};next=url"
+        waits_later = time.monotonic() + wait < min(self._wait_end, self._deadline - AFTER_WAIT - 1)
+        return call + (";next=wait" if waits_later else "") + (";after=overload" if self._was_overloaded else "")
 
     def _limit(self, available: float, is_last: bool) -> float:
         """How long an endpoint may stay silent. It leaves time for the next, or for a repeat on a new connection."""

@@ -50,8 +50,8 @@ class Endpoint:
     def failed_recently(self) -> bool:
         return self.is_down and time.monotonic() - self._failed_at < RECENT
 
-    def send(self, body: bytes | None, query: str, limit: float, cancel: Cancellation) -> Response:
-        response = self.transport.send(body, query, limit, cancel)
+    def send(self, body: bytes | None, query: str, limit: float, cancel: Cancellation, call: str = "") -> Response:
+        response = self.transport.send(body, query, limit, cancel, call)
         if response.status == 200 and response.body and response.body.get("gameServerName"):
             self._allocations.record()
         # A proxy's own error says nothing about the allocator behind it.

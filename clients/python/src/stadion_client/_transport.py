@@ -43,13 +43,15 @@ class Transport:
         self._responses = Activity()
         self._is_closed = False
 
-    def send(self, body: bytes | None, query: str, limit: float, cancel: Cancellation) -> Response:
-        """Without a body, the request is a GET, which allocates nothing."""
+    def send(self, body: bytes | None, query: str, limit: float, cancel: Cancellation, call: str) -> Response:
+        """Without a body, the request is a GET, which allocates nothing. `call` is the header Stadion-Call."""
         cancel._check()
         token, context = self._credentials.current()
         # A little less than the limit, so that the allocator's own error still arrives.
         milliseconds = max(1, math.ceil((limit - min(limit / 10, 0.25)) * 1000))
         headers = {"Content-Type": "application/json", "Grpc-Timeout": f"{milliseconds}m"}
+        if call:
+            headers["Stadion-Call"] = call
         if token:
             headers["Authorization"] = f"Bearer {token}"
         started = time.monotonic()

@@ -1,0 +1,35 @@
+/** What a client tells the allocator, so that its requests are counted as one call. */
+import { expect } from "vitest";
+import { arenaServer, Cluster, POLL } from "../clusters.ts";
+import type { FaultProxy } from "../fault-proxy.ts";
+import type { Scenarios } from "../scenarios.ts";
+
+const OVERLOADED = { status: 429, body: "rate limit" };
+const BUSY = arenaServer("busy", { state: "Allocated" });
+
+/** The parameters of each request's header. They must all have the same ID. */
+function parameters(...endpoints: readonly FaultProxy[]): string[] {
+  const headers = endpoints.flatMap(({ posts }) => posts.map(({ call }) => call.split(";")));
+  expect([...new Set(headers.map(([id]) => id))]).toEqual([expect.stringMatching(/^\w+$/)]);
+  return headers.map(([, ...rest]) => rest.join(";"));
+}
+
+export const CALLS: Scenarios = {
+  "a request says that another cluster follows, and a retry that it follows overload": async (open) => {
+    const [empty, busy] = [await (await Cluster.open(BUSY)).endpoint(), await (await Cluster.open("a")).endpoint()];
+    busy.faults.push(OVERLOADED);
+    await (await open({ url: [empty.url, busy.url] })).allocate({ fleet: "arena" });
+    expect(parameters(empty, busy)).toEqual(["next=url", "", "after=overload"]);
+  },
+
+  "a multi-cluster request says that a wait follows, and the wait does not": async (open) => {
+    const [entry, eu] = [await Cluster.open(), await Cluster.open(BUSY)];
+    await entry.forwardTo({ eu });
+    const endpoint = await entry.endpoint();
+    const call = (await open({ url: endpoint.url })).allocate({ fleet: "arena", multiCluster: true, waitSeconds: 20 });
+    await expect.poll(() => eu.waiting, POLL).toBe(1);
+    await eu.add("a");
+    await call;
+    expect(parameters(endpoint)).toEqual(["next=wait", ""]);
+  },
+};
