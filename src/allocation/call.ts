@@ -12,7 +12,18 @@ export interface Timing {
   readonly deadline: Deadline;
 }
 
+/** From the header `Stadion-Call`. It affects only how the request is counted. */
+export interface CallHint {
+  /** The same in every request of a matchmaker's call. */
+  readonly id: string;
+  /** `url`: if this request fails, the caller tries another cluster. `wait`: if it finds no server, the caller goes on to wait. */
+  readonly next: "url" | "wait" | undefined;
+  /** The call's previous request was refused as overloaded, possibly by another replica. */
+  readonly followsOverload: boolean;
+}
+
 export interface Caller {
+  readonly hint?: CallHint | undefined;
   /** The namespaces that policies may send the request to. Absent if the caller has no limit. */
   readonly namespaces?: readonly string[] | undefined;
   /** The request and its response pass through the API server, which does not deduct that time from the timeout. */

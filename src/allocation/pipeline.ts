@@ -22,7 +22,9 @@ export interface Pipeline {
   /** Listeners call this, with a `Call` from `newCall`. */
   readonly allocate: Allocate;
   /** Counts a request that a listener refused as overloaded, without reading it. */
-  readonly onOverload: () => void;
+  readonly onOverload: Observer["refusedUnread"];
+  /** Counts a request that a listener turned away because of its credentials. */
+  readonly onRejected: Observer["rejected"];
   /** Tells the probes of other clusters whether this one can allocate. */
   readonly checkApi: ApiCheck;
   /** These must be ready before the first request, and run until the last has finished. */
@@ -61,6 +63,7 @@ export function pipelineToEngine(
     // The engine selects a server or waits for one, waits for admission, records the keys and updates the server.
     allocate: chain(steps, engine.allocate),
     onOverload: observer.refusedUnread,
+    onRejected: observer.rejected,
     checkApi: clusters.checkApi,
     runnables: [...names.runnables, clusters.monitor, ...observer.runnables],
   };
@@ -75,6 +78,7 @@ export function pipelineToProcessor(
   return {
     allocate: chain(entrySteps(observer, options), processor.allocate),
     onOverload: observer.refusedUnread,
+    onRejected: observer.rejected,
     checkApi: apiCheck(options.client, options.clock),
     runnables: [processor, ...observer.runnables],
   };

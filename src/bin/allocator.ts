@@ -1,4 +1,5 @@
 /** The allocator service of a Kubernetes cluster: gRPC and REST for matchmakers, with mutual TLS or tokens. */
+import { ExpiryReporter } from "#allocation/report/expiry-reporter.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";
 import { type AllocatorService, openAllocatorService } from "#allocation/serve/allocator-service.ts";
 import { grpcMetrics } from "#allocation/serve/grpc-metrics.ts";
@@ -42,7 +43,12 @@ async function main(config: Config<typeof ALLOCATOR.options>): Promise<void> {
     certificate && !config.disableMtls ? await loadClientAuthorities(config.clientCaDir, { clock, log }) : undefined;
   const store = config.allocatorTokens ? new TokenStore(surface.client, { clock, log }) : undefined;
   const reloaders = [certificate, clientAuthorities, store].filter((each) => each !== undefined);
-  const { allocate, onOverload, checkApi, runnables } = configuredAllocator(config, { surface, gates, clock, log });
+  const pipeline = configuredAllocator(config, { surface, gates, clock, log });
+  const { allocate, onOverload, onRejected, checkApi, runnables } = pipeline;
+  const tls = certificate && { certificate, clientAuthorities };
+  const reporting = { client: surface.client, registry: metrics?.registry, clock, log };
+  const report = new AccessReport({ ...reporting, onRejected });
+  const expiry = new ExpiryReporter({ server: "allocator", tls, tokens: store, callers: report }, reporting);
   let service: AllocatorService;
   const listeners = whileOpen("allocator service", async () => {
     service = await openAllocatorService({
@@ -53,9 +59,9 @@ async function main(config: Config<typeof ALLOCATOR.options>): Promise<void> {
       host: config.listenAddress,
       httpPort,
       grpcPort,
-      tls: certificate && { certificate, clientAuthorities },
+      tls,
       tokens: store && { store, behindTlsProxy: config.behindTlsProxy },
-      report: new AccessReport({ registry: metrics?.registry, clock, log }),
+      report,
       unallocatedStatus: config.httpUnallocatedStatusCode,
       draining: lifecycle.draining,
       countMistakes: metrics && mistakeMetric(metrics.registry),
@@ -72,7 +78,7 @@ async function main(config: Config<typeof ALLOCATOR.options>): Promise<void> {
     ),
   );
   try {
-    await runGroups([surface.runnables, reloaders, runnables, [listeners], [serving]], lifecycle.stopping, log);
+    await runGroups([surface.runnables, reloaders, runnables, [listeners, expiry], [serving]], lifecycle.stopping, log);
   } finally {
     await surface.close();
   }

@@ -1,5 +1,6 @@
 /** Serves the admission webhooks and the allocation API over HTTPS. Any number of replicas can run. */
 
+import { ExpiryReporter } from "#allocation/report/expiry-reporter.ts";
 import { mistakeMetric } from "#allocation/serve/request-options.ts";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { agonesAdmission } from "#extensions/admission.ts";
@@ -34,6 +35,8 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
   const certificate = await loadCertificate({ certFile: config.certFile, keyFile: config.keyFile }, { clock, log });
   const { allocate, runnables } = configuredAllocator(config, { surface, gates, clock, log });
   const countMistakes = surface.metrics && mistakeMetric(surface.metrics.registry);
+  const registry = surface.metrics?.registry;
+  const expiry = new ExpiryReporter({ server: "webhooks", tls: { certificate } }, { client, registry, clock, log });
   const frontProxy = createFrontProxy({ client, clock, log });
   const server = createExtensionsServer({
     handler: createExtensionsHandler({
@@ -64,7 +67,7 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
   );
   try {
     await runGroups(
-      [surface.runnables, [certificate], [...runnables, frontProxy], [server], [serving]],
+      [surface.runnables, [certificate], [...runnables, frontProxy], [server, expiry], [serving]],
       lifecycle.stopping,
       log,
     );

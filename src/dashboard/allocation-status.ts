@@ -30,6 +30,7 @@ export function allocationStatusOf(context: ViewContext, fleet?: Fleet): Allocat
     healthReports: cache.healthReports.in(namespace),
     sets: own(cache.sets),
     servers: own(cache.servers),
+    records: own(cache.records),
     demands: cache.demands.informer.synced ? cache.demands.in("") : undefined,
   };
   const snapshot = snapshotOf(objects, isLocal, now);

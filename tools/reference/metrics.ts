@@ -1,7 +1,8 @@
 /** Every metric that `runtime/prometheus.ts` and the controllers can register. */
 
 import { Registry } from "prom-client";
-import { createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
+import { callMetric, createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
+import { expiryMetric } from "#allocation/report/expiry-reporter.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";
 import { grpcMetrics } from "#allocation/serve/grpc-metrics.ts";
 import { mistakeMetric } from "#allocation/serve/request-options.ts";
@@ -29,6 +30,8 @@ export function metricReference(): string {
   new AccessReport({ registry, clock: new FakeClock(0), log: silentLogger });
   nodeMetrics(registry);
   createAllocationMetrics(registry);
+  callMetric(registry);
+  expiryMetric(registry);
   registerStateMetrics(registry);
   creationMetrics(registry);
   const metrics = registry.getMetricsAsArray() as unknown as readonly {

@@ -1,6 +1,7 @@
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import type { CallResult } from "#rules/allocation/recent-requests.ts";
 import { isOverload } from "../failure.ts";
 import type { Outcome } from "../outcome.ts";
 import { type ClusterMetrics, createClusterMetrics } from "../route/cluster-metrics.ts";
@@ -15,6 +16,32 @@ export interface AllocationMetrics extends EngineMetrics {
 }
 
 const NONE = "none";
+
+export type CountCall = (result: CallResult) => void;
+
+const RESULTS: CallResult[] = [
+  "Served",
+  "NoRoom",
+  "PassedOn",
+  "NoServer",
+  "TooFar",
+  "Overloaded",
+  "Failed",
+  "Rejected",
+  "Retried",
+];
+
+/** For the process that callers reach, even if the processor allocates. */
+export function callMetric(registry: Registry): CountCall {
+  const calls = new Counter({
+    name: "stadion_allocation_calls_total",
+    help: `Calls of matchmakers, counted once however many requests they took, by result: ${RESULTS.join(", ")}. Each Retried cancels an Overloaded of another replica`,
+    labelNames: ["result"],
+    registers: [registry],
+  });
+  for (const result of RESULTS) calls.inc({ result }, 0);
+  return (result) => calls.inc({ result });
+}
 
 export function createAllocationMetrics(registry: Registry): AllocationMetrics {
   const registers = [registry];

@@ -38,7 +38,7 @@ async function open() {
   const replica = () => {
     const observer = new Observer({ client, clock, random, log });
     const stopping = new AbortController();
-    const running = observer.runnables[0]?.run(stopping.signal);
+    const running = Promise.all(observer.runnables.map((each) => each.run(stopping.signal)));
     onTestFinished(() => stopping.abort());
     const send = (
       result: Result,
@@ -97,6 +97,45 @@ test.each<[string, string | undefined, Result, GameServerAllocationSpec?, CallOp
   await replica().send(result, spec, "default", call);
   await clock.advance(1000);
   expect(await reported()).toEqual(outcome ? [`default/arena ${outcome} 1`] : []);
+});
+
+const OVERLOADED = refused(overloaded("requests"));
+const LOST: Failed = { type: "unknown", failure: failure("Unknown", "timed out") };
+const hint = (next?: "url" | "wait") => ({ hint: { id: "call", next, followsOverload: false } });
+
+test.each<[string, readonly Result[], readonly string[]]>([
+  ["asks, and then waits", [EMPTY, SERVED], ["Served 1"]],
+  ["is overloaded twice, and then finds no server", [OVERLOADED, OVERLOADED, EMPTY], ["NoServer 1"]],
+  ["fetches the server of a lost response", [LOST, { ...SERVED, replayed: true }], ["Served 1"]],
+])("a caller that sends only a key and %s makes one call", async (_, results, counts) => {
+  const { clock, replica, reported } = await open();
+  const { send } = replica();
+  for (const result of results) {
+    await send(result, { idempotencyKey: "match-1" });
+    await clock.advance(result === EMPTY ? 100 : 5000);
+  }
+  await clock.advance(30_000);
+  expect(await reported()).toEqual(counts.map((count) => `default/arena ${count}`));
+});
+
+test.each<[string, Result, GameServerAllocationSpec, string]>([
+  ["is overloaded", OVERLOADED, {}, "Overloaded"],
+  ["names no fleet that exists", refused(noServer("UnAllocated", { reason: "UNKNOWN_FLEET" })), {}, "NoServer"],
+  ["is told at once that waiting cannot help", EMPTY, { waitSeconds: 50 }, "NoServer"],
+])("a caller that meant to wait, but %s, is counted", async (_, result, spec, outcome) => {
+  const { clock, replica, reported } = await open();
+  await replica().send(result, spec, "default", hint("wait"));
+  await clock.advance(30_000);
+  expect(await reported()).toEqual([`default/arena ${outcome} 1`]);
+});
+
+test("the requests of a call that are refused unread count once", async () => {
+  const { clock, replica, reported } = await open();
+  const { send, onOverload } = replica();
+  await send(SERVED);
+  for (let each = 0; each < 3; each++) onOverload(hint().hint);
+  await clock.advance(30_000);
+  expect(await reported()).toEqual(["default/arena Overloaded 1", "default/arena Served 1"]);
 });
 
 test("the number of writes does not depend on the number of requests, and there are none while idle", async () => {

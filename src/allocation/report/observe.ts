@@ -1,36 +1,64 @@
-/** Counts each request by its outcome, for metrics and for `stadion status`. */
+/** Counts requests and calls by their outcome, for metrics and for `stadion status`. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import { type ErrorInfo, isTooFar } from "#api/allocation/error-info.ts";
+import { FORWARDED_KEY_PREFIX } from "#api/allocation/coordination.ts";
+import { type ErrorInfo, isTooFar, type Reason } from "#api/allocation/error-info.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { type RequestKind, targetOf } from "#rules/allocation/recent-requests.ts";
+import { type RequestKind, resultOf, targetOf } from "#rules/allocation/recent-requests.ts";
 import { LOCAL_SOURCE } from "#rules/allocation/response.ts";
+import type { Clock } from "#runtime/clock.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import { type Call, hasLeft } from "../call.ts";
-import { isOverload, SHUTTING_DOWN } from "../failure.ts";
+import { ACCESS_ENDED, type Call, type CallHint, hasLeft } from "../call.ts";
+import { type Failure, isOverload, SHUTTING_DOWN } from "../failure.ts";
 import type { Outcome, Step } from "../outcome.ts";
 import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
-import type { AllocationMetrics } from "./allocation-metrics.ts";
-import { type ReporterOptions, RequestReporter } from "./request-reporter.ts";
+import { isForwarded } from "../route/forwarded-request.ts";
+import type { AllocationMetrics, CountCall } from "./allocation-metrics.ts";
+import { OpenCalls, type RequestResult } from "./open-calls.ts";
+import { FALLBACK, type ReporterOptions, RequestReporter } from "./request-reporter.ts";
 
 const MAX_NAME_LENGTH = 63;
 const MAX_MESSAGE_LENGTH = 200;
+/** A caller that found no server repeats at once, if at all. After other failures it pauses, or tries other clusters first. */
+const REPEATS_WITHIN_MS = { atOnce: 2000, later: 12_000 };
+/** After any other reason, such as an unknown fleet, a caller that announced a wait does not make it. */
+const WORTH_A_WAIT: readonly Reason[] = ["NO_SERVER", "WORLD_FULL", "WORLD_UNAVAILABLE", "WORLD_NOT_FOUND"];
+const MAX_KEY_LENGTH = 256;
 
 export interface ObserverOptions extends ReporterOptions {
   readonly metrics?: AllocationMetrics | undefined;
-  /** Its requests come from other processes, which report them. */
+  readonly countCall?: CountCall | undefined;
+  /** Its requests come from other processes, which count their calls. */
   readonly isProcessor?: boolean | undefined;
+}
+
+/** A request that a listener turned away because of its credentials. */
+export interface RejectedCaller {
+  readonly message: string;
+  /** Its credentials are, or were, those of this cluster. */
+  readonly isKnown: boolean;
+  /** One in which its token may allocate. */
+  readonly namespace?: string | undefined;
 }
 
 export class Observer {
   readonly runnables: readonly Runnable[];
   readonly #metrics: AllocationMetrics | undefined;
-  readonly #reporter: RequestReporter | undefined;
+  readonly #calls: OpenCalls | undefined;
+  readonly #clock: Clock;
   #latest: { readonly namespace: string; readonly spec: GameServerAllocationSpec } | undefined;
 
   constructor(options: ObserverOptions) {
-    this.#metrics = options.metrics;
-    this.#reporter = options.isProcessor ? undefined : new RequestReporter(options);
-    this.runnables = this.#reporter ? [this.#reporter] : [];
+    const { metrics, countCall, isProcessor, clock } = options;
+    const reporter = new RequestReporter(options);
+    const count = (namespace: string, kind: RequestKind): void => {
+      const result = resultOf(kind);
+      if (result) countCall?.(result);
+      reporter.count(namespace, kind);
+    };
+    this.#metrics = metrics;
+    this.#clock = clock;
+    this.#calls = isProcessor ? undefined : new OpenCalls(count, clock);
+    this.runnables = this.#calls ? [reporter, this.#calls] : [];
   }
 
   readonly observe: Step = async (request, call, next) => {
@@ -38,33 +66,75 @@ export class Observer {
     const spec = request.spec ?? {};
     // Alerts read the counts as matches that got or missed a server, which dry runs and confirmations are not.
     if (call.dryRun || spec.confirm) return next(request, call);
-    const reporter = namespace === TEST_NAMESPACE ? undefined : this.#reporter;
-    if (reporter) this.#latest = { namespace, spec };
+    const calls = namespace === TEST_NAMESPACE ? undefined : this.#calls;
+    if (calls) this.#latest = { namespace, spec };
+    const key = spec.idempotencyKey && `${namespace}/${spec.idempotencyKey}`.slice(0, MAX_KEY_LENGTH);
+    const end = calls && this.#begin(calls, namespace, call.caller.hint, key);
     const measure = this.#metrics?.started(spec);
     const outcome = await next(request, call);
     measure?.(outcome);
-    const kind = reporter && kindOf(spec, outcome, call);
-    if (kind) reporter.count(namespace, kind);
+    end?.(this.#resultOf(namespace, spec, outcome, call));
     return outcome;
   };
 
   /** The request is taken to be like the last one that was read, which belongs to the same burst. */
-  readonly refusedUnread = (): void => {
+  readonly refusedUnread = (hint?: CallHint): void => {
     this.#metrics?.overloaded();
-    if (this.#latest) this.#reporter?.count(this.#latest.namespace, refused("Overloaded", this.#latest.spec));
+    if (!this.#latest || !this.#calls) return;
+    const { namespace, spec } = this.#latest;
+    const kind = { ...refused("Overloaded", spec), ...(hint?.next === "url" && { passedOn: true }) };
+    this.#begin(this.#calls, namespace, hint)({ namespace, kind, repeatsWithinMs: REPEATS_WITHIN_MS.later });
   };
+
+  readonly rejected = ({ message, isKnown, namespace = FALLBACK }: RejectedCaller): void => {
+    const rejected = isKnown ? "KnownCaller" : "UnknownCaller";
+    const kind = { outcome: "Failed", rejected, message: message.slice(0, MAX_MESSAGE_LENGTH) } as const;
+    this.#calls?.begin(undefined)({ namespace, kind });
+  };
+
+  #begin(
+    calls: OpenCalls,
+    namespace: string,
+    hint: CallHint | undefined,
+    key?: string,
+  ): ReturnType<OpenCalls["begin"]> {
+    // The replica that refused the call does not learn that it went on, and counts it.
+    if (hint?.followsOverload && !calls.has(hint.id))
+      calls.begin(undefined)({ namespace, kind: { outcome: "Overloaded", retried: true } });
+    return calls.begin(hint?.id ?? key);
+  }
+
+  /** Undefined if another request decides the call. */
+  #resultOf(
+    namespace: string,
+    spec: GameServerAllocationSpec,
+    outcome: Outcome,
+    call: Call,
+  ): RequestResult | undefined {
+    if (outcome.type === "allocated") {
+      const { replayed, ended, metadata, source } = outcome.response.status ?? {};
+      const fleet = metadata?.labels?.[FLEET_LABEL]?.slice(0, MAX_NAME_LENGTH);
+      const multiCluster = spec.multiClusterSetting?.enabled;
+      const kind = { outcome: source === LOCAL_SOURCE ? "Served" : "Forwarded", fleet, multiCluster } as const;
+      return ended ? undefined : { namespace, kind, isReplay: replayed };
+    }
+    const { failure } = outcome;
+    // The first caller tries another replica, and the second is counted as rejected.
+    if (failure.message === SHUTTING_DOWN.message || failure.message === ACCESS_ENDED.message) return undefined;
+    const kind = kindOf(spec, failure, call);
+    const next = call.caller.hint?.next;
+    // A cluster that forwards a request counts its call.
+    if (next === "url" || isForwarded(spec) || spec.idempotencyKey?.startsWith(FORWARDED_KEY_PREFIX))
+      return { namespace, kind: { ...kind, passedOn: true }, repeatsWithinMs: REPEATS_WITHIN_MS.later };
+    // A wait ends early only if waiting cannot help, and then the caller gives up.
+    const hasWaited = this.#clock.monotonic() - call.arrived >= (spec.waitSeconds ?? 0) * 500;
+    if (next === "wait" && hasWaited && WORTH_A_WAIT.includes(failure.info.reason)) return undefined;
+    const isSettled = failure.code === "ResourceExhausted" || failure.code === "Invalid";
+    return { namespace, kind, repeatsWithinMs: isSettled ? REPEATS_WITHIN_MS.atOnce : REPEATS_WITHIN_MS.later };
+  }
 }
 
-function kindOf(spec: GameServerAllocationSpec, outcome: Outcome, call: Call): RequestKind | undefined {
-  if (outcome.type === "allocated") {
-    const { replayed, metadata, source } = outcome.response.status ?? {};
-    const fleet = metadata?.labels?.[FLEET_LABEL]?.slice(0, MAX_NAME_LENGTH);
-    const multiCluster = spec.multiClusterSetting?.enabled;
-    return replayed ? undefined : { outcome: source === LOCAL_SOURCE ? "Served" : "Forwarded", fleet, multiCluster };
-  }
-  const { failure } = outcome;
-  // Its caller tries another replica.
-  if (failure.message === SHUTTING_DOWN.message) return undefined;
+function kindOf(spec: GameServerAllocationSpec, failure: Failure, call: Call): RequestKind {
   const message = failure.message.slice(0, MAX_MESSAGE_LENGTH);
   if (failure.code === "Invalid") return { outcome: "Failed", message };
   if (isOverload(failure)) return refused("Overloaded", spec);

@@ -1,7 +1,6 @@
 import type { RecentRequests } from "#api/allocation/coordination.ts";
-import { stringifyJson } from "#api/meta/json.ts";
 import { timeText } from "#api/meta/time.ts";
-import { bucketOf, isRecent, type RequestKind } from "#rules/allocation/recent-requests.ts";
+import { bucketOf, groupKey, isRecent, type RequestKind } from "#rules/allocation/recent-requests.ts";
 
 /** Callers choose selectors and fleet names, so a new group loses detail as a namespace's groups reach these numbers. */
 export const MAX_GROUPS = { withSelectors: 32, withName: 96, withServedFleet: 256 } as const;
@@ -51,8 +50,8 @@ export class RequestCounts {
   }
 
   #groupOf(kind: RequestKind): Group {
-    const { outcome, multiCluster, message, selectors, ...named } = kind;
-    const bare = { outcome, multiCluster, message };
+    const { outcome, multiCluster, passedOn, retried, rejected, message, selectors, ...named } = kind;
+    const bare = { outcome, multiCluster, passedOn, retried, rejected, message };
     const max = outcome === "Served" ? MAX_GROUPS.withServedFleet : MAX_GROUPS.withName;
     return (
       (selectors && this.#find(kind, MAX_GROUPS.withSelectors)) ??
@@ -63,11 +62,9 @@ export class RequestCounts {
 
   /** Adds the group if there are fewer than `max`. */
   #find(kind: RequestKind, max: number): Group | undefined {
-    const { outcome, namespace = null, fleet = null, multiCluster = false, selectors = null } = kind;
-    const key = stringifyJson([outcome, namespace, fleet, multiCluster, selectors]);
+    const key = groupKey(kind);
     if (!this.#groups.has(key) && (this.#groups.size >= max || key.length > MAX_KEY_LENGTH)) return undefined;
     const group = this.#groups.getOrInsertComputed(key, () => ({ kind, lastAt: 0, counts: new Map() }));
-    // The message is not part of the key.
     group.kind = kind;
     return group;
   }

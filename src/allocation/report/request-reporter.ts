@@ -1,7 +1,7 @@
 import { isDns1123Label } from "#api/meta/names.ts";
 import { isForbidden, isNamespaceTerminating, isObjectNotFound } from "#api/meta/status.ts";
 import type { Writer } from "#kube/client.ts";
-import { BUCKET_MS, RECENT_MS, type RequestKind } from "#rules/allocation/recent-requests.ts";
+import { BUCKET_MS, RECENT_MS, type RequestKind, resultOf } from "#rules/allocation/recent-requests.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -23,7 +23,7 @@ const SHUTDOWN_MS = 1000;
 /** Namespaces that are not known to exist. */
 export const MAX_UNKNOWN_NAMESPACES = 16;
 /** Reports the requests whose own namespace cannot. It exists in every cluster. */
-const FALLBACK = "default";
+export const FALLBACK = "default";
 
 export interface ReporterOptions {
   readonly client: Writer;
@@ -77,12 +77,14 @@ export class RequestReporter implements Runnable {
   }
 
   count(namespace: string, kind: RequestKind): void {
-    const isServed = kind.outcome === "Served" || kind.outcome === "Forwarded";
+    const result = resultOf(kind);
+    const isServed = result === "Served";
     if (isServed) this.#unknown.delete(namespace);
     const isNew = !isServed && namespace !== FALLBACK && !this.#reports.has(namespace);
     const fits = !isNew || (this.#unknown.size < MAX_UNKNOWN_NAMESPACES && isDns1123Label(namespace).length === 0);
     if (isNew && fits) this.#unknown.add(namespace);
-    const { counts } = this.#changed(fits ? namespace : FALLBACK, isServed ? INTERVAL_MS.served : INTERVAL_MS.refused);
+    const intervalMs = isServed || !result ? INTERVAL_MS.served : INTERVAL_MS.refused;
+    const { counts } = this.#changed(fits ? namespace : FALLBACK, intervalMs);
     counts.add(fits ? kind : { ...kind, namespace: namespace.slice(0, 63) }, this.#options.clock.now());
   }
 

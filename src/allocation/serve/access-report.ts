@@ -1,8 +1,11 @@
 /** Logs and counts who calls the allocator and who is rejected. No caller can flood the log or the metric labels. */
+import type { X509Certificate } from "node:crypto";
+import { LRUCache } from "lru-cache";
 import { Counter, type Registry } from "prom-client";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
+import type { RejectedCaller } from "../report/observe.ts";
 
 const REASONS = [
   "NoCredentials",
@@ -21,23 +24,49 @@ export interface Rejection {
   readonly message: string;
   /** Absent if the caller is not known. */
   readonly caller?: string;
+  /** One in which the caller's token may allocate. */
+  readonly namespace?: string | undefined;
+  /** The hash of its token or certificate. */
+  readonly fingerprint?: string | undefined;
+}
+
+interface Accepted {
+  readonly name: string;
+  readonly token?: { readonly sha256: string; readonly namespaces: readonly string[] };
+  readonly certificate?: X509Certificate | undefined;
+}
+
+interface AccessReportOptions {
+  readonly registry?: Registry;
+  readonly onRejected?: ((caller: RejectedCaller) => void) | undefined;
+  readonly clock: Clock;
+  readonly log: Logger;
 }
 
 /** For each reason, so that a scanner does not hide an expired token. */
 const LOG_RATE = { burst: 5, refillMs: 10_000 };
 /** A trusted CA can issue any number of names. */
 export const MAX_CERTIFICATE_LABELS = 100;
+const MAX_REMEMBERED = 1000;
+/** A client certificate that was not used for this long has probably been replaced. */
+const IN_USE_MS = 3_600_000;
 
 export class AccessReport {
   readonly #log: Logger;
   readonly #limits: Map<RejectionReason, { readonly bucket: TokenBucket; suppressed: number }> = new Map();
   readonly #clock: Clock;
   readonly #certificates = new Set<string>();
+  /** By fingerprint, so that a revoked caller can be told from a scanner. `at` is a monotonic time. */
+  readonly #accepted = new LRUCache<string, { readonly caller: Accepted; readonly at: number }>({
+    max: MAX_REMEMBERED,
+  });
+  readonly #onRejected: AccessReportOptions["onRejected"];
   readonly #requests: Counter<"caller" | "result">;
   readonly #rejections: Counter<"reason">;
 
-  constructor({ registry, clock, log }: { readonly registry?: Registry; readonly clock: Clock; readonly log: Logger }) {
+  constructor({ registry, onRejected, clock, log }: AccessReportOptions) {
     const registers = registry ? [registry] : [];
+    this.#onRejected = onRejected;
     this.#log = log;
     this.#clock = clock;
     this.#requests = new Counter({
@@ -55,14 +84,29 @@ export class AccessReport {
     for (const reason of REASONS) this.#rejections.inc({ reason }, 0);
   }
 
+  accepted(caller: Accepted): void {
+    const fingerprint = caller.token?.sha256 ?? caller.certificate?.fingerprint256;
+    if (fingerprint) this.#accepted.set(fingerprint, { caller, at: this.#clock.monotonic() });
+  }
+
+  get certificatesInUse(): X509Certificate[] {
+    const since = this.#clock.monotonic() - IN_USE_MS;
+    return [...this.#accepted.values()].flatMap(({ caller, at }) => (at > since && caller.certificate) || []);
+  }
+
   requested(caller: string, result: string): void {
     const isCertificate = caller.startsWith("certificate:");
     if (isCertificate && this.#certificates.size < MAX_CERTIFICATE_LABELS) this.#certificates.add(caller);
     this.#requests.inc({ caller: isCertificate && !this.#certificates.has(caller) ? "other" : caller, result });
   }
 
-  rejected(peer: string, { reason, message, caller }: Rejection): void {
+  rejected(peer: string, rejection: Rejection): void {
+    const earlier = this.#accepted.get(rejection.fingerprint ?? "")?.caller;
+    const { reason, message, caller = earlier?.name, namespace = earlier?.token?.namespaces[0] } = rejection;
     this.#rejections.inc({ reason });
+    // That caller is told to try again.
+    if (reason !== "TokensNotLoaded")
+      this.#onRejected?.({ message: caller ? `${caller}: ${message}` : message, isKnown: !!caller, namespace });
     const limit = this.#limits.getOrInsertComputed(reason, () => ({
       bucket: new TokenBucket(LOG_RATE, this.#clock),
       suppressed: 0,

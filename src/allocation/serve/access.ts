@@ -50,8 +50,12 @@ export class Access {
   /** For the listener. With tokens, a client without a trusted certificate passes the handshake. */
   get tls(): ServerTls | undefined {
     const { tls, tokens } = this.#options;
-    const onRejected: ServerTls["onRejected"] = (address, { isPresent, problem }) =>
-      this.#report.rejected(address, { reason: isPresent ? "BadCertificate" : "NoCredentials", message: problem });
+    const onRejected: ServerTls["onRejected"] = (address, { isPresent, problem, leaf }) =>
+      this.#report.rejected(address, {
+        reason: isPresent ? "BadCertificate" : "NoCredentials",
+        message: problem,
+        fingerprint: leaf?.fingerprint256,
+      });
     return tls && { ...tls, isCertificateOptional: tokens !== undefined, onRejected };
   }
 
@@ -68,6 +72,7 @@ export class Access {
       return this.#reject(peer.address, caller);
     }
     peer.accepted();
+    this.#report.accepted(caller);
     if (caller.token && STREAMS.test(request.url ?? ""))
       response.once(
         "close",
@@ -131,7 +136,7 @@ export class Access {
     // Any other text could be large, or a token.
     const asked = isDns1123Label(namespace).length === 0 ? `in namespace ${namespace}` : "without a valid namespace";
     const message = `the token may not allocate ${asked}, only in ${allowed}`;
-    return { reason: "Namespace", message, caller: caller.name };
+    return { reason: "Namespace", message, caller: caller.name, namespace: caller.token?.namespaces[0] };
   }
 
   /** Returns a function that cancels. */

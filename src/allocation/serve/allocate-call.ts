@@ -9,7 +9,7 @@ import { warningHeaders } from "#net/http/warning-headers.ts";
 import type { AllocationRequest, AllocationResponse } from "#proto/gen/allocation/allocation_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { newCall, type Timing } from "../call.ts";
+import { type CallHint, newCall, type Timing } from "../call.ts";
 import { isOverload, Refusal } from "../failure.ts";
 import { type Allocate, cancelled, type Outcome, outcomeOfError } from "../outcome.ts";
 import type { Mistake } from "../protocol/mistakes.ts";
@@ -25,6 +25,7 @@ const MAX_WARNING_LENGTH = 1024;
 /** What the listener knows from the headers alone. */
 export interface Arrival extends Timing {
   readonly identity: Identity;
+  readonly hint?: CallHint | undefined;
 }
 
 /** A request with its headers and parameters, which are not validated yet. */
@@ -74,7 +75,8 @@ export function allocateCall(options: AllocateCallOptions, access: Access, waits
         headers = warningHeaders(new Set(messages), MAX_WARNING_LENGTH) ?? {};
       }
       const allocation = withIdempotencyKey(fromRequest(request, gates), keyHeader);
-      const call = newCall(allocation, { timing: arrival, signal, waitsEnd, dryRun: isDryRun(dryRun) }, clock);
+      const caller = { hint: arrival.hint };
+      const call = newCall(allocation, { timing: arrival, signal, waitsEnd, dryRun: isDryRun(dryRun), caller }, clock);
       outcome = await access.authorize(arrival.identity, allocation, call, allocate);
       if (outcome.type === "allocated")
         return { response: toResponse(outcome.response.status as GameServerAllocationStatus), headers, isStrict };

@@ -16,7 +16,7 @@ import { timeoutMs } from "#net/grpc/grpc-timeout.ts";
 import { AllocationService } from "#proto/gen/allocation/allocation_pb.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { Intake } from "../admit/intake.ts";
-import { arrivingNow, endOfWaits } from "../call.ts";
+import { arrivingNow, type CallHint, endOfWaits } from "../call.ts";
 import { type Failure, overloaded } from "../failure.ts";
 import { refused } from "../outcome.ts";
 import { toRpcFailure } from "../protocol/rpc-failure.ts";
@@ -24,6 +24,7 @@ import { Access, type AccessOptions, CHALLENGE } from "./access.ts";
 import { type AllocateCallOptions, type Arrival, allocateCall } from "./allocate-call.ts";
 import type { GrpcMetrics } from "./grpc-metrics.ts";
 import { addAllocationService, contextOf, trailersOf } from "./grpc-route.ts";
+import { callHintOf } from "./request-options.ts";
 import { restHandler, sendError, sendFailure } from "./rest-handler.ts";
 
 export interface AllocatorServiceOptions extends AllocateCallOptions, AccessOptions {
@@ -39,7 +40,7 @@ export interface AllocatorServiceOptions extends AllocateCallOptions, AccessOpti
   readonly checkApi?: () => Promise<unknown>;
   readonly metrics?: GrpcMetrics;
   /** Called for each request that is refused as overloaded before it reaches `allocate`. */
-  readonly onOverload?: (() => void) | undefined;
+  readonly onOverload?: ((hint: CallHint | undefined) => void) | undefined;
 }
 
 export interface AllocatorService {
@@ -91,13 +92,14 @@ export async function openAllocatorService(options: AllocatorServiceOptions): Pr
       if (refusal) return void sendError(response, refusal);
       const identity = access.identify(request, response, peer);
       if (!("caller" in identity)) return void refuseUnread(request, response, identity);
-      const arrival = { ...arrivingNow(clock, timeoutMs(request.headers["grpc-timeout"])), identity };
+      const hint = callHintOf(request.headers["stadion-call"]);
+      const arrival = { ...arrivingNow(clock, timeoutMs(request.headers["grpc-timeout"])), identity, hint };
       intake.accept({
         timing: arrival,
         response,
         start: () => handler(request, response, arrival),
         refuse: () => {
-          options.onOverload?.();
+          options.onOverload?.(hint);
           refuseUnread(request, response, NOT_READ);
         },
       });

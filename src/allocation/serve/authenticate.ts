@@ -1,4 +1,5 @@
 /** Who sent a request, by its bearer token or its connection's client certificate. */
+import type { X509Certificate } from "node:crypto";
 import { type AllocatorToken, hasExpired, isToken, TOKEN_PREFIX } from "#api/allocation/token.ts";
 import type { HttpRequest } from "#net/connect/dual-protocol-server.ts";
 import type { Peer } from "#net/connect/peer.ts";
@@ -17,6 +18,7 @@ export interface Caller {
   readonly name: string;
   /** Only a token limits the caller, and can lose its validity during a request. */
   readonly token?: AllocatorToken["spec"];
+  readonly certificate?: X509Certificate | undefined;
 }
 
 const LOOPBACK = /^(?:::1$|(?:::ffff:)?127\.)/;
@@ -27,14 +29,16 @@ export function authenticate(
   { address, certificate }: Pick<Peer, "address" | "certificate">,
   { tokens, isEncrypted, now }: { readonly tokens?: TokenOptions; readonly isEncrypted: boolean; readonly now: number },
 ): Caller | Rejection {
-  const trusted = certificate?.isTrusted ? { name: `certificate:${certificate.commonName}` } : undefined;
+  const trusted = certificate?.isTrusted
+    ? { name: `certificate:${certificate.commonName}`, certificate: certificate.leaf }
+    : undefined;
   if (!tokens) return trusted ?? { name: "anonymous" };
   // A client with a certificate may send other credentials, meant for a proxy.
   if (trusted && !headers.authorization?.includes(TOKEN_PREFIX)) return trusted;
   const token = bearerOf(headers);
   if (token === undefined) {
     if (certificate && !certificate.isTrusted && certificate.isPresent)
-      return { reason: "BadCertificate", message: certificate.problem };
+      return { reason: "BadCertificate", message: certificate.problem, fingerprint: certificate.leaf?.fingerprint256 };
     const alternative = certificate ? ", or a client certificate" : "";
     return { reason: "NoCredentials", message: `the header "Authorization: Bearer TOKEN" is required${alternative}` };
   }
@@ -48,8 +52,13 @@ export function authenticate(
 export function callerOfHash(sha256: string, { store }: TokenOptions, now: number): Caller | Rejection {
   if (!store.isLoaded) return { reason: "TokensNotLoaded", message: "the allocator has not loaded its tokens yet" };
   const found = store.find(sha256);
-  if (!found) return { reason: "UnknownToken", message: "the token is unknown or revoked" };
+  if (!found) return { reason: "UnknownToken", message: "the token is unknown or revoked", fingerprint: sha256 };
   const name = `token:${found.metadata.name}`;
   if (!hasExpired(found, now)) return { name, token: found.spec };
-  return { reason: "ExpiredToken", message: `the token expired at ${found.spec.expiresAt}`, caller: name };
+  return {
+    reason: "ExpiredToken",
+    message: `the token expired at ${found.spec.expiresAt}`,
+    caller: name,
+    namespace: found.spec.namespaces[0],
+  };
 }

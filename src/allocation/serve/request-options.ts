@@ -3,6 +3,7 @@
 import { Counter, type Registry } from "prom-client";
 import { shown } from "#api/meta/quote.ts";
 import { badRequest } from "#api/meta/status.ts";
+import type { CallHint } from "../call.ts";
 import type { Mistake } from "../protocol/mistakes.ts";
 
 const VALIDATIONS = ["Strict", "Warn", "Ignore"] as const;
@@ -35,6 +36,14 @@ export function refuseDryRunField(...objects: readonly unknown[]): void {
     .flatMap((each) => (each && typeof each === "object" ? Object.keys(each) : []))
     .find(isDryRunName);
   if (name) throw badRequest(`${name} is not a field; for a dry run, add ?dryRun=All to the URL`);
+}
+
+/** A header that cannot be read is ignored, so that it never costs a player a match. */
+export function callHintOf(header: string | string[] | undefined): CallHint | undefined {
+  const [id = "", ...parameters] = String(header ?? "").split(/; */);
+  if (!/^[\w-]{1,64}$/.test(id)) return undefined;
+  const next = (["url", "wait"] as const).find((each) => parameters.includes(`next=${each}`));
+  return { id, next, followsOverload: parameters.includes("after=overload") };
 }
 
 export type CountMistakes = (mistakes: readonly Mistake[]) => void;

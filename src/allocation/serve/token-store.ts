@@ -42,6 +42,10 @@ export class TokenStore implements Runnable {
       .find(({ metadata, spec }) => spec.sha256 === sha256 && !metadata.deletionTimestamp);
   }
 
+  list(): AllocatorToken[] {
+    return this.#informer.lister.list().flatMap(({ spec }) => this.find(spec.sha256) ?? []);
+  }
+
   ready(): Promise<void> {
     const waited = new Promise<void>((end) => this.#clock.after(FIRST_LIST_WAIT_MS, end));
     return Promise.race([this.#informer.ready(), waited]);

@@ -84,6 +84,17 @@ const RecentRequests = Type.Object({
   fleet: Type.Optional(text("The fleet that served them. Otherwise the fleet that they named, if any.")),
   selectors,
   multiCluster: Type.Optional(Type.Boolean({ description: "They could have been sent to other clusters." })),
+  passedOn: Type.Optional(Type.Boolean({ description: "Their caller went on to another cluster." })),
+  retried: Type.Optional(
+    Type.Boolean({
+      description: "They went on here after another report counted them as Overloaded, which this cancels.",
+    }),
+  ),
+  rejected: Type.Optional(
+    OneOf(["KnownCaller", "UnknownCaller"], {
+      description: "Their credentials were rejected. KnownCaller: these are, or were, credentials of this cluster.",
+    }),
+  ),
   message: Type.Optional(text("The error of the last one.")),
   lastTime: Type.String({ format: "date-time", description: "When the last one ended." }),
   counts: MapOf(Int32({ minimum: 0 }), {
@@ -92,13 +103,23 @@ const RecentRequests = Type.Object({
 });
 export type RecentRequests = Readonly<Static<typeof RecentRequests>>;
 
+const ExpiringCredential = Type.Object({
+  kind: OneOf(["Token", "Certificate"], { description: "What it is." }),
+  name: text("The token's name, or the certificate's purpose and common name."),
+  expiresAt: Type.String({ format: "date-time", description: "When it expires." }),
+});
+export type ExpiringCredential = Readonly<Static<typeof ExpiringCredential>>;
+
 const AllocationDemandSpec = Type.Object({
   requests: ArrayOf(WaitingRequests, { description: "The waiting requests, grouped by their selectors." }),
   refused: Type.Optional(
     ArrayOf(WaitingRequests, { description: "The requests that found no server since the previous update." }),
   ),
   recent: Type.Optional(
-    ArrayOf(RecentRequests, { description: "The requests of the last five minutes, grouped by their outcome." }),
+    ArrayOf(RecentRequests, { description: "The calls of the last five minutes, grouped by their outcome." }),
+  ),
+  expiring: Type.Optional(
+    ArrayOf(ExpiringCredential, { description: "The process's tokens and certificates that expire soon." }),
   ),
 });
 

@@ -52,7 +52,19 @@ export const STOP_FAILURES: Readonly<Record<StopFailure, string>> = {
 export const describeFailedStop = (failure: StopFailure | undefined): string =>
   failure ? `, and the game ${Object.hasOwn(STOP_FAILURES, failure) ? STOP_FAILURES[failure] : "failed to stop"}` : "";
 
-/** True for the reasons that leave a GameServerRecord. A failed stop leaves one too. */
+/** True if the players did not get their match. A lifetime limit, and stopping the local cluster, are the user's choice. */
+export const isFailedMatch = ({
+  reason,
+  inMatch,
+}: {
+  readonly reason: EndReason;
+  readonly inMatch: boolean;
+}): boolean =>
+  inMatch &&
+  Object.hasOwn(END_REASONS, reason) &&
+  (reason === "ClaimTimeout" || (isFailure(reason) && reason !== "MaxAllocatedSeconds" && reason !== "ClusterStopped"));
+
+/** True for the reasons that leave a GameServerRecord. A failed stop and a failed match leave one too. */
 export const isFailure = (endReason: EndReason): boolean =>
   END_REASONS[endReason].outcome === "Failed" || END_REASONS[endReason].outcome === "Disrupted";
 

@@ -52,6 +52,17 @@ const Ending = Type.Object({
         "Set if the game then failed to stop: Crashed if it exited with an error, or Killed if its grace period ended.",
     }),
   ),
+  recentMatches: Type.Optional(
+    Type.Object(
+      {
+        total: Int32({ description: "Those that were running or had ended." }),
+        failed: Int32({
+          description: "Those that failed, were disrupted or were never confirmed, including this one.",
+        }),
+      },
+      { description: "Its fleet's matches in the five minutes until then, if its own match failed." },
+    ),
+  ),
   output: text("The last lines of the game's output, or its termination message. Treat it as untrusted text."),
 });
 /** The facts about an ended server. The log line has the same fields, except `output`. */

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { type Pipeline, pipelineToProcessor } from "#allocation/pipeline.ts";
 import { resolveAll } from "#allocation/processor/find-leader.ts";
 import { ProcessorClient } from "#allocation/processor/processor-client.ts";
-import { createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
+import { callMetric, createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
 import { DEFAULT_REMOTE_TIMEOUTS } from "#allocation/route/decide-time.ts";
 import { wireAllocator } from "#allocation/wire-allocator.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
@@ -57,6 +57,7 @@ export function inProcessAllocator(
       totalMs: config.totalRemoteAllocationTimeout ?? DEFAULT_REMOTE_TIMEOUTS.totalMs,
     },
     metrics: metrics && createAllocationMetrics(metrics.registry),
+    countCall: metrics && !context.isProcessor ? callMetric(metrics.registry) : undefined,
     cacheMetrics: metrics?.caches,
   });
 }
@@ -72,8 +73,10 @@ export function configuredAllocator(config: EngineSettings & ProcessorSettings, 
     clock,
     log,
   });
-  const { client } = context.surface;
-  return pipelineToProcessor(processor, { client, gates, maxApiWaits: config.maxWaitingAllocations, clock, log });
+  const { client, metrics } = context.surface;
+  const countCall = metrics && callMetric(metrics.registry);
+  const maxApiWaits = config.maxWaitingAllocations;
+  return pipelineToProcessor(processor, { client, gates, countCall, maxApiWaits, clock, log });
 }
 
 export interface ServingLifecycle {

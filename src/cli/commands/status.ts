@@ -2,6 +2,7 @@ import type { Command } from "commander";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
+import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
@@ -13,7 +14,7 @@ import { orphanedGames } from "#local/orphaned-games.ts";
 import { describeAllocator, readEndpoints, type ServiceEndpoints } from "#local/service-endpoints.ts";
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
 import { isDown } from "#operations/allocation-status/decide-request-cause.ts";
-import { listDetails, snapshotOf } from "#operations/allocation-status/snapshot.ts";
+import { listDetails, listOptional, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import { StadionError } from "#operations/errors.ts";
 import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
 import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/claim.ts";
@@ -104,14 +105,15 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
       return [];
     }
   };
-  const [{ agent, hangs }, nodes, fleets, servers, details] = await Promise.all([
+  const [{ agent, hangs }, nodes, fleets, servers, details, records] = await Promise.all([
     kubernetes ? { agent: undefined, hangs: false } : asked(session.agent),
     itemsOf(NODES),
     itemsOf(FLEETS),
     itemsOf(GAMESERVERS),
     listDetails(client, [undefined, kubernetes?.namespace]),
+    listOptional(client, GAMESERVERRECORDS, [undefined, kubernetes?.namespace]),
   ]);
-  const snapshot = snapshotOf({ ...details, nodes, fleets, servers }, !kubernetes, clock.now());
+  const snapshot = snapshotOf({ ...details, nodes, fleets, servers, records }, !kubernetes, clock.now());
   const allocations = decideAllocationStatus(snapshot);
   const avoided = countAvoided(servers, snapshot.eligibilityOf);
   const down = snapshot.regions

@@ -40,12 +40,13 @@ export function describeAllocations(
   const byKey = new Map(fleets.map((fleet) => [objectKey(fleet), fleet]));
   const fleetOf = ({ namespace, name }: FleetRequests): Fleet | undefined => byKey.get(`${namespace}/${name}`);
   const [main, ...others] = status.causes;
-  const isMain = main?.ongoing && main.fleets.length > 0;
   const linesOf = (cause: Cause, label: string): string =>
-    causeLines(cause.ongoing ? label : "Earlier", cause, commandPrefix).join("\n");
+    causeLines(!cause.ongoing ? "Earlier" : cause.fleets.length > 0 ? label : "Warning", cause, commandPrefix).join(
+      "\n",
+    );
   return [
     oneLine(status.summary),
-    ...(main ? [linesOf(main, isMain ? "Cause" : "Warning")] : []),
+    ...(main ? [linesOf(main, "Cause")] : []),
     ...(status.fleets.length > 0 ? [tableOf(status, fleetOf)] : []),
     ...others.slice(0, MAX_CAUSES - 1).map((cause) => linesOf(cause, "Also")),
     ...(others.length >= MAX_CAUSES ? [`${status.causes.length} causes in all; -o json lists them.`] : []),
@@ -66,6 +67,8 @@ function tableOf(status: AllocationStatus, fleetOf: (row: FleetRequests) => Flee
     REFUSED: ({ refused }) => known(refused),
     WAITING: ({ waiting }) => known(waiting),
     ...(status.noRoom > 0 && { "NO ROOM": ({ noRoom }: FleetRequests) => noRoom }),
+    ...(status.passedOn > 0 && { "PASSED ON": ({ passedOn }: FleetRequests) => passedOn }),
+    ...(status.failedMatches > 0 && { "FAILED MATCHES": ({ failedMatches }: FleetRequests) => failedMatches }),
     ...(status.fleets.some(({ cause }) => cause) && {
       CAUSE: ({ cause }: FleetRequests) => cause && CAUSE_NAMES[cause],
     }),

@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
-import { isFailure } from "#api/endings/end-reason.ts";
+import { isFailedMatch, isFailure } from "#api/endings/end-reason.ts";
 import { type Ending, GAMESERVERRECORDS, type GameServerRecord } from "#api/endings/record.ts";
 import { isAlreadyExists, isNamespaceTerminating, isRejected, isThrottled, unlessNotFound } from "#api/meta/status.ts";
 import { Backoff } from "#kube/backoff.ts";
@@ -61,7 +61,8 @@ export class RecordKeeper implements Runnable {
 
   add(ended: EndedServer): void {
     const isFailedStop = this.#failedStops.report(ended);
-    if (!isFailedStop && (!isFailure(ended.ending.reason) || wasStoppedIdle(ended.ending))) return;
+    const { ending } = ended;
+    if (!isFailedStop && !isFailedMatch(ending) && (!isFailure(ending.reason) || wasStoppedIdle(ending))) return;
     const { recordOutput = true, clock } = this.#options;
     const record = recordOf(recordOutput ? ended : { ...ended, output: undefined });
     this.#waiting = decideRetention([...this.#waiting, { ...refOf(record), record }], clock.now());

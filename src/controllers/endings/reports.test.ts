@@ -171,3 +171,22 @@ test("10,000 crashes give 10,000 log lines and one metric series, which expires 
   await clock.advance(600_000);
   expect(await series()).toEqual([]);
 });
+
+test("a failed match is reported with its fleet's running and recent matches", async () => {
+  const { clock, servers, pods, ended, add } = start();
+  const crash = (name: string) => {
+    add(name, "Allocated");
+    pods.put(pod(name, exited(1)));
+    servers.put(server(name, "Unhealthy"));
+    return ended.at(-1)?.ending.recentMatches;
+  };
+  for (const name of ["running", "reused", "completed"]) add(name, "Allocated");
+  servers.put(server("reused", "Ready"));
+  servers.put(server("completed", "Shutdown"));
+  expect([crash("a"), crash("b")]).toEqual([
+    { failed: 1, total: 4 },
+    { failed: 2, total: 5 },
+  ]);
+  await clock.advance(330_000);
+  expect(crash("c")).toEqual({ failed: 1, total: 2 });
+});

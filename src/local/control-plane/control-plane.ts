@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import { pipelineToEngine } from "#allocation/pipeline.ts";
-import { createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
+import { callMetric, createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
 import { mistakeMetric } from "#allocation/serve/request-options.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
 import { AllocationEngine } from "#allocation/write/engine.ts";
@@ -114,8 +114,18 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     clock,
     log,
   });
-  const allocator = pipelineToEngine(engine, { client, gameServers, gates, metrics, replicaName: "local", clock, log });
-  const { allocate, onOverload, checkApi, runnables } = allocator;
+  const countCall = callMetric(registry);
+  const allocator = pipelineToEngine(engine, {
+    client,
+    gameServers,
+    gates,
+    metrics,
+    countCall,
+    replicaName: "local",
+    clock,
+    log,
+  });
+  const { allocate, onOverload, onRejected, checkApi, runnables } = allocator;
   const tokenStore = config.allocatorTokens ? new TokenStore(client, { clock, log }) : undefined;
   const countMistakes = mistakeMetric(registry);
   const endpoints = serviceListeners({
@@ -124,6 +134,8 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     tokenStore,
     allocate,
     onOverload,
+    onRejected,
+    client,
     checkApi,
     gates,
     registry,

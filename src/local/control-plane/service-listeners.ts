@@ -4,7 +4,8 @@ import { isIPv6 } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { resolve } from "node:path";
 import type { Registry } from "prom-client";
-import type { Allocate } from "#allocation/outcome.ts";
+import type { Pipeline } from "#allocation/pipeline.ts";
+import { ExpiryReporter } from "#allocation/report/expiry-reporter.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";
 import { openAllocatorService } from "#allocation/serve/allocator-service.ts";
 import { grpcMetrics } from "#allocation/serve/grpc-metrics.ts";
@@ -13,6 +14,7 @@ import type { TokenStore } from "#allocation/serve/token-store.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { type StatusError, statusError } from "#api/meta/status.ts";
 import { checkHost, checkOrigin, hostNames } from "#cluster/apiserver/http/guard.ts";
+import type { Writer } from "#kube/client.ts";
 import type { HttpRequest } from "#net/connect/dual-protocol-server.ts";
 import { openServer, PortInUseError } from "#net/grpc/listener.ts";
 import type { AllowedHosts } from "#net/http/allowed-hosts.ts";
@@ -22,7 +24,7 @@ import type { Clock } from "#runtime/clock.ts";
 import { ConfigError } from "#runtime/config.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { writePrivateFile } from "#runtime/private-file.ts";
-import { aborted, type Runnable } from "#runtime/runnable.ts";
+import type { Runnable } from "#runtime/runnable.ts";
 import {
   DEFAULT_ALLOCATOR_PORT,
   DEFAULT_METRICS_PORT,
@@ -51,9 +53,9 @@ export interface ServiceSettings {
   readonly maxPort: number;
 }
 
-interface Options extends ServiceSettings {
-  readonly allocate: Allocate;
-  readonly onOverload?: (() => void) | undefined;
+interface Options extends ServiceSettings, Partial<Pick<Pipeline, "onOverload" | "onRejected">> {
+  readonly allocate: Pipeline["allocate"];
+  readonly client: Writer;
   readonly countMistakes?: CountMistakes;
   readonly checkApi?: () => Promise<unknown>;
   readonly tokenStore?: TokenStore | undefined;
@@ -76,13 +78,15 @@ export function serviceListeners(options: Options): Runnable {
     const isLoopback = host.startsWith("127.") || host === "::1";
     const certificates = options.allocatorMtls || !isLoopback ? resolve(dataDir, "allocator") : undefined;
     const tls = certificates ? await allocatorTls(certificates, serverNames(options), options) : undefined;
+    const report = new AccessReport(options);
+    const expiry = new ExpiryReporter({ server: "allocator", tls, tokens: tokenStore, callers: report }, options);
     const service = {
       ...options,
       host,
       tls,
       guard: tls ? undefined : allocatorGuard(host, options.allocatorAllowedHosts),
       tokens: tokenStore && { store: tokenStore },
-      report: new AccessReport(options),
+      report,
       metrics: grpcMetrics(registry),
     };
     const allocator = await openFirst(
@@ -109,7 +113,7 @@ export function serviceListeners(options: Options): Runnable {
       log.error({ error, ...endpoints }, "cannot record the allocator and metrics URLs"),
     );
     opened.resolve();
-    await (tls ? tls.run(signal) : aborted(signal));
+    await Promise.all([tls?.run(signal), expiry.run(signal)]);
   };
   return { name: "allocator and metrics listeners", ready: () => opened.promise, run };
 }

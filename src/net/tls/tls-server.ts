@@ -1,5 +1,5 @@
 /** Terminates TLS with certificates and a list of trusted clients that can change while it runs. */
-import { constants } from "node:crypto";
+import { constants, type X509Certificate } from "node:crypto";
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import type { Clock } from "#runtime/clock.ts";
@@ -21,9 +21,12 @@ interface UntrustedCertificate {
   readonly isTrusted: false;
   readonly isPresent: boolean;
   readonly problem: string;
+  readonly leaf?: X509Certificate | undefined;
 }
 
-export type ClientCertificate = { readonly isTrusted: true; readonly commonName: string } | UntrustedCertificate;
+export type ClientCertificate =
+  | { readonly isTrusted: true; readonly commonName: string; readonly leaf?: X509Certificate | undefined }
+  | UntrustedCertificate;
 
 const MISSING: UntrustedCertificate = {
   isTrusted: false,
@@ -47,8 +50,14 @@ export function tlsServer(
   /** Open connections, each with the trust list that accepted it. */
   const clients = new Map<TLSSocket, ClientTrust>();
 
-  /** Node.js closes the socket of an untrusted client before it reports the failure, and the address is lost with it. */
+  /** Node.js closes the socket of an untrusted client before it reports the failure, and these are lost with it. */
   const addresses = new WeakMap<TLSSocket, string | undefined>();
+  const leaves = new WeakMap<TLSSocket, X509Certificate | undefined>();
+  const remember = (socket: TLSSocket): void => {
+    if (addresses.has(socket)) return;
+    addresses.set(socket, socket.remoteAddress);
+    socket.prependOnceListener("secure", () => leaves.set(socket, socket.getPeerX509Certificate()));
+  };
 
   const accept = (socket: TLSSocket, trust: ClientTrust | undefined): void => {
     const client = trust && clientAuthorities && judge(socket, trust, clientAuthorities.current, clock.now());
@@ -65,7 +74,7 @@ export function tlsServer(
   const fail = ({ code }: NodeJS.ErrnoException, socket: TLSSocket): void => {
     const address = addresses.get(socket) ?? socket.remoteAddress ?? "";
     if (code === "ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE") onRejected?.(address, MISSING);
-    else if (socket.authorizationError) onRejected?.(address, untrusted(socket));
+    else if (socket.authorizationError) onRejected?.(address, untrusted(socket, leaves.get(socket)));
     socket.destroy();
   };
 
@@ -86,8 +95,7 @@ export function tlsServer(
     };
     const server = createTlsServer(options, (socket) => accept(socket, trust)).on("tlsClientError", fail);
     // No other event has the socket during the handshake.
-    if (trust && options.rejectUnauthorized)
-      server.on("keylog", (_, socket) => addresses.set(socket, socket.remoteAddress));
+    if (trust && options.rejectUnauthorized) server.on("keylog", (_, socket) => remember(socket));
     return server;
   };
 
@@ -112,14 +120,18 @@ export function tlsServer(
 
 /** `trust` is the list that the handshake began with, which may since have changed to `current`. */
 function judge(socket: TLSSocket, trust: ClientTrust, current: ClientTrust, now: number): ClientCertificate {
-  const subject = socket.getPeerX509Certificate()?.subject ?? "";
+  const leaf = socket.getPeerX509Certificate();
   if (!trust.accepts(socket, now) || reliesOn(socket, trust === current ? [] : trust.removedIn(current)))
-    return socket.getPeerX509Certificate() ? untrusted(socket) : MISSING;
-  return { isTrusted: true, commonName: /^CN=(.*)$/m.exec(subject)?.[1]?.slice(0, MAX_COMMON_NAME_LENGTH) ?? "" };
+    return leaf ? untrusted(socket, leaf) : MISSING;
+  return { isTrusted: true, commonName: leaf ? commonNameOf(leaf) : "", leaf };
 }
 
+export const commonNameOf = ({ subject }: X509Certificate): string =>
+  /^CN=(.*)$/m.exec(subject ?? "")?.[1]?.slice(0, MAX_COMMON_NAME_LENGTH) ?? "";
+
 /** `authorizationError` is OpenSSL's code, such as CERT_HAS_EXPIRED. */
-const untrusted = ({ authorizationError }: TLSSocket): UntrustedCertificate => ({
+const untrusted = ({ authorizationError }: TLSSocket, leaf: X509Certificate | undefined): UntrustedCertificate => ({
+  leaf,
   isTrusted: false,
   isPresent: true,
   problem: `the client certificate is not trusted${authorizationError ? `: ${authorizationError}` : ""}`,

@@ -266,6 +266,12 @@ test.each<[string, string, readonly string[], Scene]>([
     "a shortage that is over",
     "Serving",
     ["earlier EmptyBuffer"],
+    reports(recent("NoServer", 5, {}, 60_000), recent("Served", 1)),
+  ],
+  [
+    "no call since a shortage",
+    "Idle",
+    ["earlier EmptyBuffer"],
     { ...WITH_READY, ...reports(recent("NoServer", 5, {}, 60_000)) },
   ],
   [

@@ -3,7 +3,9 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import type { ExpiringCredential } from "#api/allocation/coordination.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
+import type { GameServerRecord } from "#api/endings/record.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { byAge, order } from "#api/meta/object-order.ts";
 import {
@@ -14,12 +16,15 @@ import {
   type FleetRequests,
   type RequestTotals,
 } from "#rules/allocation/allocation-status.ts";
-import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
+import { RECENT_MS, resultOf } from "#rules/allocation/recent-requests.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
-import { counted, decideObstacle, type Finding, type FleetFacts, type Hosts, listed } from "./decide-fleet-cause.ts";
+import { decideObstacle, type Finding, type FleetFacts, type Hosts } from "./decide-fleet-cause.ts";
+import { decideHeadline, QUIET_MS } from "./decide-headline.ts";
+import { decideFailedMatches } from "./decide-match-cause.ts";
 import { decideRequestCause, type Region, regionDown } from "./decide-request-cause.ts";
 import { decideFleet, type Requests } from "./decide-requests.ts";
+import { expiringCredentials, listsFull, unknownCallers } from "./decide-warnings.ts";
 
 export interface AllocationSnapshot extends Hosts {
   readonly fleets: readonly Fleet[];
@@ -30,25 +35,38 @@ export interface AllocationSnapshot extends Hosts {
   readonly regions: readonly Region[];
   /** Undefined if the reports cannot be read. */
   readonly requests: readonly Requests[] | undefined;
+  /** Without them, matches are not judged. */
+  readonly records?: readonly GameServerRecord[] | undefined;
+  readonly expiring: readonly ExpiringCredential[];
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
 
-/** Refusals have stopped once there was none for this long. */
-const QUIET_MS = 30_000;
 const REASONS = Object.keys(CAUSE_NAMES);
-const NO_REQUESTS: RequestTotals = { served: 0, forwarded: 0, refused: 0, noRoom: 0, waiting: 0 };
+const NO_REQUESTS: RequestTotals = {
+  served: 0,
+  forwarded: 0,
+  refused: 0,
+  noRoom: 0,
+  passedOn: 0,
+  waiting: 0,
+  failedMatches: 0,
+};
 
 /** One finding for one fleet, or for none. */
 interface Symptom {
   readonly finding: Finding;
   readonly fleet?: string | undefined;
   readonly requests: number;
+  readonly matches?: number;
   readonly ongoing: boolean;
 }
 
 export function decideAllocationStatus(snapshot: AllocationSnapshot): AllocationStatus {
-  const { now, requests = [] } = snapshot;
+  const { now, records = [] } = snapshot;
+  const { known: requests = [], unknown = [] } = Object.groupBy(snapshot.requests ?? [], (group) =>
+    resultOf(group) ? "known" : "unknown",
+  );
   const facts = factsOf(snapshot);
   const factsIn = Map.groupBy(facts, ({ fleet }) => fleet.metadata.namespace);
   const serversIn = Map.groupBy(snapshot.servers, ({ metadata }) => metadata.namespace);
@@ -61,31 +79,53 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
     const local = group.multiCluster ? regions.flatMap(({ localNamespace }) => localNamespace ?? []) : [];
     const namespaces = [...new Set(local.length > 0 ? local : [group.namespace])];
     const fleets = namespaces.flatMap((each) => factsIn.get(each) ?? []);
-    return { group, regions, namespaces, fleets, own: decideFleet(group, fleets) };
-  });
-  const exhausted = new Set(placed.flatMap(({ group, own }) => (group.outcome === "NoServer" && own) || []));
-
-  for (const { group, regions, namespaces, fleets, own } of placed) {
+    const own = decideFleet(group, fleets);
     const named = own ?? fleets.find(({ fleet }) => fleet.metadata.name === group.fleet);
     const { namespace = "", name = "" } = named?.fleet.metadata ?? { namespace: group.namespace, name: group.fleet };
-    const key = `${namespace}/${name}`;
-    const row = rows.get(key) ?? { namespace, name, exists: false, allocatable: 0, ...NO_REQUESTS };
-    rows.set(key, { ...row, ...sum([row, totalsOf(group)]) });
+    return { group, regions, namespaces, fleets, own, namespace, name, key: `${namespace}/${name}` };
+  });
+  const exhausted = new Set(placed.flatMap(({ group, own }) => (group.outcome === "NoServer" && own) || []));
+  const lastServed = new Map<string, number>();
+  for (const { group, key } of placed)
+    if (totalsOf(group).served) lastServed.set(key, Math.max(group.lastAt, lastServed.get(key) ?? 0));
+  const addTo = (namespace: string, name: string, totals: RequestTotals): void => {
+    const row = rows.get(`${namespace}/${name}`) ?? { namespace, name, exists: false, allocatable: 0, ...NO_REQUESTS };
+    rows.set(`${namespace}/${name}`, { ...row, ...sum([row, totals]) });
+  };
+
+  let isRefusing = false;
+  for (const { group, regions, namespaces, fleets, own, namespace, name, key } of placed) {
+    const totals = totalsOf(group);
+    addTo(namespace, name, totals);
     const servers = namespaces.flatMap((each) => serversIn.get(each) ?? []);
     const finding = decideRequestCause(group, own, { ...snapshot, fleets, servers, regions, exhausted });
     const isStillEmpty = group.outcome === "NoServer" && own?.allocatable.length === 0;
-    const ongoing = isStillEmpty || now - group.lastAt < QUIET_MS;
-    if (finding) symptoms.push({ finding, fleet: key, requests: group.count, ongoing });
+    const ongoing = (isStillEmpty && (lastServed.get(key) ?? 0) <= group.lastAt) || now - group.lastAt < QUIET_MS;
+    isRefusing ||= ongoing && totals.refused > 0;
+    if (finding) symptoms.push({ finding, fleet: key, requests: totals.refused + totals.waiting, ongoing });
+  }
+  const activityOf = (key: string) => ({
+    facts: facts.find(({ fleet }) => objectKey(fleet) === key),
+    served: rows.get(key)?.served ?? 0,
+    lastServedAt: lastServed.get(key) ?? 0,
+  });
+  const matches = decideFailedMatches(records, activityOf, now);
+  for (const { namespace, fleet, failed, notable } of matches) {
+    addTo(namespace, fleet, { ...NO_REQUESTS, failedMatches: failed });
+    if (notable) symptoms.push({ ...notable, fleet: `${namespace}/${fleet}`, requests: 0, matches: failed });
   }
   // These would refuse the next request. A fleet whose servers are merely all in use may be meant to be full.
   for (const each of facts) {
     const finding = each.allocatable.length === 0 ? decideObstacle(each, snapshot) : undefined;
     if (finding) symptoms.push({ finding, fleet: objectKey(each.fleet), requests: 0, ongoing: true });
   }
-  for (const regions of regionsIn.values()) {
-    const finding = regionDown(regions);
-    if (finding) symptoms.push({ finding, requests: 0, ongoing: true });
-  }
+  const warnings = [
+    ...regionsIn.values().map(regionDown),
+    ...facts.map(listsFull),
+    ...expiringCredentials(snapshot.expiring, now),
+    unknownCallers(unknown),
+  ];
+  for (const finding of warnings) if (finding) symptoms.push({ finding, requests: 0, ongoing: true });
 
   const causes = fold(symptoms);
   const reasons = new Map<string, CauseReason>();
@@ -95,15 +135,18 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
     .map(([key, row]): FleetRequests => ({ ...row, ...(reasons.has(key) && { cause: reasons.get(key) }) }))
     .sort(
       (a, b) =>
-        b.refused + b.waiting - a.refused - a.waiting ||
+        b.refused + b.waiting + b.failedMatches - a.refused - a.waiting - a.failedMatches ||
         Number(!!b.cause) - Number(!!a.cause) ||
         order(a.namespace, b.namespace) ||
         order(a.name, b.name),
     );
   const totals = sum(fleets);
-  const lastRefusal = requests.reduce((last, each) => (totalsOf(each).refused ? Math.max(last, each.lastAt) : last), 0);
-  const verdict = verdictOf(totals, causes, now - lastRefusal, snapshot.requests !== undefined);
-  return { ...verdict, windowSeconds: RECENT_MS / 1000, ...totals, causes, fleets };
+  const sinceLast = (name: keyof RequestTotals): number =>
+    requests.reduce((least, each) => (totalsOf(each)[name] ? Math.min(least, now - each.lastAt) : least), Infinity);
+  const since = { served: sinceLast("served"), refused: sinceLast("refused"), passedOn: sinceLast("passedOn") };
+  const isKnown = snapshot.requests !== undefined;
+  const headline = decideHeadline({ ...totals, causes, matches, isRefusing, since, isKnown });
+  return { ...headline, windowSeconds: RECENT_MS / 1000, ...totals, causes, fleets };
 }
 
 function factsOf({ fleets, sets, autoscalers, servers, eligibilityOf }: AllocationSnapshot): FleetFacts[] {
@@ -138,10 +181,17 @@ const rowOf = ({ fleet: { metadata }, allocatable }: FleetFacts): FleetRequests 
   ...NO_REQUESTS,
 });
 
-function totalsOf({ outcome, isWaiting, count }: Requests): RequestTotals {
+const COLUMNS: Readonly<Record<string, keyof RequestTotals>> = {
+  Served: "served",
+  NoRoom: "noRoom",
+  PassedOn: "passedOn",
+};
+
+function totalsOf(requests: Requests): RequestTotals {
+  const { outcome, isWaiting, count } = requests;
   if (isWaiting) return { ...NO_REQUESTS, waiting: count };
   if (outcome === "Forwarded") return { ...NO_REQUESTS, served: count, forwarded: count };
-  return { ...NO_REQUESTS, [outcome === "Served" ? "served" : outcome === "NoRoom" ? "noRoom" : "refused"]: count };
+  return { ...NO_REQUESTS, [COLUMNS[resultOf(requests) ?? ""] ?? "refused"]: count };
 }
 
 function sum(all: readonly RequestTotals[]): RequestTotals {
@@ -151,7 +201,9 @@ function sum(all: readonly RequestTotals[]): RequestTotals {
     forwarded: of("forwarded"),
     refused: of("refused"),
     noRoom: of("noRoom"),
+    passedOn: of("passedOn"),
     waiting: of("waiting"),
+    failedMatches: of("failedMatches"),
   };
 }
 
@@ -162,62 +214,24 @@ function fold(symptoms: readonly Symptom[]): Cause[] {
     ({ finding }) => `${finding.reason} ${finding.subject}`,
   );
   const causes = [...groups.values()].map((group): Cause => {
-    const { subject: _, advice, ...finding } = (group[0] as Symptom).finding;
+    const {
+      finding: { subject: _, advice, ...finding },
+      matches,
+    } = group[0] as Symptom;
     return {
       ...finding,
       advice: advice + (finding.command ? ":" : "."),
       fleets: [...new Set(group.flatMap(({ fleet }) => fleet ?? []))],
       requests: group.reduce((total, { requests }) => total + requests, 0),
+      ...(matches && { matches }),
       ongoing: group.some(({ ongoing }) => ongoing),
     };
   });
   return causes.sort(
     (a, b) =>
       Number(b.ongoing) - Number(a.ongoing) ||
-      b.requests - a.requests ||
+      b.requests + (b.matches ?? 0) - a.requests - (a.matches ?? 0) ||
+      Number(b.fleets.length > 0) - Number(a.fleets.length > 0) ||
       REASONS.indexOf(a.reason) - REASONS.indexOf(b.reason),
   );
-}
-
-function verdictOf(
-  { served, refused, waiting }: RequestTotals,
-  causes: readonly Cause[],
-  quietMs: number,
-  isKnown: boolean,
-): Pick<AllocationStatus, "state" | "summary"> {
-  const window = `in the last ${RECENT_MS / 60_000} minutes`;
-  const ongoing = causes.filter((cause) => cause.ongoing);
-  const isAffected = ongoing.some(({ requests }) => requests > 0);
-  const share = `${refused} of ${counted(served + refused, "request")} ${refused === 1 ? "was" : "were"} refused ${window}`;
-  const waits = `${waiting} ${waiting === 1 ? "is" : "are"} waiting`;
-  if (refused > 0 && (isAffected || quietMs < QUIET_MS)) {
-    const who = refused + waiting >= served ? "Players" : "Some players";
-    return {
-      state: "Refusing",
-      summary: `${who} are not getting matches: ${share}${waiting > 0 ? `, and ${waits}` : ""}.`,
-    };
-  }
-  if (isAffected)
-    return {
-      state: "Waiting",
-      summary: `Players are waiting for matches: ${counted(waiting, "request")} found no server yet.`,
-    };
-  const atRisk = [...new Set(ongoing.flatMap(({ fleets }) => fleets))].map((key) => key.replace(/^default\//, ""));
-  if (atRisk.length > 0) {
-    const where = `${atRisk.length === 1 ? "fleet" : "fleets"} ${listed(atRisk)}`;
-    return { state: "AtRisk", summary: `Players would get no new match in ${where}.` };
-  }
-  if (!isKnown)
-    return {
-      state: "Unknown",
-      summary: "Requests are not shown, because allocationdemands.stadion.dev cannot be listed.",
-    };
-  if (refused > 0)
-    return { state: "Serving", summary: `Refusals stopped ${Math.round(quietMs / 1000)} s ago: ${share}.` };
-  return served > 0
-    ? {
-        state: "Serving",
-        summary: `Players are getting matches: ${counted(served, "request")} served ${window}, and none refused.`,
-      }
-    : { state: "Idle", summary: `No request was served or refused ${window}.` };
 }

@@ -14,6 +14,7 @@ import {
   listed,
 } from "./decide-fleet-cause.ts";
 import { matchesAny, type Requests, selectsStandalone } from "./decide-requests.ts";
+import { hasFullList, listsFull } from "./decide-warnings.ts";
 
 /** The cluster of one multi-cluster policy. */
 export interface Region {
@@ -49,6 +50,15 @@ export function decideRequestCause(
 ): Finding | undefined {
   const { outcome, multiCluster, namespace, selectors, isWaiting, count } = requests;
   if (outcome === "Served" || outcome === "Forwarded" || outcome === "NoRoom") return undefined;
+  if (requests.rejected)
+    return {
+      reason: "CredentialsRejected",
+      subject: namespace,
+      message: `The allocator turns away ${requests.message}.`,
+      ...(requests.message?.startsWith("token:")
+        ? { advice: "Give the matchmaker a valid token for its namespace. To see the tokens", command: "token list" }
+        : { advice: "Give the matchmaker a valid client certificate" }),
+    };
   if (outcome === "TooFar")
     return {
       reason: "RegionsTooFar",
@@ -70,6 +80,9 @@ export function decideRequestCause(
       message: `Requests end in an error: ${requests.message}`,
       advice: "Correct the request, or look for this error in the allocator's log",
     };
+  const needsSeat = selectors?.every(({ lists }) => Object.values(lists ?? {}).some((each) => each.minAvailable));
+  const full = needsSeat && facts?.allocatable.every(hasFullList) ? listsFull(facts) : undefined;
+  if (full) return full;
   // The fleet here is not to blame if it has servers: the players may be too far from it.
   if (multiCluster && !isEmpty && place.regions.some(({ localNamespace }) => localNamespace !== namespace))
     return {

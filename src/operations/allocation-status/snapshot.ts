@@ -15,10 +15,10 @@ import type { Reader } from "#kube/client.ts";
 import { summarizeClusters } from "../clusters.ts";
 import { observedEligibility } from "../eligibility.ts";
 import type { AllocationSnapshot } from "./decide-allocation-status.ts";
-import { decideRequests } from "./decide-requests.ts";
+import { decideExpiring, decideRequests } from "./decide-requests.ts";
 
 export interface ClusterObjects
-  extends Pick<AllocationSnapshot, "nodes" | "fleets" | "sets" | "autoscalers" | "servers"> {
+  extends Pick<AllocationSnapshot, "nodes" | "fleets" | "sets" | "autoscalers" | "servers" | "records"> {
   readonly policies: readonly GameServerAllocationPolicy[];
   readonly healthReports: readonly ClusterHealthReport[];
   /** Undefined if they cannot be read. */
@@ -36,6 +36,7 @@ export function snapshotOf(objects: ClusterObjects, isLocal: boolean, now: numbe
       localNamespace: each.endpoints.length === 0 ? targets.get(`${each.namespace}/${each.name}`) : undefined,
     })),
     requests: demands && decideRequests(demands, now),
+    expiring: decideExpiring(demands ?? [], now),
     isLocal,
     now,
   };

@@ -2,6 +2,10 @@
 
 /** The name of each cause for people. Of two causes that affect as many requests, the earlier is reported first. */
 export const CAUSE_NAMES = {
+  MatchesFail: "Matches fail",
+  MatchesUnconfirmed: "Matches not confirmed",
+  MatchesDisrupted: "Matches disrupted",
+  CredentialsRejected: "Credentials rejected",
   Drain: "Drain",
   BrokenBuild: "Broken build",
   NoNode: "No node",
@@ -15,6 +19,9 @@ export const CAUSE_NAMES = {
   RegionsTooFar: "Latency limit",
   NoMatchingServer: "Selector matches nothing",
   RequestsFail: "Requests fail",
+  ListsFull: "Lists still full",
+  CredentialsExpiring: "Credentials expire",
+  UnknownCallers: "Unknown callers",
 } as const;
 export type CauseReason = keyof typeof CAUSE_NAMES;
 
@@ -28,12 +35,15 @@ export type Cause = {
   readonly command?: string;
   /** The fleets that it affects, as `namespace/name`. */
   readonly fleets: readonly string[];
-  /** The refused and waiting requests that it accounts for. */
+  /** The refused and waiting calls that it accounts for. */
   readonly requests: number;
-  /** False if it refused requests earlier, and no longer does. */
+  /** The failed matches that it accounts for, if any. */
+  readonly matches?: number;
+  /** False if it affected players earlier, and no longer does. */
   readonly ongoing: boolean;
 };
 
+/** Each call counts once, however many requests it took. */
 export type RequestTotals = {
   /** Includes `forwarded`. */
   readonly served: number;
@@ -42,8 +52,12 @@ export type RequestTotals = {
   readonly refused: number;
   /** Asked only to join a running match, and found no room. That is routine, so these are not among `refused`. */
   readonly noRoom: number;
+  /** Got no server here, and went on to another cluster. They are not among `refused`. */
+  readonly passedOn: number;
   /** Waiting now. */
   readonly waiting: number;
+  /** Matches that crashed, hung, were disrupted or were never confirmed. */
+  readonly failedMatches: number;
 };
 
 export type FleetRequests = RequestTotals & {
@@ -59,9 +73,9 @@ export type FleetRequests = RequestTotals & {
 };
 
 export type AllocationStatus = RequestTotals & {
-  /** `AtRisk`: no request is being refused, but one would be. `Unknown`: the reports cannot be read. */
-  readonly state: "Refusing" | "Waiting" | "AtRisk" | "Serving" | "Idle" | "Unknown";
-  /** The answer in one sentence. */
+  /** `Failing`: a notable share of the matches fail. `AtRisk`: no call is being refused, but one could be. `Unknown`: the reports cannot be read. */
+  readonly state: "Refusing" | "Failing" | "Waiting" | "AtRisk" | "Serving" | "Idle" | "Unknown";
+  /** The answer in a sentence or two. */
   readonly summary: string;
   readonly windowSeconds: number;
   /** The main cause first. */

@@ -1,6 +1,7 @@
 /** How the requests of the last minutes are grouped and counted in an AllocationDemand. */
 import type { RecentRequests } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
+import { stringifyJson } from "#api/meta/json.ts";
 import { namedFleets } from "./match.ts";
 
 export const RECENT_MS = 300_000;
@@ -8,6 +9,24 @@ export const BUCKET_MS = 30_000;
 
 /** What the requests of a group have in common. */
 export type RequestKind = Omit<RecentRequests, "counts" | "lastTime">;
+
+/** Equal for the kinds of one group, whose messages may differ. */
+export function groupKey(kind: RequestKind): string {
+  const { outcome, namespace = null, fleet = null, selectors = null, rejected = null } = kind;
+  const flags = [kind.multiCluster, kind.passedOn, kind.retried].map((flag) => (flag ? 1 : 0));
+  return stringifyJson([outcome, namespace, fleet, flags, rejected, selectors]);
+}
+
+/** The result of a call. A player was left without a match unless it is `Served`, `NoRoom` or `PassedOn`. Each `Retried` cancels an `Overloaded`. */
+export type CallResult = Exclude<RequestKind["outcome"], "Forwarded"> | "PassedOn" | "Rejected" | "Retried";
+
+/** Undefined for callers that the cluster does not know, because anyone can send those requests. */
+export function resultOf({ outcome, passedOn, rejected, retried }: RequestKind): CallResult | undefined {
+  if (retried) return "Retried";
+  if (rejected) return rejected === "KnownCaller" ? "Rejected" : undefined;
+  if (outcome === "Forwarded") return "Served";
+  return passedOn && outcome !== "NoRoom" ? "PassedOn" : outcome;
+}
 
 /** The key in `counts` for a time in milliseconds since the epoch. */
 export const bucketOf = (time: number): string => String((Math.floor(time / BUCKET_MS) * BUCKET_MS) / 1000);

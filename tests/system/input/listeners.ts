@@ -11,6 +11,7 @@ import { type AgentServerOptions, createAgentServer } from "#cluster/node/agent-
 import { startDashboard } from "#dashboard/server.ts";
 import { createExtensionsServer } from "#extensions/https-server.ts";
 import { createClient } from "#kube/api-client.ts";
+import type { Client } from "#kube/client.ts";
 import { httpTransport } from "#kube/transport/transport-http.ts";
 import { serviceListeners } from "#local/control-plane/service-listeners.ts";
 import { readEndpoints } from "#local/service-endpoints.ts";
@@ -96,7 +97,17 @@ export async function localMetrics(clock: Clock): Promise<Target> {
   const dataDir = dataFolder();
   const ports = { allocatorPort: 0, metricsPort: 0, minPort: 7000, maxPort: 7001 };
   const settings = { dataDir, allocatorAddress: host, allocatorMtls: false, allocatorName: "", ...ports };
-  await run(serviceListeners({ ...settings, allocate: allocatesAtOnce, gates, registry: new Registry(), clock, log }));
+  await run(
+    serviceListeners({
+      ...settings,
+      client: {} as Client,
+      allocate: allocatesAtOnce,
+      gates,
+      registry: new Registry(),
+      clock,
+      log,
+    }),
+  );
   return { address: Number(new URL((await readEndpoints(dataDir))?.metricsUrl ?? "").port) };
 }
 

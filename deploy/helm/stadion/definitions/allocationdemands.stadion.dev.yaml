@@ -426,6 +426,18 @@ spec:
                       multiCluster:
                         type: boolean
                         description: They could have been sent to other clusters.
+                      passedOn:
+                        type: boolean
+                        description: Their caller went on to another cluster.
+                      retried:
+                        type: boolean
+                        description: They went on here after another report counted them as Overloaded, which this cancels.
+                      rejected:
+                        type: string
+                        enum:
+                          - KnownCaller
+                          - UnknownCaller
+                        description: "Their credentials were rejected. KnownCaller: these are, or were, credentials of this cluster."
                       message:
                         type: string
                         description: The error of the last one.
@@ -440,7 +452,30 @@ spec:
                           format: int32
                           minimum: 0
                         description: How many ended in each 30 seconds, by the start in seconds since the epoch.
-                  description: The requests of the last five minutes, grouped by their outcome.
+                  description: The calls of the last five minutes, grouped by their outcome.
+                expiring:
+                  type: array
+                  items:
+                    type: object
+                    required:
+                      - kind
+                      - name
+                      - expiresAt
+                    properties:
+                      kind:
+                        type: string
+                        enum:
+                          - Token
+                          - Certificate
+                        description: What it is.
+                      name:
+                        type: string
+                        description: The token's name, or the certificate's purpose and common name.
+                      expiresAt:
+                        type: string
+                        format: date-time
+                        description: When it expires.
+                  description: The process's tokens and certificates that expire soon.
               description: The desired state.
           required:
             - spec

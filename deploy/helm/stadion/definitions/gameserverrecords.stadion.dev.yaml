@@ -109,6 +109,21 @@ spec:
                 stopFailure:
                   type: string
                   description: "Set if the game then failed to stop: Crashed if it exited with an error, or Killed if its grace period ended."
+                recentMatches:
+                  type: object
+                  required:
+                    - total
+                    - failed
+                  properties:
+                    total:
+                      type: integer
+                      format: int32
+                      description: Those that were running or had ended.
+                    failed:
+                      type: integer
+                      format: int32
+                      description: Those that failed, were disrupted or were never confirmed, including this one.
+                  description: Its fleet's matches in the five minutes until then, if its own match failed.
                 output:
                   type: string
                   description: The last lines of the game's output, or its termination message. Treat it as untrusted text.

@@ -9,6 +9,7 @@ import { Icon } from "./icon.tsx";
 
 const TONES: Record<Answer["state"], Tone> = {
   Refusing: "error",
+  Failing: "error",
   Waiting: "warning",
   AtRisk: "warning",
   Serving: "success",

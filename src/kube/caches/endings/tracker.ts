@@ -4,7 +4,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { failedStop } from "#api/core/container-exit.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { END_REASONS } from "#api/endings/end-reason.ts";
+import { END_REASONS, isFailedMatch } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { controllerOf, isControlledBy, objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
@@ -16,6 +16,7 @@ import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
 import type { Informer } from "../../runtime/informer.ts";
 import { describeEnding, describeExit, type EndingSnapshot, endingMessage, outputOf } from "./describe-ending.ts";
+import { RecentMatches } from "./recent-matches.ts";
 import { StateTimer, type Timing } from "./state-timer.ts";
 
 /** How long a report waits for the game's exit. It exceeds a Pod's default grace period of 30 s. */
@@ -78,6 +79,7 @@ export class EndingTracker implements Runnable {
   readonly name = "ending tracker";
   readonly #options: EndingTrackerOptions;
   readonly #timer: StateTimer;
+  readonly #matches: RecentMatches;
   readonly #listeners: ((ended: EndedServer) => void)[] = [];
   /** The maps are keyed by the server's UID. */
   readonly #timings = new Map<string | undefined, Timing | "ended">();
@@ -90,6 +92,7 @@ export class EndingTracker implements Runnable {
   constructor(options: EndingTrackerOptions) {
     this.#options = options;
     this.#timer = new StateTimer(options.clock);
+    this.#matches = new RecentMatches(options.clock);
   }
 
   onEnding(listener: (ended: EndedServer) => void): void {
@@ -128,11 +131,13 @@ export class EndingTracker implements Runnable {
   }
 
   #added(server: GameServer, isNew: boolean): void {
+    this.#matches.observe(server);
     if (hasEnded(server)) this.#end(undefined, server, undefined);
     else this.#timings.set(server.metadata.uid, this.#timer.start(server, isNew));
   }
 
   #changed(server: GameServer, old: GameServer): void {
+    this.#matches.observe(server);
     const timing = this.#timings.get(server.metadata.uid);
     if (!timing || timing === "ended") return;
     if (hasEnded(server)) this.#end(old, server, timing);
@@ -140,6 +145,7 @@ export class EndingTracker implements Runnable {
   }
 
   #deleted(server: GameServer): void {
+    this.#matches.observe(server, true);
     const { uid } = server.metadata;
     const timing = this.#timings.get(uid);
     if (timing && timing !== "ended") this.#end(server, server, timing);
@@ -230,7 +236,9 @@ export class EndingTracker implements Runnable {
     if (!stopping) return;
     this.#stopping.delete(uid);
     stopping.cancelTimeout();
-    const ended = reportOf(stopping, pod);
+    const report = reportOf(stopping, pod);
+    const recentMatches = isFailedMatch(report.ending) && this.#matches.failed(stopping.server);
+    const ended = recentMatches ? { ...report, ending: { ...report.ending, recentMatches } } : report;
     this.#options.log.info({ gsKey: objectKey(stopping.server), ending: ended.ending }, "GameServer ended");
     for (const listener of this.#listeners) listener(ended);
   }

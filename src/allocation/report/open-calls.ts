@@ -1,0 +1,75 @@
+import { type RequestKind, resultOf } from "#rules/allocation/recent-requests.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { aborted, type Runnable } from "#runtime/runnable.ts";
+
+/** Further failures are counted at once. */
+const MAX_HELD_CALLS = 50_000;
+
+/** What one request says of its call. */
+export interface RequestResult {
+  readonly namespace: string;
+  readonly kind: RequestKind;
+  /** It returned the server of an earlier request. */
+  readonly isReplay?: boolean | undefined;
+  /** After a failure, how long the call may take to send its next request. */
+  readonly repeatsWithinMs?: number;
+}
+
+interface OpenCall {
+  running: number;
+  requests: number;
+  isServed: boolean;
+  /** Set while a failure is held back. */
+  cancelEnd?: () => void;
+}
+
+/** Counts each call once. A failure is held back for as long as another request of its call could follow. */
+export class OpenCalls implements Runnable {
+  readonly name = "open calls";
+  readonly #calls = new Map<string, OpenCall>();
+  readonly #count: (namespace: string, kind: RequestKind) => void;
+  readonly #clock: Clock;
+
+  constructor(count: (namespace: string, kind: RequestKind) => void, clock: Clock) {
+    this.#count = count;
+    this.#clock = clock;
+  }
+
+  /** Forgets the held failures at the end, because their calls go on at another replica. */
+  async run(signal: AbortSignal): Promise<void> {
+    await aborted(signal);
+    for (const { cancelEnd } of this.#calls.values()) cancelEnd?.();
+  }
+
+  has(id: string): boolean {
+    return this.#calls.has(id);
+  }
+
+  /**
+   * Begins a request, which is a call of its own if it has no `id`. Call the returned function at its end, without a result if
+   * a later request decides the call.
+   */
+  begin(id: string | undefined): (result: RequestResult | undefined) => void {
+    const call: OpenCall = (id && this.#calls.get(id)) || { running: 0, requests: 0, isServed: false };
+    const isTracked = id && (call.requests > 0 || this.#calls.size < MAX_HELD_CALLS);
+    if (isTracked) this.#calls.set(id, call);
+    call.cancelEnd?.();
+    call.running++;
+    call.requests++;
+    return (result) => {
+      if (result && resultOf(result.kind) === "Served") {
+        // An earlier request that failed here took the server without returning it.
+        const isNews = !result.isReplay || (call.requests > 1 && !call.isServed);
+        if (isNews) this.#count(result.namespace, result.kind);
+        call.isServed = true;
+      }
+      if (--call.running > 0) return;
+      const end = (): void => {
+        if (isTracked) this.#calls.delete(id);
+        if (result && !call.isServed) this.#count(result.namespace, result.kind);
+      };
+      if (!isTracked || call.isServed || !result?.repeatsWithinMs) end();
+      else call.cancelEnd = this.#clock.after(result.repeatsWithinMs, end);
+    };
+  }
+}
