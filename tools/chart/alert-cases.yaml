@@ -22,3 +22,110 @@ tests:
       - expr: count by (policy) (ALERTS{alertname="StadionClusterDown", alertstate="firing"})
         eval_time: 4m
         exp_samples: [{ labels: '{policy="used"}', value: 1 }]
+  - name: full lobbies, other clusters, retries and a scanner are no failures
+    input_series:
+      - { series: 'stadion_allocation_calls_total{result="Served"}', values: 0+100x15 }
+      - { series: 'stadion_allocation_calls_total{result="Retried"}', values: 0+50x15 }
+      - { series: 'stadion_allocation_calls_total{result="NoRoom"}', values: 0+500x15 }
+      - { series: 'stadion_allocation_calls_total{result="PassedOn"}', values: 0+500x15 }
+      - { series: 'stadion_allocation_calls_total{result="Overloaded"}', values: 0+50x15 }
+      - { series: 'stadion_allocation_calls_total{result="NoServer"}', values: 0+4x15 }
+      - { series: 'stadion_allocator_rejections_total{reason="UnknownToken"}', values: 0+900x15 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="StadionAllocationsFailing", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="StadionCredentialsRejected", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
+  - name: calls find no server
+    input_series:
+      - { series: 'stadion_allocation_calls_total{result="Served"}', values: 0+100x15 }
+      - { series: 'stadion_allocation_calls_total{result="Retried"}', values: 0+0x15 }
+      - { series: 'stadion_allocation_calls_total{result="NoServer"}', values: 0+6x15 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="StadionAllocationsFailing", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: "{}", value: 1 }]
+      - expr: count(ALERTS{alertname="StadionCredentialsRejected", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
+  - name: a matchmaker's token has expired
+    input_series:
+      - { series: 'stadion_allocation_calls_total{result="Served"}', values: 0+0x15 }
+      - { series: 'stadion_allocation_calls_total{result="Retried"}', values: 0+0x15 }
+      - { series: 'stadion_allocation_calls_total{result="Rejected"}', values: 0+30x15 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="StadionAllocationsFailing", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: "{}", value: 1 }]
+      - expr: count(ALERTS{alertname="StadionCredentialsRejected", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: only unknown callers arrive
+    input_series:
+      - { series: 'stadion_allocation_calls_total{result="Served"}', values: 0+0x15 }
+      - { series: 'stadion_allocation_calls_total{result="Retried"}', values: 0+0x15 }
+      - { series: 'stadion_allocator_rejections_total{reason="UnknownToken"}', values: 0+900x15 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="StadionAllocationsFailing", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="StadionCredentialsRejected", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: a token expires
+    input_series:
+      - { series: 'stadion_credential_expiry_timestamp_seconds{kind="Token", name="lobby"}', values: 864000+0x5 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="StadionCredentialsExpiring", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: the allocators are gone, and there never was a processor
+    input_series:
+      - { series: 'up{multicluster_agones_dev_role="allocator", instance="a"}', values: 1 1 stale }
+      - { series: 'up{multicluster_agones_dev_role="allocator", instance="b"}', values: 1 1 0+0x10 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="StadionAllocatorDown", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{ labels: "{}", value: 1 }]
+      - expr: count(ALERTS{alertname="StadionProcessorDown", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+  - name: one allocator is left, and no processor
+    input_series:
+      - { series: 'up{multicluster_agones_dev_role="allocator", instance="a"}', values: 1 1 stale }
+      - { series: 'up{multicluster_agones_dev_role="allocator", instance="b"}', values: 1+0x12 }
+      - { series: 'up{agones_dev_role="processor"}', values: 1 1 stale }
+    interval: 1m
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="StadionAllocatorDown", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="StadionProcessorDown", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{ labels: "{}", value: 1 }]
+  - name: a drain waits for a long match
+    input_series:
+      - { series: 'stadion_nodes_out_of_service{state="leaving"}', values: 1+0x90 }
+      - { series: 'stadion_draining_gameservers{type="in_use"}', values: 1+0x90 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="StadionDrainForgotten", alertstate="firing"})
+        eval_time: 80m
+        exp_samples: []
+  - name: a drain has finished, and was not undone
+    input_series:
+      - { series: 'stadion_nodes_out_of_service{state="leaving"}', values: 1+0x90 }
+      - { series: 'stadion_draining_gameservers{type="in_use"}', values: 1+0x9 0+0x80 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="StadionDrainForgotten", alertstate="firing"})
+        eval_time: 80m
+        exp_samples: [{ labels: "{}", value: 1 }]

@@ -67,6 +67,7 @@ export const DASHBOARDS: readonly Dashboard[] = [
     uid: "stadion-allocation",
     title: "Stadion / Allocation",
     panels: [
+      panel("Calls by result", "ops", { "{{result}}": rate("stadion_allocation_calls_total", "result") }),
       panel("Requests by result", "ops", { "{{status}}": rate(`${ALLOCATIONS}_count`, "status") }),
       panel("Latency", "s", {
         p50: quantile(0.5, ALLOCATIONS),

@@ -15,6 +15,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No extensions Pod is running, so game servers cannot be created.
+      - alert: StadionAllocatorDown
+        # The allocator and the processor are optional, so each is missed only if it had Pods in the last day.
+        expr: >-
+          count(last_over_time(up{multicluster_agones_dev_role="allocator"}[1d]))
+          unless count(up{multicluster_agones_dev_role="allocator"} == 1)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No allocator Pod is running, so matchmakers cannot reach this cluster.
+      - alert: StadionProcessorDown
+        expr: count(last_over_time(up{agones_dev_role="processor"}[1d])) unless count(up{agones_dev_role="processor"} == 1)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No processor Pod is running, so no game server can be allocated.
       - alert: StadionHealthCheckFailing
         expr: agones_healthcheck_status > 0
         for: 5m
@@ -60,12 +75,36 @@ groups:
           summary: Game servers of {{ $labels.namespace }}/{{ $labels.fleet_name }} keep failing.
       - alert: StadionAllocationsFailing
         expr: >-
-          sum(rate(agones_gameserver_allocations_duration_seconds_count{status!="Allocated"}[5m]))
-          / sum(rate(agones_gameserver_allocations_duration_seconds_count[5m])) > 0.05
+          sum(rate(stadion_allocation_calls_total{result="Served"}[5m])) < 0.95 * (
+          sum(rate(stadion_allocation_calls_total{result!~"NoRoom|PassedOn|Retried"}[5m]))
+          - sum(rate(stadion_allocation_calls_total{result="Retried"}[5m])))
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: More than 5% of allocation requests get no game server.
+          summary: More than 5% of the matchmakers' calls get no game server.
+      - alert: StadionCredentialsRejected
+        # Anyone can send unknown credentials, so those count only while nobody is served.
+        expr: >-
+          sum(increase(stadion_allocation_calls_total{result="Rejected"}[5m])) > 0
+          or sum(increase(stadion_allocator_rejections_total{reason=~"UnknownToken|BadCertificate|Plaintext"}[5m])) > 0
+          and sum(increase(stadion_allocation_calls_total{result="Served"}[5m])) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The allocator rejects a caller's token or certificate.
+      - alert: StadionCredentialsExpiring
+        expr: min by (kind, name) (stadion_credential_expiry_timestamp_seconds) - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.kind }} "{{ $labels.name }}" expires in {{ $value | humanizeDuration }}.'
+      - alert: StadionDrainForgotten
+        expr: >-
+          sum(stadion_nodes_out_of_service{state=~"leaving|terminating"}) > 0
+          and sum(stadion_draining_gameservers{type="in_use"}) == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A node has been drained of matches for an hour, and still starts no game servers.
       - alert: StadionServersAbandoned
         expr: sum(increase(stadion_allocations_abandoned_total[10m])) > 5
         labels: {severity: warning}
