@@ -1,0 +1,115 @@
+/** Regions with the real controllers and several allocator replicas, on fake clocks, for the real client to call. */
+import { once } from "node:events";
+import { createServer, request } from "node:http";
+import type { AddressInfo } from "node:net";
+import { onTestFinished } from "vitest";
+import { overloaded } from "#allocation/failure.ts";
+import { type Allocate, refused } from "#allocation/outcome.ts";
+import { pipelineToProcessor } from "#allocation/pipeline.ts";
+import { AccessReport } from "#allocation/serve/access-report.ts";
+import { TokenStore } from "#allocation/serve/token-store.ts";
+import { wireAllocator } from "#allocation/wire-allocator.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { GAMESERVERRECORDS } from "#api/endings/record.ts";
+import { createClaimController } from "#controllers/allocation/claim-controller.ts";
+import { createInformer } from "#kube/runtime/shared-informer.ts";
+import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
+import { isDown } from "#operations/allocation-status/decide-request-cause.ts";
+import { listNamespace, snapshotOf } from "#operations/allocation-status/snapshot.ts";
+import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
+import type { CallResult } from "#rules/allocation/recent-requests.ts";
+import { silentLogger as log } from "#runtime/logger.ts";
+import { aborted, type Runnable } from "#runtime/runnable.ts";
+import { withFleet } from "#tests/controller-harness/arena.ts";
+import { fleetOf } from "#tests/controller-harness/changes.ts";
+import type { World } from "#tests/controller-harness/world.ts";
+import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
+import { MTLS } from "./clusters.ts";
+
+const REPLICAS = 3;
+
+export class Region {
+  readonly world: World;
+  /** Its load balancer, which sends each request to the next replica. It needs a token. */
+  url = "";
+  /** For other clusters. */
+  peerAddress = "";
+  /** The results that the metric of calls has counted. */
+  readonly counted: CallResult[] = [];
+  /** How many of the next requests are refused as overloaded. */
+  overloads = 0;
+  /** How many of the next responses are lost. */
+  losses = 0;
+
+  constructor(world: World) {
+    this.world = world;
+  }
+
+  static async open(seed: number): Promise<Region> {
+    const region = new Region(await withFleet(fleetOf("arena", 1), { seed, endings: true }));
+    await region.#start();
+    return region;
+  }
+
+  /** Leaves out the health of other regions, whose probes take real time and so time out when the clock jumps. */
+  async status(): Promise<AllocationStatus> {
+    const { api, clock } = this.world;
+    const objects = {
+      ...(await listNamespace(api.client, "default")),
+      records: await this.world.all(GAMESERVERRECORDS),
+    };
+    return decideAllocationStatus(snapshotOf({ ...objects, healthReports: [] }, false, clock.now()));
+  }
+
+  async reachesOthers(): Promise<boolean> {
+    const objects = await listNamespace(this.world.api.client, "default");
+    return !snapshotOf(objects, false, this.world.clock.now()).regions.some(isDown);
+  }
+
+  async #start(): Promise<void> {
+    const { api, clock, gates, recorder } = this.world;
+    const shared = { client: api.client, gates, clock, log };
+    const processor = wireAllocator({ ...shared, isProcessor: true });
+    const store = new TokenStore(api.client, shared);
+    const gameServers = createInformer(api.client, GAMESERVERS, shared);
+    const claims = createClaimController({ ...shared, informers: { gameServers }, recorder, workers: 1 });
+    const allocate: Allocate = async (request, call) =>
+      this.overloads-- > 0 ? refused(overloaded("requests")) : processor.allocate(request, call);
+    const countCall = (result: CallResult): void => void this.counted.push(result);
+    const replicas = Array.from({ length: REPLICAS }, () =>
+      pipelineToProcessor({ name: "processor", run: aborted, allocate }, { ...shared, countCall }),
+    );
+    this.#run([store, gameServers, claims, ...processor.runnables, ...replicas.flatMap(({ runnables }) => runnables)]);
+    await this.world.pass(1000);
+    const ports: number[] = [];
+    for (const { allocate, onRejected } of replicas) {
+      const report = new AccessReport({ onRejected, clock, log });
+      ports.push((await openTestService(allocate, { tokens: { store }, report, clock })).port);
+      this.peerAddress ||= `127.0.0.1:${(await openTestService(allocate, { tls: MTLS, clock })).port}`;
+    }
+    await this.#balance(ports);
+  }
+
+  #run(runnables: readonly Runnable[]): void {
+    const stop = new AbortController();
+    for (const runnable of runnables) void runnable.run(stop.signal);
+    onTestFinished(() => stop.abort());
+  }
+
+  async #balance(ports: readonly number[]): Promise<void> {
+    let turn = 0;
+    const server = createServer((from, to) => {
+      const { method, url: path, headers } = from;
+      const target = { host: "127.0.0.1", port: ports[turn++ % ports.length], method, path, headers, agent: false };
+      const onward = request(target, (response) => {
+        if (response.statusCode === 200 && this.losses-- > 0)
+          return void to.destroy(response.resume().errored ?? undefined);
+        response.pipe(to.writeHead(response.statusCode ?? 0, response.headers));
+      });
+      from.pipe(onward.on("error", () => to.destroy()));
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void server.close().closeAllConnections());
+    this.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }
+}
