@@ -53,16 +53,15 @@ export const describeFailedStop = (failure: StopFailure | undefined): string =>
   failure ? `, and the game ${Object.hasOwn(STOP_FAILURES, failure) ? STOP_FAILURES[failure] : "failed to stop"}` : "";
 
 /** True if the players did not get their match. A lifetime limit, and stopping the local cluster, are the user's choice. */
-export const isFailedMatch = ({
-  reason,
-  inMatch,
-}: {
-  readonly reason: EndReason;
-  readonly inMatch: boolean;
-}): boolean =>
-  inMatch &&
-  Object.hasOwn(END_REASONS, reason) &&
-  (reason === "ClaimTimeout" || (isFailure(reason) && reason !== "MaxAllocatedSeconds" && reason !== "ClusterStopped"));
+export function isFailedMatch(ending: { reason: EndReason; inMatch: boolean; exitCode?: number | undefined }): boolean {
+  const { reason, inMatch, exitCode } = ending;
+  if (!inMatch || !Object.hasOwn(END_REASONS, reason)) return false;
+  // Without sidecar containers, even an exit with 0 makes a server Unhealthy.
+  if (reason === "Crashed") return exitCode !== 0;
+  return (
+    reason === "ClaimTimeout" || (isFailure(reason) && reason !== "MaxAllocatedSeconds" && reason !== "ClusterStopped")
+  );
+}
 
 /** True for the reasons that leave a GameServerRecord. A failed stop and a failed match leave one too. */
 export const isFailure = (endReason: EndReason): boolean =>

@@ -68,6 +68,7 @@ test.each<[string, string, string, Partial<ClusterObjects>]>([
   ["the records of an earlier version", "Failing", "MatchesFail", crashes(12)],
   ["crashes outside matches", "Serving", "", crashes(12, { inMatch: false })],
   ["matches that reached their time limit", "Serving", "", crashes(12, { reason: "MaxAllocatedSeconds" })],
+  ["a game that ends its matches by exiting with 0", "Serving", "", crashes(12, { exitCode: 0 })],
   ["a reason of a later version", "Serving", "", crashes(12, { reason: "Other" as never })],
   ["a lost node", "Failing", "MatchesDisrupted", crashes(12, { reason: "NodeLost" })],
   ["crashes that have stopped", "Serving", "earlier MatchesFail", crashes(12, {}, 150_000)],
