@@ -27,7 +27,7 @@ export const REPLACEMENTS: Scenarios = {
     const request: Request = {
       matchId: "m",
       selectors: [RUNNING],
-      counters: { rooms: { action: "Increment", amount: 1 } },
+      counters: { rooms: { action: "Increment", amount: 1n } },
     };
     const lost = await client.allocate(request);
     const { name } = await client.allocate({ ...request, replaces: lost.name });
