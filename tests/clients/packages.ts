@@ -57,8 +57,9 @@ export const PACKAGES: Readonly<Record<string, ClientPackage>> = {
       const [site, source] = [w.path("site"), w.copy("clients/python", "package")];
       rmSync(site, { recursive: true, force: true });
       await python(w, "pip", "install", "--no-index", "--no-build-isolation", "--target", site, source);
-      // -S hides every other installed package.
-      return ["env", `PYTHONPATH=${site}`, "python3", "-S", "-W", "error", join(ROOT, DRIVERS, "python/driver.py")];
+      // -S hides every other installed package. The client's own warning is the only one that is allowed.
+      const warnings = ["-W", "error", "-W", "always:a world without a region"];
+      return ["env", `PYTHONPATH=${site}`, "python3", "-S", ...warnings, join(ROOT, DRIVERS, "python/driver.py")];
     },
     checks: {
       "ruff format": (w) =>

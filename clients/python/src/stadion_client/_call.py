@@ -199,7 +199,9 @@ class Call:
                     return UnavailableError(str(outcome)) if plan.is_dry_run else outcome
                 has_repeated = True
 
-    def _post(self, endpoint: Endpoint, has_keys: bool, excludes: bool, wait: int, limit: float) -> Body | AllocatorError:
+    def _post(
+        self, endpoint: Endpoint, has_keys: bool, excludes: bool, wait: int, limit: float
+    ) -> Body | AllocatorError:
         body, query = dict(self._plan.body), "?fieldValidation=Strict"
         if self._plan.is_dry_run:
             query += "&dryRun=All"
