@@ -108,6 +108,8 @@ function Requests({ answer: { fleets, state }, frame }: Props): VNode {
           ifAny("Forwarded", ({ forwarded }) => forwarded),
           count("Refused", ({ refused }) => refused),
           count("Waiting", ({ waiting }) => waiting),
+          ifAny("Passed on", ({ passedOn }) => passedOn),
+          ifAny("Failed matches", ({ failedMatches }) => failedMatches),
           ifAny("No room", ({ noRoom }) => noRoom),
           { title: "Ready", class: "number", cell: (row) => (row.exists ? formatNumber(row.allocatable) : "–") },
           { title: "Cause", class: "fill", cell: ({ cause }) => cause && CAUSE_NAMES[cause] },
