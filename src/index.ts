@@ -9,6 +9,7 @@
  * await cluster.stop();
  */
 export { StadionError, type StadionErrorCode } from "#operations/errors.ts";
+export type { EndMatchResult, ListMatchesOptions, Match, MatchOptions } from "./library/match-types.ts";
 export type {
   ApiObject,
   Condition,

@@ -63,14 +63,14 @@ export function arrivingNow(clock: Clock, timeoutMs?: number): Timing {
   return { arrived, deadline: new Deadline(clock, arrived + (timeoutMs ?? Number.POSITIVE_INFINITY)) };
 }
 
-export function newCall({ spec }: GameServerAllocation, source: CallSource, clock: Clock): Call {
+export function newCall({ spec }: Pick<GameServerAllocation, "spec">, source: CallSource, clock: Clock): Call {
   const { timing, signal, waitsEnd, dryRun = false, caller = {} } = source;
   const waitMs = dryRun ? 0 : (spec?.waitSeconds ?? 0) * 1000;
   return {
     arrived: timing.arrived,
     deadline: timing.deadline,
     waitUntil: Deadline.after(clock, waitMs),
-    signal: waitMs > 0 && waitsEnd ? AbortSignal.any([signal, waitsEnd]) : signal,
+    signal: (waitMs > 0 || spec?.loadSeconds) && waitsEnd ? AbortSignal.any([signal, waitsEnd]) : signal,
     dryRun,
     caller,
   };

@@ -4,9 +4,14 @@ import { convertSelectors, defaultAllocation } from "#api/allocation/defaults.ts
 import { GROUP } from "#api/allocation/gameserverallocation.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
 import { invalidObject } from "#api/meta/status.ts";
+import { withMatchId } from "#rules/allocation/match-ids.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { limitRequests, type RequestLimitOptions } from "./admit/request-limits.ts";
 import type { RestorePause } from "./admit/restore-pause.ts";
+import { awaitingLoad } from "./matches/await-load.ts";
+import { type MatchServiceOptions, matchService } from "./matches/match-service.ts";
+import { matchesOnDemand, type OnDemandOptions } from "./matches/on-demand.ts";
+import type { ServeMatches } from "./matches/service.ts";
 import { type Allocate, chain, type Step } from "./outcome.ts";
 import { Observer, type ObserverOptions } from "./report/observe.ts";
 import { type ApiCheck, apiCheck } from "./route/api-check.ts";
@@ -21,6 +26,8 @@ export type PipelineOptions = EntryOptions & ClusterOptions & UnknownNamesOption
 export interface Pipeline {
   /** Listeners call this, with a `Call` from `newCall`. */
   readonly allocate: Allocate;
+  /** The calls that find, confirm and end matches. They take none of the steps. */
+  readonly matches: ServeMatches;
   /** Counts a request that a listener refused as overloaded, without reading it. */
   readonly onOverload: Observer["refusedUnread"];
   /** Counts a request that a listener turned away because of its credentials. */
@@ -44,7 +51,7 @@ const entrySteps = (observer: Observer, options: EntryOptions): Step[] => [
 /** For a process that allocates. */
 export function pipelineToEngine(
   engine: AllocationEngine,
-  options: PipelineOptions,
+  options: PipelineOptions & Pick<MatchServiceOptions, "gameServers">,
   restores?: RestorePause,
 ): Pipeline {
   const observer = new Observer(options);
@@ -59,9 +66,13 @@ export function pipelineToEngine(
     // If no server matched, looks for a misspelled fleet or namespace.
     names.explainRefusal,
   ];
+  // The engine selects a server or waits for one, waits for admission, records the keys and updates the server.
+  const allocate = chain(steps, engine.allocate);
+  const matches = matchService({ ...options, policies: clusters.monitor, restores });
   return {
-    // The engine selects a server or waits for one, waits for admission, records the keys and updates the server.
-    allocate: chain(steps, engine.allocate),
+    // The process that has the caller waits for the game to load.
+    allocate: options.isProcessor ? allocate : awaitingLoad(allocate, matches.placesOf, options),
+    matches: matches.serve,
     onOverload: observer.refusedUnread,
     onRejected: observer.rejected,
     checkApi: clusters.checkApi,
@@ -72,24 +83,27 @@ export function pipelineToEngine(
 /** For a process that passes requests to the processor, which runs `pipelineToEngine`. */
 export function pipelineToProcessor(
   processor: Runnable & { readonly allocate: Allocate },
-  options: EntryOptions & Pick<ClusterOptions, "client">,
+  options: EntryOptions & OnDemandOptions,
 ): Pipeline {
   const observer = new Observer(options);
+  const checkApi = apiCheck(options.client, options.clock);
+  const matches = matchesOnDemand(checkApi, options);
   return {
-    allocate: chain(entrySteps(observer, options), processor.allocate),
+    allocate: awaitingLoad(chain(entrySteps(observer, options), processor.allocate), matches.placesOf, options),
+    matches: matches.serve,
     onOverload: observer.refusedUnread,
     onRejected: observer.rejected,
-    checkApi: apiCheck(options.client, options.clock),
-    runnables: [processor, ...observer.runnables],
+    checkApi,
+    runnables: [processor, matches, ...observer.runnables],
   };
 }
 
-/** Later steps see only valid requests that use `selectors`. */
+/** Later steps see only valid requests that use `selectors`, and no `matchId`. */
 export const validate =
   (gates: FeatureGates): Step =>
   async (request, call, next) => {
     const defaulted = defaultAllocation(request, gates);
     const errors = validateAllocation(defaulted, gates);
     if (errors.length > 0) throw invalidObject(GROUP, "GameServerAllocation", request.metadata.name ?? "", errors);
-    return next(convertSelectors(defaulted), call);
+    return next(withMatchId(convertSelectors(defaulted), call.dryRun), call);
   };

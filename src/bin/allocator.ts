@@ -44,7 +44,7 @@ async function main(config: Config<typeof ALLOCATOR.options>): Promise<void> {
   const store = config.allocatorTokens ? new TokenStore(surface.client, { clock, log }) : undefined;
   const reloaders = [certificate, clientAuthorities, store].filter((each) => each !== undefined);
   const pipeline = configuredAllocator(config, { surface, gates, clock, log });
-  const { allocate, onOverload, onRejected, checkApi, runnables } = pipeline;
+  const { allocate, matches, onOverload, onRejected, checkApi, runnables } = pipeline;
   const tls = certificate && { certificate, clientAuthorities };
   const reporting = { client: surface.client, registry: metrics?.registry, clock, log };
   const report = new AccessReport({ ...reporting, onRejected });
@@ -53,6 +53,8 @@ async function main(config: Config<typeof ALLOCATOR.options>): Promise<void> {
   const listeners = whileOpen("allocator service", async () => {
     service = await openAllocatorService({
       allocate,
+      matches,
+      clientPermissions: config.clientPermissions,
       onOverload,
       checkApi,
       gates,

@@ -33,7 +33,7 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
   const startup = { clock, log, signal: lifecycle.draining };
   const product = await retryApiCall(() => cloudProduct(config.cloudProduct, { client, log }), startup);
   const certificate = await loadCertificate({ certFile: config.certFile, keyFile: config.keyFile }, { clock, log });
-  const { allocate, runnables } = configuredAllocator(config, { surface, gates, clock, log });
+  const { allocate, matches, runnables } = configuredAllocator(config, { surface, gates, clock, log });
   const countMistakes = surface.metrics && mistakeMetric(surface.metrics.registry);
   const registry = surface.metrics?.registry;
   const expiry = new ExpiryReporter({ server: "webhooks", tls: { certificate } }, { client, registry, clock, log });
@@ -51,7 +51,7 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
           clearManagedFields: config.clearManagedFields,
         }),
       ],
-      groups: [allocationGroup({ allocate, gates, stopping: lifecycle.stopping, countMistakes, clock })],
+      groups: [allocationGroup({ allocate, matches, gates, stopping: lifecycle.stopping, countMistakes, clock })],
       log,
     }),
     certificate,

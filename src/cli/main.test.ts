@@ -38,6 +38,7 @@ const COMMANDS = [
     "images add",
     "images list",
     "images remove",
+    "token copy",
     "token create",
     "token list",
     "token revoke",

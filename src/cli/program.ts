@@ -81,6 +81,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     "sdk-server": async () => (await import("./commands/sdk-server.ts")).addSdkServer,
     rollout: async () => (await import("./commands/rollout.ts")).addRollout,
     allocate: async () => (await import("./commands/allocate.ts")).addAllocate,
+    match: async () => (await import("./commands/match.ts")).addMatch,
     logs: async () => (await import("./commands/logs.ts")).addLogs,
     why: async () => (await import("./commands/why.ts")).addWhy,
     "pause-health": async () => (await import("./commands/pause-health.ts")).addPauseHealth,

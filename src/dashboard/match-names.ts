@@ -2,8 +2,8 @@
 import { hash } from "node:crypto";
 import { WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { MATCH_LABEL } from "#rules/allocation/match-ids.ts";
 import { isBetweenMatches, worldLabelOf, worldOf } from "#rules/allocation/match-marks.ts";
-import { MATCH_LABEL } from "#rules/allocation/named-match.ts";
 import type { ServerRow } from "./protocol.ts";
 import { shorten } from "./summaries.ts";
 

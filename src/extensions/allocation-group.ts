@@ -1,5 +1,6 @@
 import { arrivingNow, endOfWaits, newCall } from "#allocation/call.ts";
 import { type Failure, isOverload } from "#allocation/failure.ts";
+import type { ServeMatches } from "#allocation/matches/service.ts";
 import { type Allocate, type Failed, reportedInfo, retryAfterSeconds } from "#allocation/outcome.ts";
 import { MAX_MISTAKES, type Mistake, misspelled } from "#allocation/protocol/mistakes.ts";
 import { unallocatedStatus } from "#allocation/protocol/rpc-failure.ts";
@@ -35,6 +36,7 @@ import { pageNotFound } from "#net/http/respond.ts";
 import { warningHeaders } from "#net/http/warning-headers.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { allocationOpenApi } from "./allocation-openapi.ts";
+import { serveMatchCall } from "./match-calls.ts";
 
 const KIND = "GameServerAllocation";
 const PLURAL = "gameserverallocations";
@@ -42,6 +44,7 @@ const path = new RegExp(`^/apis/${GROUP}/${VERSION}/namespaces/([^/]+)/${PLURAL}
 
 interface Options {
   readonly allocate: Allocate;
+  readonly matches?: ServeMatches;
   readonly gates: FeatureGates;
   /** Waiting requests end when this aborts. */
   readonly stopping?: AbortSignal;
@@ -66,7 +69,8 @@ export function allocationGroup(options: Options): ApiGroup {
       },
     ],
     openApi: allocationOpenApi,
-    handle: (request) => serve(request, options, waitsEnd),
+    handle: (request) =>
+      (options.matches && serveMatchCall(request, options.matches, options.clock)) ?? serve(request, options, waitsEnd),
   };
 }
 

@@ -1,4 +1,5 @@
 /** Runs the contract cases against the embedded API server with Stadion's definitions and admission. */
+
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { noServer } from "#allocation/failure.ts";
@@ -6,6 +7,7 @@ import { refused } from "#allocation/outcome.ts";
 import { pipelineToEngine } from "#allocation/pipeline.ts";
 import type { AllocationEngine } from "#allocation/write/engine.ts";
 import { featureGates, parseFeatureGates } from "#api/agones/feature-gates.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import { defaultAllocation } from "#api/allocation/defaults.ts";
 import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
@@ -14,6 +16,7 @@ import { type JsonObject, type JsonValue, parseJson, stringifyJson } from "#api/
 import { titled } from "#api/meta/testing/contract-case.ts";
 import { startTestServer, type TestResponse, type TestServer } from "#cluster/apiserver/testing/test-server.ts";
 import type { Client } from "#kube/client.ts";
+import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { agonesAdmission } from "./admission.ts";
@@ -31,7 +34,8 @@ const withoutPolicies = { list: async () => ({ items: [] }) } as unknown as Clie
 
 async function startServer(overrides: ApiCase["gates"], clock = new FakeClock()): Promise<TestServer> {
   const gates = featureGates(overrides);
-  const { allocate } = pipelineToEngine(withoutServers, { client: withoutPolicies, gates, clock, log });
+  const gameServers = createInformer(withoutPolicies, GAMESERVERS, { clock, log });
+  const { allocate } = pipelineToEngine(withoutServers, { client: withoutPolicies, gameServers, gates, clock, log });
   return startTestServer({
     admission: [agonesAdmission({ gates, version: "1.2.3", clock })],
     groups: [allocationGroup({ allocate, gates, clock })],

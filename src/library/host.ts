@@ -14,7 +14,7 @@ import { changeImages } from "#operations/images.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { get, logs, remove } from "./objects.ts";
-import { allocate, apply, createToken, waitForFleet } from "./operations.ts";
+import { allocate, apply, callMatches, createToken, waitForFleet } from "./operations.ts";
 import { BOOLEAN, COMMAND, check, checkOptions, OBJECT, TEXT } from "./parameters.ts";
 import { reservePortBlock } from "./port-block.ts";
 import type { HostRequest, HostResponse } from "./protocol.ts";
@@ -44,7 +44,7 @@ export class ClusterHost {
         this.#starting = this.#start(params.options);
         return { id, result: await this.#starting };
       }
-      const operation = { apply, waitForFleet, allocate, createToken, get, logs, delete: remove }[method];
+      const operation = { apply, waitForFleet, allocate, callMatches, createToken, get, logs, delete: remove }[method];
       return {
         id,
         result: await this.#connected((connection) => operation(connection, params, this.#stopping.signal)),

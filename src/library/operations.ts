@@ -6,7 +6,7 @@ import { INCLUDE_REASON } from "#api/allocation/error-info.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { type ClusterExplanation, describeCluster } from "#api/allocation/placement.ts";
-import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
+import { GAMESERVERALLOCATIONS, type MatchCallName } from "#api/allocation/resources.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { pathOf } from "#kube/resource.ts";
 import type { Connection } from "#local/connection.ts";
@@ -16,12 +16,14 @@ import { clusterLinesOf, inRegion, isEmptyElsewhere } from "#operations/clusters
 import { StadionError } from "#operations/errors.ts";
 import { waitForFleet as waitForServers } from "#operations/fleet-progress.ts";
 import { checkManifests, parseManifests } from "#operations/manifests.ts";
+import { callMatches as sendMatchCall } from "#operations/match-calls.ts";
 import { withMatchId } from "#operations/match-id.ts";
 import { type Seats, withSeats } from "#operations/seats.ts";
 import { createToken as storeToken } from "#operations/tokens.ts";
 import { explanationLines } from "#rules/allocation/explain.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { readFleetTarget } from "./fleet-target.ts";
+import type { ListMatchesOptions, MatchOptions } from "./match-types.ts";
 import {
   ARRAY,
   BOOLEAN,
@@ -56,12 +58,17 @@ export async function apply({ transport }: Connection, { manifests }: Params): P
 
 export function createToken({ client }: Connection, { name, options }: Params): Promise<string> {
   check("name", name, NAME);
-  const { namespaces = ["default"], expiresInSeconds } = checkOptions<TokenOptions>(options, {
+  const {
+    namespaces = ["default"],
+    expiresInSeconds,
+    permissions,
+  } = checkOptions<TokenOptions>(options, {
     namespaces: ARRAY,
+    permissions: ARRAY,
     expiresInSeconds: COUNT,
   });
   const expiresAt = expiresInSeconds === undefined ? undefined : clock.now() + expiresInSeconds * 1000;
-  return storeToken(client, String(name), namespaces, expiresAt);
+  return storeToken(client, String(name), namespaces, expiresAt, permissions);
 }
 
 export async function waitForFleet(
@@ -105,6 +112,7 @@ export async function allocate(
     idempotencyKey: NAME,
     waitSeconds: SECONDS,
     claimTimeoutSeconds: SECONDS,
+    loadSeconds: SECONDS,
     confirm: BOOLEAN,
     world: NAME,
     region: NAME,
@@ -171,6 +179,28 @@ export async function allocate(
     ...((status.clusters ?? []) as readonly ClusterExplanation[]).map(describeCluster),
     ...explanationLines((status.explanation ?? []) as readonly SelectorExplanation[]),
   ]);
+}
+
+export function callMatches(
+  { transport }: Connection,
+  { call, options, pageToken }: Params,
+  signal: AbortSignal,
+): Promise<JsonObject> {
+  const scope = { namespace: NAME, fleet: NAME, region: NAME };
+  const request =
+    call === "listMatches"
+      ? {
+          ...checkOptions<ListMatchesOptions>(options, { ...scope, labels: OBJECT, includeValues: BOOLEAN }),
+          pageToken,
+        }
+      : checkOptions<MatchOptions>(options, {
+          ...scope,
+          matchId: NAME,
+          world: NAME,
+          gameServerName: NAME,
+          matchUid: NAME,
+        });
+  return sendMatchCall(transport, call as MatchCallName, request, signal);
 }
 
 function checkSeats(seats: Seats): Seats {

@@ -3,7 +3,16 @@ import type { AllocationFailure, StadionErrorCode } from "#operations/errors.ts"
 
 export interface HostRequest {
   readonly id: number;
-  readonly method: "start" | "apply" | "waitForFleet" | "allocate" | "createToken" | "get" | "logs" | "delete";
+  readonly method:
+    | "start"
+    | "apply"
+    | "waitForFleet"
+    | "allocate"
+    | "callMatches"
+    | "createToken"
+    | "get"
+    | "logs"
+    | "delete";
   /** As the caller passed them. The host validates them. */
   readonly params: Readonly<Record<string, unknown>>;
 }

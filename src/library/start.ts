@@ -8,6 +8,7 @@ import { StadionError } from "#operations/errors.ts";
 import { findNode } from "#runtime/pinned-node.mjs";
 import { checkValueLimits, InputLimitError, MAX_FILE_VALUES } from "../api/meta/input-limits.ts";
 import { messageOf } from "../runtime/describe-error.ts";
+import type { Match } from "./match-types.ts";
 import { decode, encode, type HostRequest, type HostResponse } from "./protocol.ts";
 import type { ClusterEndpoints, LocalCluster, StartOptions } from "./types.ts";
 
@@ -37,6 +38,10 @@ export async function start(options: StartOptions = {}): Promise<LocalCluster> {
       apply: (manifests) => host.call("apply", { manifests }),
       waitForFleet: (name, options = {}) => host.call("waitForFleet", { name, options }),
       allocate: (options = {}) => host.call("allocate", { options }),
+      getMatch: (options) => host.call("callMatches", { call: "getMatch", options }),
+      listMatches: (options = {}) => listMatches(host, options),
+      confirm: (options) => host.call("callMatches", { call: "confirmMatch", options }),
+      endMatch: (options) => host.call("callMatches", { call: "endMatch", options }),
       createToken: (name, options = {}) => host.call("createToken", { name, options }),
       // A name that is undefined by mistake must not turn into a list.
       get: (kind: string, ...rest: unknown[]) =>
@@ -52,6 +57,23 @@ export async function start(options: StartOptions = {}): Promise<LocalCluster> {
     await stop();
     throw error;
   }
+}
+
+async function* listMatches(host: HostProcess, options: unknown): AsyncGenerator<Match> {
+  let pageToken = "";
+  do {
+    const params = { call: "listMatches", options, pageToken };
+    const page = await host.call<{ matches: Match[]; nextPageToken: string; unreachable: string[] }>(
+      "callMatches",
+      params,
+    );
+    if (page.unreachable.length > 0)
+      throw new StadionError("Refused", `cannot list the matches of ${page.unreachable.join(", ")}`, {
+        reason: "UNAVAILABLE",
+      });
+    yield* page.matches;
+    pageToken = page.nextPageToken;
+  } while (pageToken);
 }
 
 async function temporaryFolder(): Promise<string> {

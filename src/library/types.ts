@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** Public types. They import only each other, so that the package's declarations need no other package. */
+import type { EndMatchResult, ListMatchesOptions, Match, MatchOptions } from "./match-types.ts";
 import type { ObjectOf } from "./object-types.ts";
 
 export interface StartOptions {
@@ -17,6 +18,8 @@ export interface StartOptions {
 export interface TokenOptions {
   /** Where the token may allocate. Default: `["default"]`. */
   readonly namespaces?: readonly string[];
+  /** What it may do with matches, besides allocating and confirming them. Default: nothing. */
+  readonly permissions?: readonly ("read" | "end")[];
   /** Default: it does not expire. */
   readonly expiresInSeconds?: number;
 }
@@ -45,6 +48,8 @@ export interface AllocateOptions {
   readonly waitSeconds?: number;
   /** Shuts the server down unless the match is confirmed within this time. */
   readonly claimTimeoutSeconds?: number;
+  /** Resolves once the game has set the annotation `loaded`, and tries another server if it takes longer. Up to 50 with `waitSeconds`. */
+  readonly loadSeconds?: number;
   /** Confirms the match of the earlier request with the same `fleet` and `matchId`, or `idempotencyKey`, instead of allocating. */
   readonly confirm?: boolean;
   /** Names a world. The first request takes a server, and the others join it. Sets `spec.exclusiveKey`. */
@@ -78,6 +83,8 @@ export interface Allocation {
   readonly replayed?: boolean;
   /** With `replayed`: true if the server has ended since, or that match is over. */
   readonly ended?: boolean;
+  /** With `loadSeconds`: true if the game has loaded. */
+  readonly loaded?: boolean;
   readonly metadata?: {
     readonly labels?: Readonly<Record<string, string>>;
     readonly annotations?: Readonly<Record<string, string>>;
@@ -133,6 +140,14 @@ export interface LocalCluster extends ClusterEndpoints, AsyncDisposable {
   waitForFleet(name: string, options?: WaitForFleetOptions): Promise<void>;
   /** Rejects with the code `NotAllocated` if no server matches. */
   allocate(options?: AllocateOptions): Promise<Allocation>;
+  /** Where a match runs, or how it ended. Rejects with the reason `MATCH_NOT_FOUND` if it is not known. */
+  getMatch(options: MatchOptions): Promise<Match>;
+  /** The matches that have not ended. */
+  listMatches(options?: ListMatchesOptions): AsyncIterable<Match>;
+  /** Stops a match's claim timeout. Rejects with the reason `SERVER_ENDED` or `MATCH_NOT_FOUND` if it is too late. */
+  confirm(options: MatchOptions): Promise<{ readonly gameServerName: string }>;
+  /** Shuts a match's server down. Rejects with the reason `SERVER_SHARED` if it hosts other matches too. */
+  endMatch(options: MatchOptions): Promise<EndMatchResult>;
   /** Resolves with a bearer token for `allocatorUrl`. `delete("allocatortoken", name)` revokes it. */
   createToken(name: string, options?: TokenOptions): Promise<string>;
   /** Reads an object. `kind` is any name that `stadion get` accepts. Rejects with the code `Refused` if it does not exist. */

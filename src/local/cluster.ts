@@ -29,6 +29,7 @@ export interface ClusterOptions {
   readonly allocatorMtls?: boolean;
   readonly allocatorTokens?: boolean;
   readonly allocatorAllowedHosts?: string;
+  readonly allocatorClientPermissions?: string;
   readonly gamePorts: PortRange;
   readonly sdkPorts?: PortRange;
   /** Comma-separated. */
@@ -101,6 +102,7 @@ export async function openCluster(options: ClusterOptions): Promise<Cluster> {
         "allocator-mtls": options.allocatorMtls === true,
         "allocator-tokens": options.allocatorTokens === true,
         "allocator-allowed-hosts": options.allocatorAllowedHosts,
+        "allocator-client-permissions": options.allocatorClientPermissions,
         "allocator-name": options.nodeAddress ?? "",
         "metrics-port": metricsPort ?? unlessSet(DEFAULT_METRICS_PORT),
         "min-port": gamePorts.first,

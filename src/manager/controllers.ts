@@ -3,6 +3,7 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { createClaimController } from "#controllers/allocation/claim-controller.ts";
 import { createExpirySweeper } from "#controllers/allocation/expiry-sweeper.ts";
+import { createLoadController } from "#controllers/allocation/load-controller.ts";
 import { warnOfKeptSeats } from "#controllers/allocation/seat-warnings.ts";
 import { warnOfSplitWorlds } from "#controllers/allocation/split-worlds.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
@@ -130,6 +131,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     createDrainController({ ...shared, taints, consolidator }),
     createHistoryController({ ...shared, recorder: fleetRecorder }),
     createClaimController({ ...shared, recorder: claimRecorder }),
+    createLoadController({ ...shared, recorder: claimRecorder }),
     createLifetimeController({ ...shared, recorder: recorderFor("lifetime-controller") }),
     createFleetAutoscalerController({
       ...shared,

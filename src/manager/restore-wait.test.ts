@@ -15,6 +15,7 @@ import { type Runnable, runGroups } from "#runtime/runnable.ts";
 import { change, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { type CallError, sender } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { matchCaller } from "#tests/controller-harness/matches.ts";
 import { wireControllers } from "./controllers.ts";
 import { SDK_SERVERS_WAIT_MS } from "./restore-wait.ts";
 
@@ -80,6 +81,12 @@ async function open() {
       const pod = { version: "0.0.0", sidecar: { image: "sdk", requestsRateLimit: "500ms" } };
       run(wireControllers({ ...shared, ranges: portRanges({ min: 7000, max: 7099 }), workers: 1, pod }).groups);
     },
+    startMatchService: async () => {
+      const { matches, runnables } = wireAllocator(shared);
+      run([runnables]);
+      await world.until(Promise.all(runnables.map((each) => each.ready?.())));
+      return matchCaller(matches, clock);
+    },
     /** Resolves once the replica is ready, with a function that resolves to a server's name or the reason for a refusal. */
     startAllocator: async () => {
       const { allocate, runnables } = wireAllocator(shared);
@@ -129,6 +136,20 @@ test.each(["before", "after"])("an allocator that starts %s a restore waits for 
   await clock.advance(5000);
   await world.make(serverOf("b"));
   expect(await world.until(allocate())).not.toBe("UNAVAILABLE");
+});
+
+test("matches are neither read nor ended while a restored server may show an earlier one", async () => {
+  const { world, clock, restore, startAllocator, startMatchService } = await open();
+  await world.until((await startAllocator())({ matchId: "m-1" }, false));
+  const call = await startMatchService();
+  restore();
+  await clock.advance(1000);
+  for (const method of ["getMatch", "listMatches", "confirmMatch", "endMatch"] as const)
+    await expect(world.until(call(method, method === "listMatches" ? {} : { matchId: "m-1" }))).rejects.toThrow(
+      /UNAVAILABLE.*restored/,
+    );
+  await clock.advance(MAX_PAUSE_MS);
+  expect(await world.until(call("getMatch", { matchId: "m-1" }))).toMatchObject({ state: "Running" });
 });
 
 test("without a controller, allocation resumes after a limit", async () => {

@@ -1,8 +1,6 @@
 /** The match ID of `stadion allocate` and `start()`. It sets the same key, label and annotation as the clients' `matchId`. */
-import { hash } from "node:crypto";
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
-import { isLabelValue } from "#api/meta/names.ts";
-import { MATCH_LABEL } from "#rules/allocation/named-match.ts";
+import { MATCH_LABEL, matchKeyOf, matchLabelOf } from "#rules/allocation/match-ids.ts";
 import { StadionError } from "./errors.ts";
 
 export interface Match {
@@ -10,8 +8,6 @@ export interface Match {
   readonly fleet: string | undefined;
   readonly matchId: string;
 }
-
-const digest = (text: string): string => hash("sha256", text).slice(0, 32);
 
 /** Malformed fields are left for the API to reject. */
 export function withMatchId(spec: JsonObject, { namespace, fleet, matchId }: Match): JsonObject {
@@ -26,10 +22,10 @@ export function withMatchId(spec: JsonObject, { namespace, fleet, matchId }: Mat
   return {
     ...spec,
     // Players may come back to a world, and a replay would not admit them again.
-    ...(!spec.exclusiveKey && { idempotencyKey: digest(`${namespace}\n${fleet ?? ""}\n${matchId}`) }),
+    ...(!spec.exclusiveKey && { idempotencyKey: matchKeyOf(namespace, fleet ?? "", matchId) }),
     metadata: {
       ...metadata,
-      labels: { ...labels, [MATCH_LABEL]: isLabelValue(matchId).length === 0 ? matchId : digest(matchId) },
+      labels: { ...labels, [MATCH_LABEL]: matchLabelOf(matchId) },
       annotations: { ...annotations, [MATCH_LABEL]: matchId },
     },
   };

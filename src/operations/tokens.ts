@@ -1,9 +1,10 @@
-/** Creates the bearer tokens of the allocator service. */
+/** Creates and copies the bearer tokens of the allocator service. */
 import { randomBytes } from "node:crypto";
-import { ALLOCATORTOKENS, TOKEN_PREFIX } from "#api/allocation/token.ts";
-import { isAlreadyExists } from "#api/meta/status.ts";
+import type { Permission } from "#api/allocation/permissions.ts";
+import { ALLOCATORTOKENS, type AllocatorToken, TOKEN_PREFIX } from "#api/allocation/token.ts";
+import { isAlreadyExists, unlessDeleted } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
-import type { Writer } from "#kube/client.ts";
+import type { Client, Writer } from "#kube/client.ts";
 import { tokenHash } from "#net/http/bearer-token.ts";
 import { StadionError } from "./errors.ts";
 
@@ -13,15 +14,17 @@ export async function createToken(
   name: string,
   namespaces: readonly string[],
   expiresAt?: number,
+  permissions: readonly Permission[] = [],
 ): Promise<string> {
   const token = TOKEN_PREFIX + randomBytes(32).toString("hex");
   const { group, version, kind } = ALLOCATORTOKENS;
   const spec = {
     sha256: tokenHash(token),
     namespaces: [...new Set(namespaces)],
+    ...(permissions.length > 0 && { permissions: [...new Set(permissions)] }),
     ...(expiresAt !== undefined && { expiresAt: timeText(Math.ceil(expiresAt / 1000) * 1000) }),
   };
-  await client
+  const stored = await client
     .create(ALLOCATORTOKENS, { apiVersion: `${group}/${version}`, kind, metadata: { name }, spec })
     .catch((cause: unknown) => {
       if (!isAlreadyExists(cause)) throw cause;
@@ -29,5 +32,30 @@ export async function createToken(
         cause,
       });
     });
+  checkPermissions(stored, permissions);
   return token;
+}
+
+/** Gives another cluster the token's hash, namespaces, permissions and expiry. It never replaces a different token. */
+export async function copyToken(
+  { apiVersion, kind, metadata: { name = "" }, spec }: AllocatorToken,
+  target: Client,
+): Promise<"copied" | "updated"> {
+  const existing = await unlessDeleted(target.get(ALLOCATORTOKENS, "", name));
+  if (existing && existing.spec.sha256 !== spec.sha256)
+    throw new StadionError("Refused", `the other cluster has a different token named ${name}: revoke it there first`);
+  const stored = await (existing
+    ? target.update(ALLOCATORTOKENS, { ...existing, spec })
+    : target.create(ALLOCATORTOKENS, { apiVersion, kind, metadata: { name }, spec }));
+  checkPermissions(stored, spec.permissions);
+  return existing ? "updated" : "copied";
+}
+
+/** The definition of an earlier release drops the field without a word. */
+function checkPermissions({ metadata, spec }: AllocatorToken, wanted: readonly Permission[] = []): void {
+  if (wanted.length > 0 && !spec.permissions)
+    throw new StadionError(
+      "Refused",
+      `the cluster stored the token ${metadata.name} without its permissions: revoke it there, and upgrade Stadion`,
+    );
 }

@@ -17,6 +17,9 @@ export interface RequestOptions {
   readonly keyed?: boolean;
   /** The request opens a world of its own. */
   readonly world?: boolean;
+  /** The request has a match ID. */
+  readonly named?: boolean;
+  readonly loadSeconds?: number;
   readonly multiCluster?: boolean;
   readonly explain?: boolean;
   readonly waitSeconds?: number;
@@ -78,6 +81,8 @@ export class Callers {
       keyed: options.keyed ?? false,
       multiCluster: options.multiCluster ?? false,
       claimTimeoutMs: (options.claimTimeoutSeconds ?? 0) * 1000,
+      named: options.named ?? false,
+      loadMs: (options.loadSeconds ?? 0) * 1000,
       firstSentAt: timeline.now,
       unrefusedCalls: 0,
       allocations: [],
@@ -188,7 +193,8 @@ export class Callers {
 
   /** This holds even if the caller has left. `ServerOracle` checks the commits that come later. */
   #noteRefusal(request: RequestRecord, { failure }: Failed): void {
-    const [taken] = request.allocations;
+    // With `loadSeconds`, a refusal follows the end of the servers that were tried.
+    const taken = request.allocations.find(({ ended }) => !(request.loadMs && ended));
     if (--request.unrefusedCalls === 0 && taken)
       this.#simulation.records.violation(NO_SERVER_IF_REFUSED, `${request.id}: ${failure.message}`, taken.server);
   }
@@ -225,9 +231,14 @@ export class Callers {
 }
 
 function specOf(id: string, request: RequestOptions): GameServerAllocationSpec {
-  const { fleet, keyed, world, multiCluster: _, namespace: __, ...options } = request;
-  const matchLabels = { pool: fleet };
-  const common = { ...options, ...(keyed && { idempotencyKey: id }), ...(world && { exclusiveKey: id }) };
+  const { fleet, keyed, named, world, multiCluster: _, namespace: __, ...options } = request;
+  const matchLabels = { pool: fleet, ...(named && { "agones.dev/fleet": fleet }) };
+  const common = {
+    ...options,
+    ...(named && { matchId: id }),
+    ...(keyed && !named && { idempotencyKey: id }),
+    ...(world && { exclusiveKey: id }),
+  };
   if (!fleet.startsWith("lobby"))
     return { ...common, selectors: [{ matchLabels }], metadata: { annotations: { match: id } } };
   return {

@@ -76,7 +76,7 @@ const soon = ({ timeline }: Simulation, maxMs: number): number => timeline.now +
 
 const killAllocator = ({ timeline, allocators }: Simulation): void => timeline.pick(allocators).process.kill();
 
-const INCIDENTS: readonly Incident[] = [
+export const INCIDENTS: readonly Incident[] = [
   [10_000, killAllocator],
   [2000, (simulation) => anyGame(simulation)?.killSidecar()],
   [10_000, (simulation) => anyGame(simulation)?.crash()],
@@ -106,6 +106,9 @@ const INCIDENTS: readonly Incident[] = [
       });
     },
   ],
+];
+
+const FLEET_CHANGES: readonly Incident[] = [
   [
     20_000,
     (simulation) => void patchFleet(simulation, "fixed", { replicas: simulation.timeline.pick([0, 6, 12, 20]) }),
@@ -176,7 +179,7 @@ export const chaos: Scenario = {
   run: async (simulation) => {
     const { timeline } = simulation;
     timeline.after(timeline.between(10_000, 30_000), () => simulation.leader?.terminate());
-    await runLoad(simulation, INCIDENTS);
+    await runLoad(simulation, [...INCIDENTS, ...FLEET_CHANGES]);
     await checkRecovery(simulation);
     await checkAllocatorsServe(simulation);
   },

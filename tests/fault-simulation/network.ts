@@ -148,8 +148,10 @@ export class Link {
     return response;
   }
 
-  #noteDelivery({ path }: TransportRequest, listOrObject: KubeObject): void {
-    if (path.endsWith("/gameservers")) this.deliveredRevision = Number(listOrObject.metadata.resourceVersion);
+  #noteDelivery({ path, query }: TransportRequest, listOrObject: KubeObject): void {
+    // A list by label fills no cache.
+    if (path.endsWith("/gameservers") && !query?.labelSelector)
+      this.deliveredRevision = Number(listOrObject.metadata.resourceVersion);
   }
 
   /** Aborting or timing out stops the wait for the response. The server still executes the request. */

@@ -1,13 +1,17 @@
 /** The gRPC connections from one cluster's allocators to those of another, and what can go wrong with them. */
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
-import { arrivingNow } from "#allocation/call.ts";
+import { arrivingNow, newCall } from "#allocation/call.ts";
+import { failureOf } from "#allocation/failure.ts";
+import type { Input, Method } from "#allocation/matches/service.ts";
 import { type Connection, NOT_SENT } from "#allocation/route/remote-connection.ts";
 import { Access } from "#allocation/serve/access.ts";
 import { allocateCall } from "#allocation/serve/allocate-call.ts";
 import { timeoutMs as parseTimeout } from "#net/grpc/grpc-timeout.ts";
+import { RPC_CODES, type RpcCode } from "#net/grpc/rpc-error.ts";
 import { type AllocationRequest, AllocationService } from "#proto/gen/allocation/allocation_pb.ts";
 import { ErrorInfoSchema } from "#proto/gen/google/rpc/error_details_pb.ts";
 import { HealthCheckResponse_ServingStatus as Serving } from "#proto/gen/grpc/health/v1/health_pb.ts";
+import { MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import type { Allocator } from "./programs.ts";
@@ -132,12 +136,34 @@ class PeerConnection implements Connection {
     this.#toServer(() => {
       if (this.#broken.signal.aborted) return;
       const request = method.parent === AllocationService ? (input as AllocationRequest) : undefined;
-      this.#serve(request, left, timeoutMs).then(
+      const served =
+        method.parent === MatchService
+          ? this.#serveMatches(method.localName as Method, input as Input<Method>, left, timeoutMs)
+          : this.#serve(request, left, timeoutMs);
+      served.then(
         (message) => respond(() => resolve({ message })),
         (error: unknown) => respond(() => reject(error)),
       );
     });
     return promise.finally(() => settled.abort());
+  }
+
+  async #serveMatches(
+    method: Method,
+    request: Input<Method>,
+    { signal }: AbortController,
+    timeoutMs?: number,
+  ): Promise<unknown> {
+    const { matches, process } = this.#server as Allocator;
+    const call = {
+      ...newCall({}, { timing: arrivingNow(process, timeoutMs), signal }, process),
+      callerName: this.#client.name,
+    };
+    return matches(method, request, call).catch((error: unknown) => {
+      const { code, message, info } = failureOf(error);
+      const details = [{ desc: ErrorInfoSchema, value: { ...info, domain: "stadion.dev" } }];
+      throw new ConnectError(message, RPC_CODES[code as RpcCode], {}, details);
+    });
   }
 
   /** Without a request, it is a health check. */

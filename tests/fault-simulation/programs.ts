@@ -48,7 +48,7 @@ function limited(network: Network, process: Process, link: Link, rate: RequestRa
   );
 }
 
-export interface Allocator extends Program, Pick<Pipeline, "allocate" | "checkApi"> {
+export interface Allocator extends Program, Pick<Pipeline, "allocate" | "matches" | "checkApi"> {
   /** True once it would pass its readiness check. */
   ready: boolean;
 }
@@ -62,7 +62,7 @@ export function startAllocator(
 ): Allocator {
   const link = new Link(network, process, WORKERS);
   const client = createClient(limited(network, process, link, rate));
-  const { allocate, checkApi, runnables } = wireAllocator({
+  const { allocate, matches, checkApi, runnables } = wireAllocator({
     client,
     gates,
     endpointsOf: ({ allocationEndpoints = [] }) =>
@@ -80,7 +80,7 @@ export function startAllocator(
     },
   };
   const exited = runGroups([runnables, [serving]], new AbortController().signal, log);
-  const allocator: Allocator = { process, link, exited, allocate, checkApi, ready: false };
+  const allocator: Allocator = { process, link, exited, allocate, matches, checkApi, ready: false };
   return allocator;
 }
 

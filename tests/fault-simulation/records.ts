@@ -12,7 +12,11 @@ export interface RequestRecord {
   readonly fleet: string;
   readonly keyed: boolean;
   readonly multiCluster: boolean;
+  /** Its ID is its match ID. */
+  readonly named: boolean;
   readonly claimTimeoutMs: number;
+  readonly loadMs: number;
+  isEndRequested?: boolean;
   readonly firstSentAt: number;
   /** The delay that its last refusal asked for. */
   retryAfterMs?: number;
@@ -36,6 +40,8 @@ export interface Allocation {
   readonly fromReady: boolean;
   /** The game called Ready() or Reserve() after it had seen this allocation. */
   release?: "called" | "acknowledged";
+  /** The game has called SetAnnotation("loaded", "true"). */
+  isLoaded?: boolean;
   confirmedAt?: number;
   reclaimedAt?: number;
   ended?: boolean;

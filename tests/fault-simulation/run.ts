@@ -1,6 +1,7 @@
 /** Runs one scenario with one seed. */
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { flood, shortage, slowFleet } from "./isolation-scenarios.ts";
+import { matches } from "./match-scenario.ts";
 import { chaos, failover, steady } from "./mixed-scenarios.ts";
 import { burst, overload } from "./overload-scenarios.ts";
 import { partialOutage } from "./partial-outage-scenario.ts";
@@ -20,6 +21,7 @@ export const SCENARIOS = {
   steady,
   chaos,
   failover,
+  matches,
   burst,
   overload,
   sustained,

@@ -55,13 +55,15 @@ export class ServerOracle {
       this.#records.violation("a server that is ending never comes back", `it was ${stateOf(old)}`, record);
     if (isInUse(old) && stateOf(server) !== stateOf(old)) this.#checkLeftUse(record, old, author);
     if (!server) return;
-    if (author.role === "allocator") this.#checkAllocations(record, old, revision, author);
+    if (author.role === "allocator" && !(isEnding(server) && !isEnding(old)))
+      this.#checkAllocations(record, old, revision, author);
     this.#checkCounts(record, old, author);
   }
 
   #checkLeftUse(record: ServerRecord, old: GameServer, author: Process): void {
     const { allocation, stored } = record;
     const change = `${author.name} changed it from ${stateOf(old)} to ${stateOf(stored)}`;
+    const hosted = record.allocations.filter(({ ended }) => !ended);
     for (const each of record.allocations) each.ended = true;
     if (!isEnding(stored)) {
       if (allocation && !allocation.release)
@@ -70,10 +72,21 @@ export class ServerOracle {
           `${change} while it was allocated to ${allocation.request.id}`,
           record,
         );
+    } else if (author.role === "allocator") {
+      if (hosted.length !== 1 || !allocation?.request.isEndRequested)
+        this.#records.violation("endMatch ends its own match and no other", change, record);
     } else if (record.exited || (author.role === "sidecar" && record.shutdownCalled)) return;
-    else if (allocation?.fromReady && allocation.request.claimTimeoutMs && stateOf(stored) === "Shutdown")
+    else if (allocation && this.#isLoadOverdue(allocation) && stateOf(stored) === "Shutdown") {
+      allocation.reclaimedAt = this.#timeline.now;
+      this.#records.count("load timeouts");
+    } else if (allocation?.fromReady && allocation.request.claimTimeoutMs && stateOf(stored) === "Shutdown")
       this.#checkReclaimed(allocation);
     else this.#records.violation("invariant 2: an Allocated or Reserved server is not removed", change, record);
+  }
+
+  /** Its time is up, and no caller was sent its address. */
+  #isLoadOverdue({ request, server, committedAt }: Allocation): boolean {
+    return request.loadMs > 0 && this.#timeline.now >= committedAt + request.loadMs && !request.sent.has(server.name);
   }
 
   #checkReclaimed(allocation: Allocation): void {

@@ -31,6 +31,22 @@ test("the invariants hold with throttling, lag, skew, outages and leader changes
   expect(totals.leaders).toBeGreaterThan(1);
 });
 
+test("backends find, confirm and end their own matches and no others, whatever fails in two clusters", {
+  tags: "slow",
+}, async () => {
+  const totals = await run("matches", 1);
+  for (const event of [
+    "matches found",
+    "matches confirmed",
+    "matches listed",
+    "load timeouts",
+    "end Ended",
+    "end AlreadyEnded",
+    "end SERVER_SHARED",
+  ])
+    expect(totals[event], event).toBeGreaterThan(0);
+});
+
 test("a deposed leader stops writing, and a seed determines the whole run", { tags: "slow" }, async () => {
   const [first, second] = [await simulate("failover", 2), await simulate("failover", 2)];
   if (first.failure) expect.fail(first.failure);

@@ -43,7 +43,11 @@ test("an administrator's token allocates in its namespace until it is revoked, a
   await eventually(async () =>
     expect((await stadion("token create early -n red")).err).toContain("stadion.allocator.tokens.enabled"),
   );
-  await release.install([...SETTINGS, "stadion.allocator.tokens.enabled=true"]);
+  await release.install([
+    ...SETTINGS,
+    "stadion.allocator.tokens.enabled=true",
+    "stadion.allocator.clientPermissions=*=read",
+  ]);
   const file = join(dirname(admin), "objects.json");
   const inRed = (name: string) => ({ name, namespace: "red" });
   const items = [
@@ -63,7 +67,7 @@ test("an administrator's token allocates in its namespace until it is revoked, a
 
   const refused = await stadion("token create own --namespace blue", await release.kubeconfig("red/owner"));
   expect(refused).toMatchObject({ code: 1, out: "", err: expect.stringContaining("at the cluster scope") });
-  const created = await stadion("token create lobby --namespace red --expires 1h");
+  const created = await stadion("token create lobby --namespace red --allow end --expires 1h");
   expect(created).toMatchObject({ code: 0, err: "" });
   const token = created.out.trim();
   expect(await release.kubectl("get", "allocatortokens")).toMatch(/lobby +\["red"\] +20/);
@@ -76,6 +80,14 @@ test("an administrator's token allocates in its namespace until it is revoked, a
   expect((await postAllocation(port, { namespace: "blue" }, { tls, headers })).status).toBe(403);
   expect((await postAllocation(port, { namespace: "red" }, { tls })).status).toBe(401);
   expect((await postAllocation(port, { namespace: "red" }, { tls: credentials })).status).toBe(200);
+
+  const statusOf = async (call: string, caller: object) =>
+    (await postAllocation(port, { namespace: "red", matchId: "unknown" }, { ...caller, path: `/matches/${call}` }))
+      .status;
+  const calls = [{ tls, headers }, { tls: credentials }].flatMap((caller) =>
+    ["get", "end"].map((call) => statusOf(call, caller)),
+  );
+  expect(await Promise.all(calls)).toEqual([403, 200, 404, 403]);
 
   const waiting = grpc.allocate({ namespace: "red", waitSeconds: 30 }, { headers }).catch((error: unknown) => error);
   expect((await stadion("token revoke lobby")).code).toBe(0);

@@ -1,6 +1,7 @@
 /** In-process clusters and allocator services. Each ends with its test. */
 import { onTestFinished } from "vitest";
 import type { Call } from "#allocation/call.ts";
+import type { ServeMatches } from "#allocation/matches/service.ts";
 import { type Allocate, allocated, type Outcome, outcomeOfError } from "#allocation/outcome.ts";
 import type { PipelineOptions } from "#allocation/pipeline.ts";
 import {
@@ -33,6 +34,7 @@ export function runDuringTest(...runnables: readonly Runnable[]): void {
 export interface TestCluster {
   readonly client: Client;
   readonly allocate: Allocate;
+  readonly matches: ServeMatches;
   readonly checkApi: () => Promise<unknown>;
 }
 
@@ -44,9 +46,9 @@ export async function openTestCluster(
   const { client, close } = await openTestApi({ clock, random: Math.random });
   onTestFinished(close);
   for (const server of servers) await client.create(GAMESERVERS, server);
-  const { allocate, checkApi, runnables } = wireAllocator({ client, gates, clock, log, ...options });
+  const { allocate, matches, checkApi, runnables } = wireAllocator({ client, gates, clock, log, ...options });
   runDuringTest(...runnables);
-  return { client, allocate, checkApi };
+  return { client, allocate, matches, checkApi };
 }
 
 export async function openTestService(

@@ -3,6 +3,7 @@ import type { Allocate } from "#allocation/outcome.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";
 import type { AllocatorServiceOptions } from "#allocation/serve/allocator-service.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
+import type { Permission } from "#api/allocation/permissions.ts";
 import { ALLOCATORTOKENS } from "#api/allocation/token.ts";
 import type { Client } from "#kube/client.ts";
 import { tokenHash } from "#net/http/bearer-token.ts";
@@ -55,8 +56,13 @@ export async function openGuardedService(
     clock,
     lines,
     registry,
-    create: async (name: string, namespaces = ["default"], expiresAt?: number): Promise<string> => {
-      const token = await createToken(client, name, namespaces, expiresAt);
+    create: async (
+      name: string,
+      namespaces = ["default"],
+      expiresAt?: number,
+      permissions?: Permission[],
+    ): Promise<string> => {
+      const token = await createToken(client, name, namespaces, expiresAt, permissions);
       hashes.set(name, tokenHash(token));
       await until(() => store.find(tokenHash(token)));
       return token;

@@ -12,6 +12,7 @@ const MAY_BE_ABSENT = [
   "recordOutput",
   "clearManagedFields",
   "evictionBudget",
+  "clientPermissions",
 ];
 /** The same for whole sections, of which `--set` adds single keys. */
 const MAY_BE_PARTIAL = ["stadion.allocator.tokens", "stadion.flowControl"];
@@ -45,6 +46,7 @@ const RULES: readonly (readonly [RegExp, JsonObject])[] = [
   [/\.(openShift|flowControl\.enabled)$/, { enum: ["auto", true, false] }],
   [/\.waitingAllocations$/, { type: ["integer", "string"], minimum: 1, pattern: "^auto$" }],
   [/\.evictionBudget$/, { enum: ["minAvailable", "maxUnavailable"] }],
+  [/\.clientPermissions$/, matching("^([^,]+=(read|end)(\\+(read|end))*(,|$))*$")],
   [/\.cloudProduct$/, { enum: ["auto", "generic", "gke-autopilot"] }],
   [/\.logLevel$/, { enum: ["trace", "debug", "info", "warn", "warning", "error", "fatal", "panic"] }],
   [/\.pullPolicy$/, { enum: ["Always", "IfNotPresent", "Never"] }],

@@ -17,6 +17,8 @@ stadion:
       enabled: false
       # Confirms that a proxy terminates TLS in front of an allocator with agones.allocator.disableTLS.
       behindTlsProxy: false
+    # Lets callers without a token read or end matches, such as backend=read+end,browser=read. See docs/reference/matches.md.
+    clientPermissions: ""
     # Where multi-cluster policies may keep their Secrets, besides gameservers.namespaces. See docs/reference/multi-cluster.md.
     releaseNamespaceSecrets: true
     # Lets the allocator and the controller read every Secret in the cluster, as in Agones.

@@ -29,15 +29,17 @@ const isOver = ({ isClosed, timing }: Queued): boolean => isClosed || queueDeadl
 export class Intake {
   readonly #queue = new Denque<Queued>();
   readonly #clock: Clock;
+  readonly #perTurn: number;
   /** In this turn. */
   #started = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, perTurn = PER_TURN) {
+    this.#perTurn = perTurn;
     this.#clock = clock;
   }
 
   accept(request: Unread): void {
-    if (this.#started < PER_TURN) {
+    if (this.#started < this.#perTurn) {
       this.#start(request);
       return;
     }
@@ -57,7 +59,7 @@ export class Intake {
     const queue = this.#queue;
     const now = this.#clock.monotonic();
     this.#started = 0;
-    for (let oldest = queue.peekFront(); oldest && this.#started < PER_TURN; oldest = queue.peekFront()) {
+    for (let oldest = queue.peekFront(); oldest && this.#started < this.#perTurn; oldest = queue.peekFront()) {
       const isOldestNext = isOver(oldest) || now - oldest.timing.arrived < OVERLOAD_MS;
       const next = (isOldestNext ? queue.shift() : queue.pop()) as Queued;
       if (isOver(next)) this.#drop(next);

@@ -24,7 +24,7 @@ export interface RequestLimitOptions {
  * free, and a fleet as much as its namespace could still add.
  * One fleet gets at most four fifths, and one namespace eight ninths. Busy fleets converge on equal shares.
  */
-class SharedLimit {
+export class SharedLimit {
   readonly max: number;
   readonly #byNamespace = new Tally<string>();
   readonly #byFleet = new Tally<string>();

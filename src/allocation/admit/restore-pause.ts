@@ -1,7 +1,7 @@
 /** Refuses requests after an etcd restore, while a server in a match may still look Ready and its world closed. */
 import { type MarkerOptions, readMarker } from "#kube/restore-marker.ts";
 import { Deadline } from "#runtime/deadline.ts";
-import { statusFailure } from "../failure.ts";
+import { Refusal, statusFailure } from "../failure.ts";
 import { refused, type Step } from "../outcome.ts";
 
 /** Ends the pause if no controller does. It leaves time for a leader election and the controller's own wait. */
@@ -41,6 +41,10 @@ export class RestorePause {
   };
 
   readonly refuse: Step = async (request, call, next) => (this.#isPaused ? RESTORED : next(request, call));
+
+  throwIfPaused(): void {
+    if (this.#isPaused) throw new Refusal(RESTORED.failure);
+  }
 
   get #isPaused(): boolean {
     return this.#pause?.until.hasPassed === false;

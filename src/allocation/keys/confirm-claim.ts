@@ -2,7 +2,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Reason } from "#api/allocation/error-info.ts";
 import { quoted } from "#api/meta/quote.ts";
-import { CLAIMED_ANNOTATION, pendingClaim, withAbandoned } from "#rules/allocation/claim.ts";
+import { confirmed, pendingClaim } from "#rules/allocation/claim.ts";
 import { isSameMatch } from "#rules/allocation/match-marks.ts";
 import { Refusal, statusFailure } from "../failure.ts";
 import type { Ticket } from "../write/ticket.ts";
@@ -34,9 +34,7 @@ export function confirmClaim(context: KeyContext, ticket: Ticket): Promise<GameS
         `the match of the idempotency key ${key} on game server ${allocated.metadata.name} has ended, or its claim has timed out`,
       );
     if (call.dryRun || !pendingClaim(server)) return server;
-    const { metadata } = withAbandoned(server, false);
-    const annotations = { ...metadata.annotations, [CLAIMED_ANNOTATION]: "true" };
-    return record.updateServer({ ...server, metadata: { ...metadata, annotations } }, "confirm");
+    return record.updateServer(confirmed(server), "confirm");
   };
   return retrying(context.clock, retryUntil, call.signal, confirm);
 }

@@ -55,6 +55,8 @@ export class IdempotencyKey implements Key {
     const state = await record.inspect();
     if (state.type === "done") {
       const { result, server } = state;
+      // This is how a request tries another server after one that did not load.
+      if (this.#ticket.spec.loadSeconds && !isSameMatch(result, server)) return undefined;
       if (pendingClaim(result) && this.#isReclaimed(result, server)) return undefined;
       return { state: "Allocated", gameServer: result, replayed, ended: replayed && !isSameMatch(result, server) };
     }

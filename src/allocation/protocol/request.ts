@@ -75,6 +75,8 @@ export function fromRequest(request: AllocationRequest, gates: FeatureGates): Ga
       exclusiveKey,
       excludeServers,
       confirm,
+      matchId: request.matchId,
+      loadSeconds: request.loadSeconds,
     }),
   };
 }
@@ -143,6 +145,7 @@ export function toRequest({ metadata, spec = {} }: GameServerAllocation): Alloca
     exclusiveKey: spec.exclusiveKey,
     excludeServers: spec.excludeServers?.slice(),
     confirm: spec.confirm,
+    loadSeconds: spec.loadSeconds,
   });
 }
 

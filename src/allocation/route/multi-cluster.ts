@@ -5,7 +5,6 @@ import { labelSelectorMatcher, SelectorError } from "#api/meta/label-selector.ts
 import { shown } from "#api/meta/quote.ts";
 import { badRequest, invalidObject } from "#api/meta/status.ts";
 import { endpointsOf, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
-import type { Runnable } from "#runtime/runnable.ts";
 import { requesterOf } from "../admit/admission.ts";
 import type { Call } from "../call.ts";
 import { badPolicy, failureOf, Refusal } from "../failure.ts";
@@ -30,7 +29,7 @@ export interface MultiCluster {
   readonly route: Step;
   /** For the health checks of other clusters. */
   readonly checkApi: ApiCheck;
-  readonly monitor: Runnable;
+  readonly monitor: ClusterMonitor;
 }
 
 export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCluster {

@@ -91,6 +91,14 @@ export class RemoteCluster implements Cluster {
       );
   }
 
+  /** Its endpoints, best first, for the calls of other services. Rejects if the policy's Secret is unusable. */
+  async endpoints(): Promise<readonly Endpoint[]> {
+    const reading = this.#readSecret(this.#routes.length > 0 ? SECRET_AGE_MS.idle : SECRET_AGE_MS.inUse);
+    if (this.#routes.length === 0) await reading;
+    if (this.#problem) throw new Error(this.#problem.lastError?.message);
+    return this.#bestFirst().map(({ endpoint }) => endpoint);
+  }
+
   probe(): void {
     const isFailing = this.#problem || this.#routes.some(({ health }) => health.standing === "down");
     const reading = this.#readSecret(isFailing ? SECRET_AGE_MS.failing : SECRET_AGE_MS.idle);

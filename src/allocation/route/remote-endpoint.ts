@@ -1,6 +1,6 @@
 /** The gRPC calls to one allocator of another cluster. */
 import { isIPv6 } from "node:net";
-import { Code, ConnectError, createClient } from "@connectrpc/connect";
+import { Code, ConnectError, createClient, type Transport } from "@connectrpc/connect";
 import {
   type AllocationRequest,
   type AllocationResponse,
@@ -32,6 +32,8 @@ export interface Endpoint {
   readonly address: string;
   /** False if probes show that it is not Stadion, so that a repeat could take a second server. */
   readonly honorsKeys: boolean;
+  /** For the calls of other services, after `connect`. */
+  readonly transport?: Transport | undefined;
   /** Resolves with the round-trip time, and rejects if the allocator is not serving. */
   probe(): Promise<number>;
   /** Sends no request, so a failure proves that nothing was allocated. */
@@ -68,6 +70,10 @@ export class RemoteEndpoint implements Endpoint {
       throw badPolicy(`allocationEndpoints: ${JSON.stringify(endpoint)} must be a host or host:port`);
     this.#open = () => open(url);
     this.#clock = clock;
+  }
+
+  get transport(): Transport | undefined {
+    return this.#connection?.transport;
   }
 
   async connect(timeoutMs: number, caller?: AbortSignal): Promise<void> {

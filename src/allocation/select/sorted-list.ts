@@ -30,6 +30,14 @@ export class SortedList<T> {
     return undefined;
   }
 
+  /** The items that sort after `start`, which need not be in the list. The list must not change meanwhile. */
+  *after(start: T): Generator<T> {
+    const { chunkIndex, index } = this.#locate(start);
+    const [first = [], ...others] = this.#chunks.slice(chunkIndex);
+    yield* first.slice(index).filter((item, at) => at > 0 || this.#compare(item, start) > 0);
+    for (const chunk of others) yield* chunk;
+  }
+
   toArray(): T[] {
     return this.#chunks.flat();
   }

@@ -15,6 +15,7 @@ const REASONS = [
   "Plaintext",
   "TokensNotLoaded",
   "Namespace",
+  "Permission",
 ] as const;
 export type RejectionReason = (typeof REASONS)[number];
 
@@ -62,6 +63,7 @@ export class AccessReport {
   });
   readonly #onRejected: AccessReportOptions["onRejected"];
   readonly #requests: Counter<"caller" | "result">;
+  readonly #matchCalls: Counter<"call" | "result">;
   readonly #rejections: Counter<"reason">;
 
   constructor({ registry, onRejected, clock, log }: AccessReportOptions) {
@@ -73,6 +75,12 @@ export class AccessReport {
       name: "stadion_allocator_requests_total",
       help: "Allocation requests to the allocator service, by token or client certificate",
       labelNames: ["caller", "result"],
+      registers,
+    });
+    this.#matchCalls = new Counter({
+      name: "stadion_allocator_match_calls_total",
+      help: "Calls that find, list, confirm or end matches, by OK or the reason for their error",
+      labelNames: ["call", "result"],
       registers,
     });
     this.#rejections = new Counter({
@@ -100,12 +108,16 @@ export class AccessReport {
     this.#requests.inc({ caller: isCertificate && !this.#certificates.has(caller) ? "other" : caller, result });
   }
 
+  matchCalled(call: string, result: string): void {
+    this.#matchCalls.inc({ call, result });
+  }
+
   rejected(peer: string, rejection: Rejection): void {
     const earlier = this.#accepted.get(rejection.fingerprint ?? "")?.caller;
     const { reason, message, caller = earlier?.name, namespace = earlier?.token?.namespaces[0] } = rejection;
     this.#rejections.inc({ reason });
-    // That caller is told to try again.
-    if (reason !== "TokensNotLoaded")
+    // The first is told to try again, and the second did not ask for a server.
+    if (reason !== "TokensNotLoaded" && reason !== "Permission")
       this.#onRejected?.({ message: caller ? `${caller}: ${message}` : message, isKnown: !!caller, namespace });
     const limit = this.#limits.getOrInsertComputed(reason, () => ({
       bucket: new TokenBucket(LOG_RATE, this.#clock),

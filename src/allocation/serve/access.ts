@@ -1,6 +1,7 @@
 /** Admits the requests of the allocator service, and keeps each within its token's namespaces. */
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
+import type { ClientPermissions, Permission } from "#api/allocation/permissions.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import type { HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
 import type { Peer } from "#net/connect/peer.ts";
@@ -8,7 +9,7 @@ import type { ServerTls } from "#net/tls/tls-server.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { ACCESS_ENDED, type Call } from "../call.ts";
-import { type Failure, statusFailure } from "../failure.ts";
+import { type Failure, failureOf, statusFailure } from "../failure.ts";
 import { type Allocate, type Outcome, refused } from "../outcome.ts";
 import { fromRequest } from "../protocol/request.ts";
 import { TEST_NAMESPACE, testAllocation } from "../protocol/test-allocation.ts";
@@ -18,6 +19,7 @@ import { authenticate, type Caller, callerOfHash, type TokenOptions } from "./au
 export interface AccessOptions {
   /** When present, every request needs a token or a trusted client certificate. */
   readonly tokens?: TokenOptions | undefined;
+  readonly clientPermissions?: ClientPermissions | undefined;
   readonly tls?: ServerTls;
   readonly report?: AccessReport;
   readonly gates: FeatureGates;
@@ -94,6 +96,38 @@ export class Access {
     const result = outcome.type === "allocated" ? "Allocated" : (outcome.failure.state ?? outcome.failure.code);
     this.#report.requested(caller.name, result);
     return outcome;
+  }
+
+  /** For a call of the match service. Returns the caller's scope, or why it may not make the call. */
+  permit({ caller, address }: Identity, namespace: string, needed: Permission | undefined): Call["caller"] | Failure {
+    const current = caller.token ? this.#check(caller.token.sha256, namespace) : caller;
+    if ("reason" in current) return this.#reject(address, current);
+    const { token, name } = current;
+    const names = ["*", ...(name.startsWith("certificate:") ? [name.slice("certificate:".length)] : [])];
+    const granted = token
+      ? token.permissions
+      : names.flatMap((each) => this.#options.clientPermissions?.get(each) ?? []);
+    if (!needed || granted?.includes(needed)) return { namespaces: token?.namespaces };
+    const remedy = token
+      ? `create a token with --allow ${needed}`
+      : "an operator can grant it in the allocator's client permissions";
+    const message = `${name} lacks the permission "${needed}": ${remedy}`;
+    this.#report.rejected(address, { reason: "Permission", message, caller: name });
+    return statusFailure("Forbidden", message);
+  }
+
+  /** Counts a call of the match service. */
+  async counted<T>(method: string, reply: Promise<T>, left: AbortSignal): Promise<T> {
+    try {
+      const response = await reply;
+      this.#report.matchCalled(method, "OK");
+      return response;
+    } catch (error) {
+      const { info, status } = failureOf(error);
+      this.#report.matchCalled(method, info.reason);
+      if (!status && !left.aborted) this.#options.log.error({ error, method }, "a call of the match service failed");
+      throw error;
+    }
   }
 
   async #allocateWithToken(

@@ -18,16 +18,20 @@ import { aborted } from "#runtime/runnable.ts";
 import { Intake } from "../admit/intake.ts";
 import { arrivingNow, type CallHint, endOfWaits } from "../call.ts";
 import { type Failure, overloaded } from "../failure.ts";
+import type { ServeMatches } from "../matches/service.ts";
 import { refused } from "../outcome.ts";
 import { toRpcFailure } from "../protocol/rpc-failure.ts";
 import { Access, type AccessOptions, CHALLENGE } from "./access.ts";
 import { type AllocateCallOptions, type Arrival, allocateCall } from "./allocate-call.ts";
 import type { GrpcMetrics } from "./grpc-metrics.ts";
 import { addAllocationService, contextOf, trailersOf } from "./grpc-route.ts";
+import { isMatchRead, isMatchRoute, matchRoutes } from "./match-routes.ts";
 import { callHintOf } from "./request-options.ts";
 import { restHandler, sendError, sendFailure } from "./rest-handler.ts";
 
 export interface AllocatorServiceOptions extends AllocateCallOptions, AccessOptions {
+  /** Without it, only allocations are served. */
+  readonly matches?: ServeMatches | undefined;
   readonly host?: string;
   /** A protocol without a port is not served. Equal ports share one listener. */
   readonly httpPort?: number;
@@ -53,29 +57,36 @@ export interface AllocatorService {
 type Handler = (request: HttpRequest, response: HttpResponse, arrival: Arrival) => void;
 
 const DRAIN_MS = 5000;
+/** A quarter of what allocations get, which is all that a flood of reads can take from them. */
+const READS_PER_TURN = 4;
 const NOT_READ = overloaded("requests for this replica to read this one in time: send it again, unchanged");
 /** What Agones' allocator and earlier releases would silently ignore. */
 const FEATURES =
-  "idempotency-key, wait, claim, confirm, holds, exclusive-key, latencies, dry-run, strict, exclude, world-region";
+  "idempotency-key, wait, claim, confirm, holds, exclusive-key, latencies, dry-run, strict, exclude, world-region, matches, load";
 
 /** Rejects with `PortInUseError` or the system's error. */
 export async function openAllocatorService(options: AllocatorServiceOptions): Promise<AllocatorService> {
   const { httpPort, grpcPort, guard, draining, clock } = options;
   const closing = new AbortController();
   const access = new Access(options);
-  const call = allocateCall(options, access, endOfWaits(closing.signal));
+  const waitsEnd = endOfWaits(closing.signal);
+  const call = allocateCall(options, access, waitsEnd);
+  const matches = options.matches && matchRoutes(options.matches, access, waitsEnd, clock);
   const health = new GrpcHealth(AllocationService.typeName, options.checkApi);
   health.setServing(true);
   if (draining) void aborted(draining).then(() => health.setServing(false));
 
-  const rest = restHandler(call);
+  const allocateOverRest = restHandler(call);
+  const rest: Handler = (request, ...others) =>
+    (matches && isMatchRoute(request) ? matches.rest : allocateOverRest)(request, ...others);
   const serveGrpc = grpcServer((router) => {
     addAllocationService(router, call, options);
+    matches?.addGrpc(router);
     health.register(router);
   }, MAX_REQUEST_BYTES);
   const grpc: Handler = (request, response, arrival) => serveGrpc(request, response, contextOf(arrival));
   const both: Handler = (request, ...others) => (isGrpcRequest(request) ? grpc : rest)(request, ...others);
-  const intake = new Intake(clock);
+  const [intake, reads] = [new Intake(clock), new Intake(clock, READS_PER_TURN)];
 
   const servers: DualProtocolServer[] = [];
   const close = async (graceMs = DRAIN_MS): Promise<void> => {
@@ -94,12 +105,12 @@ export async function openAllocatorService(options: AllocatorServiceOptions): Pr
       if (!("caller" in identity)) return void refuseUnread(request, response, identity);
       const hint = callHintOf(request.headers["stadion-call"]);
       const arrival = { ...arrivingNow(clock, timeoutMs(request.headers["grpc-timeout"])), identity, hint };
-      intake.accept({
+      (isMatchRead(request) ? reads : intake).accept({
         timing: arrival,
         response,
         start: () => handler(request, response, arrival),
         refuse: () => {
-          options.onOverload?.(hint);
+          if (!isMatchRoute(request)) options.onOverload?.(hint);
           refuseUnread(request, response, NOT_READ);
         },
       });

@@ -8,6 +8,7 @@ import {
   createContextKey,
   createContextValues,
   encodeBinaryHeader,
+  type HandlerContext,
 } from "@connectrpc/connect";
 import {
   AllocationRequestSchema,
@@ -33,6 +34,8 @@ const ARRIVAL = createContextKey<Arrival | undefined>(undefined);
 /** Every call of the service needs this. */
 export const contextOf = (arrival: Arrival): ContextValues => createContextValues().set(ARRIVAL, arrival);
 
+export const arrivalOf = ({ values }: HandlerContext): Arrival => values.get(ARRIVAL) as Arrival;
+
 export function addAllocationService(
   router: ConnectRouter,
   call: AllocateCall,
@@ -49,7 +52,7 @@ export function addAllocationService(
         fieldValidation: metadata.get("field-validation"),
         dryRun: dryRun === null ? [] : [dryRun],
         mistakes: mistakesInMessage(request),
-        arrival: context.values.get(ARRIVAL) as Arrival,
+        arrival: arrivalOf(context),
         signal,
       });
       // Connect's reason says whether the deadline passed or the caller cancelled.
@@ -84,7 +87,7 @@ export const trailersOf = encodeOnce((failure): Record<string, string> => {
   return { ...failureHeaders(failure), "grpc-status-details-bin": encodeBinaryHeader(status) };
 });
 
-function toConnectError(failure: RpcFailure, headers: Reply["headers"]): ConnectError {
+export function toConnectError(failure: RpcFailure, headers: Reply["headers"]): ConnectError {
   const message = Buffer.from(failure.message).toString("utf8", 0, MAX_MESSAGE_BYTES);
   const error = new ConnectError(message, failure.code, headers);
   // A warning takes room from the details, but not from the reason.

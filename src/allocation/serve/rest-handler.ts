@@ -118,7 +118,12 @@ const withoutReason = encodeOnce((failure) => encode({ ...failure, errorInfo: un
 const bodyOf = (failure: RpcFailure, isExtended: boolean): string =>
   (isExtended || !isRoutine(failure.errorInfo) ? withReason : withoutReason)(failure);
 
-function send(response: HttpResponse, status: number, text: string, headers: Readonly<Record<string, string>>): void {
+export function send(
+  response: HttpResponse,
+  status: number,
+  text: string,
+  headers: Readonly<Record<string, string>>,
+): void {
   if (response.headersSent) return;
   response.writeHead(status, {
     ...headers,

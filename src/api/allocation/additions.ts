@@ -2,7 +2,16 @@
 import type { ErrorInfo } from "./error-info.ts";
 import type { GameServerAllocationSpec } from "./gameserverallocation.ts";
 
-const ADDED = ["explain", "idempotencyKey", "waitSeconds", "claimTimeoutSeconds", "exclusiveKey", "confirm"] as const;
+const ADDED = [
+  "explain",
+  "idempotencyKey",
+  "waitSeconds",
+  "claimTimeoutSeconds",
+  "exclusiveKey",
+  "confirm",
+  "matchId",
+  "loadSeconds",
+] as const;
 
 /** Whether a request, as a spec or as a protobuf message, has any field that Agones lacks. */
 export function usesAdditions(

@@ -204,6 +204,18 @@ export const GameServerAllocationSpec = Type.Object({
         "Confirms the claim of the earlier request with the same idempotency key, and never allocates. Stadion only.",
     }),
   ),
+  matchId: Type.Optional(
+    Type.String({
+      description:
+        "Names the match, so that any process can find, confirm or end it. It sets the label and the annotation match, and by default the idempotency key. Stadion only.",
+    }),
+  ),
+  loadSeconds: Type.Optional(
+    Int32({
+      description:
+        "Responds once the game has set the annotation loaded to true. A server that takes longer is shut down, and another is tried. Stadion only.",
+    }),
+  ),
 });
 export type GameServerAllocationSpec = Readonly<Static<typeof GameServerAllocationSpec>>;
 
@@ -259,6 +271,9 @@ export const GameServerAllocationStatus = Type.Object({
     Type.Boolean({
       description: "With replayed: true if the server has ended since, or that match is over. Stadion only.",
     }),
+  ),
+  loaded: Type.Optional(
+    Type.Boolean({ description: "With spec.loadSeconds: true if the game has loaded. Stadion only." }),
   ),
   explanation: Type.Optional(
     ArrayOf(SelectorExplanation, {

@@ -18,6 +18,8 @@ export const MAX_WAIT_SECONDS = 50;
 /** How long a client waits for the response to an allocation. */
 export const RESPONSE_TIMEOUT_MS = 65_000;
 export const MAX_CLAIM_TIMEOUT_SECONDS = 86_400;
+export const MAX_LOAD_SECONDS = 600;
+export const MAX_MATCH_ID_LENGTH = 1024;
 export const MAX_HOLD_SECONDS = 86_400;
 /** The values that one request holds, as JSON. They are recorded in an annotation. */
 export const MAX_HELD_BYTES = 64 * 1024;

@@ -25,3 +25,16 @@ export function gameServerAllocationSchema(): JsonObject {
     },
   );
 }
+
+const MATCH_CALLS = ["getMatch", "listMatches", "confirmMatch", "endMatch"] as const;
+export type MatchCallName = (typeof MATCH_CALLS)[number];
+
+/** A call of the match service is a subresource, such as `gameserverallocations/endmatch`. */
+export const matchCallPath = (namespace: string, call: MatchCallName): string =>
+  `/apis/${GROUP}/${VERSION}/namespaces/${encodeURIComponent(namespace)}/gameserverallocations/matches/${call.toLowerCase()}`;
+
+export function matchCallAt(path: string): { readonly namespace: string; readonly method: MatchCallName } | undefined {
+  const [, namespace, name] = /\/namespaces\/([^/]+)\/gameserverallocations\/matches\/(\w+)$/.exec(path) ?? [];
+  const method = MATCH_CALLS.find((each) => each.toLowerCase() === name);
+  return namespace && method && path === matchCallPath(namespace, method) ? { namespace, method } : undefined;
+}

@@ -5,6 +5,7 @@ import { customResource, customResourceDefinition, objectSchema } from "../agone
 import { ArrayOf } from "../agones/schema/schema.ts";
 import type { CustomResourceDefinition } from "../core/custom-resource-definition.ts";
 import type { KubeObject, ResourceType } from "../meta/object.ts";
+import { PERMISSIONS, type Permission } from "./permissions.ts";
 
 /** Tells Stadion's tokens from other credentials, and lets secret scanners find them. */
 export const TOKEN_PREFIX = "stadion_";
@@ -19,6 +20,11 @@ const Spec = Type.Object({
     maxItems: MAX_TOKEN_NAMESPACES,
     description: "The namespaces in which the token may allocate.",
   }),
+  permissions: Type.Optional(
+    ArrayOf(Type.Unsafe<Permission>({ type: "string", enum: PERMISSIONS }), {
+      description: "What it may do with matches there, besides allocating and confirming them.",
+    }),
+  ),
   expiresAt: Type.Optional(Type.String({ format: "date-time", description: "When it expires. Default: never." })),
 });
 

@@ -29,6 +29,8 @@ import {
   MAX_HELD_BYTES,
   MAX_HOLD_SECONDS,
   MAX_KEY_LENGTH,
+  MAX_LOAD_SECONDS,
+  MAX_MATCH_ID_LENGTH,
   MAX_SELECTORS,
   MAX_WAIT_SECONDS,
 } from "./limits.ts";
@@ -63,6 +65,8 @@ export function validateAllocation({ spec = {} }: GameServerAllocation, gates: F
     ...validateCombinations(spec),
     ...validateSeconds(spec.waitSeconds, MAX_WAIT_SECONDS, "spec.waitSeconds"),
     ...validateSeconds(spec.claimTimeoutSeconds, MAX_CLAIM_TIMEOUT_SECONDS, "spec.claimTimeoutSeconds"),
+    ...validateSeconds(spec.loadSeconds, MAX_LOAD_SECONDS, "spec.loadSeconds"),
+    ...validateMatchId(spec),
   ];
 }
 
@@ -87,8 +91,16 @@ function validateSize(spec: GameServerAllocationSpec): readonly FieldError[] {
 
 function validateCombinations(spec: GameServerAllocationSpec): readonly FieldError[] {
   const errors: FieldError[] = [];
-  if (spec.confirm && !spec.idempotencyKey)
+  if (spec.confirm && !spec.idempotencyKey && (!spec.matchId || spec.exclusiveKey))
     errors.push(required("spec.idempotencyKey", "spec.confirm needs the key of the request that it confirms"));
+  if (spec.loadSeconds && spec.claimTimeoutSeconds && spec.claimTimeoutSeconds <= spec.loadSeconds)
+    errors.push(
+      invalid(
+        "spec.claimTimeoutSeconds",
+        spec.claimTimeoutSeconds,
+        "must be more than spec.loadSeconds, because it includes the load",
+      ),
+    );
   const { enabled, policySelector: policies } = spec.multiClusterSetting ?? {};
   const namesCluster = Object.keys(policies?.matchLabels ?? {}).length > 0 || policies?.matchExpressions?.length;
   if (spec.exclusiveKey && enabled && !namesCluster)
@@ -99,6 +111,14 @@ function validateCombinations(spec: GameServerAllocationSpec): readonly FieldErr
       ),
     );
   return errors;
+}
+
+function validateMatchId({ matchId, metadata }: GameServerAllocationSpec): readonly FieldError[] {
+  if (!matchId) return [];
+  if (matchId.length > MAX_MATCH_ID_LENGTH) return [tooLong("spec.matchId", MAX_MATCH_ID_LENGTH)];
+  return metadata?.labels?.match === undefined
+    ? []
+    : [forbidden(key("spec.metadata.labels", "match"), "spec.matchId sets this label")];
 }
 
 function validateKey(value: string | undefined, path: string): readonly FieldError[] {

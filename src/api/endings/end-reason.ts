@@ -3,8 +3,11 @@ import { END_REASON_ANNOTATION } from "../agones/constants.ts";
 import type { GameServer } from "../agones/gameserver/gameserver.ts";
 import type { StopFailure } from "../core/container-exit.ts";
 
+/** With the reason MatchEnded: who asked. */
+export const ENDED_BY_ANNOTATION = "stadion.dev/ended-by";
+
 export type Outcome =
-  /** The game ended by itself. */
+  /** The game or its backend ended it. */
   | "Completed"
   /** The game or its template is at fault. Only this outcome can count against a build. */
   | "Failed"
@@ -17,6 +20,8 @@ const reason = (outcome: Outcome, summary: string) => ({ outcome, summary });
 
 export const END_REASONS = {
   Completed: reason("Completed", "The game shut down"),
+  // A backend may end every match this way. As a cancellation, it would leave only failures to judge a build by.
+  MatchEnded: reason("Completed", "A backend shut the server down"),
   Crashed: reason("Failed", "The game crashed"),
   OutOfMemory: reason("Failed", "The game ran out of memory"),
   HealthTimeout: reason("Failed", "The game stopped sending health pings"),
@@ -26,6 +31,7 @@ export const END_REASONS = {
   PodFailed: reason("Failed", "The Pod failed"),
   MaxStartingSeconds: reason("Failed", "The server was not Ready within lifetime.maxStartingSeconds"),
   MaxAllocatedSeconds: reason("Failed", "The match ran longer than lifetime.maxAllocatedSeconds"),
+  LoadTimeout: reason("Failed", "The game did not load in time"),
   NodeLost: reason("Disrupted", "The node shut down, stopped responding or was replaced"),
   ClusterStopped: reason("Disrupted", "The local cluster was stopped"),
   Drained: reason("Disrupted", "The Pod was removed through the eviction API"),
@@ -72,6 +78,10 @@ export function storedEndReason({ metadata }: GameServer): EndReason | undefined
   const value = metadata.annotations?.[END_REASON_ANNOTATION] ?? "";
   return Object.hasOwn(END_REASONS, value) ? (value as EndReason) : undefined;
 }
+
+/** The caller that ended the server's match, if one did. */
+export const matchEndedBy = (server: GameServer): string | undefined =>
+  storedEndReason(server) === "MatchEnded" ? server.metadata.annotations?.[ENDED_BY_ANNOTATION] : undefined;
 
 /** The update with which Stadion ends a server. */
 export function endedBy(server: GameServer, state: "Shutdown" | "Unhealthy", endReason: EndReason): GameServer {

@@ -38,6 +38,12 @@ interface ProcessorSettings {
   readonly processorMaxBatchSize: number;
 }
 
+const clusterSettings = (config: EngineSettings) => ({
+  reservedSecrets: config.reservedSecrets.split(",").map((name) => name.trim()),
+  systemNamespace: config.podNamespace,
+  replicaName: process.env.POD_NAME || undefined,
+});
+
 export function inProcessAllocator(
   config: EngineSettings,
   { surface: { client, metrics }, ...context }: Context,
@@ -49,9 +55,7 @@ export function inProcessAllocator(
     maxWrites: config.maxAllocationWrites,
     maxApiWaits: config.maxWaitingAllocations,
     maxListItems: config.maxListItems,
-    reservedSecrets: config.reservedSecrets.split(",").map((name) => name.trim()),
-    systemNamespace: config.podNamespace,
-    replicaName: process.env.POD_NAME || undefined,
+    ...clusterSettings(config),
     remoteTimeouts: {
       callMs: config.remoteAllocationTimeout ?? DEFAULT_REMOTE_TIMEOUTS.callMs,
       totalMs: config.totalRemoteAllocationTimeout ?? DEFAULT_REMOTE_TIMEOUTS.totalMs,
@@ -76,7 +80,15 @@ export function configuredAllocator(config: EngineSettings & ProcessorSettings, 
   const { client, metrics } = context.surface;
   const countCall = metrics && callMetric(metrics.registry);
   const maxApiWaits = config.maxWaitingAllocations;
-  return pipelineToProcessor(processor, { client, gates, countCall, maxApiWaits, clock, log });
+  return pipelineToProcessor(processor, {
+    ...clusterSettings(config),
+    client,
+    gates,
+    countCall,
+    maxApiWaits,
+    clock,
+    log,
+  });
 }
 
 export interface ServingLifecycle {

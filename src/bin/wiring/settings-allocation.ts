@@ -1,6 +1,6 @@
 /** The settings of the allocator and the processor. */
 import { boolean, duration, integer, port, text } from "#runtime/config.ts";
-import { engineSettings } from "./settings-common.ts";
+import { clientPermissionsOption, engineSettings } from "./settings-common.ts";
 import { EXTENSIONS, kubernetesSettings } from "./settings-kubernetes.ts";
 
 const { "http-port": healthPort, ...withoutHttpPort } = kubernetesSettings;
@@ -50,6 +50,7 @@ export const ALLOCATOR = {
     "disable-mtls": boolean({ default: false, help: "accept clients without a certificate" }),
     "disable-tls": boolean({ default: false, help: "serve plaintext, and so without client certificates" }),
     "allocator-tokens": boolean({ default: false, help: "require a bearer token, or with mTLS a client certificate" }),
+    "client-permissions": clientPermissionsOption,
     "behind-tls-proxy": boolean({
       default: false,
       help: "with --disable-tls, accept tokens from any address and not only from loopback",

@@ -1,6 +1,13 @@
 /** Settings that several programs share. */
+
 import { LIST_MAX_ITEMS } from "#api/agones/constants.ts";
 import { DEFAULT_MAX_API_WAITS, DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
+import {
+  CLIENT_PERMISSIONS_HELP,
+  type ClientPermissions,
+  parseClientPermissions,
+} from "#api/allocation/permissions.ts";
+import type { Option } from "#runtime/config.ts";
 import { integer, oneOf, text } from "#runtime/config.ts";
 
 export const commonSettings = {
@@ -43,4 +50,11 @@ export const engineSettings = {
     default: "",
     help: "comma-separated NAMESPACE/NAME of Secrets that multi-cluster policies may not use",
   }),
+};
+
+export const clientPermissionsOption: Option<ClientPermissions | undefined> = {
+  default: undefined,
+  help: CLIENT_PERMISSIONS_HELP,
+  kind: "comma-separated entries such as backend=read+end",
+  parse: parseClientPermissions,
 };

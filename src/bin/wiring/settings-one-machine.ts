@@ -5,7 +5,7 @@ import { SDK_PORTS } from "#api/stadion/port-range.ts";
 import { DEFAULT_ALLOCATOR_PORT, DEFAULT_METRICS_PORT, PREFER_DEFAULT_PORT } from "#local/service-endpoints.ts";
 import { ALLOCATOR_HOSTS_HELP, ALLOWED_HOSTS_HELP, allowedHostsOption } from "#net/http/allowed-hosts.ts";
 import { boolean, integer, port, quantity, text } from "#runtime/config.ts";
-import { commonSettings } from "./settings-common.ts";
+import { clientPermissionsOption, commonSettings } from "./settings-common.ts";
 
 const servicePort = (service: string, usual: number) =>
   integer({
@@ -34,6 +34,7 @@ export const CONTROL_PLANE = {
     "allocator-mtls": boolean({ default: false, help: "use mTLS on loopback too" }),
     "allocator-tokens": boolean({ default: false, help: "require a bearer token, or with mTLS a client certificate" }),
     "allocator-allowed-hosts": allowedHostsOption(ALLOCATOR_HOSTS_HELP),
+    "allocator-client-permissions": clientPermissionsOption,
     "allocator-name": text({ default: "", help: "another name or address for the allocator's certificate" }),
     "metrics-port": servicePort("/metrics on loopback", DEFAULT_METRICS_PORT),
     "min-port": port({ default: 7000, help: "first host port for game servers" }),

@@ -38,6 +38,7 @@ interface AllocateOptions extends ClusterFlags, SeatFlags {
   /** In seconds. */
   readonly wait?: number;
   readonly claimTimeout?: number;
+  readonly load?: number;
   readonly confirm?: boolean;
   readonly world?: string;
   readonly exclusiveKey?: string;
@@ -72,6 +73,11 @@ export function addAllocate(program: Command, session: Session): void {
     .option(
       "--wait <duration>",
       `wait for a server if none is available, such as 20 (seconds) or 20s; up to ${MAX_WAIT_SECONDS}s`,
+      seconds(MAX_WAIT_SECONDS),
+    )
+    .option(
+      "--load <duration>",
+      "print the address once the game has loaded, and try another server if it takes longer",
       seconds(MAX_WAIT_SECONDS),
     )
     .option(
@@ -158,6 +164,7 @@ function withFlags(
     idempotencyKey: key,
     waitSeconds: wait,
     claimTimeoutSeconds: claimTimeout,
+    loadSeconds: options.load,
     confirm: options.confirm,
     exclusiveKey: options.world ?? options.exclusiveKey,
     excludeServers: options.exclude,
@@ -244,6 +251,7 @@ export async function printAllocation(terminal: Terminal, sent: JsonObject, outp
             [[gameServerName, address, shownPorts, nodeName, ...(region ? [region] : [])]],
           ),
     );
+    if (response.status?.loaded === false) terminal.err("The match was not waited for, so it may still be loading.");
     if (response.spec?.confirm) terminal.err("The match is confirmed.");
     else if (response.status?.ended)
       terminal.err("This key was used before, and its match has ended. Use a new key to get another server.");

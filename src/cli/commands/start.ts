@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { FLEETS } from "#api/agones/resources.ts";
+import { CLIENT_PERMISSIONS_HELP, parseClientPermissions } from "#api/allocation/permissions.ts";
 import { SDK_PORTS } from "#api/stadion/port-range.ts";
 import { type Cluster, openCluster } from "#local/cluster.ts";
 import type { DataFolder } from "#local/data-folder.ts";
@@ -25,6 +26,7 @@ interface StartOptions {
   readonly allocatorMtls?: boolean;
   readonly allocatorTokens?: boolean;
   readonly allocatorAllowedHosts?: string;
+  readonly allocatorClientPermissions?: string;
   readonly metricsPort?: number;
   readonly nodeAddress?: string;
   readonly nodeCpu?: string;
@@ -63,6 +65,7 @@ export function addStart(program: Command, session: Session, installation: Insta
     .option("--allocator-mtls", "require generated client certificates on loopback too")
     .option("--allocator-tokens", 'require a bearer token from "token create", or with mTLS a client certificate')
     .option("--allocator-allowed-hosts <names>", ALLOCATOR_HOSTS_HELP, readableBy(parseAllowedHosts))
+    .option("--allocator-client-permissions <grants>", CLIENT_PERMISSIONS_HELP, readableBy(parseClientPermissions))
     .option(
       "--metrics-port <port>",
       `port of the Prometheus metrics on loopback; 0 chooses one; ${DEFAULT_METRICS_PORT} by default, if it is free`,

@@ -39,7 +39,35 @@ test("create prints only the token and stores its hash, and list and revoke find
   expect((await run("token list")).err).toContain("No tokens found.");
 });
 
+test("copy gives another cluster the hash and permissions, and never replaces a different token", async () => {
+  const [eu, us] = [await openCommandLine(), await openCommandLine()];
+  const copy = (name: string) => eu.run(`token copy ${name} --to-data-dir ${us.dataDir}`);
+  const token = (await eu.run("token create backend -n red --allow read,end --expires 2d")).out;
+  expect(await copy("backend")).toMatchObject({
+    code: 0,
+    out: "token backend copied",
+    err: expect.stringContaining("--allocator-tokens"),
+  });
+  const { spec } = await us.client.get(ALLOCATORTOKENS, "", "backend");
+  expect(spec).toEqual({
+    sha256: tokenHash(token),
+    namespaces: ["red"],
+    permissions: ["read", "end"],
+    expiresAt: expect.any(String),
+  });
+
+  await eu.client.patch(ALLOCATORTOKENS, "", "backend", { type: "merge", patch: { spec: { permissions: ["read"] } } });
+  expect((await copy("backend")).out).toBe("token backend updated");
+  expect((await us.run("token list")).out).toMatch(/ allocate,read /);
+
+  for (const { run } of [eu, us]) await run("token create lobby -n red");
+  expect(await copy("lobby")).toMatchObject({ code: 1, err: expect.stringContaining("a different token") });
+  expect(await copy("typo")).toMatchObject({ code: 1, err: expect.stringContaining("no token is named") });
+  expect(await eu.run("token copy backend")).toMatchObject({ code: 2, err: expect.stringContaining("--to-context") });
+});
+
 test.each([
+  ["lobby -n red --allow write", "must be read or end"],
   ["lobby", "--namespace"],
   ["Lobby -n red", "lowercase letters"],
   ["lobby -n *", "lowercase letters"],

@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { type Permission, parsePermissions } from "#api/allocation/permissions.ts";
 import { ALLOCATORTOKENS, type AllocatorToken, hasExpired, TOKEN_PREFIX } from "#api/allocation/token.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { builtIn } from "#api/core/resources.ts";
@@ -7,12 +8,15 @@ import type { KubeObject } from "#api/meta/object.ts";
 import { isNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
 import { listAll } from "#kube/list-all.ts";
+import { connect } from "#local/connection.ts";
 import { readEndpoints } from "#local/service-endpoints.ts";
 import { tokenHash } from "#net/http/bearer-token.ts";
 import { StadionError } from "#operations/errors.ts";
-import { createToken } from "#operations/tokens.ts";
+import { stadionAt } from "#operations/hints.ts";
+import { copyToken, createToken } from "#operations/tokens.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
-import { durationMs, labelName, readableBy } from "../arguments.ts";
+import { durationMs, labelName, notEmpty, readableBy } from "../arguments.ts";
+import { loadKubernetesCluster } from "../kubernetes-cluster.ts";
 import { formatted, type OutputFormat, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
 
@@ -24,7 +28,19 @@ const DEPLOYMENTS = builtIn<KubeObject & { readonly spec: { readonly template: P
   true,
 );
 
-/** `token create|list|revoke`: the bearer tokens of the allocator service. */
+interface CreateOptions {
+  readonly namespace: readonly string[];
+  readonly allow?: readonly Permission[];
+  readonly expires?: number;
+}
+
+interface CopyOptions {
+  readonly toContext?: string;
+  readonly toKubeconfig?: string;
+  readonly toDataDir?: string;
+}
+
+/** `token create|list|copy|revoke`: the bearer tokens of the allocator service. */
 export function addToken(program: Command, session: Session): void {
   const token = program.command("token").description("manage the bearer tokens of the allocator service");
 
@@ -38,6 +54,14 @@ export function addToken(program: Command, session: Session): void {
         .makeOptionMandatory(),
     )
     .option(
+      "--allow <permissions>",
+      "also let it find matches, end them, or both: read, end or read,end",
+      (text: string, before: readonly Permission[] = []) => [
+        ...before,
+        ...parsePermissions(readableBy(parsePermissions)(text)),
+      ],
+    )
+    .option(
       "--expires <duration>",
       "how long it is valid, such as 12h or 90d; by default until it is revoked",
       lifetimeMs,
@@ -47,19 +71,22 @@ export function addToken(program: Command, session: Session): void {
       `
 Examples:
   npx stadion token create matchmaker --namespace default
+  npx stadion token create backend --namespace default --allow read,end
   npx stadion --context production token create playtest -n staging -n qa --expires 30d`,
     )
-    .action(async (name: string, { namespace, expires }: { namespace: string[]; expires?: number }) => {
+    .action(async (name: string, { namespace, allow, expires }: CreateOptions) => {
       await using connection = session.connect();
       const expiresAt = expires === undefined ? undefined : clock.now() + expires;
-      session.terminal.out(await createToken(connection.client, name, namespace, expiresAt).catch(explainMissingKind));
+      session.terminal.out(
+        await createToken(connection.client, name, namespace, expiresAt, allow).catch(explainMissingKind),
+      );
       const step = await missingOptIn(session, connection.client);
       if (step) session.terminal.err(`Warning: the allocator ignores tokens until ${step}.`);
     });
 
   token
     .command("list")
-    .description("list the tokens' names, namespaces and expiry")
+    .description("list the tokens' names, namespaces, permissions and expiry")
     .addOption(session.outputOption(["table", "json", "yaml"]))
     .addHelpText("after", "\nExamples:\n  npx stadion token list\n  npx stadion token list -o json")
     .action(async ({ output }: { output: OutputFormat }) => {
@@ -68,15 +95,36 @@ Examples:
       if (output !== "table") session.terminal.out(await formatted({ items } as JsonValue, output));
       else if (items.length === 0) session.terminal.err("No tokens found.");
       else {
-        const rows = items.map(({ name, namespaces, createdAt, expiresAt = "never", expired }) => [
+        const rows = items.map(({ name, namespaces, permissions, createdAt, expiresAt = "never", expired }) => [
           name,
           namespaces.join(","),
+          ["allocate", ...permissions].join(","),
           createdAt,
           expired ? `${expiresAt} (expired)` : expiresAt,
         ]);
-        session.terminal.out(textTable(["NAME", "NAMESPACES", "CREATED", "EXPIRES"], rows));
+        session.terminal.out(textTable(["NAME", "NAMESPACES", "PERMISSIONS", "CREATED", "EXPIRES"], rows));
       }
     });
+
+  token
+    .command("copy")
+    .description("make another cluster accept a token too; only its hash is sent")
+    .argument("<name>", "the token's name", readableBy(labelName))
+    .option("--to-context <name>", "the other cluster's context", readableBy(notEmpty))
+    .option("--to-kubeconfig <file>", "its kubeconfig file; by default that of this command", readableBy(notEmpty))
+    .addOption(
+      new Option("--to-data-dir <folder>", "its data folder, if it is a local cluster")
+        .argParser(readableBy(notEmpty))
+        .conflicts(["toContext", "toKubeconfig"]),
+    )
+    .addHelpText(
+      "after",
+      `
+Revoke a token in each cluster that has it. Examples:
+  npx stadion --context eu token copy matchmaker --to-context us
+  npx stadion token copy matchmaker --to-data-dir ../us/.stadion`,
+    )
+    .action((name: string, options: CopyOptions) => copy(session, name, options, program.opts().kubeconfig));
 
   token
     .command("revoke")
@@ -101,9 +149,33 @@ Examples:
     });
 }
 
+async function copy(session: Session, name: string, options: CopyOptions, ownKubeconfig?: string): Promise<void> {
+  const { toContext: context, toKubeconfig, toDataDir: dataDir = "" } = options;
+  if (!context && !toKubeconfig && !dataDir)
+    throw new StadionError("Usage", "specify the other cluster with --to-context, --to-kubeconfig or --to-data-dir");
+  await using source = session.connect();
+  const token = (await tokensOf(source.client)).find(({ metadata }) => metadata.name === name);
+  if (!token)
+    throw new StadionError(
+      "Refused",
+      `no token is named "${name}": run "${session.commandPrefix} token list" to see the tokens`,
+    );
+  const kubernetes = dataDir
+    ? undefined
+    : await loadKubernetesCluster({ context, kubeconfig: toKubeconfig ?? ownKubeconfig }, session.interrupted);
+  const target = kubernetes?.connect() ?? connect(dataDir, clock);
+  try {
+    session.terminal.out(`token ${name} ${await copyToken(token, target.client).catch(explainMissingKind)}`);
+    const step = await missingOptIn({ kubernetes, dataDir, commandPrefix: stadionAt(dataDir) }, target.client);
+    if (step) session.terminal.err(`Warning: the other allocator ignores tokens until ${step}.`);
+  } finally {
+    await target.close();
+  }
+}
+
 /** Undefined if tokens are turned on, or if that cannot be found out. */
 async function missingOptIn(
-  { kubernetes, dataDir, commandPrefix }: Session,
+  { kubernetes, dataDir, commandPrefix }: Pick<Session, "kubernetes" | "dataDir" | "commandPrefix">,
   client: Reader,
 ): Promise<string | undefined> {
   if (!kubernetes)
@@ -140,10 +212,11 @@ async function tokensOf(client: Reader): Promise<readonly AllocatorToken[]> {
 
 function summarize(token: AllocatorToken) {
   const { name = "", creationTimestamp } = token.metadata;
-  const { namespaces, expiresAt } = token.spec;
+  const { namespaces, permissions = [], expiresAt } = token.spec;
   return {
     name,
     namespaces,
+    permissions,
     createdAt: creationTimestamp ?? "",
     ...(expiresAt && { expiresAt }),
     expired: hasExpired(token, clock.now()),

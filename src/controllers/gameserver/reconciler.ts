@@ -10,7 +10,7 @@ import { withStaticPortsExpanded } from "#api/agones/gameserver/port-policy.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
-import { storedEndReason } from "#api/endings/end-reason.ts";
+import { matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
 import { isControlledBy, objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { isAlreadyExists, isForbidden, isInvalid, unlessDeleted } from "#api/meta/status.ts";
@@ -262,8 +262,9 @@ export class GameServerReconciler {
     await unlessDeleted(deletion);
     this.#own.removed(gameServer);
     // Nothing else would show why a server without a record ended.
-    const reason = storedEndReason(gameServer);
-    recorder.event(gameServer, "Normal", "Shutdown", `Deletion started${reason ? ` (${reason})` : ""}`);
+    const [reason, caller] = [storedEndReason(gameServer), matchEndedBy(gameServer)];
+    if (caller) recorder.event(gameServer, "Normal", "MatchEnded", `The match was ended by ${caller}; shutting down`);
+    else recorder.event(gameServer, "Normal", "Shutdown", `Deletion started${reason ? ` (${reason})` : ""}`);
   }
 }
 

@@ -125,7 +125,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     clock,
     log,
   });
-  const { allocate, onOverload, onRejected, checkApi, runnables } = allocator;
+  const { allocate, matches, onOverload, onRejected, checkApi, runnables } = allocator;
   const tokenStore = config.allocatorTokens ? new TokenStore(client, { clock, log }) : undefined;
   const countMistakes = mistakeMetric(registry);
   const endpoints = serviceListeners({
@@ -133,6 +133,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     countMistakes,
     tokenStore,
     allocate,
+    matches,
     onOverload,
     onRejected,
     client,
@@ -149,7 +150,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
       agonesAdmission({ gates, version, client, clock }),
       localWarningsAdmission(controllers.informers.nodes.lister),
     ],
-    groups: [allocationGroup({ allocate, gates, stopping: stop, countMistakes, clock })],
+    groups: [allocationGroup({ allocate, matches, gates, stopping: stop, countMistakes, clock })],
     definitions: buildCustomResourceDefinitions({ gates }),
     version,
     clock,

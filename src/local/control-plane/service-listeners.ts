@@ -12,6 +12,7 @@ import { grpcMetrics } from "#allocation/serve/grpc-metrics.ts";
 import type { CountMistakes } from "#allocation/serve/request-options.ts";
 import type { TokenStore } from "#allocation/serve/token-store.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import { type ClientPermissions, PERMISSIONS } from "#api/allocation/permissions.ts";
 import { type StatusError, statusError } from "#api/meta/status.ts";
 import { checkHost, checkOrigin, hostNames } from "#cluster/apiserver/http/guard.ts";
 import type { Writer } from "#kube/client.ts";
@@ -46,6 +47,7 @@ export interface ServiceSettings {
   readonly allocatorTokens?: boolean;
   /** Names besides loopback that the plaintext allocator accepts as `Host`. */
   readonly allocatorAllowedHosts?: AllowedHosts;
+  readonly allocatorClientPermissions?: ClientPermissions | undefined;
   /** Another name or address for the allocator's certificate, or empty. */
   readonly allocatorName: string;
   /** The game ports, which a chosen port avoids. */
@@ -53,7 +55,7 @@ export interface ServiceSettings {
   readonly maxPort: number;
 }
 
-interface Options extends ServiceSettings, Partial<Pick<Pipeline, "onOverload" | "onRejected">> {
+interface Options extends ServiceSettings, Partial<Pick<Pipeline, "matches" | "onOverload" | "onRejected">> {
   readonly allocate: Pipeline["allocate"];
   readonly client: Writer;
   readonly countMistakes?: CountMistakes;
@@ -80,11 +82,14 @@ export function serviceListeners(options: Options): Runnable {
     const tls = certificates ? await allocatorTls(certificates, serverNames(options), options) : undefined;
     const report = new AccessReport(options);
     const expiry = new ExpiryReporter({ server: "allocator", tls, tokens: tokenStore, callers: report }, options);
+    // An allowed host means that a proxy brings callers from other machines.
+    const isPrivate = !tls && !options.allocatorAllowedHosts;
     const service = {
       ...options,
       host,
       tls,
       guard: tls ? undefined : allocatorGuard(host, options.allocatorAllowedHosts),
+      clientPermissions: options.allocatorClientPermissions ?? new Map(isPrivate ? [["*", PERMISSIONS]] : []),
       tokens: tokenStore && { store: tokenStore },
       report,
       metrics: grpcMetrics(registry),

@@ -15,6 +15,8 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import { allocationTimes } from "../gameserver/state-times.ts";
 import { claimAnnotations, isAbandoned, withAbandoned } from "./claim.ts";
 import { withRequestedHolds } from "./hold-seats.ts";
+import { withLoadLimit } from "./load.ts";
+import { hasStaleMatchId, matchIdIn, withHostedMatches, withoutMatchIds } from "./match-ids.ts";
 import { withMatchMarks } from "./match-marks.ts";
 
 /** Messages of the actions that failed. The allocation still succeeds. */
@@ -38,7 +40,8 @@ export function applyAllocation(
   gates: FeatureGates,
   maxListItems?: number,
 ): { readonly gameServer: GameServer; readonly errors: ActionErrors } {
-  const { metadata, status } = withAbandoned(gameServer, false);
+  const base = hasStaleMatchId(gameServer) ? withoutMatchIds(gameServer) : gameServer;
+  const { metadata, status } = withAbandoned(base, false);
   const { claimTimeoutSeconds, idempotencyKey } = spec;
   const keyRecord = claimTimeoutSeconds && idempotencyKey ? keyRecordName("server", idempotencyKey) : undefined;
   const labels = spec.metadata?.labels;
@@ -48,7 +51,7 @@ export function applyAllocation(
       ...metadata,
       ...(labels && { labels: { ...metadata.labels, ...labels } }),
       annotations: {
-        ...claimAnnotations(gameServer, claimTimeoutSeconds, now, keyRecord),
+        ...claimAnnotations(base, claimTimeoutSeconds, now, keyRecord),
         ...spec.metadata?.annotations,
         // No match has begun on an abandoned server.
         ...allocationTimes(isAbandoned(gameServer) ? undefined : gameServer, now),
@@ -56,7 +59,8 @@ export function applyAllocation(
     },
     status: { ...status, state: "Allocated" },
   };
-  const taken = withMatchMarks(gameServer, changed, spec);
+  const marked = withMatchMarks(base, changed, spec, matchIdIn(spec.metadata) !== undefined);
+  const taken = withLoadLimit(base, withHostedMatches(base, marked, spec), spec.loadSeconds);
   if (!gates.CountsAndLists) return { gameServer: taken, errors: { counters: [], lists: [] } };
   const counted = run(taken, counterActions(spec));
   const listed = run(counted.gameServer, listActions(spec, maxListItems));

@@ -65,3 +65,10 @@ export function withAbandoned(server: GameServer, abandoned: boolean): GameServe
   const labels = abandoned ? { ...others, [ABANDONED_LABEL]: "true" } : others;
   return { ...server, metadata: { ...server.metadata, labels } };
 }
+
+/** The update that confirms a match. */
+export function confirmed(server: GameServer): GameServer {
+  const { metadata } = withAbandoned(server, false);
+  const annotations = { ...metadata.annotations, [CLAIMED_ANNOTATION]: "true" };
+  return { ...server, metadata: { ...metadata, annotations } };
+}

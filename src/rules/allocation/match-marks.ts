@@ -8,10 +8,10 @@ import { isLabelValue } from "#api/meta/names.ts";
 /** The whole name, which may not fit in the label of the same name. */
 const WORLD_ANNOTATION = WORLD_LABEL;
 /**
- * Identifies one stay in Allocated, and is not the caller's match ID: `UID/RESOURCE_VERSION` at the first request that has a key.
+ * Identifies one stay in Allocated, and is not the caller's match ID: `UID/RESOURCE_VERSION` at the first request that needs it.
  * The UID keeps a copy of the server from sharing it.
  */
-const STAY_ANNOTATION = "stadion.dev/match-id";
+export const STAY_ANNOTATION = "stadion.dev/match-id";
 
 export const worldLabelOf = (key: string): string =>
   isLabelValue(key).length === 0 ? key : `sha256-${hash("sha256", key).slice(0, 40)}`;
@@ -20,7 +20,7 @@ export const worldLabelOf = (key: string): string =>
 export const isBetweenMatches = ({ status }: GameServer): boolean =>
   status?.state === "Ready" || status?.state === "RequestReady" || status?.state === "Reserved";
 
-function stayOf(server: GameServer): string | undefined {
+export function stayOf(server: GameServer): string | undefined {
   const id = server.metadata.annotations?.[STAY_ANNOTATION];
   return id?.startsWith(`${server.metadata.uid}/`) && !isBetweenMatches(server) ? id : undefined;
 }
@@ -60,11 +60,17 @@ export function withoutMatchMarks(server: GameServer): GameServer {
   return { ...server, metadata: { ...server.metadata, ...(server.metadata.labels && { labels }), annotations } };
 }
 
-/** Gives `allocated` the marks of `base` and of the request's keys. The request's own metadata cannot replace them. */
-export function withMatchMarks(base: GameServer, allocated: GameServer, spec: GameServerAllocationSpec): GameServer {
+/** Gives `allocated` the marks of `base` and of the request. The request's own metadata cannot replace them. */
+export function withMatchMarks(
+  base: GameServer,
+  allocated: GameServer,
+  spec: GameServerAllocationSpec,
+  hasMatchId = false,
+): GameServer {
   const { uid, resourceVersion } = base.metadata;
   const key = worldOf(base) ?? spec.exclusiveKey;
-  const id = stayOf(base) ?? (key || spec.idempotencyKey ? `${uid}/${resourceVersion}` : undefined);
+  const needsStay = key || spec.idempotencyKey || spec.loadSeconds || hasMatchId;
+  const id = stayOf(base) ?? (needsStay ? `${uid}/${resourceVersion}` : undefined);
   const cleared = withoutMatchMarks(allocated);
   if (!id) return cleared;
   const { labels, annotations } = cleared.metadata;

@@ -7,9 +7,7 @@ import type {
   GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
 import { own } from "./match.ts";
-
-/** The clients put the match ID in this label. */
-export const MATCH_LABEL = "match";
+import { MATCH_LABEL } from "./match-ids.ts";
 
 type Bounds = Partial<Record<keyof CounterSelector, unknown>>;
 

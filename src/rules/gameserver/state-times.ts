@@ -29,6 +29,10 @@ export const matchStart = (server: GameServer): number | undefined =>
     ? parseTime(storedTime(server, MATCH_START_ANNOTATION) ?? lastAllocated(server))
     : undefined;
 
+/** True if the current match has had more than one allocation. */
+export const wasAllocatedAgain = (server: GameServer): boolean =>
+  storedTime(server, MATCH_START_ANNOTATION) !== undefined;
+
 /** When the server became Ready, if that was stored and it has not been allocated since. */
 export const readySince = (server: GameServer): number | undefined =>
   parseTime(storedTime(server, READY_SINCE_ANNOTATION));

@@ -8,6 +8,8 @@ import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
 import { timeText } from "#api/meta/time.ts";
 import { CLAIMED_ANNOTATION, withAbandoned } from "#rules/allocation/claim.ts";
+import { LOADED_ANNOTATION } from "#rules/allocation/load.ts";
+import { withoutMatchIds } from "#rules/allocation/match-ids.ts";
 import { withoutMatchMarks } from "#rules/allocation/match-marks.ts";
 import { allocationTimes } from "#rules/gameserver/state-times.ts";
 import { allocationIdOf, SDK_ALLOCATION_ANNOTATION, SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
@@ -51,7 +53,9 @@ export function decideWrite(
   const { state, endsMatch, postponed, event } = decideState(gameServer, changes, later, endless);
   const reservedUntil = state?.reservedForMs === undefined ? undefined : now + state.reservedForMs;
   const confirms = state?.state === "Allocated" || entries(changes, "annotation")[CLAIMED_ANNOTATION] !== undefined;
-  const base = confirms ? withAbandoned(gameServer, false) : gameServer;
+  const startsMatch = state?.state === "Allocated" && (endsMatch || gameServer.status?.state !== "Allocated");
+  const named = startsMatch ? withoutMatchIds(gameServer) : gameServer;
+  const base = confirms ? withAbandoned(named, false) : named;
   const { metadata, status } = endsMatch ? withoutMatch(base) : base;
   const annotations = {
     ...entries(changes, "annotation"),
@@ -73,9 +77,10 @@ export function decideWrite(
     counts,
     later.filter(isCountsChange),
   );
-  // A stale copy may still show the confirmation of the previous match, so a confirmation is always written.
+  // A stale copy may still show the previous match as confirmed or loaded, so both are always written.
   // So is a timed reservation, because its write starts the timer.
-  const isRequired = force || CLAIMED_ANNOTATION in annotations || reservedUntil !== undefined;
+  const isRequired =
+    force || CLAIMED_ANNOTATION in annotations || LOADED_ANNOTATION in annotations || reservedUntil !== undefined;
   if (!isRequired && difference(gameServer, wanted).length === 0) return undefined;
   const marked: GameServer = {
     ...wanted,

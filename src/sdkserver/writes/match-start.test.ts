@@ -50,3 +50,22 @@ test.each<[Partial<StateChange>, boolean]>([
   const operations = decideWrite(host, [change], { mark: "m", now: 9000, force: false })?.operations ?? [];
   expect(operations.some(({ op, path }) => op === "remove" && path.endsWith("exclusive-key"))).toBe(frees);
 });
+
+test.each<[string, Partial<StateChange>, boolean]>([
+  ["Allocated", { state: "Allocated" }, true],
+  ["Allocated", { state: "RequestReady" }, true],
+  ["Allocated", { state: "Allocated", startsMatch: true }, false],
+  ["Ready", { state: "Allocated" }, false],
+])("from %s, the SDK state change %j keeps the match ID: %s", (state, fields, keeps) => {
+  const metadata = { labels: { match: "m-1" }, annotations: { match: "m-1" } };
+  const host = { ...applyAllocation(first, { metadata }, 2000, gates).gameServer, status: { state } } as GameServer;
+  const change = { type: "state", at: 9000, seenAllocation: currentAllocation(host), ...fields } as StateChange;
+  const operations = decideWrite(host, [change], { mark: "m", now: 9000, force: false })?.operations ?? [];
+  expect(operations.filter(({ op, path }) => op === "remove" && path.endsWith("/match"))).toHaveLength(keeps ? 0 : 2);
+});
+
+test("loaded is written even if the cached server still has it from its last match", () => {
+  const [key, value] = ["agones.dev/sdk-loaded", "true"];
+  const context = { mark: "m", now: 9000, force: false };
+  expect(decideWrite(annotated({ [key]: value }), [{ type: "annotation", key, value }], context)).toBeDefined();
+});

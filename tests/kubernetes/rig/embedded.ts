@@ -47,7 +47,7 @@ export async function startEmbedded(
   gameServers.addHandler(nodeCounts);
   const recorder = createEventRecorder(client, { component: "GameServerAllocation-Allocator", clock, log });
   const engine = new AllocationEngine({ client, gameServers, weightedSets, nodeCounts, gates, recorder, clock });
-  const { allocate, runnables } = pipelineToEngine(engine, { client, gates, clock, log });
+  const { allocate, runnables } = pipelineToEngine(engine, { client, gameServers, gates, clock, log });
   const objects = await openObjectStore(new MemoryStore(), { volatile: () => false, clock, log });
   const server = createApiServer({
     objects,

@@ -42,6 +42,14 @@ spec:
                   minItems: 1
                   maxItems: 100
                   description: The namespaces in which the token may allocate.
+                permissions:
+                  type: array
+                  items:
+                    type: string
+                    enum:
+                      - read
+                      - end
+                  description: What it may do with matches there, besides allocating and confirming them.
                 expiresAt:
                   type: string
                   format: date-time

@@ -40,6 +40,9 @@ env:
   ALLOCATOR_TOKENS: true
   BEHIND_TLS_PROXY: {{ include "stadion.tokens" (list . "behindTlsProxy") | empty | not }}
   {{- end }}
+  {{- with (.Values.stadion.allocator).clientPermissions }}
+  CLIENT_PERMISSIONS: {{ quote . }}
+  {{- end }}
   REMOTE_ALLOCATION_TIMEOUT: {{ $values.remoteAllocationTimeout }}
   TOTAL_REMOTE_ALLOCATION_TIMEOUT: {{ $values.totalRemoteAllocationTimeout }}
 {{- end }}

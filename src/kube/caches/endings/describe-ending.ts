@@ -3,7 +3,7 @@ import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { type EndReason, isFailure } from "#api/endings/end-reason.ts";
+import { type EndReason, isFailure, matchEndedBy } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { disruptionTarget } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, signalOf } from "#rules/endings/game-exit.ts";
@@ -34,7 +34,7 @@ export interface EndingSnapshot {
 export function describeEnding(snapshot: EndingSnapshot): Ending {
   const { reason, before, server, pod, set, fleet, now } = snapshot;
   const { name = "", uid = "", labels, creationTimestamp } = server.metadata;
-  const started = matchStart(server);
+  const [started, caller] = [matchStart(server), matchEndedBy(server)];
   const inMatch = before ? before.status?.state === "Allocated" : wasInMatch(server);
   // A game that exited while no controller was running ended before this was noticed.
   const exited = Date.parse(gameExit(server, pod)?.finishedAt ?? "");
@@ -49,7 +49,7 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
     templateHash: set && hashOf(set),
     nodeName: server.status?.nodeName || pod?.spec.nodeName,
     reason,
-    message: isFailure(reason) ? endingMessage(server, pod) : undefined,
+    message: isFailure(reason) ? endingMessage(server, pod) : caller && `Ended by ${caller}`,
     inMatch,
     lastState: before?.status?.state,
     createdAt: creationTimestamp ?? undefined,

@@ -1,0 +1,200 @@
+/** Clusters that reach each other over gRPC with mutual TLS. */
+import { expect, test } from "vitest";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { parseClientPermissions } from "#api/allocation/permissions.ts";
+import { NAMESPACES, SECRETS } from "#api/core/resources.ts";
+import { GAMESERVERALLOCATIONPOLICIES, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { pendingClaim } from "#rules/allocation/claim.ts";
+import { systemClock as clock } from "#runtime/clock.ts";
+import { aborted } from "#runtime/runnable.ts";
+import { serverOf } from "#tests/controller-harness/allocation.ts";
+import { allocatorOf, editServer, LOADED, matchCaller } from "#tests/controller-harness/matches.ts";
+import { openTestCluster, openTestService } from "#tests/process-harness/allocator-fixtures.ts";
+import { eventually } from "#tests/process-harness/eventually.ts";
+import { authority, identity, MUTUAL_TLS } from "#tests/process-harness/guarded-service.ts";
+import type { AllocatorServiceOptions } from "../serve/allocator-service.ts";
+import type { ServeMatches } from "./service.ts";
+
+const match = { fleet: "arena", matchId: "m-1" };
+const inRegion = (region: string) => ({
+  multiClusterSetting: { enabled: true, policySelector: { matchLabels: { [REGION_LABEL]: region } } },
+});
+
+async function openCluster(region: string, options: Partial<AllocatorServiceOptions>) {
+  const cluster = await openTestCluster([1, 2, 3].map((serial) => serverOf(`s${serial}-${region}`)));
+  const asked: { method: string; cacheOnly?: boolean }[] = [];
+  const matches: ServeMatches = (method, request, call) => {
+    asked.push({ method, cacheOnly: request.forwarded?.cacheOnly });
+    return cluster.matches(method, request, call);
+  };
+  const clientPermissions = parseClientPermissions("matchmaker=read+end");
+  const service = await openTestService(cluster.allocate, { tls: MUTUAL_TLS, matches, clientPermissions, ...options });
+  const get = (name: string) => cluster.client.get(GAMESERVERS, "default", name);
+  return {
+    ...cluster,
+    region,
+    service,
+    asked,
+    get,
+    call: matchCaller(cluster.matches, clock),
+    allocate: allocatorOf(cluster.allocate, clock),
+  };
+}
+
+/** Calls go to `eu`, whose policies lead to all three over the network. `options` are those of `asia`. */
+async function open(options: Partial<AllocatorServiceOptions> = {}) {
+  const [eu, us, asia] = [await openCluster("eu", {}), await openCluster("us", {}), await openCluster("asia", options)];
+  const data = {
+    "tls.crt": btoa(identity.certificate),
+    "tls.key": btoa(identity.key),
+    "ca.crt": btoa(authority.certificate),
+  };
+  await eu.client.create(SECRETS, {
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { namespace: "default", name: "client" },
+    data,
+  });
+  for (const { region, service } of [eu, us, asia]) {
+    const allocationEndpoints = [`127.0.0.1:${service.port}`];
+    await eu.client.create(GAMESERVERALLOCATIONPOLICIES, {
+      apiVersion: "multicluster.agones.dev/v1",
+      kind: "GameServerAllocationPolicy",
+      metadata: { namespace: "default", name: region, labels: { [REGION_LABEL]: region } },
+      spec: {
+        priority: 1,
+        weight: 1n,
+        connectionInfo: { clusterName: region, namespace: "default", secretName: "client", allocationEndpoints },
+      },
+    });
+  }
+  await eventually(
+    () =>
+      eu
+        .call("listMatches", { region: "asia" }, { timeoutMs: 200 })
+        .catch((error) => expect(`${error}`).not.toContain("UNKNOWN_REGION")),
+    { every: 5 },
+  );
+  return { ...eu, eu, us, asia };
+}
+
+test("a match in another region is found, confirmed and ended from here", async () => {
+  const { allocate, call, us, asia } = await open();
+  const { gameServerName } = await allocate({ ...inRegion("us"), matchId: "m-1", claimTimeoutSeconds: 30 });
+  asia.asked.length = 0;
+  expect(await call("getMatch", match)).toMatchObject({ state: "Running", gameServerName, region: "us" });
+  expect(asia.asked).toEqual([{ method: "getMatch", cacheOnly: true }]);
+  await expect(call("getMatch", { ...match, region: "asia" })).rejects.toThrow("MATCH_NOT_FOUND");
+  await expect(call("getMatch", { ...match, region: "mars" })).rejects.toThrow("UNKNOWN_REGION");
+  await call("confirmMatch", match);
+  expect(pendingClaim(await us.get(gameServerName))).toBeUndefined();
+  expect(await call("endMatch", match)).toMatchObject({ result: "Ended", gameServerName });
+  expect(await call("getMatch", match)).toMatchObject({
+    state: "Ended",
+    endedBy: "token:backend via certificate:matchmaker",
+  });
+  expect(await call("endMatch", match)).toMatchObject({ result: "AlreadyEnded" });
+  await expect(call("confirmMatch", match)).rejects.toThrow("SERVER_ENDED");
+});
+
+test("a replacement in another region wins over the lost server here", async () => {
+  const { allocate, call, us } = await open();
+  await allocate({ matchId: "m-1" });
+  await clock.sleep(2);
+  const { gameServerName } = await us.allocate({ matchId: "m-1" });
+  expect(await call("getMatch", match)).toMatchObject({ gameServerName });
+});
+
+test("two worlds with one name are never ended by that name alone, even by a repeat", async () => {
+  const { call, us, asia } = await open();
+  const [first, second] = [
+    await us.allocate({ exclusiveKey: "castle" }),
+    await asia.allocate({ exclusiveKey: "castle" }),
+  ];
+  await expect(call("endMatch", { world: "castle" })).rejects.toThrow("several clusters");
+  expect(await call("endMatch", { world: "castle", region: "us" })).toMatchObject({
+    gameServerName: first.gameServerName,
+  });
+  await expect(call("endMatch", { world: "castle" })).rejects.toThrow("several clusters");
+  expect((await asia.get(second.gameServerName)).status?.state).toBe("Allocated");
+  await asia.allocate({ exclusiveKey: "harbor" });
+  expect(await call("endMatch", { world: "harbor" })).toMatchObject({ result: "Ended" });
+});
+
+test.each([1, 2, 100])("pages of %i list every region's matches once", async (pageSize) => {
+  const { call, eu, us, asia } = await open();
+  const made: string[] = [];
+  for (const { allocate, region } of [eu, eu, us, us, us, asia])
+    made.push(`${(await allocate()).gameServerName} ${region}`);
+  const seen: string[] = [];
+  let pageToken = "";
+  do {
+    const page = await call("listMatches", { pageSize, pageToken });
+    seen.push(...page.matches.map(({ gameServerName, region }) => `${gameServerName} ${region}`));
+    pageToken = page.nextPageToken;
+  } while (pageToken);
+  expect(seen).toEqual(made.sort());
+});
+
+test("a region that is down hides only its own matches, and is never taken to have none", async () => {
+  const { call, us, asia } = await open();
+  await us.allocate({ matchId: "m-1" });
+  await asia.allocate({ matchId: "m-2" });
+  await asia.service.close(0);
+  expect(await call("getMatch", match)).toMatchObject({ region: "us" });
+  expect(await call("listMatches", {})).toMatchObject({ matches: [match], unreachable: ["asia"] });
+  for (const method of ["getMatch", "confirmMatch", "endMatch"] as const)
+    await expect(call(method, { ...match, matchId: "m-2" })).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
+  expect(await call("endMatch", match)).toMatchObject({ result: "Ended" });
+});
+
+test("a silent region does not keep a found match from its caller", async () => {
+  const { call, us } = await open({
+    matches: (_, __, { signal }) => aborted(signal).then(() => Promise.reject(signal.reason)),
+  });
+  await us.allocate({ matchId: "m-1" });
+  expect(await call("getMatch", match, { timeoutMs: 1900 })).toMatchObject({ region: "us" });
+});
+
+test.each([
+  [{ matches: undefined }, "runs Agones or an earlier Stadion"],
+  [{ clientPermissions: undefined }, 'lacks the permission "read"'],
+])("a cluster that cannot or may not answer is named (%#)", async (options, message) => {
+  const { call, us } = await open(options);
+  await us.allocate({ matchId: "m-1" });
+  expect(await call("getMatch", match)).toMatchObject({ region: "us" });
+  await expect(call("getMatch", { matchId: "m-2" })).rejects.toThrow(
+    new RegExp(`BAD_POLICY: cluster "asia".*${message}`),
+  );
+});
+
+test("a token reaches no namespace beyond its own through a policy", async () => {
+  const { call, client, us } = await open();
+  await us.allocate({ matchId: "m-1" });
+  const policy = await client.get(GAMESERVERALLOCATIONPOLICIES, "default", "us");
+  const secret = await client.get(SECRETS, "default", "client");
+  await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "red" } });
+  await client.create(SECRETS, { ...secret, metadata: { namespace: "red", name: "client" } });
+  await client.create(GAMESERVERALLOCATIONPOLICIES, { ...policy, metadata: { namespace: "red", name: "us" } });
+  const request = { ...match, namespace: "red" };
+  await eventually(() => call("getMatch", request, { namespaces: ["red", "default"] }), { every: 5 });
+  expect(await call("endMatch", request, { namespaces: ["red"] })).toMatchObject({ result: "NotFound" });
+});
+
+test("a load in another region needs no permission there, and a crash leads to another server", async () => {
+  const { allocate, asia } = await open({ clientPermissions: undefined });
+  const allocating = allocate({ ...inRegion("asia"), matchId: "m-1", loadSeconds: 30 });
+  const loading = () =>
+    eventually(
+      async () => {
+        const { state, gameServerName } = await asia.call("getMatch", match);
+        expect(state).toBe("Loading");
+        return gameServerName;
+      },
+      { every: 5 },
+    );
+  await editServer(asia.client, await loading(), { state: "Unhealthy" });
+  const gameServerName = await loading();
+  await editServer(asia.client, gameServerName, {}, LOADED);
+  expect(await allocating).toMatchObject({ gameServerName, loaded: true, region: "asia" });
+});

@@ -1,0 +1,204 @@
+import { create } from "@bufbuild/protobuf";
+import { order } from "#api/meta/object-order.ts";
+import { shown } from "#api/meta/quote.ts";
+import {
+  type ConfirmMatchResponse,
+  type EndMatchResponse,
+  ForwardedSchema,
+  type ListMatchesRequest,
+  type ListMatchesResponse,
+  ListMatchesResponseSchema,
+  type Match,
+  type MatchRequest,
+} from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { TIMED_OUT } from "#runtime/deadline.ts";
+import { type FindPlaces, isLocal, type Place } from "./clusters.ts";
+import { positionOf } from "./decide-match.ts";
+import { fillPage, newest } from "./match-message.ts";
+import {
+  ambiguous,
+  DEFAULT_PAGE_SIZE,
+  type Handlers,
+  type Input,
+  type MatchCall,
+  type Method,
+  NEEDED_PERMISSION,
+  notFound,
+  type Output,
+  reasonOf,
+  refusal,
+  type ServeMatches,
+} from "./service.ts";
+
+/** How long the other clusters have once one has found the match. */
+const GRACE_MS = 500;
+/** How long a cluster has for a read from its cache. */
+const CACHED_MS = 2000;
+/** How long a cluster that is down has for a read. It may only be slow, and a confirmation that is given up ends a match. */
+const DOWN_MS = 500;
+
+interface Replies<T> {
+  readonly values: readonly { readonly place: Place; readonly value: T }[];
+  /** Without those that say that the match is not there. */
+  readonly errors: readonly { readonly place: Place; readonly error: unknown }[];
+}
+
+const isRunning = ({ state }: Match): boolean => state !== "Ended";
+
+/** Asks every place of a namespace at once. */
+export class AcrossClusters implements Handlers {
+  readonly #local: ServeMatches;
+  readonly #placesOf: FindPlaces;
+  readonly #clock: Clock;
+
+  constructor(local: ServeMatches, placesOf: FindPlaces, clock: Clock) {
+    this.#local = local;
+    this.#placesOf = placesOf;
+    this.#clock = clock;
+  }
+
+  async getMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
+    const { values, errors } = await this.#find(await this.#placesOf(request, call), request, call);
+    const matches = values.map(({ value }) => value);
+    const running = matches.filter(isRunning);
+    if (request.matchId && countOf(running, ({ fleet }) => fleet) > 1) throw ambiguous(request, "fleet");
+    // Worlds with one name are unrelated, and an allocation without a region would join this cluster's.
+    const own = values.find(({ place, value }) => !request.matchId && isLocal(place) && isRunning(value));
+    const match = own?.value ?? newest(matches);
+    const invalid = errors.find(({ error }) => reasonOf(error) === "INVALID_REQUEST");
+    if (match && !invalid) return match;
+    throw (invalid ?? errors[0])?.error ?? notFound(request);
+  }
+
+  async listMatches(request: ListMatchesRequest, call: MatchCall): Promise<ListMatchesResponse> {
+    const places = await this.#placesOf(request, call);
+    const { values, errors } = await this.#ask(places, "listMatches", request, call, () => false, true);
+    if (values.length === 0) throw errors[0]?.error;
+    // Beyond the end of the shortest page, a cluster's matches would be skipped.
+    const [end] = values.flatMap(({ value }) => value.nextPageToken || []).sort(order);
+    // A policy may lead back to this cluster.
+    const byPosition = new Map<string, Match>();
+    for (const { place, value } of values)
+      for (const match of value.matches) {
+        const position = positionOf(match.gameServerName, match.matchUid);
+        if ((!end || position <= end) && !byPosition.get(position)?.region)
+          byPosition.set(position, { ...match, region: place.region });
+      }
+    const sorted = [...byPosition].sort(([a], [b]) => order(a, b));
+    const { page, hasMore } = fillPage(
+      sorted.map(([, match]) => match),
+      request.pageSize || DEFAULT_PAGE_SIZE,
+    );
+    return create(ListMatchesResponseSchema, {
+      matches: page,
+      nextPageToken: hasMore ? sorted[page.length - 1]?.[0] : end,
+      unreachable: errors.map(({ place }) => place.cluster),
+    });
+  }
+
+  async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
+    const places = await this.#placesOf(request, call);
+    const { values, errors } = await this.#ask(places, "confirmMatch", request, call, () => true);
+    if (values[0]) return values[0].value;
+    // The match may have been replaced in a cluster that did not respond.
+    const failure = errors.find(({ error }) => reasonOf(error) !== "SERVER_ENDED" && reasonOf(error) !== "BAD_POLICY");
+    throw (
+      (failure ?? errors.find(({ error }) => reasonOf(error) === "SERVER_ENDED") ?? errors[0])?.error ??
+      notFound(request)
+    );
+  }
+
+  async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
+    const places = await this.#placesOf(request, call);
+    const narrowed = places.length > 1 ? await this.#narrow(places, request, call) : request;
+    const { values, errors } = await this.#ask(places, "endMatch", narrowed, call, ({ result }) => result === "Ended");
+    const withResult = (result: string) => values.find(({ value }) => value.result === result)?.value;
+    const failure = errors.find(({ error }) => reasonOf(error) !== "BAD_POLICY");
+    const response = withResult("Ended") ?? (failure ? undefined : withResult("AlreadyEnded"));
+    if (response) return response;
+    if (errors[0] || !values[0]) throw (failure ?? errors[0])?.error;
+    return values[0].value;
+  }
+
+  /** Its caller knows the cluster. */
+  awaitLoad(request: MatchRequest, call: MatchCall): Promise<Match> {
+    return this.#local("awaitLoad", request, call);
+  }
+
+  /** Makes sure that a name which is not unique ends only one match. Ended ones count, so that a repeat does not move on to the next. */
+  async #narrow(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<MatchRequest> {
+    if (request.gameServerName || request.matchUid || (request.matchId && request.fleet)) return request;
+    const { values, errors } = await this.#ask(places, "getMatch", request, call, () => false);
+    if (errors[0]) throw errors[0].error;
+    const matches = values.map(({ value }) => value);
+    if (request.matchId && countOf(matches, ({ fleet }) => fleet) > 1) throw ambiguous(request, "fleet");
+    if (!request.matchId && countOf(matches, ({ gameServerName, matchUid }) => gameServerName + matchUid) > 1)
+      throw ambiguous(request, "region");
+    return {
+      ...request,
+      ...(request.matchId ? { fleet: matches[0]?.fleet ?? "" } : { matchUid: matches[0]?.matchUid ?? "" }),
+    };
+  }
+
+  /** A match is missing from all clusters but one, so their API servers are asked only if no cache has it. */
+  async #find(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<Replies<Match>> {
+    const ask = (cacheOnly: boolean) => this.#ask(places, "getMatch", request, call, isRunning, cacheOnly);
+    const cached = places.length > 1 ? await ask(true) : undefined;
+    const { values, errors } = cached?.values.some(({ value }) => isRunning(value)) ? cached : await ask(false);
+    return { values: values.map(({ place, value }) => ({ place, value: { ...value, region: place.region } })), errors };
+  }
+
+  /** Resolves when all places have replied, or soon after a reply for which `isFound` is true. The others carry on. */
+  async #ask<M extends Method>(
+    places: readonly Place[],
+    method: M,
+    request: Input<M>,
+    call: MatchCall,
+    isFound: (value: Output<M>) => boolean,
+    cacheOnly = false,
+  ): Promise<Replies<Output<M>>> {
+    const values: { place: Place; value: Output<M> }[] = [];
+    const errors: { place: Place; error: unknown }[] = [];
+    const pending = new Set(places);
+    const done = Promise.withResolvers<void>();
+    const isExact = "matchUid" in request && Boolean(request.gameServerName || request.matchUid);
+    const forwarded = create(ForwardedSchema, { caller: call.callerName, cacheOnly });
+    let cancel: (() => void) | undefined;
+    const askOne = async (place: Place): Promise<void> => {
+      const deadline =
+        places.length === 1 ? call.deadline : call.deadline.atMost(shareOf(place, method, cacheOnly, call));
+      const sent = { ...request, namespace: place.namespace, region: "", forwarded };
+      try {
+        const value = await deadline.run(places.length === 1 ? call.signal : undefined, (signal) =>
+          place.serve(method, sent, { ...call, deadline, signal }),
+        );
+        values.push({ place, value });
+        if (isFound(value)) cancel ??= this.#clock.after(GRACE_MS, done.resolve);
+      } catch (error) {
+        if (reasonOf(error) !== "MATCH_NOT_FOUND")
+          errors.push({ place, error: error === TIMED_OUT ? silent(place) : error });
+      }
+      pending.delete(place);
+      if (pending.size === 0 || (cancel && (isExact || [...pending].every(({ isDown }) => isDown)))) done.resolve();
+    };
+    for (const place of places) void askOne(place);
+    await done.promise;
+    cancel?.();
+    return { values: [...values], errors: [...errors] };
+  }
+}
+
+/** One of several places leaves time to respond with what the others have said. */
+const shareOf = ({ isDown }: Place, method: Method, cacheOnly: boolean, { deadline }: MatchCall): number =>
+  Math.min(
+    deadline.remainingMs * 0.8,
+    isDown && NEEDED_PERMISSION[method] === "read" ? DOWN_MS : Infinity,
+    cacheOnly ? CACHED_MS : Infinity,
+  );
+
+const countOf = (matches: readonly Match[], keyOf: (match: Match) => string): number =>
+  new Set(matches.map(keyOf)).size;
+
+const silent = ({ cluster }: Place): Error =>
+  refusal("ServiceUnavailable", "UNAVAILABLE", `cluster ${shown(cluster)} did not respond in time`);

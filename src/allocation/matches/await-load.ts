@@ -1,0 +1,125 @@
+/** The loop of `loadSeconds`. It is outside the pipeline, so a request that waits for its game holds no place there. */
+import { create } from "@bufbuild/protobuf";
+import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
+import { DEFAULT_MAX_API_WAITS, MAX_WAIT_SECONDS, MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
+import { type Match, MatchRequestSchema } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { isLoaded, stayWithLoad } from "#rules/allocation/load.ts";
+import { STAY_ANNOTATION } from "#rules/allocation/match-marks.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { Deadline } from "#runtime/deadline.ts";
+import { SharedLimit } from "../admit/request-limits.ts";
+import type { Call } from "../call.ts";
+import { failureOf, overloaded, statusFailure } from "../failure.ts";
+import { type Allocate, allocated, failed, type Outcome, refused } from "../outcome.ts";
+import { isForwarded } from "../route/forwarded-request.ts";
+import type { FindPlaces } from "./clusters.ts";
+import { LOAD_WAIT_MS, reasonOf, refusal } from "./service.ts";
+
+/** A build that never loads must not use up a fleet. */
+export const MAX_SERVERS = 3;
+/** How long a request without a deadline waits for the controller to end a server that is overdue. */
+const OVERDUE_MS = 60_000;
+/** The API server ends a request after 60 seconds. */
+const API_SERVER_MS = 58_000;
+const RETRY_MS = 500;
+/** With less time, another server would only be left behind. */
+const MIN_TRY_MS = 1000;
+
+interface Options {
+  readonly maxApiWaits?: number | undefined;
+  readonly clock: Clock;
+}
+
+export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: Options): Allocate {
+  const { clock, maxApiWaits = DEFAULT_MAX_API_WAITS } = options;
+  const direct = new SharedLimit(MAX_WAITING_REQUESTS);
+  // With the requests that wait for a server, this still leaves slots of the API server to those that wait for nothing.
+  const inApiServer = new SharedLimit(Math.ceil(maxApiWaits / 2));
+
+  /** One wait. Resolves with null if the match is certainly over, and rejects if its cluster did not say. */
+  const ask = async (namespace: string, status: GameServerAllocationStatus, call: Call): Promise<Match | null> => {
+    const { gameServerName, source, metadata } = status;
+    const places = (await placesOf({ namespace, region: "" }, call)).filter(({ sources }) => sources.includes(source));
+    if (places.length === 0) throw new Error(`no policy leads to ${source}`);
+    const deadline = call.deadline.atMost(2 * LOAD_WAIT_MS);
+    const replies = places.map((place) => {
+      const fields = { namespace: place.namespace, gameServerName, matchUid: metadata?.annotations?.[STAY_ANNOTATION] };
+      return deadline.run(call.signal, (signal) =>
+        place.serve("awaitLoad", create(MatchRequestSchema, fields), { ...call, deadline, signal, callerName: "" }),
+      );
+    });
+    return Promise.any(replies).catch(({ errors }: AggregateError) =>
+      errors.every((error) => reasonOf(error) === "MATCH_NOT_FOUND") ? null : Promise.reject(errors[0]),
+    );
+  };
+
+  /** Resolves with the outcome of the request, or with the end reason of a match that did not load. */
+  const wait = async (
+    request: GameServerAllocation,
+    response: GameServerAllocation,
+    call: Call,
+  ): Promise<Outcome | string> => {
+    const status = response.status as GameServerAllocationStatus;
+    const finish = (
+      loaded: boolean,
+      { labels = status.metadata?.labels, annotations }: Partial<Match> = {},
+    ): Outcome => {
+      const metadata = { labels, annotations: { ...status.metadata?.annotations, ...annotations } };
+      return allocated({ ...response, status: { ...status, metadata, loaded } });
+    };
+    // It joined a match that was not waited for, or its cluster does not know `loadSeconds`.
+    if (!stayWithLoad(status.metadata?.annotations)) return finish(false);
+    if (isLoaded(status.metadata?.annotations)) return finish(true);
+    const due = Deadline.after(clock, (request.spec?.loadSeconds ?? 0) * 1000);
+    const limited = { ...call, deadline: call.deadline.earliest(due.minus(-OVERDUE_MS)) };
+    while (!call.signal.aborted && !limited.deadline.hasPassed) {
+      const match = await ask(request.metadata.namespace ?? "", status, limited).catch(() =>
+        clock.sleep(Math.min(RETRY_MS, limited.deadline.remainingMs), call.signal).catch(() => {}),
+      );
+      if (match === null || match?.state === "Ended") return match?.endReason ?? "Unknown";
+      if (match && isLoaded(match.annotations)) return finish(true, match);
+      // Another request has joined without waiting, so the server is not ended.
+      if (match?.state === "Running" && due.hasPassed) return finish(false, match);
+    }
+    const timeout = statusFailure("Timeout", `game server ${status.gameServerName} has not loaded yet`);
+    return failed(call.signal.aborted ? failureOf(call.signal.reason) : timeout, true);
+  };
+
+  const run = async (request: GameServerAllocation, first: Call): Promise<Outcome> => {
+    const { loadSeconds = 0, waitSeconds = 0, exclusiveKey } = request.spec ?? {};
+    // A world opens again only once its game has stopped.
+    const waitMs = 1000 * (exclusiveKey ? MAX_WAIT_SECONDS : waitSeconds);
+    let timeout: Outcome | undefined;
+    for (let tries = 1, call = first; ; tries++) {
+      const outcome = await allocate(request, call);
+      if (timeout && outcome.type === "refused" && outcome.failure.code === "ResourceExhausted") return timeout;
+      if (outcome.type !== "allocated") return outcome;
+      const result = await wait(request, outcome.response, call);
+      if (typeof result !== "string") return result;
+      const server = `game server ${outcome.response.status?.gameServerName}`;
+      if (result === "MatchEnded")
+        return refused(refusal("Gone", "SERVER_ENDED", `the match was ended while ${server} was loading`).failure);
+      const message = `no server loaded within ${loadSeconds}s: ${tries} tried, and ${server} ended with the reason ${result}`;
+      timeout = refused(refusal("Gone", "LOAD_TIMEOUT", message).failure);
+      if (tries === MAX_SERVERS || call.deadline.remainingMs < MIN_TRY_MS) return timeout;
+      call = { ...first, arrived: clock.monotonic(), waitUntil: first.deadline.minus(MIN_TRY_MS).atMost(waitMs) };
+    }
+  };
+
+  return async (request, call) => {
+    const { spec = {}, metadata } = request;
+    // The cluster that forwarded a request waits for its load.
+    if (!spec.loadSeconds || spec.confirm || call.dryRun || isForwarded(spec)) return allocate(request, call);
+    const { viaApiServer, holdsApiSlot } = call.caller;
+    if (viaApiServer && spec.loadSeconds + (spec.waitSeconds ?? 0) > MAX_WAIT_SECONDS) {
+      const message = `spec.loadSeconds and spec.waitSeconds must add up to at most ${MAX_WAIT_SECONDS} on the Kubernetes API`;
+      return refused(statusFailure("BadRequest", message));
+    }
+    const limit = holdsApiSlot ? inApiServer : direct;
+    const release = limit.take(metadata.namespace ?? "", metadata.namespace ?? "");
+    if (!release) return refused(overloaded(`requests with loadSeconds: this replica holds at most ${limit.max}`));
+    return run(request, viaApiServer ? { ...call, deadline: call.deadline.atMost(API_SERVER_MS) } : call).finally(
+      release,
+    );
+  };
+}

@@ -1,0 +1,80 @@
+/** Validates the requests of the match service. A field that is dropped would widen a request, so unknown ones are refused. */
+import { fromJson, type JsonValue } from "@bufbuild/protobuf";
+import { MAX_KEY_LENGTH, MAX_MATCH_ID_LENGTH } from "#api/allocation/limits.ts";
+import { isJsonObject } from "#api/meta/json.ts";
+import { isDns1123Label, isDns1123Subdomain, isLabelValue, isQualifiedName } from "#api/meta/names.ts";
+import { shown } from "#api/meta/quote.ts";
+import { badRequest } from "#api/meta/status.ts";
+import {
+  type ListMatchesRequest,
+  ListMatchesRequestSchema,
+  type MatchRequest,
+  MatchService,
+} from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { messageOf } from "#runtime/describe-error.ts";
+import { misspelled } from "../protocol/mistakes.ts";
+import { isPosition } from "./decide-match.ts";
+import { type Input, MAX_PAGE_SIZE, type Method } from "./service.ts";
+
+const MAX_LABELS = 32;
+
+type Rule = (value: string) => readonly string[];
+
+const atMost =
+  (length: number): Rule =>
+  (value) =>
+    value.length > length ? [`must have at most ${length} characters`] : [];
+
+function check(field: string, value: string, rule: Rule): void {
+  const [problem] = value ? rule(value) : [];
+  if (problem) throw badRequest(`${field}: ${shown(value)}: ${problem}`);
+}
+
+/** Throws BadRequest. */
+export function checkRequest(request: MatchRequest | ListMatchesRequest): void {
+  const [unknown] = request.$unknown ?? [];
+  if (unknown) throw badRequest(`unknown field number ${unknown.no}`);
+  if (!request.namespace) throw badRequest("namespace is required");
+  check("namespace", request.namespace, isDns1123Label);
+  check("fleet", request.fleet, isLabelValue);
+  check("region", request.region, isLabelValue);
+  if (request.$typeName === ListMatchesRequestSchema.typeName) checkList(request);
+  else checkName(request);
+}
+
+function checkName({ matchId, world, gameServerName, matchUid }: MatchRequest): void {
+  check("matchId", matchId, atMost(MAX_MATCH_ID_LENGTH));
+  check("world", world, atMost(MAX_KEY_LENGTH));
+  check("gameServerName", gameServerName, isDns1123Subdomain);
+  check("matchUid", matchUid, atMost(MAX_KEY_LENGTH));
+  // A server's name alone would also name its next match.
+  if (!matchId && !world && !(gameServerName && matchUid))
+    throw badRequest("matchId, world, or gameServerName with matchUid is required");
+}
+
+function checkList({ labels, pageSize, pageToken }: ListMatchesRequest): void {
+  const entries = Object.entries(labels);
+  if (entries.length > MAX_LABELS) throw badRequest(`labels: at most ${MAX_LABELS} are allowed, got ${entries.length}`);
+  for (const [key, value] of entries) {
+    check("labels", key, isQualifiedName);
+    check(`labels[${key}]`, value, isLabelValue);
+  }
+  if (pageSize < 0 || pageSize > MAX_PAGE_SIZE)
+    throw badRequest(`pageSize must be from 0 to ${MAX_PAGE_SIZE}, got ${pageSize}`);
+  check("pageToken", pageToken, (token) => (isPosition(token) ? [] : ["must be the nextPageToken of a response"]));
+}
+
+/** Throws BadRequest. */
+export function requestFromJson<M extends Method>(method: M, body: unknown): Input<M> {
+  const { input } = MatchService.method[method];
+  if (!isJsonObject(body)) throw badRequest("the body must be a JSON object");
+  const names = input.fields.map(({ jsonName }) => jsonName);
+  const unknown = Object.keys(body).find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw badRequest(misspelled("UnknownField", `unknown field ${shown(unknown)}`, unknown, names).message);
+  try {
+    return fromJson(input, body as JsonValue) as Input<M>;
+  } catch (error) {
+    throw badRequest(messageOf(error).slice(0, 300));
+  }
+}

@@ -1,0 +1,129 @@
+/** The places where a namespace's matches can be: the namespace itself, and wherever its policies lead. */
+import { Code, ConnectError, createClient, type Transport } from "@connectrpc/connect";
+import { shown } from "#api/meta/quote.ts";
+import {
+  clusterNameOf,
+  endpointsOf,
+  type GameServerAllocationPolicy as Policy,
+  regionOf,
+} from "#api/multicluster/gameserverallocationpolicy.ts";
+import { ErrorInfoSchema } from "#proto/gen/google/rpc/error_details_pb.ts";
+import { MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { LOCAL_SOURCE } from "#rules/allocation/response.ts";
+import { messageOf } from "#runtime/describe-error.ts";
+import type { Refusal } from "../failure.ts";
+import { fromErrorInfos } from "../protocol/details.ts";
+import type { ClusterMonitor } from "../route/cluster-monitor.ts";
+import { RemoteCluster } from "../route/remote-cluster.ts";
+import { withPort } from "../route/remote-endpoint.ts";
+import { type Input, type MatchCall, type Method, type Output, refusal, type ServeMatches } from "./service.ts";
+
+export interface Place {
+  readonly cluster: string;
+  readonly namespace: string;
+  readonly region: string;
+  /** What an allocation there has as its `source`. */
+  readonly sources: readonly string[];
+  /** It is still asked, because its cache may outlast its API server, but no call waits long for it. */
+  readonly isDown: boolean;
+  readonly serve: ServeMatches;
+}
+
+export type Policies = Pick<ClusterMonitor, "mayHavePolicies" | "policiesIn" | "clusterOf">;
+
+/** This cluster's places come first. Rejects if the region has none. */
+export type FindPlaces = (
+  where: Pick<Place, "namespace" | "region">,
+  call: Pick<MatchCall, "caller">,
+) => Promise<Place[]>;
+
+export function findPlaces(local: ServeMatches, monitor: Policies): FindPlaces {
+  const here = (namespace: string): Place => ({
+    cluster: LOCAL_SOURCE,
+    namespace,
+    region: "",
+    sources: [LOCAL_SOURCE],
+    isDown: false,
+    serve: local,
+  });
+  const placeOf = (policy: Policy): Place => {
+    const [cluster, name] = [monitor.clusterOf(policy), clusterNameOf(policy)];
+    const place = { ...here(policy.spec?.connectionInfo?.namespace ?? ""), cluster: name, region: regionOf(policy) };
+    if (!(cluster instanceof RemoteCluster)) return place;
+    const sources = endpointsOf(policy).map(withPort);
+    return { ...place, sources, isDown: cluster.standing() === "down", serve: remoteMatches(name, cluster) };
+  };
+  return async ({ namespace, region }, { caller }) => {
+    const policies = monitor.mayHavePolicies(namespace) ? await monitor.policiesIn(namespace) : [];
+    const all = [...policies.map(placeOf), here(namespace)].filter(
+      (place) => (!region || place.region === region) && (caller.namespaces?.includes(place.namespace) ?? true),
+    );
+    if (all.length === 0)
+      throw refusal(
+        "BadRequest",
+        "UNKNOWN_REGION",
+        `no policy in namespace ${namespace} leads to the region ${shown(region)}`,
+      );
+    const distinct = Map.groupBy(all, (place) => `${place.namespace} ${place.sources}`).values();
+    return [...distinct].flatMap(([first]) => first ?? []).sort((a, b) => Number(isLocal(b)) - Number(isLocal(a)));
+  };
+}
+
+export const isLocal = ({ sources }: Place): boolean => sources[0] === LOCAL_SOURCE;
+
+/** Every call is safe to repeat, so one that gets no answer goes to the cluster's next endpoint. */
+function remoteMatches(name: string, cluster: RemoteCluster): ServeMatches {
+  return async (method, request, { deadline, signal }) => {
+    const endpoints = await cluster.endpoints().catch((error: unknown) => Promise.reject(failureIn(name, error)));
+    let last: unknown;
+    for (const [at, endpoint] of endpoints.entries()) {
+      try {
+        await endpoint.connect(deadline.remainingMs / (endpoints.length - at), signal);
+        return await send(endpoint.transport as Transport, method, request, deadline.remainingMs, signal);
+      } catch (error) {
+        last = error;
+        if (signal.aborted || failureIn(name, error).failure.info.reason !== "UNAVAILABLE") break;
+      }
+    }
+    throw failureIn(name, last);
+  };
+}
+
+function send<M extends Method>(
+  transport: Transport,
+  method: M,
+  request: Input<M>,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<Output<M>> {
+  const call = createClient(MatchService, transport)[method] as (
+    request: unknown,
+    options: object,
+  ) => Promise<Output<M>>;
+  return call(request, { signal, headers: { "grpc-timeout": `${Math.max(1, Math.ceil(timeoutMs))}m` } });
+}
+
+/** These are about the match. Any other error is about the cluster. */
+const ANSWERS = {
+  MATCH_NOT_FOUND: "NotFound",
+  SERVER_ENDED: "Gone",
+  SERVER_SHARED: "Gone",
+  INVALID_REQUEST: "BadRequest",
+} as const;
+
+function failureIn(cluster: string, cause: unknown): Refusal {
+  const error = cause instanceof ConnectError ? cause : undefined;
+  const reason = error && fromErrorInfos(error.findDetails(ErrorInfoSchema))?.reason;
+  const message = error?.rawMessage ?? messageOf(cause);
+  if (reason && Object.hasOwn(ANSWERS, reason))
+    return refusal(ANSWERS[reason as keyof typeof ANSWERS], reason, message);
+  if (error?.code === Code.Unimplemented)
+    return refusal(
+      "Gone",
+      "BAD_POLICY",
+      `cluster ${shown(cluster)} cannot look for matches: it runs Agones or an earlier Stadion`,
+    );
+  if (error?.code === Code.PermissionDenied || error?.code === Code.Unauthenticated)
+    return refusal("Gone", "BAD_POLICY", `cluster ${shown(cluster)} refused the policy's credentials: ${message}`);
+  return refusal("ServiceUnavailable", "UNAVAILABLE", `cluster ${shown(cluster)} is unavailable: ${message}`);
+}

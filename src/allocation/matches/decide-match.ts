@@ -1,0 +1,100 @@
+/** Which match a server shows, whether a request names it, and how it ended. */
+import { FLEET_LABEL } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isTerminal } from "#api/agones/gameserver/predicates.ts";
+import { type EndReason, matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
+import { matchIdOf, matchLabelOf, matchLabelsOf } from "#rules/allocation/match-ids.ts";
+import { isInMatch, stayOf, worldOf } from "#rules/allocation/match-marks.ts";
+import { unusedMatch } from "#rules/endings/classify.ts";
+import { matchStart } from "#rules/gameserver/state-times.ts";
+
+/** Everything by which a request can name a match. */
+export interface Names {
+  readonly namespace: string;
+  readonly fleet: string;
+  readonly gameServerName: string;
+  /** A match gets the first with its first request that has a key, and keeps the last from its start. */
+  readonly matchUids: readonly string[];
+  readonly matchId: string;
+  /** Of the latest ID and of all earlier ones. */
+  readonly matchLabels: readonly string[];
+  readonly world: string;
+}
+
+export type Query = Omit<Names, "matchUids" | "matchLabels"> & { readonly matchUid: string };
+
+export interface RunningMatch {
+  readonly names: Names;
+  readonly server: GameServer;
+}
+
+export interface EndedMatch {
+  readonly names: Names;
+  /** Only the Pod shows why a server is Unhealthy. */
+  readonly reason: EndReason | "Unhealthy" | "Unknown";
+  readonly endedBy: string | undefined;
+  /** Milliseconds since the epoch. */
+  readonly startedAt: number | undefined;
+  readonly endedAt: number | undefined;
+}
+
+export function namesOf(server: GameServer): Names {
+  const { namespace = "", name = "", uid, labels } = server.metadata;
+  const [stay, byTime] = [stayOf(server), `${uid}/t${matchStart(server) ?? 0}`];
+  return {
+    namespace,
+    fleet: labels?.[FLEET_LABEL] ?? "",
+    gameServerName: name,
+    matchUids: stay ? [stay, byTime] : [byTime],
+    matchId: matchIdOf(server) ?? "",
+    matchLabels: matchLabelsOf(server),
+    world: worldOf(server) ?? "",
+  };
+}
+
+export function isNamedBy(names: Names, query: Query): boolean {
+  return (
+    (["namespace", "fleet", "gameServerName", "world"] as const).every(
+      (key) => !query[key] || query[key] === names[key],
+    ) &&
+    (!query.matchUid || names.matchUids.includes(query.matchUid)) &&
+    (!query.matchId || names.matchLabels.includes(matchLabelOf(query.matchId)))
+  );
+}
+
+/** Whether the match goes on in a later version of its server. */
+export function goesOn({ names, server }: RunningMatch, later: GameServer | undefined): boolean {
+  if (!later || !isInMatch(later) || later.metadata.uid !== server.metadata.uid) return false;
+  return stayOf(server)
+    ? stayOf(server) === stayOf(later)
+    : namesOf(later).matchUids.includes(names.matchUids[0] ?? "");
+}
+
+/** `later` is the first version of the server without the match, if any is left. */
+export function endOf({ names, server }: RunningMatch, later: GameServer | undefined, endedAt?: number): EndedMatch {
+  const own = later?.metadata.uid === server.metadata.uid ? later : undefined;
+  // After a gap in the watch, the server may have ended in a later match.
+  const isOfMatch = own !== undefined && (stayOf(own) ?? stayOf(server)) === stayOf(server);
+  return {
+    names,
+    reason: own ? reasonOf(server, isOfMatch ? own : undefined) : "Unknown",
+    endedBy: isOfMatch ? matchEndedBy(own) : undefined,
+    startedAt: matchStart(server),
+    endedAt,
+  };
+}
+
+function reasonOf(before: GameServer, after: GameServer | undefined): EndedMatch["reason"] {
+  if (after && isTerminal(after))
+    return (
+      storedEndReason(after) ??
+      (after.status?.state === "Shutdown" ? (unusedMatch(before) ?? "Completed") : "Unhealthy")
+    );
+  return after?.metadata.deletionTimestamp ? "Deleted" : (unusedMatch(before) ?? "Completed");
+}
+
+/** Orders the matches of all clusters. A page token is the position of the last match that was returned. */
+export const positionOf = (gameServerName: string, matchUid = ""): string =>
+  `${gameServerName}/${matchUid.split("/", 1)[0]}`;
+
+export const isPosition = (text: string): boolean => /^[a-z0-9.-]{1,253}\/[\w-]{1,64}$/.test(text);

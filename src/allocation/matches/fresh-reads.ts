@@ -1,0 +1,145 @@
+import { WORLD_LABEL } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { ALLOCATIONKEYS, keyRecordName } from "#api/allocation/coordination.ts";
+import type { KubeObject, ResourceType } from "#api/meta/object.ts";
+import { unlessDeleted } from "#api/meta/status.ts";
+import type { Reader } from "#kube/client.ts";
+import { MATCH_LABEL, matchKeyOf, matchLabelOf } from "#rules/allocation/match-ids.ts";
+import { worldLabelOf } from "#rules/allocation/match-marks.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { Deadline } from "#runtime/deadline.ts";
+import { TokenBucket } from "#runtime/token-bucket.ts";
+import { overloaded, Refusal } from "../failure.ts";
+import type { Query } from "./decide-match.ts";
+
+export interface ReadLimits {
+  /** API requests in progress. */
+  readonly slots: number;
+  readonly perSecond: number;
+}
+
+/** A list makes the API server test every server of the namespace. */
+const LIST_INTERVAL_MS = 50;
+/** Keeps a list's URL below 8 KiB. */
+const MAX_VALUES = 100;
+const MAX_QUEUED_PER_LINE = 100;
+const MAX_LINES = 1000;
+const TIMEOUT_MS = 5000;
+
+/** One API request that has not been sent yet. Whoever joins it therefore sees every write that came before. */
+interface Batch extends PromiseWithResolvers<readonly KubeObject[]> {
+  readonly values: Set<string>;
+  readonly signals: AbortSignal[];
+}
+
+/** The reads of one namespace and kind, by one label or by name. */
+interface Line {
+  readonly namespace: string;
+  readonly type: ResourceType<KubeObject>;
+  readonly label: string | undefined;
+  readonly batches: Batch[];
+  isResting: boolean;
+}
+
+/** Reads servers from the API server. Concurrent lookups share requests, and namespaces take turns. */
+export class FreshReads {
+  readonly #client: Reader;
+  readonly #clock: Clock;
+  readonly #rate: TokenBucket;
+  readonly #lines = new Map<string, Line>();
+  #freeSlots: number;
+
+  constructor(client: Reader, { slots, perSecond }: ReadLimits, clock: Clock) {
+    this.#client = client;
+    this.#clock = clock;
+    this.#rate = new TokenBucket({ burst: perSecond, refillMs: 1000 / perSecond }, clock);
+    this.#freeSlots = slots;
+  }
+
+  /** The server with the query's name, or else those that have its world or ID as their label. */
+  async servers({ namespace, gameServerName, matchId, world }: Query, signal: AbortSignal): Promise<GameServer[]> {
+    const label = gameServerName ? undefined : world ? WORLD_LABEL : MATCH_LABEL;
+    const value = gameServerName || (world ? worldLabelOf(world) : matchLabelOf(matchId));
+    const servers = await this.#read(GAMESERVERS, namespace, label, value, signal);
+    return servers.filter(({ metadata }) => !label || metadata.labels?.[label] === value);
+  }
+
+  /** The name of the server that the match ID's own idempotency key took, while the key is remembered. */
+  async serverOfKey({ namespace, fleet, matchId }: Query, signal: AbortSignal): Promise<string | undefined> {
+    const name = keyRecordName("server", matchKeyOf(namespace, fleet, matchId));
+    const [record] = await this.#read(ALLOCATIONKEYS, namespace, undefined, name, signal);
+    return record?.spec.attempt?.gameServerName;
+  }
+
+  #read<T extends KubeObject>(
+    type: ResourceType<T>,
+    namespace: string,
+    label: string | undefined,
+    value: string,
+    signal: AbortSignal,
+  ): Promise<readonly T[]> {
+    const batch = this.#batchFor({ namespace, type, label }, value);
+    batch.values.add(value);
+    batch.signals.push(signal);
+    this.#drain();
+    return batch.promise as Promise<readonly T[]>;
+  }
+
+  #batchFor({ namespace, type, label }: Pick<Line, "namespace" | "type" | "label">, value: string): Batch {
+    const key = `${namespace} ${type.plural} ${label}`;
+    const line = this.#lines.get(key) ?? { namespace, type, label, batches: [], isResting: false };
+    const open = line.batches.find(({ values }) => values.has(value) || (label && values.size < MAX_VALUES));
+    if (open) return open;
+    if (line.batches.length >= MAX_QUEUED_PER_LINE || (!this.#lines.has(key) && this.#lines.size >= MAX_LINES))
+      throw new Refusal(overloaded("lookups of matches that need the API server"));
+    const batch = { ...Promise.withResolvers<readonly KubeObject[]>(), values: new Set<string>(), signals: [] };
+    line.batches.push(batch);
+    this.#lines.set(key, line);
+    return batch;
+  }
+
+  #drain(): void {
+    for (const [key, line] of this.#lines) {
+      if (this.#freeSlots === 0) return;
+      if (line.isResting) continue;
+      this.#lines.delete(key);
+      const batch = line.batches.shift();
+      if (!batch) continue;
+      // The line goes to the back, where this loop reaches it again.
+      this.#lines.set(key, line);
+      if (batch.signals.every(({ aborted }) => aborted)) batch.reject(batch.signals[0]?.reason);
+      else void this.#send(line, batch);
+    }
+  }
+
+  async #send(line: Line, batch: Batch): Promise<void> {
+    const clock = this.#clock;
+    const delayMs = this.#rate.reserve();
+    this.#freeSlots--;
+    if (line.label) {
+      line.isResting = true;
+      clock.after(delayMs + LIST_INTERVAL_MS, () => {
+        line.isResting = false;
+        this.#drain();
+      });
+    }
+    if (delayMs > 0) await clock.sleep(delayMs);
+    await Deadline.after(clock, TIMEOUT_MS)
+      .run(undefined, (signal) => this.#request(line, [...batch.values], signal))
+      .then(batch.resolve, batch.reject);
+    this.#freeSlots++;
+    this.#drain();
+  }
+
+  async #request(
+    { namespace, type, label }: Line,
+    values: string[],
+    signal: AbortSignal,
+  ): Promise<readonly KubeObject[]> {
+    const labelSelector = `${label} in (${values.join()})`;
+    if (label) return (await this.#client.list(type, { namespace, labelSelector, signal })).items;
+    const object = await unlessDeleted(this.#client.get(type, namespace, values[0] ?? ""));
+    return object ? [object] : [];
+  }
+}

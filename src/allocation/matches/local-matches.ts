@@ -1,0 +1,230 @@
+import { create } from "@bufbuild/protobuf";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { ENDED_BY_ANNOTATION, endedBy } from "#api/endings/end-reason.ts";
+import { isNewerVersion } from "#api/meta/object-order.ts";
+import { isConflict, isObjectNotFound } from "#api/meta/status.ts";
+import type { Client } from "#kube/client.ts";
+import {
+  type ConfirmMatchResponse,
+  ConfirmMatchResponseSchema,
+  type EndMatchResponse,
+  EndMatchResponseSchema,
+  type ListMatchesRequest,
+  type ListMatchesResponse,
+  ListMatchesResponseSchema,
+  type Match,
+  type MatchRequest,
+} from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { confirmed, isAbandoned, pendingClaim } from "#rules/allocation/claim.ts";
+import { isLoaded, stayWithLoad } from "#rules/allocation/load.ts";
+import { hostsSeveral } from "#rules/allocation/match-ids.ts";
+import { isInMatch } from "#rules/allocation/match-marks.ts";
+import { hasEnded } from "#rules/endings/classify.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
+import { Admission } from "../admit/admission.ts";
+import { Refusal } from "../failure.ts";
+import { retryDelayMs } from "../write/guarded-write.ts";
+import { type EndedMatch, endOf, isNamedBy, namesOf, positionOf, type RunningMatch } from "./decide-match.ts";
+import { FreshReads } from "./fresh-reads.ts";
+import type { MatchIndex } from "./match-index.ts";
+import { endedMessage, fillPage, newest, runningMessage } from "./match-message.ts";
+import {
+  ambiguous,
+  DEFAULT_PAGE_SIZE,
+  describeMatch,
+  type Handlers,
+  LOAD_WAIT_MS,
+  type MatchCall,
+  notFound,
+  refusal,
+} from "./service.ts";
+
+/** How long the response to a write waits for the cache to show it. */
+const CACHE_WAIT_MS = 250;
+
+interface Found {
+  readonly running: readonly RunningMatch[];
+  readonly ended: readonly EndedMatch[];
+}
+
+/** Readers, confirmations and endings share no limit. A late confirmation ends a match. */
+interface Lane {
+  readonly reads: FreshReads;
+  readonly writes: Admission;
+}
+
+/** The matches of this cluster. Requests are valid, and have a deadline at which their signal aborts. */
+export class LocalMatches implements Handlers {
+  readonly #index: MatchIndex;
+  readonly #client: Client;
+  readonly #clock: Clock;
+  readonly #misses: FreshReads;
+  readonly #confirmations: Lane;
+  readonly #endings: Lane;
+
+  constructor(index: MatchIndex, client: Client, clock: Clock) {
+    const lane = (slots: number, perSecond: number): Lane => ({
+      reads: new FreshReads(client, { slots, perSecond }, clock),
+      writes: new Admission(slots, clock),
+    });
+    this.#index = index;
+    this.#client = client;
+    this.#clock = clock;
+    this.#misses = new FreshReads(client, { slots: 4, perSecond: 50 }, clock);
+    this.#confirmations = lane(16, 400);
+    this.#endings = lane(8, 100);
+  }
+
+  async getMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
+    const cached = this.#cached(request);
+    if (cached.running.length > 0 || request.forwarded?.cacheOnly) return this.#best(request, cached);
+    // An ID can start again, but a matchUid cannot.
+    if (cached.ended.length > 0 && request.matchUid) return this.#best(request, cached);
+    const found = await this.#read(request, this.#misses, call).catch((error: unknown) => {
+      if (cached.ended.length === 0) throw error;
+      return cached;
+    });
+    return this.#best(request, found);
+  }
+
+  async listMatches(request: ListMatchesRequest): Promise<ListMatchesResponse> {
+    const wanted = Object.entries(request.labels);
+    const matches = this.#index
+      .after(request.namespace, request.fleet, request.pageToken)
+      .filter(({ server }) => wanted.every(([key, value]) => server.metadata.labels?.[key] === value))
+      .map((match) => runningMessage(match, request.includeValues));
+    const { page, hasMore } = fillPage(matches, request.pageSize || DEFAULT_PAGE_SIZE);
+    const last = hasMore ? page.at(-1) : undefined;
+    return create(ListMatchesResponseSchema, {
+      matches: page,
+      nextPageToken: last && positionOf(last.gameServerName, last.matchUid),
+    });
+  }
+
+  async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
+    const found = await this.#update(request, this.#confirmations, call, ({ server }) =>
+      pendingClaim(server) || isAbandoned(server) ? confirmed(server) : undefined,
+    );
+    const { state, endReason, gameServerName } = this.#best(request, found);
+    if (state === "Ended") throw refusal("Gone", "SERVER_ENDED", `${describeMatch(request)} has ended: ${endReason}`);
+    return create(ConfirmMatchResponseSchema, { gameServerName });
+  }
+
+  async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
+    const { running, ended } = await this.#update(request, this.#endings, call, ({ names, server }) => {
+      // A world is one match, but the ID of one of its visits does not name it.
+      if (!(names.world && (request.world || !request.matchId)) && hostsSeveral(server))
+        throw refusal(
+          "Gone",
+          "SERVER_SHARED",
+          `${describeMatch(request)} was not ended, because game server ${names.gameServerName} may host other matches`,
+        );
+      const annotations = { ...server.metadata.annotations, [ENDED_BY_ANNOTATION]: call.callerName };
+      return endedBy({ ...server, metadata: { ...server.metadata, annotations } }, "Shutdown", "MatchEnded");
+    });
+    const [match] = [...running, ...ended];
+    const result = running.length > 0 ? "Ended" : match ? "AlreadyEnded" : "NotFound";
+    return create(EndMatchResponseSchema, { result, gameServerName: match?.names.gameServerName });
+  }
+
+  async awaitLoad(request: MatchRequest, call: MatchCall): Promise<Match> {
+    const isDecided = (): boolean => {
+      const { running, ended } = this.#cached(request);
+      return running[0] ? isLoaded(running[0].server.metadata.annotations) : ended.length > 0;
+    };
+    // It needs no permission, so it shows only the caller's own allocation.
+    if (!request.gameServerName || !request.matchUid) throw notFound(request);
+    const limit = call.deadline.minus(call.deadline.remainingMs / 4).atMost(LOAD_WAIT_MS);
+    await this.#index.until(request, isDecided, limit, call.signal);
+    call.signal.throwIfAborted();
+    const cached = this.#cached(request);
+    const found =
+      cached.running.length + cached.ended.length > 0 ? cached : await this.#read(request, this.#misses, call);
+    const running = found.running.filter(({ server }) => stayWithLoad(server.metadata.annotations));
+    return this.#best(request, { ...found, running }, false);
+  }
+
+  #cached(request: MatchRequest): Found {
+    return { running: this.#index.running(request), ended: this.#index.ended(request) };
+  }
+
+  #best(request: MatchRequest, { running, ended }: Found, includeValues = true): Match {
+    checkFleet(request, running);
+    const match = newest(
+      running.length > 0 ? running.map((each) => runningMessage(each, includeValues)) : ended.map(endedMessage),
+    );
+    if (!match) throw notFound(request);
+    return { ...match, matchId: request.matchId || match.matchId };
+  }
+
+  /** What the API server has now. Rejects with `Refusal`. */
+  async #read(request: MatchRequest, reads: FreshReads, { signal }: MatchCall): Promise<Found> {
+    const servers = await reads.servers(request, signal).catch(unavailable);
+    const serverNamed = async (gameServerName: string): Promise<GameServer | undefined> => {
+      const find = () => servers.find(({ metadata }) => metadata.name === gameServerName);
+      if (!request.gameServerName && !find())
+        servers.push(...(await reads.servers({ ...request, gameServerName }, signal).catch(unavailable)));
+      return find();
+    };
+    // A list misses the servers that have lost the ID's label, to a later match or to a request that joined.
+    const ended: EndedMatch[] = [];
+    const cached = this.#cached(request);
+    for (const known of cached.running) ended.push(endOf(known, await serverNamed(known.names.gameServerName)));
+    if (!request.gameServerName && !request.world && servers.length + ended.length + cached.ended.length === 0) {
+      const name = await reads.serverOfKey(request, signal).catch(unavailable);
+      if (name) await serverNamed(name);
+    }
+    const named = servers
+      .map((server) => ({ names: namesOf(server), server }))
+      .filter(({ names }) => isNamedBy(names, request));
+    const ending = named.filter(({ server }) => hasEnded(server)).map((match) => endOf(match, match.server));
+    return {
+      running: named.filter(({ server }) => isInMatch(server)),
+      ended: [...this.#index.ended(request), ...ended, ...ending],
+    };
+  }
+
+  /** Writes what `change` returns for each server of the match, and decides again after a conflict. Resolves with what it read last. */
+  async #update(
+    request: MatchRequest,
+    { reads, writes }: Lane,
+    call: MatchCall,
+    change: (match: RunningMatch) => GameServer | undefined,
+  ): Promise<Found> {
+    const requester = { namespace: request.namespace, fleets: `${request.namespace}/${request.fleet}`, spec: {}, call };
+    for (let conflicts = 0; ; conflicts++) {
+      call.signal.throwIfAborted();
+      const found = await this.#read(request, reads, call);
+      checkFleet(request, found.running);
+      const updates = found.running.flatMap((match) => change(match) ?? []);
+      try {
+        for (const server of updates) {
+          const stored = await writes.run("confirm", requester, () => this.#client.update(GAMESERVERS, server));
+          if (!isInMatch(stored)) await this.#untilCached(request, stored, call);
+        }
+        return found;
+      } catch (error) {
+        if (!isConflict(error) && !isObjectNotFound(error)) unavailable(error);
+        if (conflicts > 1) await this.#clock.sleep(retryDelayMs(conflicts - 2), call.signal);
+      }
+    }
+  }
+
+  #untilCached(request: MatchRequest, stored: GameServer, call: MatchCall): Promise<void> {
+    const query = { ...request, gameServerName: stored.metadata.name ?? "" };
+    const isCached = (): boolean => !this.#index.running(query).some(({ server }) => isNewerVersion(stored, server));
+    return this.#index.until(query, isCached, call.deadline.minus(CACHE_WAIT_MS).atMost(CACHE_WAIT_MS), call.signal);
+  }
+}
+
+function checkFleet(request: MatchRequest, running: Found["running"]): void {
+  if (request.matchId && new Set(running.map(({ names }) => names.fleet)).size > 1) throw ambiguous(request, "fleet");
+}
+
+/** The API server's own codes, such as NotFound and Forbidden, would mean something else to the caller. */
+function unavailable(error: unknown): never {
+  if (error instanceof Refusal) throw error;
+  throw refusal("ServiceUnavailable", "UNAVAILABLE", `the API server failed: ${messageOf(error)}`);
+}

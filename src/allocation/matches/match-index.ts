@@ -1,0 +1,157 @@
+import { LRUCache } from "lru-cache";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { objectKey } from "#api/meta/object.ts";
+import { order } from "#api/meta/object-order.ts";
+import type { InformerHandler } from "#kube/runtime/informer.ts";
+import { matchLabelOf } from "#rules/allocation/match-ids.ts";
+import { isInMatch, stayOf } from "#rules/allocation/match-marks.ts";
+import { hasEnded } from "#rules/endings/classify.ts";
+import type { Clock } from "#runtime/clock.ts";
+import type { Deadline } from "#runtime/deadline.ts";
+import { deleteFrom } from "../select/selector-watches.ts";
+import { SortedList } from "../select/sorted-list.ts";
+import {
+  type EndedMatch,
+  endOf,
+  goesOn,
+  isNamedBy,
+  type Names,
+  namesOf,
+  positionOf,
+  type Query,
+  type RunningMatch,
+} from "./decide-match.ts";
+
+export const ENDED_MS = 3_600_000;
+/** A match takes one for its server, and one for each ID and world. */
+const MAX_ENDED_KEYS = 30_000;
+const MAX_ENDED_PER_KEY = 8;
+
+interface Entry {
+  readonly position: string;
+  match: RunningMatch;
+}
+
+const serverKey = ({ namespace, gameServerName }: Query | Names): string => `${namespace}/${gameServerName}`;
+const idKey = (namespace: string, label: string): string => `${namespace} id ${label}`;
+const worldKey = ({ namespace, world }: Query | Names): string => `${namespace} world ${world}`;
+
+const keysOf = (names: Names): string[] => [
+  serverKey(names),
+  ...names.matchLabels.map((label) => idKey(names.namespace, label)),
+  ...(names.world ? [worldKey(names)] : []),
+];
+
+function keyOf(query: Query): string {
+  if (query.gameServerName) return serverKey(query);
+  return query.matchId ? idKey(query.namespace, matchLabelOf(query.matchId)) : worldKey(query);
+}
+
+const listsOf = ({ namespace, fleet }: Names): string[] => [...new Set([`${namespace}/`, `${namespace}/${fleet}`])];
+
+/** The matches of one cluster, running and recently ended. It follows only the watch. */
+export class MatchIndex implements InformerHandler<GameServer> {
+  readonly #clock: Clock;
+  readonly #byServer = new Map<string, Entry>();
+  readonly #byKey = new Map<string, Set<Entry>>();
+  readonly #lists = new Map<string, SortedList<Entry>>();
+  readonly #ended = new LRUCache<string, readonly EndedMatch[]>({ maxSize: MAX_ENDED_KEYS, sizeCalculation: () => 1 });
+  readonly #waiters = new Map<string, Set<() => void>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  add(server: GameServer): void {
+    // It ended before this replica saw it.
+    if (hasEnded(server)) this.#remember({ names: namesOf(server), server }, server);
+    this.#change(objectKey(server), server);
+  }
+
+  update(server: GameServer): void {
+    this.#change(objectKey(server), server);
+  }
+
+  delete(server: GameServer): void {
+    this.#change(objectKey(server), undefined);
+  }
+
+  running(query: Query): RunningMatch[] {
+    return [...(this.#byKey.get(keyOf(query)) ?? [])]
+      .map(({ match }) => match)
+      .filter(({ names }) => isNamedBy(names, query));
+  }
+
+  ended(query: Query): EndedMatch[] {
+    const since = this.#clock.now() - ENDED_MS;
+    return (this.#ended.peek(keyOf(query)) ?? []).filter(
+      ({ names, endedAt = 0 }) => endedAt > since && isNamedBy(names, query),
+    );
+  }
+
+  /** The running matches after a position. Without a fleet, those of the whole namespace. Read it without awaiting. */
+  *after(namespace: string, fleet: string, position: string): Generator<RunningMatch> {
+    for (const { match } of this.#lists.get(`${namespace}/${fleet}`)?.after({ position } as Entry) ?? []) yield match;
+  }
+
+  /** Resolves when `isDone` is true after a change of the query's server, at the deadline, or when the signal aborts. */
+  async until(query: Query | Names, isDone: () => boolean, deadline: Deadline, signal: AbortSignal): Promise<void> {
+    if (isDone() || signal.aborted) return;
+    const key = serverKey(query);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const [check, stop] = [(): void => void (isDone() && resolve()), (): void => resolve()];
+    this.#waiters.getOrInsertComputed(key, () => new Set()).add(check);
+    const cancel = deadline.onExpiry(stop);
+    signal.addEventListener("abort", stop);
+    await promise;
+    cancel();
+    signal.removeEventListener("abort", stop);
+    deleteFrom(this.#waiters, key, check);
+  }
+
+  #change(key: string, server: GameServer | undefined): void {
+    const entry = this.#byServer.get(key);
+    const match = server && isInMatch(server) ? { names: namesOf(server), server } : undefined;
+    if (entry && !goesOn(entry.match, server)) this.#remember(entry.match, server);
+    if (entry && match && isIndexedAlike(entry.match.names, match.names)) entry.match = match;
+    else {
+      if (entry) this.#remove(entry);
+      if (match) this.#insert(match);
+    }
+    for (const check of this.#waiters.get(key) ?? []) check();
+  }
+
+  #insert(match: RunningMatch): void {
+    const { names } = match;
+    const entry = { position: positionOf(names.gameServerName, names.matchUids[0]), match };
+    this.#byServer.set(serverKey(names), entry);
+    for (const key of keysOf(names)) this.#byKey.getOrInsertComputed(key, () => new Set()).add(entry);
+    for (const key of listsOf(names))
+      this.#lists.getOrInsertComputed(key, () => new SortedList((a, b) => order(a.position, b.position))).add(entry);
+  }
+
+  #remove(entry: Entry): void {
+    const { names } = entry.match;
+    this.#byServer.delete(serverKey(names));
+    for (const key of keysOf(names)) deleteFrom(this.#byKey, key, entry);
+    for (const key of listsOf(names)) {
+      const list = this.#lists.get(key);
+      list?.delete(entry);
+      if (list?.size === 0) this.#lists.delete(key);
+    }
+  }
+
+  #remember(match: RunningMatch, later: GameServer | undefined): void {
+    // Requests with only Agones' fields cost no memory.
+    if (!stayOf(match.server)) return;
+    const ended = endOf(match, later, this.#clock.now());
+    for (const key of keysOf(match.names))
+      this.#ended.set(key, [ended, ...(this.#ended.peek(key) ?? [])].slice(0, MAX_ENDED_PER_KEY));
+  }
+}
+
+const isIndexedAlike = (a: Names, b: Names): boolean =>
+  a.matchUids[0] === b.matchUids[0] &&
+  a.fleet === b.fleet &&
+  a.world === b.world &&
+  a.matchLabels.join() === b.matchLabels.join();

@@ -1,0 +1,84 @@
+/** Builds the `Match` messages of responses. */
+import { create } from "@bufbuild/protobuf";
+import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
+import { order } from "#api/meta/object-order.ts";
+import { type Match, MatchSchema } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { pendingLoad } from "#rules/allocation/load.ts";
+import { hostsSeveral } from "#rules/allocation/match-ids.ts";
+import { drainWarning } from "#rules/gameserver/drain.ts";
+import { matchStart } from "#rules/gameserver/state-times.ts";
+import { mapValues } from "../protocol/fields.ts";
+import type { EndedMatch, Names, RunningMatch } from "./decide-match.ts";
+
+/** Of one page. gRPC clients accept 4 MiB by default, and a character takes up to three bytes. */
+const MAX_PAGE_CHARACTERS = 1_000_000;
+
+const timeOf = (ms: number | undefined): string => (ms === undefined ? "" : new Date(ms).toISOString());
+
+const fieldsOf = ({ fleet, gameServerName, matchId, matchUids, world }: Names) => ({
+  fleet,
+  gameServerName,
+  matchId,
+  matchUid: matchUids[0],
+  world,
+});
+
+export function runningMessage({ names, server }: RunningMatch, includeValues: boolean): Match {
+  const { metadata, status = {} } = server;
+  const isLoading = pendingLoad(server) !== undefined;
+  return create(MatchSchema, {
+    ...fieldsOf(names),
+    state: isLoading ? "Loading" : "Running",
+    // A server that does not load is shut down, so no player may be on the way.
+    ...(!isLoading && { address: status.address, addresses: status.addresses?.slice(), ports: status.ports?.slice() }),
+    nodeName: status.nodeName,
+    labels: metadata.labels,
+    // Stadion's own include the held seats.
+    annotations: Object.fromEntries(
+      Object.entries(metadata.annotations ?? {}).filter(([key]) => key.split("/")[0] !== "stadion.dev"),
+    ),
+    counters: mapValues(status.counters ?? {}, ({ count = 0n, capacity = 0n }) => ({ count, capacity })),
+    lists: mapValues(status.lists ?? {}, ({ values, capacity = 0n }) => ({
+      count: values?.length,
+      capacity: Number(capacity),
+      values: includeValues ? values?.slice() : [],
+    })),
+    shared: !names.world && hostsSeveral(server),
+    draining: drainWarning(server) !== undefined,
+    startedAt: timeOf(matchStart(server)),
+    lastAllocatedAt: metadata.annotations?.[LAST_ALLOCATED_ANNOTATION],
+  });
+}
+
+export const endedMessage = ({ names, reason, endedBy, startedAt, endedAt }: EndedMatch): Match =>
+  create(MatchSchema, {
+    ...fieldsOf(names),
+    state: "Ended",
+    endReason: reason,
+    endedBy,
+    startedAt: timeOf(startedAt),
+    endedAt: timeOf(endedAt),
+  });
+
+/** Of several matches with one name, a replacement is newer than the server that it replaces. Every replica chooses the same. */
+export const newest = (matches: readonly Match[]): Match | undefined =>
+  matches.toSorted(
+    (a, b) =>
+      Number(a.state === "Ended") - Number(b.state === "Ended") ||
+      order(b.lastAllocatedAt || b.startedAt, a.lastAllocatedAt || a.startedAt) ||
+      order(a.matchUid, b.matchUid),
+  )[0];
+
+/** Takes matches until the page is full. `hasMore` is true if one was left. */
+export function fillPage(matches: Iterable<Match>, size: number): { page: Match[]; hasMore: boolean } {
+  const page: Match[] = [];
+  let characters = 0;
+  for (const match of matches) {
+    if (page.length === size || characters > MAX_PAGE_CHARACTERS) return { page, hasMore: true };
+    page.push(match);
+    for (const texts of [match.labels, match.annotations])
+      for (const key in texts) characters += key.length + (texts[key]?.length ?? 0);
+    for (const { values } of Object.values(match.lists)) for (const value of values) characters += value.length;
+  }
+  return { page, hasMore: false };
+}

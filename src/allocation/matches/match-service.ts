@@ -1,0 +1,64 @@
+/** Builds the match service on a cache of GameServers. docs/adr/0020-matches-are-found-on-their-servers.md has its design. */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { oneLine } from "#api/meta/printable.ts";
+import type { Client } from "#kube/client.ts";
+import type { Informer } from "#kube/runtime/informer.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { TIMED_OUT } from "#runtime/deadline.ts";
+import type { RestorePause } from "../admit/restore-pause.ts";
+import { AcrossClusters } from "./across-clusters.ts";
+import { checkRequest } from "./check-request.ts";
+import { type FindPlaces, findPlaces, type Policies } from "./clusters.ts";
+import { ListBudget } from "./list-budget.ts";
+import { LocalMatches } from "./local-matches.ts";
+import { MatchIndex } from "./match-index.ts";
+import { refusal, type ServeMatches, serving } from "./service.ts";
+
+/** Also for a caller that would wait longer. */
+const MAX_CALL_MS = 10_000;
+const MAX_CALLER_LENGTH = 128;
+
+export interface MatchServiceOptions {
+  readonly client: Client;
+  readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready">;
+  readonly policies: Policies;
+  readonly restores?: RestorePause | undefined;
+  readonly clock: Clock;
+}
+
+export interface Matches {
+  readonly serve: ServeMatches;
+  readonly placesOf: FindPlaces;
+}
+
+export function matchService({ client, gameServers, policies, restores, clock }: MatchServiceOptions): Matches {
+  const index = new MatchIndex(clock);
+  gameServers.addHandler(index);
+  const inCluster = serving(new LocalMatches(index, client, clock));
+  const local: ServeMatches = async (method, request, call) => {
+    if (!gameServers.synced) await gameServers.ready();
+    restores?.throwIfPaused();
+    return inCluster(method, request, call);
+  };
+  const placesOf = findPlaces(local, policies);
+  const across = serving(new AcrossClusters(local, placesOf, clock));
+  const budget = new ListBudget(clock);
+
+  const serve: ServeMatches = async (method, request, call) => {
+    checkRequest(request);
+    const { forwarded } = request;
+    const names = [forwarded?.caller ?? [], call.callerName].flat();
+    const callerName = names.map((name) => oneLine(name.slice(0, MAX_CALLER_LENGTH).toWellFormed())).join(" via ");
+    const deadline = call.deadline.atMost(MAX_CALL_MS);
+    const run = (signal: AbortSignal) =>
+      (forwarded ? local : across)(method, request, { ...call, deadline, signal, callerName });
+    return deadline
+      .run(call.signal, (signal) => (method === "listMatches" ? budget.spend(call, () => run(signal)) : run(signal)))
+      .catch((error: unknown) => {
+        throw error === TIMED_OUT
+          ? refusal("ServiceUnavailable", "UNAVAILABLE", "the call did not finish in time")
+          : error;
+      });
+  };
+  return { serve, placesOf };
+}

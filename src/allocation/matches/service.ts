@@ -1,0 +1,69 @@
+/** The calls of `stadion.matches.v1.MatchService`, as this cluster, another one and all of them together serve them. */
+import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
+import type { Reason } from "#api/allocation/error-info.ts";
+import type { Permission } from "#api/allocation/permissions.ts";
+import { shown } from "#api/meta/quote.ts";
+import type { StatusReason } from "#api/meta/status.ts";
+import { type MatchRequest, MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import type { Call } from "../call.ts";
+import { Refusal, statusFailure } from "../failure.ts";
+
+type Methods = typeof MatchService.method;
+export type Method = keyof Methods;
+export type Input<M extends Method> = MessageShape<Methods[M]["input"]>;
+export type Output<M extends Method> = MessageShape<Methods[M]["output"]>;
+
+export const outputOf = (method: Method): DescMessage => MatchService.method[method].output;
+
+export interface MatchCall extends Call {
+  /** Such as `token:matchmaker`. */
+  readonly callerName: string;
+}
+
+/** Rejects with an error that `failureOf` can describe. */
+export type ServeMatches = <M extends Method>(method: M, request: Input<M>, call: MatchCall) => Promise<Output<M>>;
+
+export type Handlers = { readonly [M in Method]: (request: Input<M>, call: MatchCall) => Promise<Output<M>> };
+
+export const serving =
+  (handlers: Handlers): ServeMatches =>
+  (method, request, call) =>
+    handlers[method](request, call);
+
+/** The other calls need only the right to allocate. */
+export const NEEDED_PERMISSION: Readonly<Partial<Record<Method, Permission>>> = {
+  getMatch: "read",
+  listMatches: "read",
+  endMatch: "end",
+};
+
+export const DEFAULT_PAGE_SIZE = 100;
+export const MAX_PAGE_SIZE = 500;
+/** How long one `awaitLoad` waits. */
+export const LOAD_WAIT_MS = 5000;
+
+export const refusal = (status: StatusReason, reason: Reason, message: string): Refusal =>
+  new Refusal({ ...statusFailure(status, message), info: { reason, metadata: { message } } });
+
+export const reasonOf = (error: unknown): Reason | undefined =>
+  error instanceof Refusal ? error.failure.info.reason : undefined;
+
+export function describeMatch({ matchId, world, gameServerName, fleet }: MatchRequest): string {
+  const name = matchId ? `the match ${shown(matchId)}` : world ? `the world ${shown(world)}` : "the match";
+  return `${name}${fleet && ` of fleet ${fleet}`}${gameServerName && ` on game server ${gameServerName}`}`;
+}
+
+export const notFound = (request: MatchRequest): Refusal =>
+  refusal(
+    "NotFound",
+    "MATCH_NOT_FOUND",
+    `${describeMatch(request)} is not running in namespace ${request.namespace}, and is not known to have ended`,
+  );
+
+/** IDs are separate for each fleet, and worlds for each cluster. */
+export const ambiguous = (request: MatchRequest, field: "fleet" | "region"): Refusal =>
+  refusal(
+    "BadRequest",
+    "INVALID_REQUEST",
+    `${describeMatch(request)} is in several ${field === "fleet" ? "fleets" : "clusters"}: set ${field} or gameServerName`,
+  );

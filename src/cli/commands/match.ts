@@ -1,0 +1,154 @@
+import { type Command, InvalidArgumentError } from "commander";
+import type { MatchCallName } from "#api/allocation/resources.ts";
+import type { JsonObject } from "#api/meta/json.ts";
+import type { Labels } from "#api/meta/label-selector.ts";
+import { StadionError } from "#operations/errors.ts";
+import { callMatches } from "#operations/match-calls.ts";
+import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
+import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
+import type { Session } from "../session.ts";
+
+interface Scope {
+  readonly namespace: string;
+  readonly region?: string;
+  readonly output: OutputFormat;
+}
+
+interface NameOptions extends Scope {
+  readonly fleet?: string;
+  readonly world?: string;
+  readonly server?: string;
+  readonly uid?: string;
+}
+
+interface ListOptions extends Scope {
+  readonly selector?: Labels;
+  readonly values?: boolean;
+}
+
+type Match = Readonly<
+  Record<
+    "state" | "matchId" | "world" | "fleet" | "gameServerName" | "region" | "address" | "endReason" | "endedBy",
+    string
+  >
+> & { readonly ports: readonly { readonly name: string; readonly port: number }[] };
+
+const text = readableBy(notEmpty);
+
+/** `match get|list|confirm|end`: the calls of the match service. */
+export function addMatch(program: Command, session: Session): void {
+  const match = program
+    .command("match")
+    .description("find, confirm and end matches, in any cluster that policies name");
+  const scoped = (command: Command, examples: readonly string[]): Command =>
+    command
+      .option("--region <region>", "look only in the clusters of this region", text)
+      .addOption(session.namespaceOption())
+      .addOption(session.outputOption(["table", "json", "yaml"]))
+      .addHelpText(
+        "after",
+        `\nExamples:${examples.map((each) => `\n  npx stadion match ${command.name()} ${each}`).join("")}`,
+      );
+  const named = (
+    name: string,
+    description: string,
+    call: MatchCallName,
+    describe: (response: JsonObject) => string,
+  ): void =>
+    void scoped(
+      match
+        .command(name)
+        .description(description)
+        .argument("[id]", "the match ID", text)
+        .option("--fleet <name>", "the match's fleet; needed if several use the ID", text)
+        .option("--world <name>", "name the match by its world", text)
+        .option("--server <name>", "only if it runs on this game server", text)
+        .option("--uid <uid>", "only if it has this matchUid; with --server, it needs no ID", text),
+      ["match-17 --fleet arena", "--world castle --region eu"],
+    ).action(async (matchId: string | undefined, options: NameOptions) => {
+      const { namespace, region, fleet, world, server, uid, output } = options;
+      if (!matchId && !world && !(server && uid))
+        throw new StadionError("Usage", "specify a match ID, --world, or --server with --uid");
+      const request = {
+        ...{ namespace, region, matchId, world, matchUid: uid },
+        fleet: fleet && withoutKind(fleet, FLEET_KINDS),
+        gameServerName: server && withoutKind(server, GAME_SERVER_KINDS),
+      };
+      await using connection = session.connect();
+      const response = await callMatches(connection.transport, call, request, session.interrupted);
+      if (response.result === "NotFound")
+        throw new StadionError("Refused", `no such match is running in namespace ${namespace}, so nothing was ended`);
+      session.terminal.out(output === "table" ? describe(response) : await formatted(response, output));
+    });
+
+  scoped(
+    match
+      .command("list")
+      .description("list the matches that are running")
+      .argument("[fleet]", "the fleet; any by default", text)
+      .option("-l, --selector <labels>", "only those with these labels, such as mode=duel,map=harbor", addLabels)
+      .option("--values", "with -o json or yaml, include the values of lists, such as seats"),
+    ["arena", "-l mode=duel -o json"],
+  ).action((fleet: string | undefined, options: ListOptions) =>
+    list(session, fleet && withoutKind(fleet, FLEET_KINDS), options),
+  );
+  named("get", "show where a match runs, or how it ended", "getMatch", (found) => tableOf([found as unknown as Match]));
+  named(
+    "confirm",
+    "confirm a match that has a claim timeout",
+    "confirmMatch",
+    ({ gameServerName }) => `The match on ${gameServerName} is confirmed.`,
+  );
+  named("end", "end a match by shutting its server down", "endMatch", ({ result, gameServerName }) =>
+    result === "Ended"
+      ? `The match on ${gameServerName} was ended.`
+      : `The match on ${gameServerName} had already ended.`,
+  );
+}
+
+function addLabels(selector: string, before: Labels = {}): Labels {
+  const entries = selector.split(",").map((each) => /^\s*([^=!\s]+)==?([^=\s]*)\s*$/.exec(each)?.slice(1));
+  if (entries.includes(undefined)) throw new InvalidArgumentError("It must be KEY=VALUE pairs, separated by commas.");
+  return { ...before, ...Object.fromEntries(entries as string[][]) };
+}
+
+async function list(session: Session, fleet: string | undefined, options: ListOptions): Promise<void> {
+  const { namespace, region, selector: labels, values: includeValues, output } = options;
+  await using connection = session.connect();
+  const matches: JsonObject[] = [];
+  const unreachable = new Set<string>();
+  let pageToken = "";
+  do {
+    const request = { namespace, region, fleet, labels, includeValues, pageToken, pageSize: 500 };
+    const page = await callMatches(connection.transport, "listMatches", request, session.interrupted);
+    matches.push(...(page.matches as JsonObject[]));
+    for (const cluster of page.unreachable as string[]) unreachable.add(cluster);
+    pageToken = page.nextPageToken as string;
+  } while (pageToken);
+  for (const cluster of unreachable)
+    session.terminal.err(`Warning: the matches of cluster ${oneLine(cluster)} are missing.`);
+  if (output !== "table") session.terminal.out(await formatted({ matches, unreachable: [...unreachable] }, output));
+  else if (matches.length === 0) session.terminal.err(`No matches found in namespace ${namespace}.`);
+  else session.terminal.out(tableOf(matches as unknown as Match[]));
+}
+
+/** Leaves out the columns that are empty. */
+function tableOf(matches: readonly Match[]): string {
+  const cells: Record<string, (match: Match) => string> = {
+    ID: ({ matchId }) => matchId,
+    WORLD: ({ world }) => world,
+    STATE: ({ state }) => state,
+    FLEET: ({ fleet }) => fleet,
+    SERVER: ({ gameServerName }) => gameServerName,
+    ADDRESS: ({ address }) => address,
+    PORTS: ({ ports }) => ports.map(({ name, port }) => (name ? `${name}:${port}` : port)).join(),
+    REGION: ({ region }) => region,
+    REASON: ({ endReason, endedBy }) => (endedBy ? `${endReason} by ${endedBy}` : endReason),
+  };
+  const columns = Object.entries(cells).filter(([, cell]) => matches.some(cell));
+  const rows = matches.map((match) => columns.map(([, cell]) => oneLine(cell(match)) || "<none>"));
+  return textTable(
+    columns.map(([head]) => head),
+    rows,
+  );
+}

@@ -1,0 +1,60 @@
+/** Public types of the calls that find, confirm and end matches. */
+
+/** It needs `matchId`, `world`, or `gameServerName` with `matchUid`. All given fields must match. */
+export interface MatchOptions {
+  /** Default: `default`. */
+  readonly namespace?: string;
+  /** Needed if several fleets use the ID. */
+  readonly fleet?: string;
+  readonly matchId?: string;
+  readonly world?: string;
+  /** Looks only in the clusters of this region, by the namespace's policies. */
+  readonly region?: string;
+  readonly gameServerName?: string;
+  readonly matchUid?: string;
+}
+
+export interface ListMatchesOptions extends Pick<MatchOptions, "namespace" | "fleet" | "region"> {
+  /** A match must have all of these. */
+  readonly labels?: Readonly<Record<string, string>>;
+  /** Includes the values of lists, such as seats. Default: false. */
+  readonly includeValues?: boolean;
+}
+
+/** A field that does not apply is empty. An integer is a `bigint` only if a `number` cannot hold it exactly. */
+export interface Match {
+  /** Only a running match has addresses and ports. */
+  readonly state: "Loading" | "Running" | "Ended";
+  readonly matchId: string;
+  readonly world: string;
+  readonly fleet: string;
+  readonly gameServerName: string;
+  /** Never the same for two matches. */
+  readonly matchUid: string;
+  readonly region: string;
+  readonly address: string;
+  readonly addresses: readonly { readonly type: string; readonly address: string }[];
+  readonly ports: readonly { readonly name: string; readonly port: number }[];
+  readonly nodeName: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly annotations: Readonly<Record<string, string>>;
+  readonly counters: Readonly<Record<string, { readonly count: number | bigint; readonly capacity: number | bigint }>>;
+  readonly lists: Readonly<
+    Record<string, { readonly count: number; readonly capacity: number; readonly values: readonly string[] }>
+  >;
+  /** The server hosts several matches. */
+  readonly shared: boolean;
+  /** The game has been asked to finish, because its node is leaving. */
+  readonly draining: boolean;
+  readonly startedAt: string;
+  readonly lastAllocatedAt: string;
+  readonly endedAt: string;
+  /** Such as `Completed`, `MatchEnded`, `ClaimTimeout` or `Unhealthy`. */
+  readonly endReason: string;
+  readonly endedBy: string;
+}
+
+export interface EndMatchResult {
+  readonly result: "Ended" | "AlreadyEnded" | "NotFound";
+  readonly gameServerName: string;
+}
