@@ -6,9 +6,10 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { CONFIG_MAPS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
+import { timeText } from "#api/meta/time.ts";
 import { portRanges } from "#controllers/ports/port-range.ts";
 import type { Client } from "#kube/client.ts";
-import { RESTORE_MARKER } from "#kube/restore-marker.ts";
+import { MARKER_READ_MS, RESTORE_MARKER } from "#kube/restore-marker.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { type Runnable, runGroups } from "#runtime/runnable.ts";
@@ -21,11 +22,16 @@ import { SDK_SERVERS_WAIT_MS } from "./restore-wait.ts";
 
 const HOUR_MS = 3_600_000;
 
-async function open() {
+const DAY_MS = 24 * HOUR_MS;
+const FORBIDDEN: Fault = { type: "refuse", error: statusError("Forbidden", "forbidden") };
+
+/** With `null`, no controller has renewed the marker. */
+async function open(renewedAgoMs: number | null = 0) {
   const world = await openAllocationWorld();
   const { api, clock, random } = world;
   const metadata = { namespace: "default", name: RESTORE_MARKER };
-  await api.client.create(CONFIG_MAPS, { apiVersion: "v1", kind: "ConfigMap", metadata });
+  const data = renewedAgoMs === null ? undefined : { renewed: timeText(clock.now() - renewedAgoMs) };
+  await api.client.create(CONFIG_MAPS, { apiVersion: "v1", kind: "ConfigMap", metadata, data });
   await world.make(serverOf("a"));
   const store = { base: 0, jump: 0, markerFault: undefined as Fault | undefined, writes: [] as string[] };
   let watches = new AbortController();
@@ -197,11 +203,20 @@ test("a second restore of the same snapshot makes a running controller wait agai
 });
 
 test.each([
-  ["a busy cluster", { jump: 1e7 }],
-  ["a store whose versions are times", { base: 1.8e18, jump: 1e12 }],
-  ["roles without the marker", { markerFault: { type: "refuse", error: statusError("Forbidden", "forbidden") } }],
-] as const)("nothing waits at a start with %s", async (_, conditions) => {
-  const { world, clock, store, startAllocator, startControllers } = await open();
+  ["a busy cluster", HOUR_MS, { jump: 1e8 }],
+  ["a marker that no controller has renewed", null, { jump: 5e9 }],
+  ["a week of 3,000 writes a second since the last renewal", 7 * DAY_MS, { jump: 7 * 86_400 * 3000 }],
+  ["a year of 100 writes a second since the last renewal", 365 * DAY_MS, { jump: 365 * 86_400 * 100 }],
+  ["a marker that was renewed by a clock that is ahead", -DAY_MS, { jump: 1e8 }],
+  ["a store whose versions are times", 0, { base: 1.8e18, jump: 1e12 }],
+  ["roles without the marker", 0, { markerFault: FORBIDDEN }],
+  [
+    "a read of the marker that is rejected",
+    0,
+    { markerFault: { type: "refuse", error: statusError("BadRequest", "") } },
+  ],
+] as const)("nothing waits at a start with %s", async (_, renewedAgoMs, conditions) => {
+  const { world, clock, store, startAllocator, startControllers } = await open(renewedAgoMs);
   Object.assign(store, conditions);
   const started = clock.monotonic();
   expect(await world.until((await startAllocator())())).toBe("a");
@@ -209,6 +224,50 @@ test.each([
   await clock.advance(100);
   expect(store.writes).toContain(GAMESERVERS.plural);
   expect(clock.monotonic() - started).toBeLessThan(500);
+});
+
+test.each([
+  [2, 1e9],
+  [7, 4e9],
+])("a snapshot that is %i days old is detected if the revision rises by %i", async (days, jump) => {
+  const { world, store, startAllocator } = await open(days * DAY_MS);
+  store.jump = jump;
+  expect(await world.until((await startAllocator())())).toBe("UNAVAILABLE");
+});
+
+test("a confirmation succeeds during the pause", async () => {
+  const { world, store, startAllocator } = await open();
+  const before = await startAllocator();
+  expect(await world.until(before({ idempotencyKey: "k", claimTimeoutSeconds: 30 }, false))).toBe("a");
+  store.jump = 1e9;
+  const after = await startAllocator();
+  expect(await world.until(after())).toBe("UNAVAILABLE");
+  expect(await world.until(after({ idempotencyKey: "k", confirm: true }, false))).toBe("a");
+});
+
+const BROKEN_READS: [string, Fault][] = [
+  ["fails", { type: "refuse", error: statusError("InternalError", "unable to transform key") }],
+  ["hangs", { type: "delay", until: new Promise(() => {}) }],
+];
+
+test.each(BROKEN_READS)("an allocator starts if every read of the marker %s", async (_, fault) => {
+  const { world, clock, store, startAllocator } = await open();
+  store.markerFault = fault;
+  const started = clock.monotonic();
+  expect(await world.until((await startAllocator())())).toBe("a");
+  expect(clock.monotonic() - started).toBeLessThan(MARKER_READ_MS + 1000);
+});
+
+test.each(BROKEN_READS)("controllers start if every read of the marker %s, and renew it later", async (_, fault) => {
+  const { clock, store, startControllers } = await open();
+  store.markerFault = fault;
+  startControllers();
+  await clock.advance(MARKER_READ_MS + 1000);
+  expect(store.writes).toContain(GAMESERVERS.plural);
+  await clock.advance(60_000);
+  store.markerFault = undefined;
+  await clock.advance(20_000);
+  expect(store.writes).toContain(CONFIG_MAPS.plural);
 });
 
 test("the marker is renewed about once an hour", async () => {

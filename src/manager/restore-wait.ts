@@ -1,8 +1,7 @@
 /** Keeps the controllers away from restored GameServers until their SDK servers have had time to correct them. */
 import { CONFIG_MAPS } from "#api/core/resources.ts";
-import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";
-import { type Marker, type MarkerOptions, readMarker } from "#kube/restore-marker.ts";
+import { type Marker, type MarkerOptions, readMarker, renewed, tryReadMarker } from "#kube/restore-marker.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 
 /** An SDK server needs two attempts, each after a backoff of up to 10 s, and one may first have to time out. */
@@ -24,7 +23,7 @@ export class RestoreWait implements Runnable {
 
   /** For the GameServer informer. No controller starts before that has accepted a list. */
   readonly acceptList = async (signal: AbortSignal): Promise<boolean> =>
-    !(await this.#wait(await readMarker(this.#options, signal), signal));
+    !(await this.#wait(await tryReadMarker(this.#options, signal), signal));
 
   async run(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#options;
@@ -57,7 +56,7 @@ export class RestoreWait implements Runnable {
     const marker = await readMarker(this.#options, signal);
     // The informer may not have noticed the restore yet.
     if (await this.#wait(marker, signal)) return;
-    if (marker) await client.update(CONFIG_MAPS, { ...marker.configMap, data: { renewed: timeText(clock.now()) } });
+    if (marker) await client.update(CONFIG_MAPS, renewed(marker, clock.now()));
     this.#waitedFor = undefined;
     this.#renewAt = clock.monotonic() + RENEWAL_MS;
   }

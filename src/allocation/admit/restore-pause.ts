@@ -1,5 +1,5 @@
 /** Refuses requests after an etcd restore, while a server in a match may still look Ready and its world closed. */
-import { type MarkerOptions, readMarker } from "#kube/restore-marker.ts";
+import { type MarkerOptions, tryReadMarker } from "#kube/restore-marker.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import { Refusal, statusFailure } from "../failure.ts";
 import { refused, type Step } from "../outcome.ts";
@@ -24,15 +24,14 @@ export class RestorePause {
   /** For the GameServer informer, so that the pause begins before the cache has the restored servers. */
   readonly acceptList = async (signal: AbortSignal): Promise<boolean> => {
     const { clock, log } = this.#options;
-    const restore = (await readMarker(this.#options, signal))?.restore;
+    const restore = (await tryReadMarker(this.#options, signal))?.restore;
     const isFirst = this.#isFirstList;
     this.#isFirstList = false;
     if (!restore || restore === this.#pause?.restore) return true;
     log.warn({}, "etcd was restored; refusing allocations until SDK servers have reported their matches");
     this.#pause = { restore, until: Deadline.after(clock, MAX_PAUSE_MS) };
-    const over = this.#awaitRenewal(signal).catch((error: unknown) => {
-      if (!signal.aborted) log.error({ error }, "Cannot read the restore marker");
-    });
+    // It rejects only when the process stops.
+    const over = this.#awaitRenewal(signal).catch(() => {});
     // A new replica has to become ready, because extensions also serves the webhooks.
     if (isFirst) return true;
     // Requests that are already waiting for a server would take a restored one.
@@ -40,7 +39,9 @@ export class RestorePause {
     return false;
   };
 
-  readonly refuse: Step = async (request, call, next) => (this.#isPaused ? RESTORED : next(request, call));
+  /** A confirmation takes no server, and its claim times out if it is refused. */
+  readonly refuse: Step = async (request, call, next) =>
+    this.#isPaused && !request.spec?.confirm ? RESTORED : next(request, call);
 
   throwIfPaused(): void {
     if (this.#isPaused) throw new Refusal(RESTORED.failure);
@@ -54,7 +55,7 @@ export class RestorePause {
     const { clock, log } = this.#options;
     while (this.#isPaused) {
       await clock.sleep(POLL_MS, signal);
-      const marker = await readMarker(this.#options, signal);
+      const marker = await tryReadMarker(this.#options, signal);
       if (marker && !marker.restore) this.#pause = undefined;
     }
     log.info({}, "Allocating again after the restore");

@@ -31,7 +31,11 @@ const SNAPSHOT = sandbox.path("snapshot.db");
 const stored = ({ gameServerName }: Match) => client.get(GAMESERVERS, "default", gameServerName);
 const namesIn = async (fleetName: string) => (await serversOf(cluster, fleetName)).map(({ metadata }) => metadata.name);
 
-function saveSnapshot(): void {
+const marker = () => client.get(CONFIG_MAPS, SYSTEM, RESTORE_MARKER);
+const untilRenewed = () => retry(async () => expect((await marker()).data).toHaveProperty("renewed"));
+
+async function saveSnapshot(): Promise<void> {
+  await untilRenewed();
   sandbox.signalDaemon("etcd", "STOP");
   copyFileSync(sandbox.path("etcd", "member", "snap", "db"), SNAPSHOT);
   sandbox.signalDaemon("etcd", "CONT");
@@ -73,7 +77,7 @@ test("after an etcd snapshot is restored, matches continue on every server that 
   const ended = await startMatch(cluster, "short");
   await untilReady(cluster, "no-sidecar", 1);
   await assertPlaying(cluster, ended);
-  saveSnapshot();
+  await saveSnapshot();
 
   const metadata = { labels: { map: "harbour" } };
   const later = [await allocate("arena", { metadata }), await allocate("no-sidecar", { metadata })];
@@ -87,6 +91,8 @@ test("after an etcd snapshot is restored, matches continue on every server that 
   await untilReady(cluster, "short", 1);
   const unknown = await retry(() => allocate("short"));
   await restoreSnapshot();
+  const logs = ["logs", `--namespace=${SYSTEM}`, "--selector=agones.dev/role=controller", "--tail=-1"];
+  await retry(async () => expect(await cluster.kubectl(...logs)).toContain("etcd was restored"));
 
   for (const match of later) {
     await retry(async () =>
@@ -122,7 +128,7 @@ test("components that restart during a restore leave matches alone until their s
   const admitSidecars = () => cluster.apply({ ...binding, metadata: { name, labels } });
   await cluster.kubectl("delete", "rolebinding/agones-sdk-access");
   await sleep(1000);
-  saveSnapshot();
+  await saveSnapshot();
   await admitSidecars();
 
   const world = { exclusiveKey: "harbour" };
@@ -168,8 +174,7 @@ test("components that restart during a restore leave matches alone until their s
 
 test("a Helm upgrade leaves the restore marker as it is, because a write would hide a restore", async () => {
   await cluster.install(VALUES);
-  const marker = () => client.get(CONFIG_MAPS, SYSTEM, RESTORE_MARKER);
-  await retry(async () => expect((await marker()).data).toHaveProperty("renewed"));
+  await untilRenewed();
   const before = await marker();
   await cluster.install(VALUES, "agones.allocator.logLevel=debug");
   expect(await marker()).toEqual(before);
