@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
+import { NAMESPACES } from "#api/core/resources.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
-import { TokenBucket } from "#runtime/token-bucket.ts";
 import {
   type AllocationWorld,
   atCall,
@@ -125,18 +125,17 @@ test("the allocation-attempts annotation has one entry after five consecutive ke
   );
 });
 
-test("beyond the rate limit, writing a new key fails with 429 and writing an existing key throws StaleRecord", async () => {
+test("beyond its namespace's rate limit, a new key fails with 429 and an existing key throws StaleRecord", async () => {
   const { api, clock } = await openAllocationWorld();
-  const own = new TokenBucket({ burst: 1, refillMs: 1000 }, clock);
-  const context = {
-    ...keyContext(api.client, clock, new Admission(1, clock)),
-    limits: { own, forwarded: own, pins: own },
-  };
-  const write = (idempotencyKey: string) => {
-    const request = { ...requestOf({ idempotencyKey }), metadata: { namespace: "default" } };
+  await api.client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: "other" } });
+  const context = keyContext(api.client, clock, new Admission(1, clock));
+  const write = (idempotencyKey: string, namespace = "default") => {
+    const request = { ...requestOf({ idempotencyKey }), metadata: { namespace } };
     return new KeyRecord(context, "server", requesterOf(request, callFor(request, clock))).write({});
   };
   await write("first");
+  while (context.limitsOf("default").own.take());
   await expect(write("second")).rejects.toMatchObject({ failure: { code: "Unavailable", status: { code: 429 } } });
   await expect(write("first")).rejects.toThrow(StaleRecord);
+  await write("second", "other");
 });

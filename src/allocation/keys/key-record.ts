@@ -1,3 +1,4 @@
+import { LRUCache } from "lru-cache";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import {
@@ -30,18 +31,23 @@ export interface KeyContext {
   readonly client: Client;
   readonly clock: Clock;
   readonly admission: Admission;
-  /** Limit the rate of new records, and so the number that are stored. Keys that other clusters generated cannot use up callers' own. */
-  readonly limits: Readonly<Record<"own" | "forwarded" | "pins", TokenBucket>>;
+  /** Limit each namespace's rate of new records, and so the number that are stored. Keys that other clusters generated cannot use up callers' own. */
+  readonly limitsOf: (namespace: string) => Readonly<Record<"own" | "forwarded" | "pins", TokenBucket>>;
 }
 
 const CLAIM_MARGIN_MS = 120_000;
 /** How long another request's attempt is left to finish before it is cancelled. */
 const ATTEMPT_MS = 250;
 const KEY_RATE = { burst: MAX_KEYS, refillMs: KEY_RETENTION_MS / MAX_KEYS };
+const MAX_NAMESPACES = 4096;
 
 export function keyContext(client: Client, clock: Clock, admission: Admission): KeyContext {
   const limit = (): TokenBucket => new TokenBucket(KEY_RATE, clock);
-  return { client, clock, admission, limits: { own: limit(), forwarded: limit(), pins: limit() } };
+  const limits = new LRUCache<string, ReturnType<KeyContext["limitsOf"]>>({
+    max: MAX_NAMESPACES,
+    memoMethod: () => ({ own: limit(), forwarded: limit(), pins: limit() }),
+  });
+  return { client, clock, admission, limitsOf: (namespace) => limits.memo(namespace) };
 }
 
 /** Another request changed the record first, or an API call failed temporarily. The record must be read again. */
@@ -146,7 +152,7 @@ export class KeyRecord {
   }
 
   async write(state: Omit<AllocationKeySpec, "key" | keyof RequestHashes>, kind: CallKind = "record"): Promise<void> {
-    const { clock, limits } = this.#context;
+    const { clock, limitsOf } = this.#context;
     const labels = expiryLabels(clock.now() + this.#retentionMs);
     const record: AllocationKey = {
       apiVersion: COORDINATION_API_VERSION,
@@ -159,14 +165,16 @@ export class KeyRecord {
       return;
     }
     const origin = this.#key.startsWith(FORWARDED_KEY_PREFIX) ? "forwarded" : "own";
-    const limit = limits[this.#purpose === "cluster" ? "pins" : origin];
+    const limit = limitsOf(this.#requester.namespace)[this.#purpose === "cluster" ? "pins" : origin];
     this.#stored = await this.#call(kind, async (client) =>
       limit.take() ? client.create(ALLOCATIONKEYS, record) : undefined,
     );
     if (this.#stored) return;
     if (await this.read("record")) throw this.stale("the key is already in use");
     throw new Refusal(
-      overloaded(`new ${nounOf(this.#purpose)}s: the limit is ${MAX_KEYS} in ${KEY_RETENTION_MS / 60_000} minutes`),
+      overloaded(
+        `new ${nounOf(this.#purpose)}s: the limit is ${MAX_KEYS} in ${KEY_RETENTION_MS / 60_000} minutes for each namespace`,
+      ),
     );
   }
 
