@@ -19,6 +19,7 @@ function previousRelease(version: string, commit: string): PreviousRelease {
 }
 
 export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
+  previousRelease("0.3.0", "d60670e3"),
   previousRelease("0.2.0", "a2a73b85"),
   previousRelease("0.1.0", "53b8a83"),
 ];
