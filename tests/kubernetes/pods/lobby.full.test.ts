@@ -2,20 +2,22 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
-import { afterAll, beforeAll, test } from "vitest";
+import { afterAll, beforeAll, onTestFinished, test } from "vitest";
 import { PODS } from "#api/core/resources.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { playEvening, policyOf, SERVERS_PER_REGION } from "#tests/process-harness/lobby-evening.ts";
 import { LOBBY_EXAMPLE, playLobbies } from "#tests/process-harness/lobby-example.ts";
 import { createLayer } from "../../../tools/images/archive.ts";
 import { runtimeFiles } from "../../../tools/images/images.ts";
-import { PodCluster } from "../pod-cluster/cluster.ts";
+import { PodCluster, SYSTEM } from "../pod-cluster/cluster.ts";
 import { mtlsAllocator, serversOf, untilReady } from "../pod-cluster/games.ts";
 import { loadImages } from "../pod-cluster/start.ts";
 
 const cluster = await PodCluster.connect();
 
 const ADDRESS = "10.96.0.77";
+/** One for each replica, so that the matchmakers certainly use different ones. */
+const REPLICA_ADDRESSES = ["10.96.0.81", "10.96.0.82", "10.96.0.83"];
 const US = "lobby-us";
 /** Each region is a namespace. Requests for `us` are forwarded through the allocator's Service. */
 const NAMESPACES: Readonly<Record<string, string>> = { eu: "default", us: US };
@@ -33,6 +35,22 @@ async function loadGameImage() {
   ]);
 }
 
+async function exposeReplicas(): Promise<void> {
+  const pods = await cluster.podsOf("allocator");
+  const { ports } = JSON.parse(
+    await cluster.kubectl("get", "service/agones-allocator", `--namespace=${SYSTEM}`, "--output=json"),
+  ).spec as { ports: { name: string; port: number; targetPort: unknown }[] };
+  for (const [index, clusterIP] of REPLICA_ADDRESSES.entries()) {
+    const name = `replica-${index}`;
+    await cluster.kubectl("label", `--namespace=${SYSTEM}`, `pod/${pods[index]!.metadata.name}`, `replica=${name}`);
+    onTestFinished(async () => void (await cluster.kubectl("delete", `--namespace=${SYSTEM}`, `service/${name}`)));
+    await cluster.apply({
+      ...{ apiVersion: "v1", kind: "Service", metadata: { name, namespace: SYSTEM } },
+      spec: { clusterIP, selector: { replica: name }, ports: ports.map(({ name, port, targetPort }) => ({ name, port, targetPort })) },
+    });
+  }
+}
+
 beforeAll(async () => {
   await cluster.reset();
   await loadGameImage();
@@ -40,12 +58,12 @@ beforeAll(async () => {
   await cluster.install(
     "agones.allocator.replicas=3",
     `agones.allocator.service.clusterIP=${ADDRESS}`,
-    `stadion.certificates.allocatorHosts={${ADDRESS}}`,
+    `stadion.certificates.allocatorHosts={${[ADDRESS, ...REPLICA_ADDRESSES]}}`,
     "stadion.allocator.tokens.enabled=true",
     `gameservers.namespaces={${Object.values(NAMESPACES)}}`,
   );
   const kubeconfig = cluster.sandbox.path("kubeconfig");
-  const token = await startCommand(`--kubeconfig ${kubeconfig} token create lobby --namespace default`).ended;
+  const token = await startCommand(`--kubeconfig ${kubeconfig} token create lobby -n default -n ${US}`).ended;
   const caFile = cluster.sandbox.path("allocator-ca.crt");
   writeFileSync(caFile, (await cluster.secret("allocator-tls-ca"))["tls-ca.crt"]!);
   env = { ALLOCATOR_URL: `https://${ADDRESS}`, ALLOCATOR_TOKEN: token.out.trim(), ALLOCATOR_CA_FILE: caFile };
@@ -69,6 +87,7 @@ test("parties and worlds stay together, and unused seats are freed", async () =>
 });
 
 test("in two regions, no player with a seat is turned away or meets strangers", { timeout: 900_000 }, async () => {
+  await exposeReplicas();
   const serverCa = btoa((await cluster.secret("allocator-tls-ca"))["tls-ca.crt"]!);
   const remote = { allocationEndpoints: [`${ADDRESS}:443`], secretName: "allocator-client.default", serverCa };
   await cluster.apply(policyOf("eu", {}), policyOf("us", { ...remote, namespace: US }));
@@ -78,7 +97,7 @@ test("in two regions, no player with a seat is turned away or meets strangers", 
   }
   await untilReady(cluster, "lobby", 2 * SERVERS_PER_REGION);
   await playEvening({
-    matchmakers: [env, env, env],
+    matchmakers: REPLICA_ADDRESSES.map((address) => ({ ...env, ALLOCATOR_URL: `https://${address}` })),
     servers: () => serversOf(cluster, "lobby"),
     kill: async ({ name, region }) => cluster.killContainer(await cluster.client.get(PODS, NAMESPACES[region]!, name)),
   });
