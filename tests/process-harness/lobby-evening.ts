@@ -125,6 +125,7 @@ class Party {
       if (await this.#enter(query)) count(`returned ${when}`);
       return;
     }
+    if (!world) await this.#untilOnlyOn(server);
     const response = await this.#ask(query);
     if (response.name !== server.name) {
       if (!this.#isLost) this.#fault(`did not get its seats on ${server.name}`, response);
@@ -137,6 +138,17 @@ class Party {
     });
     if (await this.#arrive(response as Grant, world)) count(`returned ${when}`);
     await noticed;
+  }
+
+  /** A ticket names two lobbies until the one that the party has just left has written the deletion. */
+  async #untilOnlyOn({ name, tickets }: Grant): Promise<void> {
+    const listsParty = ({ metadata, status }: GameServer): boolean =>
+      metadata.name !== name &&
+      status?.state === "Allocated" &&
+      (status.lists?.players?.values ?? []).some((value) => tickets.includes(value));
+    await eventually(async () => expect((await this.#evening.regions.servers()).filter(listsParty)).toEqual([]), {
+      within: 2000 * HOLD_SECONDS,
+    });
   }
 
   async #loseServer(): Promise<void> {

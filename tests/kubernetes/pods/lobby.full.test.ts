@@ -57,6 +57,8 @@ beforeAll(async () => {
   await cluster.apply({ apiVersion: "v1", kind: "Namespace", metadata: { name: US } });
   await cluster.install(
     "agones.allocator.replicas=3",
+    // On a busy machine, a region would otherwise be skipped as slow, and its returning players sent to the other.
+    "agones.allocator.remoteAllocationTimeout=60s",
     `agones.allocator.service.clusterIP=${ADDRESS}`,
     `stadion.certificates.allocatorHosts={${[ADDRESS, ...REPLICA_ADDRESSES]}}`,
     "stadion.allocator.tokens.enabled=true",
