@@ -46,7 +46,11 @@ async function exposeReplicas(): Promise<void> {
     onTestFinished(async () => void (await cluster.kubectl("delete", `--namespace=${SYSTEM}`, `service/${name}`)));
     await cluster.apply({
       ...{ apiVersion: "v1", kind: "Service", metadata: { name, namespace: SYSTEM } },
-      spec: { clusterIP, selector: { replica: name }, ports: ports.map(({ name, port, targetPort }) => ({ name, port, targetPort })) },
+      spec: {
+        clusterIP,
+        selector: { replica: name },
+        ports: ports.map(({ name, port, targetPort }) => ({ name, port, targetPort })),
+      },
     });
   }
 }
