@@ -1,8 +1,7 @@
 /** The names by which a matchmaker knows a server: its world and its match ID. */
-import { hash } from "node:crypto";
 import { WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { MATCH_LABEL } from "#rules/allocation/match-ids.ts";
+import { MATCH_LABEL, matchIdIn, matchLabelOf } from "#rules/allocation/match-ids.ts";
 import { isBetweenMatches, worldLabelOf, worldOf } from "#rules/allocation/match-marks.ts";
 import type { ServerRow } from "./protocol.ts";
 import { shorten } from "./summaries.ts";
@@ -10,15 +9,10 @@ import { shorten } from "./summaries.ts";
 type Labels = Readonly<Record<string, string>>;
 type Names = Pick<ServerRow, "world" | "matchId">;
 
-/** The label that the clients give a match whose ID is no label value. */
-const digestOf = (matchId: string): string => hash("sha256", matchId).slice(0, 32);
-
 /** Of its current or last match. An idle server can still have the label of an earlier one. */
 export function namesOf(server: GameServer): Names {
   if (isBetweenMatches(server)) return {};
-  const { labels, annotations } = server.metadata;
-  const [label, whole] = [labels?.[MATCH_LABEL], annotations?.[MATCH_LABEL]];
-  return { world: worldOf(server), matchId: whole && digestOf(whole) === label ? whole : label };
+  return { world: worldOf(server), matchId: matchIdIn(server.metadata) ?? server.metadata.labels?.[MATCH_LABEL] };
 }
 
 /** A record has only labels, which hold a digest in place of a name that is no label value. */
@@ -31,6 +25,6 @@ export const shortNames = ({ world, matchId }: Names): Names => ({
 
 /** Tests whether labels hold the digest of exactly this name. */
 export function digestMatcher(name: string): (labels: Labels) => boolean {
-  const [world, matchId] = [worldLabelOf(name), digestOf(name)];
+  const [world, matchId] = [worldLabelOf(name), matchLabelOf(name)];
   return (labels) => labels[WORLD_LABEL] === world || labels[MATCH_LABEL] === matchId;
 }
