@@ -129,6 +129,16 @@ test.each<[string, Result, GameServerAllocationSpec, string]>([
   expect(await reported()).toEqual([`default/arena ${outcome} 1`]);
 });
 
+test("a caller that never stops repeating its key is counted while it does", async () => {
+  const { clock, replica, reported } = await open();
+  const { send } = replica();
+  for (let second = 0; second < 45; second++) {
+    await send(EMPTY, { idempotencyKey: "match-1" });
+    await clock.advance(1000);
+  }
+  expect(await reported()).toEqual(["default/arena NoServer 1"]);
+});
+
 test("the requests of a call that are refused unread count once", async () => {
   const { clock, replica, reported } = await open();
   const { send, onOverload } = replica();

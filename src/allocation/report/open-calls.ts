@@ -4,6 +4,8 @@ import { aborted, type Runnable } from "#runtime/runnable.ts";
 
 /** Further failures are counted at once. */
 const MAX_HELD_CALLS = 50_000;
+/** A caller may repeat a call for as long as an outage lasts, so a call that has failed for this long is counted. */
+const MAX_HOLD_MS = 30_000;
 
 /** What one request says of its call. */
 export interface RequestResult {
@@ -19,6 +21,8 @@ interface OpenCall {
   running: number;
   requests: number;
   isServed: boolean;
+  /** The monotonic time of the first failure that has not been counted. */
+  failedAt?: number;
   /** Set while a failure is held back. */
   cancelEnd?: () => void;
 }
@@ -63,13 +67,24 @@ export class OpenCalls implements Runnable {
         if (isNews) this.#count(result.namespace, result.kind);
         call.isServed = true;
       }
+      const isOverdue = result && !call.isServed && this.#isOverdue(call);
+      if (isOverdue) this.#count(result.namespace, result.kind);
       if (--call.running > 0) return;
       const end = (): void => {
         if (isTracked) this.#calls.delete(id);
-        if (result && !call.isServed) this.#count(result.namespace, result.kind);
+        if (result && !call.isServed && !isOverdue) this.#count(result.namespace, result.kind);
       };
       if (!isTracked || call.isServed || !result?.repeatsWithinMs) end();
       else call.cancelEnd = this.#clock.after(result.repeatsWithinMs, end);
     };
+  }
+
+  /** Takes each failure of a call. It is true at most once in `MAX_HOLD_MS`. */
+  #isOverdue(call: OpenCall): boolean {
+    const now = this.#clock.monotonic();
+    call.failedAt ??= now;
+    if (now - call.failedAt < MAX_HOLD_MS) return false;
+    call.failedAt = now;
+    return true;
   }
 }
