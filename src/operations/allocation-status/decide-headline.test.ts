@@ -74,6 +74,12 @@ test.each<[string, string, string, Partial<ClusterObjects>]>([
   ["crashes that have stopped", "Serving", "earlier MatchesFail", crashes(12, {}, 150_000)],
   ["crashes, and no match since", "Failing", "MatchesFail", { ...crashes(12, {}, 150_000), demands: [] }],
   ["crashes of an undone build", "Serving", "earlier MatchesFail", { ...crashes(12), fleets: [released(3, "old")] }],
+  [
+    "one refusal in a thousand, and no call since",
+    "Serving",
+    "earlier EmptyBuffer",
+    reports({ recent: [calls("Served", 999, {}, 50_000), calls("NoServer", 1, {}, 40_000)] }),
+  ],
   ["a scanner", "Serving", "UnknownCallers", reports({ recent: [calls("Served", 1), UNKNOWN] })],
   ["only unknown callers", "AtRisk", "UnknownCallers", reports({ recent: [UNKNOWN] })],
   ["a token that expires", "Idle", "CredentialsExpiring", reports(EXPIRING)],

@@ -6,6 +6,8 @@ import type { FailedMatches } from "./decide-match-cause.ts";
 
 /** Refusals have stopped once there was none for this long. */
 export const QUIET_MS = 30_000;
+/** A smaller share of refusals is no outage, even if the last call was one of them. */
+const NOTABLE_SHARE = 0.05;
 const WINDOW = `in the last ${RECENT_MS / 60_000} minutes`;
 
 export interface Evidence extends RequestTotals {
@@ -72,7 +74,7 @@ function aboutCalls({ served, refused, waiting, passedOn, causes, since, isRefus
       state: "Unknown",
       summary: "Calls are not shown, because allocationdemands.stadion.dev cannot be listed.",
     };
-  if (served > 0 && since.served < since.refused) {
+  if (served > 0 && (since.served < since.refused || refused < NOTABLE_SHARE * (served + refused))) {
     const refusals =
       refused > 0
         ? `. ${refused} ${refused === 1 ? "was" : "were"} refused, the last ${seconds(since.refused)} ago`
