@@ -55,14 +55,15 @@ async function open() {
         async () => outcome,
       );
     };
-    return { send, onOverload: observer.refusedUnread, stop: () => Promise.all([stopping.abort(), running]) };
+    const { refusedUnread: onOverload, rejected: onRejected } = observer;
+    return { send, onOverload, onRejected, stop: () => Promise.all([stopping.abort(), running]) };
   };
   const groups = async () => decideRequests((await api.client.list(ALLOCATIONDEMANDS)).items, clock.now());
   const reported = async () =>
     (await groups())
       .map(({ namespace, fleet = "", outcome, count }) => `${namespace}/${fleet} ${outcome} ${count}`)
       .sort();
-  return { clock, calls, faults, replica, groups, reported };
+  return { clock, api, calls, faults, replica, groups, reported };
 }
 
 test.each<[string, string | undefined, Result, GameServerAllocationSpec?, CallOptions?]>([
@@ -137,6 +138,17 @@ test("a caller that never stops repeating its key is counted while it does", asy
     await clock.advance(1000);
   }
   expect(await reported()).toEqual(["default/arena NoServer 1"]);
+});
+
+test("the list that 0.3.0 reads as refusals has no scanner and no retry", async () => {
+  const { clock, api, replica, groups } = await open();
+  const { send, onRejected } = replica();
+  onRejected({ message: "the token is unknown or revoked", isKnown: false });
+  await send(SERVED, {}, "default", { hint: { id: "call", next: undefined, followsOverload: true } });
+  await clock.advance(30_000);
+  const { items } = await api.client.list(ALLOCATIONDEMANDS);
+  expect(items.flatMap(({ spec }) => spec.recent ?? []).map(({ outcome }) => outcome)).toEqual(["Served"]);
+  expect(await groups()).toContainEqual(expect.objectContaining({ rejected: "UnknownCaller", count: 1 }));
 });
 
 test("the requests of a call that are refused unread count once", async () => {

@@ -1,7 +1,7 @@
 import { isDns1123Label } from "#api/meta/names.ts";
 import { isForbidden, isNamespaceTerminating, isObjectNotFound } from "#api/meta/status.ts";
 import type { Writer } from "#kube/client.ts";
-import { BUCKET_MS, RECENT_MS, type RequestKind, resultOf } from "#rules/allocation/recent-requests.ts";
+import { BUCKET_MS, RECENT_MS, type RequestKind, reportOf, resultOf } from "#rules/allocation/recent-requests.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -142,7 +142,7 @@ export class RequestReporter implements Runnable {
     report.dueAt = Number.POSITIVE_INFINITY;
     report.writtenAt = clock.monotonic();
     try {
-      await writeDemand(client, target, { requests: [], recent: report.counts.list() });
+      await writeDemand(client, target, { requests: [], ...reportOf(report.counts.list()) });
       this.#unknown.delete(namespace);
       report.isStored = true;
       this.#isFailing = false;

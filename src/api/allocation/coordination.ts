@@ -118,6 +118,10 @@ const AllocationDemandSpec = Type.Object({
   recent: Type.Optional(
     ArrayOf(RecentRequests, { description: "The calls of the last five minutes, grouped by their outcome." }),
   ),
+  // The CLI of 0.3.0 would count these as refusals if they were in `recent`.
+  otherRecent: Type.Optional(
+    ArrayOf(RecentRequests, { description: "The retries and unknown callers of that time, which are not calls." }),
+  ),
   expiring: Type.Optional(
     ArrayOf(ExpiringCredential, { description: "The process's tokens and certificates that expire soon." }),
   ),

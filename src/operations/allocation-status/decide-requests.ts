@@ -40,7 +40,7 @@ export function decideRequests(demands: readonly AllocationDemand[], now: number
   };
   for (const { metadata, spec } of demands) {
     const { namespace = "" } = metadata;
-    for (const each of spec.recent ?? []) {
+    for (const each of [...(spec.recent ?? []), ...(spec.otherRecent ?? [])]) {
       const { counts: _, lastTime, ...kind } = each;
       add({ namespace, ...kind, count: countOf(each, now), isWaiting: false, lastAt: Date.parse(lastTime) });
     }

@@ -28,6 +28,12 @@ export function resultOf({ outcome, passedOn, rejected, retried }: RequestKind):
   return passedOn && outcome !== "NoRoom" ? "PassedOn" : outcome;
 }
 
+/** The fields of an AllocationDemand that hold the groups. Both are set, because a report is written as a merge patch. */
+export function reportOf(groups: readonly RecentRequests[]): Record<"recent" | "otherRecent", RecentRequests[]> {
+  const isCall = (group: RecentRequests): boolean => !group.retried && resultOf(group) !== undefined;
+  return { recent: groups.filter(isCall), otherRecent: groups.filter((group) => !isCall(group)) };
+}
+
 /** The key in `counts` for a time in milliseconds since the epoch. */
 export const bucketOf = (time: number): string => String((Math.floor(time / BUCKET_MS) * BUCKET_MS) / 1000);
 

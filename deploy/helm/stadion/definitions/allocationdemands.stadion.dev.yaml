@@ -453,6 +453,147 @@ spec:
                           minimum: 0
                         description: How many ended in each 30 seconds, by the start in seconds since the epoch.
                   description: The calls of the last five minutes, grouped by their outcome.
+                otherRecent:
+                  type: array
+                  items:
+                    type: object
+                    required:
+                      - outcome
+                      - lastTime
+                      - counts
+                    properties:
+                      outcome:
+                        type: string
+                        enum:
+                          - Served
+                          - Forwarded
+                          - NoServer
+                          - NoRoom
+                          - TooFar
+                          - Overloaded
+                          - Failed
+                        description: "Forwarded: another cluster served them. NoRoom: they asked to join a running match or world, and found no room. TooFar: no region was within their latency limit."
+                      namespace:
+                        type: string
+                        description: The namespace that they named, if they could not be reported there.
+                      fleet:
+                        type: string
+                        description: The fleet that served them. Otherwise the fleet that they named, if any.
+                      selectors:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            matchLabels:
+                              type: object
+                              additionalProperties:
+                                type: string
+                              description: Labels that must all match.
+                            matchExpressions:
+                              type: array
+                              description: Label requirements that must all be met.
+                              items:
+                                type: object
+                                required:
+                                  - key
+                                  - operator
+                                properties:
+                                  key:
+                                    type: string
+                                    description: The label's key.
+                                  operator:
+                                    type: string
+                                    description: In, NotIn, Exists or DoesNotExist.
+                                  values:
+                                    type: array
+                                    items:
+                                      type: string
+                                    description: Values for In and NotIn.
+                            gameServerState:
+                              type: string
+                              description: "Ready or Allocated. Default: Ready."
+                            players:
+                              type: object
+                              properties:
+                                minAvailable:
+                                  type: integer
+                                  format: int64
+                                  description: The minimum number of available player slots.
+                                maxAvailable:
+                                  type: integer
+                                  format: int64
+                                  description: The maximum number of available player slots; 0 disables the player filter.
+                              description: Filters by available player slots. Needs the feature gate PlayerAllocationFilter.
+                            counters:
+                              type: object
+                              additionalProperties:
+                                type: object
+                                properties:
+                                  minCount:
+                                    type: integer
+                                    format: int64
+                                    description: The minimum count.
+                                  maxCount:
+                                    type: integer
+                                    format: int64
+                                    description: The maximum count; 0 means no limit.
+                                  minAvailable:
+                                    type: integer
+                                    format: int64
+                                    description: The minimum available capacity.
+                                  maxAvailable:
+                                    type: integer
+                                    format: int64
+                                    description: The maximum available capacity; 0 means no limit.
+                              description: Filters on the server's counters, by name. Needs the feature gate CountsAndLists.
+                            lists:
+                              type: object
+                              additionalProperties:
+                                type: object
+                                properties:
+                                  containsValue:
+                                    type: string
+                                    description: A value that the list must contain. Ignored if empty.
+                                  minAvailable:
+                                    type: integer
+                                    format: int64
+                                    description: The minimum available capacity.
+                                  maxAvailable:
+                                    type: integer
+                                    format: int64
+                                    description: The maximum available capacity; 0 means no limit.
+                              description: Filters on the server's lists, by name. Needs the feature gate CountsAndLists.
+                        description: Selectors, tried in order until one matches a server.
+                      multiCluster:
+                        type: boolean
+                        description: They could have been sent to other clusters.
+                      passedOn:
+                        type: boolean
+                        description: Their caller went on to another cluster.
+                      retried:
+                        type: boolean
+                        description: They went on here after another report counted them as Overloaded, which this cancels.
+                      rejected:
+                        type: string
+                        enum:
+                          - KnownCaller
+                          - UnknownCaller
+                        description: "Their credentials were rejected. KnownCaller: these are, or were, credentials of this cluster."
+                      message:
+                        type: string
+                        description: The error of the last one.
+                      lastTime:
+                        type: string
+                        format: date-time
+                        description: When the last one ended.
+                      counts:
+                        type: object
+                        additionalProperties:
+                          type: integer
+                          format: int32
+                          minimum: 0
+                        description: How many ended in each 30 seconds, by the start in seconds since the epoch.
+                  description: The retries and unknown callers of that time, which are not calls.
                 expiring:
                   type: array
                   items:
