@@ -63,6 +63,8 @@ const EXPIRING = { expiring: [{ kind: "Token" as const, name: "lobby", expiresAt
 
 test.each<[string, string, string, Partial<ClusterObjects>]>([
   ["one crash in a thousand", "Serving", "", crashes(1, of(1, 1000))],
+  ["a first match that crashed, and many since", "Serving", "", crashes(1, of(1, 1))],
+  ["a first match that crashed, and none since", "Failing", "MatchesFail", { ...crashes(1, of(1, 1)), demands: [] }],
   ["fifty crashes in fifty thousand", "Serving", "", crashes(50, of(50, 50_000))],
   ["more crashes than records", "Failing", "MatchesFail", crashes(10, of(4000, 5000))],
   ["the records of an earlier version", "Failing", "MatchesFail", crashes(12)],

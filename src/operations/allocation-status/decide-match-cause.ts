@@ -64,7 +64,9 @@ export function decideFailedMatches(
     const failed = Math.max(endings.length, counts?.failed ?? 0);
     const total = Math.max(counts?.total ?? served, failed + (facts?.inUse ?? 0));
     const matches = { namespace, fleet, failed, total };
-    if (failed < total * (failed < MIN_FAILED ? 0.5 : NOTABLE_SHARE)) return matches;
+    // The counts stop at the last failure, so the calls since then count too.
+    const isNotable = failed < MIN_FAILED ? 2 * failed >= Math.max(total, served) : failed >= total * NOTABLE_SHARE;
+    if (!isNotable) return matches;
     const lastAt = endOf(endings[0]);
     const hasStopped = now - lastAt >= QUIET_MS && lastServedAt > lastAt;
     const ongoing = !hasStopped && !endings.every((ending) => isReplaced(ending, facts));
