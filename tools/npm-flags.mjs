@@ -9,6 +9,7 @@ const OPTIONS = [
   "allocator-port",
   "allocator-address",
   "allocator-allowed-hosts",
+  "allocator-client-permissions",
   "allocator-mtls",
   "allocator-tokens",
   "metrics-port",
