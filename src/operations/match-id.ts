@@ -1,6 +1,6 @@
 /** The match ID of `stadion allocate` and `start()`. It sets the same key, label and annotation as the clients' `matchId`. */
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
-import { MATCH_LABEL, matchKeyOf, matchLabelOf } from "#rules/allocation/match-ids.ts";
+import { MATCH_LABEL, matchKeyOf, matchMetadata } from "#rules/allocation/match-ids.ts";
 import { StadionError } from "./errors.ts";
 
 export interface Match {
@@ -23,10 +23,6 @@ export function withMatchId(spec: JsonObject, { namespace, fleet, matchId }: Mat
     ...spec,
     // Players may come back to a world, and a replay would not admit them again.
     ...(!spec.exclusiveKey && { idempotencyKey: matchKeyOf(namespace, fleet ?? "", matchId) }),
-    metadata: {
-      ...metadata,
-      labels: { ...labels, [MATCH_LABEL]: matchLabelOf(matchId) },
-      annotations: { ...annotations, [MATCH_LABEL]: matchId },
-    },
+    metadata: { ...metadata, ...matchMetadata(labels, annotations, matchId) },
   };
 }

@@ -118,7 +118,7 @@ export class KeyRecord {
     if (isDns1123Label(this.#requester.namespace).length > 0) return undefined;
     const { namespace } = this.#requester;
     this.#stored = await this.#call(kind, (client) => unlessDeleted(client.get(ALLOCATIONKEYS, namespace, this.#name)));
-    if (this.state && this.#hashes && !isRepeat(this.#requester.spec, this.state))
+    if (this.state && this.#hashes && !isRepeat(this.#requester.spec, this.#hashes, this.state))
       throw statusError(
         "Conflict",
         `spec.idempotencyKey: ${quoted(this.#key)} was already used with a different request`,

@@ -17,15 +17,13 @@ export function requestHashes(spec: GameServerAllocationSpec): RequestHashes {
   return { requestHash: ordered, ...(unordered !== ordered && { unorderedHash: unordered }) };
 }
 
-/** Whether the request made the record. It may have gone to a named match without its fallbacks. */
-export function isRepeat(spec: GameServerAllocationSpec, stored: RequestHashes): boolean {
-  const isSame = (selectors: GameServerAllocationSpec["selectors"]): boolean =>
-    Object.values(requestHashes({ ...spec, selectors })).some(
-      (each) => each === stored.requestHash || each === stored.unorderedHash,
-    );
-  if (isSame(spec.selectors)) return true;
+/** Whether the request, whose hashes are `own`, made the record. It may have gone to a named match without its fallbacks. */
+export function isRepeat(spec: GameServerAllocationSpec, own: RequestHashes, stored: RequestHashes): boolean {
+  const isSame = (hashes: RequestHashes): boolean =>
+    Object.values(hashes).some((each) => each === stored.requestHash || each === stored.unorderedHash);
+  if (isSame(own)) return true;
   const search = searchOf(spec);
-  return search.length > 0 && isSame(search);
+  return search.length > 0 && isSame(requestHashes({ ...spec, selectors: search }));
 }
 
 const withSortedValues = (spec: GameServerAllocationSpec): GameServerAllocationSpec => ({

@@ -18,6 +18,7 @@ import { positionOf } from "./decide-match.ts";
 import { fillPage, newest } from "./match-message.ts";
 import {
   ambiguous,
+  checkOneFleet,
   DEFAULT_PAGE_SIZE,
   type Handlers,
   type Input,
@@ -62,7 +63,7 @@ export class AcrossClusters implements Handlers {
     const { values, errors } = await this.#find(await this.#placesOf(request, call), request, call);
     const matches = values.map(({ value }) => value);
     const running = matches.filter(isRunning);
-    if (request.matchId && countOf(running, ({ fleet }) => fleet) > 1) throw ambiguous(request, "fleet");
+    checkOneFleet(request, running);
     // Worlds with one name are unrelated, and an allocation without a region would join this cluster's.
     const own = values.find(({ place, value }) => !request.matchId && isLocal(place) && isRunning(value));
     const match = own?.value ?? newest(matches);
@@ -132,8 +133,8 @@ export class AcrossClusters implements Handlers {
     const { values, errors } = await this.#ask(places, "getMatch", request, call, () => false);
     if (errors[0]) throw errors[0].error;
     const matches = values.map(({ value }) => value);
-    if (request.matchId && countOf(matches, ({ fleet }) => fleet) > 1) throw ambiguous(request, "fleet");
-    if (!request.matchId && countOf(matches, ({ gameServerName, matchUid }) => gameServerName + matchUid) > 1)
+    checkOneFleet(request, matches);
+    if (!request.matchId && new Set(matches.map(({ gameServerName, matchUid }) => gameServerName + matchUid)).size > 1)
       throw ambiguous(request, "region");
     return {
       ...request,
@@ -196,9 +197,6 @@ const shareOf = ({ isDown }: Place, method: Method, cacheOnly: boolean, { deadli
     isDown && NEEDED_PERMISSION[method] === "read" ? DOWN_MS : Infinity,
     cacheOnly ? CACHED_MS : Infinity,
   );
-
-const countOf = (matches: readonly Match[], keyOf: (match: Match) => string): number =>
-  new Set(matches.map(keyOf)).size;
 
 const silent = ({ cluster }: Place): Error =>
   refusal("ServiceUnavailable", "UNAVAILABLE", `cluster ${shown(cluster)} did not respond in time`);

@@ -82,7 +82,7 @@ export class FreshReads {
     const batch = this.#batchFor({ namespace, type, label }, value);
     batch.values.add(value);
     batch.signals.push(signal);
-    this.#drain();
+    this.#advance();
     return batch.promise as Promise<readonly T[]>;
   }
 
@@ -99,7 +99,7 @@ export class FreshReads {
     return batch;
   }
 
-  #drain(): void {
+  #advance(): void {
     for (const [key, line] of this.#lines) {
       if (this.#freeSlots === 0) return;
       if (line.isResting) continue;
@@ -121,7 +121,7 @@ export class FreshReads {
       line.isResting = true;
       clock.after(delayMs + LIST_INTERVAL_MS, () => {
         line.isResting = false;
-        this.#drain();
+        this.#advance();
       });
     }
     if (delayMs > 0) await clock.sleep(delayMs);
@@ -129,7 +129,7 @@ export class FreshReads {
       .run(undefined, (signal) => this.#request(line, [...batch.values], signal))
       .then(batch.resolve, batch.reject);
     this.#freeSlots++;
-    this.#drain();
+    this.#advance();
   }
 
   async #request(

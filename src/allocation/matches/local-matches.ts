@@ -31,7 +31,7 @@ import { FreshReads } from "./fresh-reads.ts";
 import type { MatchIndex } from "./match-index.ts";
 import { endedMessage, fillPage, newest, runningMessage } from "./match-message.ts";
 import {
-  ambiguous,
+  checkOneFleet,
   DEFAULT_PAGE_SIZE,
   describeMatch,
   type Handlers,
@@ -151,7 +151,10 @@ export class LocalMatches implements Handlers {
   }
 
   #best(request: MatchRequest, { running, ended }: Found, includeValues = true): Match {
-    checkFleet(request, running);
+    checkOneFleet(
+      request,
+      running.map(({ names }) => names),
+    );
     const match = newest(
       running.length > 0 ? running.map((each) => runningMessage(each, includeValues)) : ended.map(endedMessage),
     );
@@ -197,7 +200,10 @@ export class LocalMatches implements Handlers {
     for (let conflicts = 0; ; conflicts++) {
       call.signal.throwIfAborted();
       const found = await this.#read(request, reads, call);
-      checkFleet(request, found.running);
+      checkOneFleet(
+        request,
+        found.running.map(({ names }) => names),
+      );
       const updates = found.running.flatMap((match) => change(match) ?? []);
       try {
         for (const server of updates) {
@@ -217,10 +223,6 @@ export class LocalMatches implements Handlers {
     const isCached = (): boolean => !this.#index.running(query).some(({ server }) => isNewerVersion(stored, server));
     return this.#index.until(query, isCached, call.deadline.minus(CACHE_WAIT_MS).atMost(CACHE_WAIT_MS), call.signal);
   }
-}
-
-function checkFleet(request: MatchRequest, running: Found["running"]): void {
-  if (request.matchId && new Set(running.map(({ names }) => names.fleet)).size > 1) throw ambiguous(request, "fleet");
 }
 
 /** The API server's own codes, such as NotFound and Forbidden, would mean something else to the caller. */

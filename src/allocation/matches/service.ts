@@ -67,3 +67,8 @@ export const ambiguous = (request: MatchRequest, field: "fleet" | "region"): Ref
     "INVALID_REQUEST",
     `${describeMatch(request)} is in several ${field === "fleet" ? "fleets" : "clusters"}: set ${field} or gameServerName`,
   );
+
+/** Throws if the request's match ID names matches in several fleets. */
+export function checkOneFleet(request: MatchRequest, matches: readonly { readonly fleet: string }[]): void {
+  if (request.matchId && new Set(matches.map(({ fleet }) => fleet)).size > 1) throw ambiguous(request, "fleet");
+}

@@ -21,23 +21,16 @@ export const peersIn = (index: CandidateIndex, namespace: string): Peers => ({
   idle: () => index.oneReadyOfEachFleet(namespace),
 });
 
-function usableSelectors(
-  { namespace, selectors, world, spec }: Ticket,
-  index: CandidateIndex,
-): readonly CompiledSelector[] {
-  if (!world) return selectors;
-  const peers = peersIn(index, namespace);
-  return selectors.filter(({ source }) => mayOpenWorld(source, spec, peers));
-}
-
 export function selectServer(
   ticket: Ticket,
   index: CandidateIndex,
   weights: VersionWeights,
   find: Find<CompiledSelector, Selected>,
 ): Selected | undefined {
-  const selectors = usableSelectors(ticket, index);
-  return findByPrecedence(selectors, peersIn(index, ticket.namespace), find, ({ server }, selector, eligibility) => {
+  const { namespace, selectors: all, world, spec } = ticket;
+  const peers = peersIn(index, namespace);
+  const selectors = world ? all.filter(({ source }) => mayOpenWorld(source, spec, peers)) : all;
+  return findByPrecedence(selectors, peers, find, ({ server }, selector, eligibility) => {
     const turn = weights.otherTurn(ticket, server);
     return turn && findForTurn(turn, selectors.slice(selectors.indexOf(selector)), eligibility, find);
   });

@@ -28,17 +28,28 @@ export const matchLabelOf = (matchId: string): string =>
 export const matchKeyOf = (namespace: string, fleet: string, matchId: string): string =>
   digest(`${namespace}\n${fleet}\n${matchId}`);
 
+/** Adds the ID to a request's labels and annotations. */
+export function matchMetadata<Value>(
+  labels: Readonly<Record<string, Value>> | undefined,
+  annotations: Readonly<Record<string, Value>> | undefined,
+  matchId: string,
+): Record<"labels" | "annotations", Record<string, Value | string>> {
+  return {
+    labels: { ...labels, [MATCH_LABEL]: matchLabelOf(matchId) },
+    annotations: { ...annotations, [MATCH_LABEL]: matchId },
+  };
+}
+
 /** Replaces `matchId` with the label, the annotation and the key that the clients send. The request must use `selectors`. */
 export function withMatchId(request: GameServerAllocation, isDryRun: boolean): GameServerAllocation {
   if (!request.spec?.matchId) return request;
   const { matchId, ...spec } = request.spec;
   const [fleet = "", other] = fleetsNamedBy(spec.selectors ?? []) ?? [];
   const key = matchKeyOf(request.metadata.namespace ?? "", other ? "" : fleet, matchId);
-  const labels = { ...spec.metadata?.labels, [MATCH_LABEL]: matchLabelOf(matchId) };
-  const annotations = { ...spec.metadata?.annotations, [MATCH_LABEL]: matchId };
+  const metadata = matchMetadata(spec.metadata?.labels, spec.metadata?.annotations, matchId);
   // Players may come back to a world, and a replay would not admit them again.
   const needsKey = !spec.idempotencyKey && !spec.exclusiveKey && !isDryRun;
-  return { ...request, spec: { ...spec, ...(needsKey && { idempotencyKey: key }), metadata: { labels, annotations } } };
+  return { ...request, spec: { ...spec, ...(needsKey && { idempotencyKey: key }), metadata } };
 }
 
 /** The ID in the metadata of a request or a server. A label or an annotation alone is ordinary metadata. */

@@ -36,7 +36,7 @@ export const REPLACEMENTS: Scenarios = {
     for (const each of ["a", "b"]) expect((await cluster.get(each)).status?.counters?.rooms?.count).toBe(2n);
   },
 
-  async "a world that lost its server opens anew once that is gone, and no sooner"(open) {
+  async "a world that lost its server opens again once that is gone, and no sooner"(open) {
     const cluster = await Cluster.open("a", "b");
     const client = await open({ url: await cluster.serve() });
     const lost = await client.allocate({ world: "w" });
