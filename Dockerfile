@@ -1,5 +1,6 @@
 # One target per image. `npm run push` builds and pushes them all; see docs/reference/installation.md.
 ARG NODE_IMAGE=docker.io/library/node:26.15.1-slim
+ARG GO_IMAGE=docker.io/library/golang:1.26
 
 # The bundles are plain JavaScript, so one build serves every architecture and needs no emulation.
 # The sidecar uses its code cache only on the architecture of this stage.
@@ -46,3 +47,18 @@ ENTRYPOINT ["node", "--max-semi-space-size=1", "--max-old-space-size=48", "--sin
 FROM base AS simple-game-server
 ENV LISTEN_ADDRESS=0.0.0.0
 ENTRYPOINT ["node", "/app/simple-game-server.mjs"]
+
+FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS build-runner
+ARG TARGETARCH
+WORKDIR /src
+COPY runner .
+RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -buildvcs=false -ldflags="-s -w" -o /runner .
+
+FROM scratch AS static
+COPY --from=build-runner /usr/local/go/LICENSE /usr/share/doc/go/
+COPY LICENSE /usr/share/doc/stadion/
+COPY --from=build-runner /runner /
+USER 1000:1000
+
+FROM static AS runner
+ENTRYPOINT ["/runner"]

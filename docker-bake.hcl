@@ -17,7 +17,7 @@ group "default" {
 
 target "images" {
   matrix = {
-    image = ["controller", "extensions", "allocator", "processor", "ping", "hooks", "sdk", "simple-game-server"]
+    image = ["controller", "extensions", "allocator", "processor", "ping", "hooks", "sdk", "simple-game-server", "runner"]
   }
   name      = image
   target    = image

@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { writeArchive } from "./images/archive.ts";
 import { buildImages, DEFAULT_REGISTRY, DEFAULT_TAG } from "./images/images.ts";
 import { matching, parseRegistry } from "./images/options.ts";
+import { GO, goVersion } from "./images/runner.ts";
 
 const command = new Command("npm run build:images --")
   .option("--registry <prefix>", "registry of the image names", parseRegistry, DEFAULT_REGISTRY)
@@ -24,3 +25,7 @@ mkdirSync(dirname(output), { recursive: true });
 await writeArchive(output, images);
 for (const { name } of images) console.log(name);
 console.error(`Wrote ${output}`);
+if (goVersion() === undefined)
+  console.error(
+    `warning: the image stadion-runner is missing, because building it needs ${GO} on the PATH. Only fleets with spec.reuse need it.`,
+  );

@@ -25,15 +25,17 @@ const CHECKS: Readonly<Record<string, readonly Step[]>> = {
 };
 
 function selectSteps(): readonly Step[] {
-  // The SDKs need other languages' toolchains, so they are checked only on request.
+  // The SDKs and the runner need other languages' toolchains, so they are checked only on request.
   if (names[0] === "sdks" && !fix)
     return [["SDKs", process.execPath, [join(root, "tests/conformance/check.ts"), ...names.slice(1)]]];
+  if (names.join() === "runner" && !fix) return [["runner", process.execPath, [join(root, "tools/check-runner.ts")]]];
   const unknown = names.find((name) => !Object.hasOwn(CHECKS, name));
   if (unknown === undefined)
     return (names.length > 0 ? names : Object.keys(CHECKS)).flatMap((name) => CHECKS[name] ?? []);
   console.error(`Unexpected argument "${unknown}".
 Usage: npm run check -- [--fix] [${Object.keys(CHECKS).join("|")}]...
-       npm run check -- sdks [ID]...`);
+       npm run check -- sdks [ID]...
+       npm run check -- runner`);
   process.exit(2);
 }
 

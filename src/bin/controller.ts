@@ -75,6 +75,7 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
         maxListItems: config.maxListItems,
         requestsRateLimit: formatDuration(config.sidecarRequestsRateLimit),
       },
+      runnerImage: config.runnerImage,
       nodeSdkHost: nodeSdk?.current,
       serviceAccount: config.sdkServiceAccount,
       recordOutput: config.recordOutput,

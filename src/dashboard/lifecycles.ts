@@ -39,7 +39,7 @@ export class Lifecycles {
     this.#tracker = tracker;
     tracker.onEnding((report) => {
       const lifecycle = this.get(report.ending.gameServerUID);
-      if (lifecycle) lifecycle.report = report;
+      if (lifecycle && !report.isReused) lifecycle.report = report;
     });
   }
 

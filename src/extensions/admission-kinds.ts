@@ -7,6 +7,7 @@ import { type Fleet, FleetSpec, GameServerSetSpec } from "#api/agones/fleet/flee
 import { validateFleet } from "#api/agones/fleet/validate-fleet.ts";
 import { validateGameServerSet, validateGameServerSetUpdate } from "#api/agones/fleet/validate-gameserverset.ts";
 import { type GameServer, GameServerSpec, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
+import { isInSet } from "#api/agones/gameserver/predicates.ts";
 import { validateGameServer } from "#api/agones/gameserver/validate-gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { canonicalTimes, defaultFleetAutoscaler, ScheduleTimeError } from "#api/autoscaling/defaults.ts";
@@ -16,11 +17,12 @@ import { validateFleetAutoscaler } from "#api/autoscaling/validate.ts";
 import type { Pod } from "#api/core/pod.ts";
 import type { AdmissionOperation } from "#api/meta/admission.ts";
 import { deepEqual } from "#api/meta/equality.ts";
-import type { FieldError } from "#api/meta/field.ts";
+import { child, type FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
 import { moveWarnings } from "#rules/fleet/moving-servers.ts";
 import { misplacedSdkAnnotation, nodeSdkErrors, nodeSdkWarnings } from "#rules/pod/node-sdk.ts";
+import { reuseErrors, reuseWarnings } from "#rules/pod/validate-reuse.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { createReader, DecodeError, type Reader } from "./admission-decode.ts";
 import { gameServerWarnings } from "./gameserver-warnings.ts";
@@ -34,6 +36,8 @@ export interface AgonesAdmissionOptions {
   readonly product?: CloudProduct;
   /** Whether game servers may opt in to a node SDK server. Default true: the local node agent is one. */
   readonly nodeSdkServer?: boolean;
+  /** Whether a template with `reuse` must give the game's command. Default false: the local node agent finds it from the image. */
+  readonly reuseNeedsCommand?: boolean;
   /** Whether the objects that Stadion creates lose their field tracking. Default true. */
   readonly clearManagedFields?: boolean;
   /** Finds the autoscaler of a Fleet whose replicas are removed. Default: no Fleet has one. */
@@ -61,7 +65,7 @@ export interface KindAdmission {
 /** Keyed by `kindKey`. */
 export function createKinds(options: AgonesAdmissionOptions): ReadonlyMap<string, KindAdmission> {
   const kinds = {
-    ...withNodeSdkChecks(agonesKinds(options), options),
+    ...withPodChecks(agonesKinds(options), options),
     FleetAutoscaler: autoscalerKind(options),
     Pod: podKind,
   };
@@ -131,24 +135,33 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
   };
 }
 
-/** Adds the rules for the node SDK server's annotation to the kinds that describe game servers. */
-function withNodeSdkChecks(kinds: Kinds, { nodeSdkServer = true }: AgonesAdmissionOptions): Kinds {
+/** Adds the rules for the node SDK server and for reuse to the kinds that describe game servers. */
+function withPodChecks(kinds: Kinds, options: AgonesAdmissionOptions): Kinds {
+  const { gates, nodeSdkServer = true, reuseNeedsCommand: needsCommand = false } = options;
   const extend = (name: string, kind: KindAdmission): KindAdmission => {
     const path = name === "GameServer" ? "" : "spec.template";
     const templateOf = (object: JsonObject) => (path ? ((object as Partial<Fleet>).spec?.template ?? {}) : object);
+    const specOf = (object: JsonObject) => (templateOf(object) as Partial<GameServer>).spec;
+    const inSet = (object: JsonObject): boolean => name !== "GameServer" || isInSet(object as unknown as GameServer);
     const errors = (object: JsonObject): readonly FieldError[] => [
       ...nodeSdkErrors(templateOf(object), path, nodeSdkServer),
       ...(name === "Fleet" ? misplacedSdkAnnotation((object as Partial<Fleet>).metadata, "", path) : []),
+      ...reuseErrors(specOf(object), child(path, "spec"), { gates, isInSet: inSet(object), needsCommand }),
     ];
     return {
       ...kind,
       createErrors: (object) => [...kind.createErrors(object), ...errors(object)],
-      // Only new errors count, so that a Fleet can still be scaled down and deleted after the DaemonSet is removed.
+      // Only new errors count, so that a Fleet can still be scaled down and deleted after the DaemonSet is removed or a gate is turned off.
       updateErrors: (object, before) => [
         ...kind.updateErrors(object, before),
         ...errors(object).filter((error) => !errors(before).some((old) => deepEqual(old, error))),
       ],
-      warnings: (object) => [...(kind.warnings?.(object) ?? []), ...nodeSdkWarnings(templateOf(object), path)],
+      warnings: (object) => [
+        ...(kind.warnings?.(object) ?? []),
+        ...nodeSdkWarnings(templateOf(object), path),
+        // A set would log the warning again for each server.
+        ...(name === "GameServer" ? [] : reuseWarnings(specOf(object), child(path, "spec"))),
+      ],
     };
   };
   return Object.fromEntries(Object.entries(kinds).map(([name, kind]) => [name, extend(name, kind)]));

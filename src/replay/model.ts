@@ -53,6 +53,7 @@ export interface SimulationResult {
   readonly serverHours: number;
   readonly nodeHours: number;
   readonly peakServers: number;
+  readonly newPods: number;
   /** How often the autoscaler changed the fleet's size. */
   readonly scaleWrites: number;
   /** At most `MAX_POINTS` points, whatever the trace's length. */

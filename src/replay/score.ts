@@ -16,6 +16,7 @@ interface Period {
 export class Score {
   requests = 0;
   scaleWrites = 0;
+  newPods = 0;
   readonly #maxWait: number;
   readonly #waitBins = new Float64Array(WAIT_BINS + 1);
   #waitSum = 0;
@@ -91,6 +92,7 @@ export class Score {
       serverHours: (total.inUse + total.buffer) / 3600,
       nodeHours: this.#nodes / 3600,
       peakServers: this.#peak,
+      newPods: this.newPods,
       scaleWrites: this.scaleWrites,
       series: this.#periods.flatMap((period, index): SeriesPoint[] => {
         if (!period || period.seconds < 0.01) return [];

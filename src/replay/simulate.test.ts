@@ -46,6 +46,19 @@ describe("a simulation", () => {
     expect(result).toMatchObject({ hours: expect.closeTo(72), peakServers: 100, scaleWrites: 0 });
   });
 
+  test.each([
+    ["without reuse", undefined, {}, 0.99, 1.2],
+    ["with two matches for each Pod", { maxMatches: 2 }, {}, 0.49, 0.6],
+    ["with reuse", { maxMatches: 100 }, {}, 0.01, 0.1],
+    ["with reuse and no window", { maxMatches: 100 }, { scaleDown: { stabilizationWindowSeconds: 0 } }, 0.1, 0.3],
+  ])("counts the Pods that matches need %s", (_, reuse, behavior, low, high) => {
+    const { spec } = buildFleet(0).spec.template;
+    const fleet = buildFleet(0, { spec: { template: { spec: { ...spec, reuse } } } });
+    const { newPods, requests, missed } = run(autoscaler(buffer(40), { behavior }), steady(3000, 12), {}, fleet);
+    expect(missed).toBeLessThan(requests / 100);
+    expect(newPods / requests).toSatisfy(within(low, high));
+  });
+
   test("keeps the number of servers in use at the trace's players divided by playersPerMatch", () => {
     const { series, missed } = run(autoscaler(buffer(200)), [2000, 2000, 20_000, 20_000, 2000]);
     const inUseAt = (hour: number) => series.findLast(({ time }) => time <= START + hour * HOUR)?.inUse;

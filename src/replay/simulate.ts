@@ -14,7 +14,7 @@ import {
 } from "./model.ts";
 import { Score } from "./score.ts";
 import { VirtualAutoscaler } from "./virtual-autoscaler.ts";
-import { VirtualFleet } from "./virtual-fleet.ts";
+import { type FleetEvents, VirtualFleet } from "./virtual-fleet.ts";
 
 /** The time before the trace, and at most the time in a gap, that is simulated but not scored. */
 const WARM_UP_SECONDS = 7200;
@@ -69,10 +69,11 @@ export class Simulation {
     this.#autoscaler = new VirtualAutoscaler(autoscaler, fleet);
     this.#syncSeconds = syncIntervalMs(autoscaler) / 1000;
     const { adaptive, slots } = this.#autoscaler;
-    this.#fleet = new VirtualFleet(scenario, slots, {
+    const events: FleetEvents = {
       started: (seconds) => adaptive?.started(this.#now * 1000, seconds),
       returned: () => adaptive?.returned(this.#now * 1000, 1),
-    });
+    };
+    this.#fleet = new VirtualFleet(scenario, slots, events, fleet?.spec.template.spec.reuse?.maxMatches);
     this.#fleet.replicas = fleet?.spec.replicas ?? 0;
     this.#fleet.reconcile(0);
   }
@@ -146,7 +147,7 @@ export class Simulation {
     const end = this.#now + seconds;
     let arrivalAt = this.#now + arrivals.nextGap(rate);
     for (;;) {
-      const fleetAt = fleet.nextEventAt;
+      const { nextEventAt: fleetAt, newPods } = fleet;
       const expiryAt = (waiting.peekFront()?.arrived ?? Number.POSITIVE_INFINITY) + waitSeconds;
       const now = Math.min(end, arrivalAt, fleetAt, expiryAt, this.#syncAt);
       if (this.#scoring) this.#score?.elapsed(this.#date, now - this.#now, fleet);
@@ -159,6 +160,7 @@ export class Simulation {
         for (let left = arrivals.nextBurst(); left > 0; left--) this.#arrive();
         arrivalAt = now + arrivals.nextGap(rate);
       }
+      if (this.#scoring && this.#score) this.#score.newPods += fleet.newPods - newPods;
       while (waiting.length > 0 && fleet.freeSlots > 0) this.#serve(waiting.shift() as Request);
       adaptive?.setSupply(now * 1000, fleet.freeSlots > 0 ? "available" : fleet.unready > 0 ? "awaited" : "none");
       if (fleet.matches >= this.#autoscaler.drainedAt) this.#syncEarly(STATUS_DELAY_SECONDS);

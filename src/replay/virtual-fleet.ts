@@ -12,6 +12,7 @@ interface Server {
 }
 
 export interface FleetEvents {
+  /** A new Pod is Ready. */
   started(seconds: number): void;
   /** A match ended and left its slot available. */
   returned(): void;
@@ -19,7 +20,8 @@ export interface FleetEvents {
 
 /**
  * Like a GameServerSet, it replaces a server as soon as that ends, and removes the newest unallocated servers first.
- * Servers without slots shut down after their match. Servers with slots are Ready again when they are empty.
+ * Servers without slots shut down after their match, or with `maxMatches`, start another run in their Pod. That takes as long as a
+ * first start. Servers with slots are Ready again when they are empty.
  */
 export class VirtualFleet {
   /** `spec.replicas`. */
@@ -27,14 +29,17 @@ export class VirtualFleet {
   ready = 0;
   allocated = 0;
   matches = 0;
+  /** The Pods created so far. */
+  newPods = 0;
   /** Running and starting nodes. */
   nodes = 0;
   readonly slots: number;
-  readonly #reuses: boolean;
+  readonly #isShared: boolean;
+  readonly #maxMatches: number;
   readonly #scenario: Scenario;
   readonly #events: FleetEvents;
-  /** When each server that is not Ready yet was created, oldest first. The first ones have a node. */
-  readonly #created = new Denque<number>();
+  /** When each server that is not Ready yet was created, oldest first, or null for a later run. The first ones have a node. */
+  readonly #created = new Denque<number | null>();
   /** When each of those with a node becomes Ready. */
   readonly #readyAt = new Denque<number>();
   readonly #nodeReadyAt = new Denque<number>();
@@ -43,11 +48,13 @@ export class VirtualFleet {
   /** Allocated servers with a free slot, oldest first. Entries of servers that have emptied are skipped. */
   readonly #open = new FlatQueue<Server>();
   #nextId = 0;
+  #endedRuns = 0;
 
-  constructor(scenario: Scenario, slots: number | undefined, events: FleetEvents) {
+  constructor(scenario: Scenario, slots: number | undefined, events: FleetEvents, maxMatches = 1) {
+    this.#maxMatches = maxMatches;
     this.#scenario = scenario;
     this.slots = slots ?? 1;
-    this.#reuses = slots !== undefined;
+    this.#isShared = slots !== undefined;
     this.#events = events;
   }
 
@@ -79,7 +86,8 @@ export class VirtualFleet {
     if (this.#readyAt.peekFront() === now) {
       this.#readyAt.shift();
       this.ready++;
-      this.#events.started(now - (this.#created.shift() ?? now));
+      const created = this.#created.shift();
+      if (typeof created === "number") this.#events.started(now - created);
       return;
     }
     if (this.#matchEnds.peekValue() === now) this.#endMatch(this.#matchEnds.pop());
@@ -97,7 +105,7 @@ export class VirtualFleet {
     if (!server) {
       this.ready--;
       this.allocated++;
-      if (this.#reuses) server = { id: this.#nextId++, matches: 0 };
+      if (this.#isShared) server = { id: this.#nextId++, matches: 0 };
     }
     if (server && ++server.matches < this.slots) this.#open.push(server, server.id);
     this.matches++;
@@ -107,6 +115,7 @@ export class VirtualFleet {
   reconcile(now: number): void {
     const { serversPerNode, serverStartSeconds, nodeStartSeconds } = this.#scenario;
     let surplus = this.allocated + this.ready + this.unready - this.replicas;
+    this.newPods += Math.max(0, -surplus);
     for (; surplus < 0; surplus++) this.#created.push(now);
     for (; surplus > 0 && this.unready > 0; surplus--) {
       if (this.starting === this.unready) this.#readyAt.pop();
@@ -127,7 +136,11 @@ export class VirtualFleet {
 
   #endMatch(server: Server | undefined): void {
     this.matches--;
-    if (!server) return void this.allocated--;
+    if (!server) {
+      this.allocated--;
+      if (++this.#endedRuns % this.#maxMatches !== 0) this.#created.push(null);
+      return;
+    }
     if (--server.matches === 0) {
       this.allocated--;
       this.ready++;

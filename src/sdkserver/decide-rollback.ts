@@ -4,6 +4,8 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeforePod, isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { CLAIMED_ANNOTATION, pendingClaim } from "#rules/allocation/claim.ts";
+import { resetForNextRun } from "#rules/gameserver/reset.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
 import {
   ALLOCATION_WRITES_ANNOTATION,
   allocationIdOf,
@@ -81,8 +83,10 @@ function isEarlierAllocation(stored: GameServer, { seen, allocators }: Memory, s
 
 /** `stored` with the labels, annotations and status of `seen`. Entries that other tools may have added since the restore are kept. */
 export function recovered(stored: GameServer, seen: GameServer): GameServer {
+  // An earlier run's allocations may have set entries with any key.
+  const { metadata } = runOf(stored) < runOf(seen) ? resetForNextRun(stored, 0) : stored;
   const merged = (field: "labels" | "annotations"): Record<string, string> => {
-    const entries = isNewerVersion(stored, seen) ? Object.entries(stored.metadata[field] ?? {}) : [];
+    const entries = isNewerVersion(stored, seen) ? Object.entries(metadata[field] ?? {}) : [];
     const foreign = entries.filter(([key]) => !/^([^/]+\.)?(agones|stadion)\.dev\//.test(key));
     return { ...Object.fromEntries(foreign), ...seen.metadata[field] };
   };

@@ -21,7 +21,6 @@ import { applyCounts, type CountsChange } from "./counts/decide-counts.ts";
 import type { GameServerSource } from "./game-server-source.ts";
 import { HealthCheck } from "./health-check.ts";
 import { LatestValues } from "./latest-values.ts";
-import { RecoveringGameServer } from "./lost-writes.ts";
 import { annotationChange, labelChange } from "./metadata-entries.ts";
 import { NewestGameServer } from "./newest-game-server.ts";
 import { ReserveTimer } from "./reserve-timer.ts";
@@ -40,7 +39,7 @@ export interface SessionOptions {
   readonly uid?: string;
   readonly source: GameServerSource;
   readonly writer: Pick<Writer, "patch">;
-  readonly recorder: EventRecorder;
+  readonly recorder: Pick<EventRecorder, "event">;
   readonly clock: Clock;
   readonly log: Logger;
   /** Minimum time between two writes. */
@@ -80,7 +79,7 @@ const stopped = () => new RpcError("Unavailable", "the SDK server is stopping");
 
 export class GameServerSession {
   readonly #options: SessionOptions;
-  readonly #newest: NewestGameServer;
+  readonly #newest = new NewestGameServer();
   readonly #changes: ChangeWriter;
   readonly #health: HealthCheck;
   readonly #reserve: ReserveTimer;
@@ -97,15 +96,6 @@ export class GameServerSession {
   constructor(options: SessionOptions) {
     const { clock, log, resumed } = options;
     this.#options = options;
-    // In local mode, an edit of the file may take the server back on purpose.
-    this.#newest = options.endless
-      ? new NewestGameServer()
-      : new RecoveringGameServer({
-          ...options,
-          writerId: options.kept.id,
-          lastSerial: () => this.#changes.lastSerial,
-          signal: this.#closed.signal,
-        });
     this.#countsEvents = new TokenBucket(COUNTS_EVENTS, clock);
     this.#changes = new ChangeWriter({
       ...options,
@@ -165,7 +155,7 @@ export class GameServerSession {
       this.#seats.observe(gameServer);
       this.#replyToCheck(gameServer);
     });
-    this.#unsubscribe = source.subscribe(namespace, name, (gameServer, isListed) => this.#see(gameServer, isListed));
+    this.#unsubscribe = source.subscribe(namespace, name, (gameServer) => this.#see(gameServer));
     const present = source.get(namespace, name);
     if (present) this.#see(present);
   }
@@ -242,6 +232,16 @@ export class GameServerSession {
   /** Milliseconds that pending changes have waited since the last successful write; 0 if there are none. */
   get writeDelayMs(): number {
     return this.#changes.delayMs;
+  }
+
+  get lastSerial(): number {
+    return this.#changes.lastSerial;
+  }
+
+  /** Waits up to `ms` for the changes so far to be written, and resolves with true if none is pending. */
+  async settle(ms: number): Promise<boolean> {
+    await this.#changes.whenSettled(ms);
+    return this.#changes.pending.length === 0;
   }
 
   ping(): void {
@@ -350,10 +350,10 @@ export class GameServerSession {
     this.#submitInBackground(this.#stateNow("Unhealthy"));
   }
 
-  #see(gameServer: GameServer | undefined, isListed?: boolean): void {
+  #see(gameServer: GameServer | undefined): void {
     const first = this.#newest.current === undefined;
     const { uid = gameServer?.metadata.uid } = this.#options;
-    if (gameServer?.metadata.uid === uid) this.#newest.offer(gameServer, isListed);
+    if (gameServer?.metadata.uid === uid) this.#newest.offer(gameServer);
     else if (!first) this.#newest.lose();
     if (first && gameServer?.metadata.annotations?.[SDK_WRITE_ANNOTATION]) this.#health.suspend();
     if (first && !this.#changes.waitingState) this.#resumeReservation();

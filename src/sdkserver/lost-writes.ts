@@ -25,7 +25,7 @@ export interface RecoveryOptions {
 }
 
 /**
- * Rejects a version that a restore has rolled back, and writes the newest one over it. The session and its game never see the
+ * Rejects a version that a restore has rolled back, and writes the newest one over it. Sessions and their games never see the
  * rollback. Their writes are conditional on the newest version, so they fail until it has been written back, and are then repeated.
  */
 export class RecoveringGameServer extends NewestGameServer {

@@ -18,7 +18,7 @@ export class NewestGameServer {
   }
 
   /** Accepts a version from either source and ignores older ones. `undefined` or a different UID means it was deleted. */
-  offer(offered: GameServer | undefined, _isListed?: boolean): void {
+  offer(offered: GameServer | undefined): void {
     if (this.#gone) return;
     const current = this.#current;
     if (!offered || (current && offered.metadata.uid !== current.metadata.uid)) {

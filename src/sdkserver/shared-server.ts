@@ -5,6 +5,7 @@
 
 import { GRPC_PORT_ENV, HTTP_PORT_ENV } from "#api/agones/constants.ts";
 import type { Pod } from "#api/core/pod.ts";
+import type { ReportRun } from "#api/core/supervision.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import { type PortRange, SDK_PORTS } from "#api/stadion/port-range.ts";
@@ -14,11 +15,11 @@ import { MAX_CONNECTIONS } from "#net/grpc/listener.ts";
 import type { AllowedHosts } from "#net/http/allowed-hosts.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { GameServerSession } from "./game-server-session.ts";
 import type { GameServerSource } from "./game-server-source.ts";
 import { handleProbe, type ProbeResponse } from "./health-probe.ts";
 import { levelLogger } from "./level-logger.ts";
 import type { ListenerPair, OpenOptions, SdkListeners } from "./listeners.ts";
+import { GameRuns } from "./runs/game-runs.ts";
 import { settingsOf } from "./settings.ts";
 import { restoreChanges, type StoredChanges, storedAsJson } from "./writes/stored-changes.ts";
 
@@ -41,6 +42,7 @@ export interface SdkServer {
   /** The variables that the game uses to connect. */
   readonly environment: Readonly<Record<string, string>>;
   probe(port: number, path: string): Promise<ProbeResponse>;
+  readonly reportRun: ReportRun;
   /** Flushes pending changes for up to a second, journals the rest, and closes the ports. */
   stop(): Promise<void>;
 }
@@ -108,7 +110,7 @@ export function createSdkServers(options: SdkServersOptions): {
       // Save before the first write, so that a later process never reuses this one's marks.
       if (resumed)
         await keep(kept).catch((error: unknown) => ownLog.error({ error }, "the SDK server cannot persist changes"));
-      const session = new GameServerSession({
+      const runs = new GameRuns({
         namespace,
         name,
         uid: controllerOf(context.pod)?.uid,
@@ -122,8 +124,13 @@ export function createSdkServers(options: SdkServersOptions): {
         kept,
         keep,
         random,
+        reconnect: async () => {
+          await pair.close();
+          pair = await open();
+        },
       });
       listeners ??= loadListeners();
+      const loaded = await listeners;
       let isCrowded = false;
       const onConnectionLimit = (): void => {
         if (isCrowded) return;
@@ -131,12 +138,22 @@ export function createSdkServers(options: SdkServersOptions): {
         ownLog.warn({ limit: MAX_CONNECTIONS }, "too many SDK connections from the game: closing idle connections");
       };
       const reserved = resumed ? undefined : portsOfAll(context.allSaved());
-      const pair = await openListeners(
-        await listeners,
-        ports,
-        { session, gates, log: ownLog, allowedHosts, onConnectionLimit, reserved, preferred: context.preferredPorts },
-        gsKey,
-      );
+      const open = (): Promise<ListenerPair> =>
+        openListeners(
+          loaded,
+          ports,
+          {
+            session: runs.session,
+            gates,
+            log: ownLog,
+            allowedHosts,
+            onConnectionLimit,
+            reserved,
+            preferred: context.preferredPorts,
+          },
+          gsKey,
+        );
+      let pair = await open();
       ports = { grpcPort: pair.grpcPort, httpPort: pair.httpPort };
       try {
         if (!resumed) await keep(kept);
@@ -144,9 +161,9 @@ export function createSdkServers(options: SdkServersOptions): {
         await pair.close();
         throw error;
       }
-      session.start();
+      runs.session.start();
       ownLog.debug(ports, "SDK server started");
-      return serverOf(session, pair);
+      return serverOf(runs, () => pair);
     },
   };
 }
@@ -168,13 +185,14 @@ async function openListeners(
   }
 }
 
-function serverOf(session: GameServerSession, pair: ListenerPair): SdkServer {
+function serverOf(runs: GameRuns, pair: () => ListenerPair): SdkServer {
   return {
-    environment: { [GRPC_PORT_ENV]: String(pair.grpcPort), [HTTP_PORT_ENV]: String(pair.httpPort) },
-    probe: async (_port, path) => handleProbe(session, path),
+    environment: { [GRPC_PORT_ENV]: String(pair().grpcPort), [HTTP_PORT_ENV]: String(pair().httpPort) },
+    probe: async (_port, path) => handleProbe(runs, path),
+    reportRun: (report, signal) => runs.report(report, signal),
     stop: async () => {
-      await session.stop(STOP_BUDGET_MS);
-      await pair.close();
+      await runs.stop(STOP_BUDGET_MS);
+      await pair().close();
     },
   };
 }

@@ -49,7 +49,7 @@ export function templateOf(version: string): Fleet["spec"]["template"] {
     spec: {
       ports: [{ name: "play", containerPort: 7777 }],
       health: { disabled: true },
-      template: { spec: { containers: [{ name: "game", image: `game:${version}` }] } },
+      template: { spec: { containers: [{ name: "game", image: `game:${version}`, command: ["game"] }] } },
     },
   };
 }

@@ -19,6 +19,7 @@ const PROPERTIES = {
   undo: "an undo does not choose a failed version over one that was stable",
   drain: "a drain never reduces the servers that can be allocated",
   refill: "a fleet fills up promptly once capacity returns",
+  reuse: "a server is not reused on a node that is closed, or on a rejected version that the fleet can do without",
 };
 
 /** A server's standing with new players. `other` is neither clearly normal nor clearly to be avoided. */
@@ -53,6 +54,10 @@ export class PlayerOracle {
   #floor = 0;
   /** Some of them are on a cordoned node. */
   #isDraining = false;
+  /** The last time at which the normal Ready servers were not enough. */
+  #shortAt = 0;
+  /** When each node that is out of service was first seen so. */
+  #closedSince = new Map<string | undefined, number>();
 
   constructor(world: World, traffic: Traffic, scenario: ReleaseScenario) {
     this.#world = world;
@@ -62,6 +67,7 @@ export class PlayerOracle {
     this.#start = world.clock.now();
     this.buffer = scenario.size;
     this.versions = new VersionLedger(this.#lagMs);
+    traffic.onReused = (server) => this.#checkReused(server);
   }
 
   /** The first violation of each property. */
@@ -125,6 +131,18 @@ export class PlayerOracle {
     const wanted = this.#scenario.scaling === "Buffer" ? this.buffer : (fleet.spec.replicas ?? 0) - inUse;
     this.#checkDrain(fleet, nodes, usable, wanted);
     this.#checkRefill(fleet, nodes, usable, wanted);
+    const normal = [...this.#seen.values()].filter(({ server, standing }) => standing === "normal" && isReady(server));
+    if (normal.length < Math.max(1, wanted, (fleet.spec.replicas ?? 0) - inUse)) this.#shortAt = now;
+    const closed = nodes.filter((node) => !isOpen(node)).map(({ metadata }) => metadata.name);
+    this.#closedSince = new Map(closed.map((name) => [name, this.#closedSince.get(name) ?? now]));
+  }
+
+  #checkReused({ metadata, status }: GameServer): void {
+    const settledBy = this.#world.clock.now() - this.#lagMs - 2000;
+    const seen = this.#seen.get(metadata.uid);
+    const isNeedless = seen?.standing === "rejected" && Math.max(seen.since, this.#shortAt) < settledBy;
+    const isClosed = (this.#closedSince.get(status?.nodeName) ?? settledBy) < settledBy;
+    if (seen && (isNeedless || isClosed)) this.#violated("reuse", describe(seen));
   }
 
   #standingOf(server: GameServer, node: Node | undefined): Standing {

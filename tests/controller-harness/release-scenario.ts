@@ -66,23 +66,31 @@ class ReleaseRun {
   #nodes = 0;
 
   constructor(world: World, scenario: ReleaseScenario, faults: Faults, witness: Witness) {
-    const { seed, startMs, matchMs } = scenario;
+    const { seed, startMs, matchMs, restartsAtOnce } = scenario;
     this.#world = world;
     this.#scenario = scenario;
     this.#faults = faults;
     this.#witness = witness;
     this.#isShared = scenario.isShared || scenario.scaling === "Counter";
-    this.#traffic = new Traffic(world, { seed, startMs, matchMs, isShared: this.#isShared, turnMs: 1000 });
+    this.#traffic = new Traffic(world, {
+      seed,
+      startMs,
+      matchMs,
+      restartsAtOnce,
+      isShared: this.#isShared,
+      turnMs: 1000,
+    });
     this.players = new PlayerOracle(world, this.#traffic, scenario);
   }
 
   async open(): Promise<void> {
-    const { scaling, size, maxSurge, maxUnavailable, minReadySeconds, canary, lifetime, startMs } = this.#scenario;
+    const { scaling, size, maxSurge, maxUnavailable, minReadySeconds, canary, lifetime, reuse, startMs } =
+      this.#scenario;
     await this.#addNode();
     await this.#addNode();
     const strategy = { rollingUpdate: { maxSurge, maxUnavailable }, ...(canary && { canary: { steps: [...canary] } }) };
     const counters = this.#isShared ? { rooms: { count: 0n, capacity: BigInt(ROOMS) } } : undefined;
-    const template = { spec: { ...templateOf(this.#version).spec, lifetime, counters } };
+    const template = { spec: { ...templateOf(this.#version).spec, lifetime, counters, reuse } };
     const fleet = fleetOf(FLEET, scaling === "Fixed" ? 2 * size : 0, this.#version, {
       strategy,
       minReadySeconds,

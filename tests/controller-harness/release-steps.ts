@@ -78,6 +78,8 @@ export const releaseScenarios = (maxEpisodes: number) =>
       { maxStartingSeconds: limit(15), maxReadySeconds: limit(45), maxAllocatedSeconds: limit(40) },
       { noNullPrototype: true },
     ),
+    reuse: fc.constantFrom(undefined, undefined, { maxMatches: 3 }, { maxMatches: 1000 }),
+    restartsAtOnce: fc.boolean(),
     startMs: fc.constantFrom(1000, 4000),
     matchMs: fc.constantFrom(10_000, 30_000),
     steps: fc.array(episode, { minLength: 2, maxLength: maxEpisodes, size: "max" }).map((all) => all.flat()),

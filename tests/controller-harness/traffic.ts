@@ -9,6 +9,9 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import { type RolloutRequest, requestPatch } from "#rules/fleet/rollout.ts";
+import { resetForNextRun } from "#rules/gameserver/reset.ts";
+import { whyNotReused } from "#rules/gameserver/reuse.ts";
+import { currentAllocation } from "#rules/gameserver/write-ids.ts";
 import { templateOf, versionOf } from "./changes.ts";
 import { tried } from "./nodes.ts";
 import { seededRandom } from "./random.ts";
@@ -46,6 +49,8 @@ export interface TrafficOptions {
   /** The mean length of a match. Lengths are uniform from half to one and a half times this. */
   readonly matchMs?: number;
   readonly startMs?: number;
+  /** For a template with `reuse`: a later run takes no time to start. */
+  readonly restartsAtOnce?: boolean;
   /** The share of matches that crash on any build. */
   readonly backgroundFailures?: number;
   readonly turnMs?: number;
@@ -58,6 +63,8 @@ export class Traffic {
   readonly served: (string | undefined)[] = [];
   /** The version of each match that crashed. */
   readonly crashed: string[] = [];
+  /** Called for each server that gets another run. */
+  onReused = (_server: GameServer): void => {};
   /** The next server to start never calls Ready, until `hung` is cleared. */
   hangsNext = false;
   /** UIDs. */
@@ -65,7 +72,7 @@ export class Traffic {
   readonly #world: World;
   readonly #options: Required<TrafficOptions>;
   readonly #random: () => number;
-  /** By UID: when a server was first seen on a node, and Ready. */
+  /** By UID: when a server's current run was first seen on a node, and Ready. */
   readonly #times = new Map<string | undefined, { readonly scheduled: number; ready?: number }>();
   /** The running matches of each server, by UID. */
   readonly #matches = new Map<string | undefined, Set<{ readonly endsAt: number; readonly crashes: boolean }>>();
@@ -74,7 +81,7 @@ export class Traffic {
   constructor(world: World, options: TrafficOptions = {}) {
     const defaults = { seed: 1, everyMs: 1000, matchMs: 20_000, startMs: 1000, backgroundFailures: 0, turnMs: 500 };
     this.#world = world;
-    this.#options = { ...defaults, isShared: false, ...options };
+    this.#options = { ...defaults, isShared: false, restartsAtOnce: false, ...options };
     this.#random = seededRandom(this.#options.seed);
     world.nodes.gamesBecomeReady = false;
   }
@@ -202,8 +209,20 @@ export class Traffic {
     const ended = matches.values().find(({ endsAt }) => now >= endsAt);
     if (!ended) return;
     if (ended.crashes) return this.crash(server);
-    if (matches.size === 1) return nodes.setState(server, "Shutdown");
+    if (matches.size === 1) return this.#shutDown(server);
     const status = { ...server.status, counters: { rooms: { ...rooms, count: BigInt(matches.size - 1) } } };
     if (await tried(this.#world.api.client.update(GAMESERVERS, { ...server, status }))) matches.delete(ended);
+  }
+
+  /** As the SDK server does. */
+  async #shutDown(server: GameServer): Promise<unknown> {
+    const { nodes, clock, api } = this.#world;
+    if (whyNotReused(server, currentAllocation(server))) return nodes.setState(server, "Shutdown");
+    const reset = api.client.update(GAMESERVERS, resetForNextRun(server, clock.now()));
+    if (!(await tried(reset))) return;
+    this.#times.set(server.metadata.uid, { scheduled: clock.now() });
+    this.#matches.delete(server.metadata.uid);
+    this.onReused(server);
+    return this.#options.restartsAtOnce && nodes.setState(await reset, "RequestReady");
   }
 }

@@ -26,7 +26,7 @@ export class VersionLedger {
   #last: { revision?: number; current?: string | undefined; stable?: string | undefined; isFailing?: boolean } = {};
   /** The newest version that has been stable or has proved itself. */
   #proven: string | undefined;
-  /** When the current version's servers were first seen up, by UID. */
+  /** When the current version's servers were first seen up, by UID and run. */
   readonly #upSince = new Map<string | undefined, number>();
   #hasSurvived = false;
   #pastCanarySince = Number.POSITIVE_INFINITY;
@@ -109,7 +109,8 @@ export class VersionLedger {
     for (const server of servers) {
       const isUp = server.status?.state === "Ready" || server.status?.state === "Allocated";
       if (!isUp || versionOf(server) !== current || !current.startsWith("good")) continue;
-      this.#hasSurvived ||= now - this.#upSince.getOrInsert(server.metadata.uid, now) > PROBATION_MS + this.#lagMs;
+      const run = `${server.metadata.uid} ${server.metadata.annotations?.["stadion.dev/run"]}`;
+      this.#hasSurvived ||= now - this.#upSince.getOrInsert(run, now) > PROBATION_MS + this.#lagMs;
     }
     const isWanted = versionOf(fleet.spec.template) === current;
     if (isWanted && this.#hasSurvived && now - this.#pastCanarySince > this.#lagMs) this.#proven = current;

@@ -6,6 +6,7 @@ import type { GameServerAllocation, GameServerAllocationSpec } from "#api/alloca
 import type { LatencySetting } from "#api/allocation/placement.ts";
 import type { Allocator } from "./programs.ts";
 import type { RequestRecord } from "./records.ts";
+import { checkResponse } from "./run-oracle.ts";
 import { fleetOf, NO_SERVER_IF_REFUSED } from "./server-oracle.ts";
 import type { Simulation } from "./simulation.ts";
 
@@ -105,7 +106,9 @@ export class Callers {
         return outcome;
       },
       confirm: async (call = {}) => {
+        for (const each of record.allocations) each.isConfirming = true;
         const outcome = await this.#send(record, { ...allocation, spec: { idempotencyKey: id, confirm: true } }, call);
+        records.count(`confirmation ${outcome}`);
         if (outcome === "Allocated") for (const each of record.allocations) each.confirmedAt ??= timeline.now;
         return outcome;
       },
@@ -188,13 +191,14 @@ export class Callers {
     if (!allocation) records.violation("a response names the server that was allocated", detail, server);
     else if ((allocation.reclaimedAt ?? Number.POSITIVE_INFINITY) < call.sentAt)
       records.violation("a key repeated after its claim timed out gets a new server", detail, server);
+    else if (server.stored?.spec.reuse) checkResponse(records, allocation, status, call.sentAt);
     return name;
   }
 
   /** This holds even if the caller has left. `ServerOracle` checks the commits that come later. */
   #noteRefusal(request: RequestRecord, { failure }: Failed): void {
     // With `loadSeconds`, a refusal follows the end of the servers that were tried.
-    const taken = request.allocations.find(({ ended }) => !(request.loadMs && ended));
+    const taken = request.allocations.find(({ endedAt }) => !(request.loadMs && endedAt));
     if (--request.unrefusedCalls === 0 && taken)
       this.#simulation.records.violation(NO_SERVER_IF_REFUSED, `${request.id}: ${failure.message}`, taken.server);
   }
@@ -215,7 +219,7 @@ export class Callers {
   #checkNoServer(request: RequestRecord, state: "UnAllocated" | "Contention", call: SentCall): void {
     const { records, timeline, serverOracle } = this.#simulation;
     const detail = this.#describe(request, state, call);
-    const taken = request.allocations.find(({ ended, committedAt }) => !ended && committedAt < call.sentAt);
+    const taken = request.allocations.find(({ endedAt, committedAt }) => !endedAt && committedAt < call.sentAt);
     if (taken) records.violation("a key that has a server is not told that there is none", detail, taken.server);
     if (request.multiCluster) return;
     const available = [...records.servers.values()].filter(

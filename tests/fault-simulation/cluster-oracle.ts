@@ -56,7 +56,7 @@ export class ClusterOracle {
       if (!hostPort) continue;
       const port = `${spec.nodeName} ${protocol} ${hostPort}`;
       const holder = this.#ports.get(port) ?? name;
-      if (deleted || status?.phase === "Failed") {
+      if (deleted || status?.phase === "Failed" || status?.phase === "Succeeded") {
         if (holder === name) this.#ports.delete(port);
       } else if (holder === name) this.#ports.set(port, name);
       else this.#records.violation("invariant 1: no port is held twice", `${holder} and ${name} hold ${port}`);
@@ -94,7 +94,11 @@ export class ClusterOracle {
   observeNewServer(server: GameServer): void {
     const set = ownerOf(server);
     if (!set) return;
-    const running = this.#serversOf(set).filter(({ stored }) => !isEnding(stored));
+    const { cordonedNode = "none" } = this.#records;
+    // A server that has to move runs beside its replacement.
+    const running = this.#serversOf(set).filter(
+      ({ stored }) => !isEnding(stored) && stored?.status?.nodeName !== cordonedNode,
+    );
     const replicas = this.#recentReplicas(set);
     if (running.length > replicas)
       this.#records.violation(

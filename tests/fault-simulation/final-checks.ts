@@ -51,7 +51,8 @@ export function missingFromFleets(simulation: Simulation): string | undefined {
 }
 
 function checkAcknowledgedCalls({ records }: Simulation, server: ServerRecord): void {
-  const { stored, label, counterCalls, allocations, allocation } = server;
+  const { stored, allocation } = server;
+  const { label, counterCalls, allocations } = server.run;
   const rule = "invariant 5: an acknowledged SDK call takes effect exactly once";
   const joined = stored?.status?.lists?.players ? BigInt(allocations.length) : 0n;
   const effects = [
@@ -67,9 +68,12 @@ function checkAcknowledgedCalls({ records }: Simulation, server: ServerRecord): 
 }
 
 function checkAllocation({ records }: Simulation, allocation: Allocation): void {
-  const { request, server, fromReady, confirmedAt, allocator } = allocation;
+  const { request, server, fromReady, confirmedAt, isConfirming, allocator } = allocation;
   if (!fromReady) return;
-  if (request.claimTimeoutMs && confirmedAt === undefined && server.stored?.status?.lists?.players === undefined)
+  // A caller's confirmation may have taken effect without a response.
+  const isConfirmed =
+    confirmedAt !== undefined || (isConfirming && server.stored?.metadata.annotations?.["agones.dev/sdk-claimed"]);
+  if (request.claimTimeoutMs && !isConfirmed && server.stored?.status?.lists?.players === undefined)
     records.violation("an unconfirmed claim times out", request.id, server);
   if (request.loadMs && !allocation.isLoaded)
     records.violation("a server that does not load is ended", request.id, server);

@@ -20,14 +20,21 @@ export interface FleetOptions {
   readonly mergesAllocations?: boolean;
   /** Adds an autoscaler that keeps this many servers Ready. */
   readonly buffer?: number;
+  /** Turns on reuse, and health checks. */
+  readonly maxMatches?: number;
 }
 
-function template(pool: string, { rooms, mergesAllocations }: Partial<FleetOptions> = {}): Fleet["spec"]["template"] {
+/** The stalls that scenarios inject never delay a ping, so a game fails this check only if it stops pinging. */
+export const HEALTH = { initialDelaySeconds: 3, periodSeconds: 1, failureThreshold: 2 };
+
+function template(pool: string, options: Partial<FleetOptions> = {}): Fleet["spec"]["template"] {
+  const { rooms, mergesAllocations, maxMatches } = options;
   const score = { count: INITIAL_SCORE, capacity: 2n ** 63n - 1n };
   return {
     metadata: { labels: { pool }, annotations: { "stadion.dev/merge-allocations": `${mergesAllocations ?? false}` } },
     spec: {
       ...templateOf("1").spec,
+      ...(maxMatches && { reuse: { maxMatches }, health: HEALTH }),
       counters: { score, ...(rooms && { rooms: { count: 0n, capacity: rooms } }) },
       ...(rooms && { lists: { players: { capacity: 1000n, values: [] } } }),
     },
@@ -60,6 +67,11 @@ export async function createFleets(simulation: Simulation, fleets: Record<string
 export async function patchFleet({ client }: Simulation, name: string, spec: JsonObject): Promise<void> {
   await client.patch(FLEETS, "default", name, { type: "merge", patch: { spec } });
 }
+
+export const release = (simulation: Simulation, name: string, version: string): Promise<void> =>
+  patchFleet(simulation, name, {
+    template: { spec: { template: templateOf(version).spec.template as unknown as JsonObject } },
+  });
 
 /**
  * Creates many Ready servers cheaply: one starts normally, and it and its Pod are copied in the store. The copies have no game

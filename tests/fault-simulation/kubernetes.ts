@@ -8,7 +8,7 @@ import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";
 import { Nodes, tried } from "#tests/controller-harness/nodes.ts";
-import { Game } from "./game.ts";
+import { GamePod } from "./game-pod.ts";
 import type { Simulation } from "./simulation.ts";
 
 const NODE_COUNT = 4;
@@ -36,8 +36,8 @@ export async function startKubernetes(simulation: Simulation): Promise<void> {
       started.add(uid);
       timeline.after(timeline.around(300), () => {
         if (stopped.has(uid)) return;
-        void setPodPhase(simulation, name, "Running");
-        new Game(simulation, name).boot();
+        void setPodStatus(simulation, name);
+        new GamePod(simulation, name).boot();
       });
     }
   };
@@ -48,9 +48,11 @@ export async function startKubernetes(simulation: Simulation): Promise<void> {
   });
 }
 
-export function setPodPhase({ client }: Simulation, name: string, phase: "Running" | "Failed"): Promise<boolean> {
-  const ready = phase === "Running";
-  const state = ready ? { running: {} } : { terminated: { exitCode: 1 } };
+/** The game's container runs, unless it has an `exitCode`. */
+export function setPodStatus({ client }: Simulation, name: string, exitCode?: number): Promise<boolean> {
+  const ready = exitCode === undefined;
+  const phase = ready ? "Running" : exitCode === 0 ? "Succeeded" : "Failed";
+  const state = ready ? { running: {} } : { terminated: { exitCode } };
   const game = { name: "game", image: "", imageID: "", containerID: `sim://${name}`, restartCount: 0, ready, state };
   const patch = { status: { phase, podIPs: [{ ip: "10.8.0.1" }], containerStatuses: [game] } };
   return tried(client.patch(PODS, "default", name, { type: "merge", patch }, "status"));

@@ -39,7 +39,7 @@ async function call<M extends Method>(
   return undefined;
 }
 
-const running = ({ allocations }: RequestRecord): Allocation | undefined => allocations.find(({ ended }) => !ended);
+const running = ({ allocations }: RequestRecord): Allocation | undefined => allocations.find(({ endedAt }) => !endedAt);
 
 async function checkFound(simulation: Simulation, request: RequestRecord, name: object): Promise<void> {
   const { records } = simulation;

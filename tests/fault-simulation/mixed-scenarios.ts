@@ -1,15 +1,14 @@
 /** Scenarios with every kind of caller and game, under random failures. */
-import { templateOf } from "#tests/controller-harness/changes.ts";
 import type { CallOptions, Outcome } from "./callers.ts";
 import { checkRecovery } from "./final-checks.ts";
-import { createFleets, patchFleet } from "./fleets.ts";
+import { createFleets, type FleetOptions, patchFleet, release } from "./fleets.ts";
 import type { Scenario } from "./run.ts";
 import type { Simulation } from "./simulation.ts";
 
 const CHART_RATE = { perSecond: 400, burst: 500 };
 const LOAD_MS = 40_000;
 const CLAIM_TIMEOUT_SECONDS = 5;
-const FLEETS = {
+export const FLEETS = {
   fixed: { replicas: 12 },
   scaled: { replicas: 5, buffer: 5 },
   lobby: { replicas: 3, rooms: 2n },
@@ -17,12 +16,13 @@ const FLEETS = {
 };
 
 /** One matchmaker with random habits. With a key, it repeats the request until it has a server. */
-async function call(simulation: Simulation, fleet: string): Promise<void> {
+async function call(simulation: Simulation, fleet: string, reuses = false): Promise<void> {
   const { timeline, callers } = simulation;
   const keyed = timeline.chance(0.4);
   const request = callers.request({
     fleet,
     keyed,
+    ...(reuses && !fleet.startsWith("lobby") && { world: timeline.chance(0.2) }),
     ...(timeline.chance(0.2) && { waitSeconds: timeline.pick([1, 5, 20]) }),
     ...(!fleet.startsWith("lobby") && timeline.chance(0.4) && { claimTimeoutSeconds: CLAIM_TIMEOUT_SECONDS }),
   });
@@ -45,21 +45,31 @@ async function call(simulation: Simulation, fleet: string): Promise<void> {
     await timeline.sleep(timeline.between(0, 15_000));
     await send();
   }
+  // By then the server may be several matches further.
+  for (let late = 0; reuses && keyed && late < 2; late++) {
+    await timeline.sleep(timeline.around(4000));
+    await (timeline.chance(0.5) ? send() : request.confirm());
+  }
 }
 
 /** Starts the fleets, then runs callers, games and each of `incidents` at its mean interval. */
-async function runLoad(simulation: Simulation, incidents: readonly Incident[]): Promise<void> {
+export async function runLoad(
+  simulation: Simulation,
+  incidents: readonly Incident[],
+  fleets: Readonly<Record<string, FleetOptions>> = FLEETS,
+): Promise<void> {
   const { timeline, network, settings } = simulation;
-  await createFleets(simulation, FLEETS);
+  await createFleets(simulation, fleets);
   network.conditions.failureRates = settings.failureRates;
   simulation.gamesInterfere = true;
-  const anyFleet = (): string => timeline.pick(Object.keys(FLEETS));
+  const anyFleet = (): string => timeline.pick(Object.keys(fleets));
+  const callOn = (fleet: string): void => void call(simulation, fleet, !!fleets[fleet]?.maxMatches);
   const burst = (): void => {
     const fleet = anyFleet();
-    for (let callers = timeline.between(5, 25); callers > 0; callers--) void call(simulation, fleet);
+    for (let callers = timeline.between(5, 25); callers > 0; callers--) callOn(fleet);
   };
   const stops = [
-    timeline.repeat(150, () => void call(simulation, anyFleet())),
+    timeline.repeat(150, () => callOn(anyFleet())),
     timeline.repeat(5000, burst),
     ...incidents.map(([intervalMs, incident]) => timeline.repeat(intervalMs, () => incident(simulation))),
   ];
@@ -117,10 +127,8 @@ const FLEET_CHANGES: readonly Incident[] = [
     30_000,
     (simulation) => {
       const { timeline } = simulation;
-      const { template } = templateOf(timeline.pick(["1", "2", "3"])).spec;
-      const containers = template.spec.containers.map(({ name, image = "" }) => ({ name, image }));
-      const fleet = timeline.pick(["fixed", "scaled"]);
-      void patchFleet(simulation, fleet, { template: { spec: { template: { spec: { containers } } } } });
+      const version = timeline.pick(["1", "2", "3"]);
+      void release(simulation, timeline.pick(["fixed", "scaled"]), version);
     },
   ],
 ];

@@ -2,7 +2,7 @@
 import type { Outcome } from "./callers.ts";
 import { checkRecovery } from "./final-checks.ts";
 import { createPool } from "./fleets.ts";
-import { Game } from "./game.ts";
+import { GamePod } from "./game-pod.ts";
 import type { Scenario } from "./run.ts";
 import type { Settings, Simulation } from "./simulation.ts";
 import type { Timeline } from "./timeline.ts";
@@ -61,7 +61,7 @@ async function countLeaked(simulation: Simulation): Promise<number> {
   const leaked = [...records.requests.values()].flatMap(({ received, allocations }) =>
     received.size === 0 ? allocations : [],
   );
-  for (const { server } of leaked) if (!games.has(server.name)) new Game(simulation, server.name);
+  for (const { server } of leaked) if (!games.has(server.name)) new GamePod(simulation, server.name);
   records.totals.leaked = leaked.length;
   return leaked.length;
 }

@@ -16,8 +16,8 @@ import type { Transport } from "#kube/transport/transport.ts";
 import { wireControllers } from "#manager/controllers.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
-import { GameServerSession } from "#sdkserver/game-server-session.ts";
 import { informerSource, trimGameServer } from "#sdkserver/game-server-source.ts";
+import { GameRuns } from "#sdkserver/runs/game-runs.ts";
 import { SIDECAR_CONNECTIONS } from "#sdkserver/sidecar/sidecar.ts";
 import { detectStalledWatch } from "#sdkserver/stalled-watch.ts";
 import { restoredState, storedAsJson } from "#sdkserver/writes/stored-changes.ts";
@@ -119,7 +119,7 @@ export function startController(network: Network, process: Process, rate: Reques
 }
 
 export interface Sidecar extends Program {
-  readonly session: GameServerSession;
+  readonly runs: GameRuns;
 }
 
 /** The sidecar's state file, which outlives the process. */
@@ -138,7 +138,7 @@ export function startSidecar(network: Network, process: Process, name: string, f
   const resumed = file.content !== undefined;
   const kept = restoredState(file.content);
   file.content = storedAsJson(kept);
-  const session = new GameServerSession({
+  const runs = new GameRuns({
     ...common,
     name,
     source: informerSource(informer),
@@ -152,7 +152,8 @@ export function startSidecar(network: Network, process: Process, name: string, f
       file.content = storedAsJson(content);
     },
     random: timeline.random,
+    reconnect: () => process.sleep(timeline.around(3)),
   });
-  session.start();
-  return { process, link, session, exited: runGroups([[informer, recorder]], new AbortController().signal, log) };
+  runs.session.start();
+  return { process, link, runs, exited: runGroups([[informer, recorder]], new AbortController().signal, log) };
 }

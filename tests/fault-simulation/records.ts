@@ -42,13 +42,38 @@ export interface Allocation {
   release?: "called" | "acknowledged";
   /** The game has called SetAnnotation("loaded", "true"). */
   isLoaded?: boolean;
+  /** The game or the caller has tried to confirm it. */
+  isConfirming?: true;
   confirmedAt?: number;
   reclaimedAt?: number;
-  ended?: boolean;
+  endedAt?: number;
 }
 
 /** A call that was not acknowledged may or may not take effect. */
 const noCalls = () => ({ called: 0, acknowledged: 0 });
+
+/** What one game process has done, and what its server has been given for it. */
+export class RunRecord {
+  /** Counted from 1. */
+  readonly number: number;
+  readonly allocations: Allocation[] = [];
+  /** The revisions of the resets before and after it. */
+  readonly firstRevision: number;
+  lastRevision = Number.POSITIVE_INFINITY;
+  process: "awaited" | "running" | "exited" = "awaited";
+  readyCalled = false;
+  /** The revision that the game had seen when it last called Shutdown(). Infinite after an exit with code 0. */
+  endedHavingSeen: number | undefined;
+  /** The highest values passed to SetLabel. */
+  readonly label = noCalls();
+  readonly counterCalls = { score: noCalls(), rooms: noCalls() };
+  readonly removedPlayers = new Set<string>();
+
+  constructor(number: number, firstRevision: number) {
+    this.number = number;
+    this.firstRevision = firstRevision;
+  }
+}
 
 export class ServerRecord {
   readonly name: string;
@@ -57,12 +82,12 @@ export class ServerRecord {
   readonly allocations: Allocation[] = [];
   /** The revision since which it has matched its fleet's requests without interruption. */
   availableSince: number | undefined;
+  /** When it last became Allocated, even by its game's own call. Undefined in any other state. */
+  allocatedSince: number | undefined;
+  /** The game's container has ended. */
   exited = false;
-  shutdownCalled = false;
-  /** The highest values passed to SetLabel. */
-  readonly label = noCalls();
-  readonly counterCalls = { score: noCalls(), rooms: noCalls() };
-  readonly removedPlayers = new Set<string>();
+  /** The run that the stored version belongs to. The process of the one before may still be stopping. */
+  run = new RunRecord(1, 0);
   readonly history: string[] = [];
   readonly #timeline: Timeline;
 
@@ -74,7 +99,7 @@ export class ServerRecord {
   /** The allocation that is in effect. */
   get allocation(): Allocation | undefined {
     const last = this.allocations.at(-1);
-    return last?.ended ? undefined : last;
+    return last?.endedAt ? undefined : last;
   }
 
   /** The last allocation that a reader of this revision knows of. */
@@ -92,6 +117,7 @@ const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)} s`;
 export class Records {
   readonly requests: Map<string, RequestRecord>;
   readonly servers = new Map<string, ServerRecord>();
+  cordonedNode: string | undefined;
   /** How often each kind of event occurred, so that a test can check that a run exercised what it should. */
   readonly totals: Record<string, number>;
   /** The first violation of each rule, and the number of violations. */

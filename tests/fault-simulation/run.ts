@@ -6,6 +6,7 @@ import { chaos, failover, steady } from "./mixed-scenarios.ts";
 import { burst, overload } from "./overload-scenarios.ts";
 import { partialOutage } from "./partial-outage-scenario.ts";
 import { brokenRegion, darkRegion, regionStorm } from "./region-scenario.ts";
+import { reuse } from "./reuse-scenario.ts";
 import { type Settings, Simulation } from "./simulation.ts";
 import { sustained } from "./sustained-scenario.ts";
 import { Process, Timeline } from "./timeline.ts";
@@ -20,6 +21,7 @@ export interface Scenario {
 export const SCENARIOS = {
   steady,
   chaos,
+  reuse,
   failover,
   matches,
   burst,

@@ -4,6 +4,7 @@
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type Allocation, INITIAL_SCORE, type Records, type ServerRecord } from "./records.ts";
+import { checkReset, checkRun } from "./run-oracle.ts";
 import type { Process, Timeline } from "./timeline.ts";
 
 export const ABANDONED_LABEL = "stadion.dev/abandoned";
@@ -50,21 +51,26 @@ export class ServerOracle {
       record.availableSince = undefined;
       this.lastTaken.set(fleetOf(old), revision);
     }
+    record.allocatedSince = stateOf(server) === "Allocated" ? (record.allocatedSince ?? this.#timeline.now) : undefined;
     if (!old) return;
     if (isEnding(old) && !isEnding(server))
       this.#records.violation("a server that is ending never comes back", `it was ${stateOf(old)}`, record);
+    const isReset = stateOf(server) === "Scheduled" && (isInUse(old) || /Ready$/.test(stateOf(old) ?? ""));
+    if (isReset) checkReset(this.#records, record, revision, author);
     if (isInUse(old) && stateOf(server) !== stateOf(old)) this.#checkLeftUse(record, old, author);
     if (!server) return;
     if (author.role === "allocator" && !(isEnding(server) && !isEnding(old)))
       this.#checkAllocations(record, old, revision, author);
-    this.#checkCounts(record, old, author);
+    if (!isReset) this.#checkCounts(record, old, author);
+    if (server.spec.reuse) checkRun(this.#records, record);
   }
 
   #checkLeftUse(record: ServerRecord, old: GameServer, author: Process): void {
     const { allocation, stored } = record;
     const change = `${author.name} changed it from ${stateOf(old)} to ${stateOf(stored)}`;
-    const hosted = record.allocations.filter(({ ended }) => !ended);
-    for (const each of record.allocations) each.ended = true;
+    const hosted = record.allocations.filter(({ endedAt }) => !endedAt);
+    for (const each of record.allocations) each.endedAt ??= this.#timeline.now;
+    if (stateOf(stored) === "Scheduled") return;
     if (!isEnding(stored)) {
       if (allocation && !allocation.release)
         this.#records.violation(
@@ -75,7 +81,7 @@ export class ServerOracle {
     } else if (author.role === "allocator") {
       if (hosted.length !== 1 || !allocation?.request.isEndRequested)
         this.#records.violation("endMatch ends its own match and no other", change, record);
-    } else if (record.exited || (author.role === "sidecar" && record.shutdownCalled)) return;
+    } else if (record.exited || (author.role === "sidecar" && record.run.endedHavingSeen !== undefined)) return;
     else if (allocation && this.#isLoadOverdue(allocation) && stateOf(stored) === "Shutdown") {
       allocation.reclaimedAt = this.#timeline.now;
       this.#records.count("load timeouts");
@@ -123,13 +129,15 @@ export class ServerOracle {
       // Without a key, it may take one in each cluster.
       const rivals = request.allocations.filter(({ server }) => request.keyed || records.servers.has(server.name));
       const earlier = rivals.find(
-        ({ ended, reclaimedAt, server }) => !ended || (reclaimedAt === undefined && request.received.has(server.name)),
+        ({ endedAt, reclaimedAt, server }) =>
+          !endedAt || (reclaimedAt === undefined && request.received.has(server.name)),
       );
       if (earlier) records.violation("a request takes at most one server", id, earlier.server, record);
       if (request.unrefusedCalls === 0) records.violation(NO_SERVER_IF_REFUSED, `${id}, after its refusal`, record);
       const allocation = { request, server: record, allocator, revision, fromReady, committedAt: this.#timeline.now };
       request.allocations.push(allocation);
       record.allocations.push(allocation);
+      record.run.allocations.push(allocation);
       records.count("allocations");
     }
     if (ids.length > 0 && fromReady && isLabelled(stored))
@@ -137,7 +145,8 @@ export class ServerOracle {
   }
 
   #checkCounts(record: ServerRecord, old: GameServer, author: Process): void {
-    const { stored, counterCalls, removedPlayers } = record;
+    const { stored } = record;
+    const { counterCalls, removedPlayers } = record.run;
     const score = countOf(stored, "score");
     if (score < countOf(old, "score") || score > INITIAL_SCORE + BigInt(counterCalls.score.called))
       this.#records.violation("invariant 7: an int64 counter stays exact", `the score is ${score}`, record);
@@ -153,6 +162,7 @@ function describe(server: GameServer | undefined): string {
   const { annotations = {} } = server?.metadata ?? {};
   return [
     stateOf(server),
+    annotations["stadion.dev/run"] && `run=${annotations["stadion.dev/run"]}`,
     annotations.match && `match=${annotations.match}`,
     server?.status?.lists?.players && `rooms=${countOf(server, "rooms")} players=[${playersOf(server)}]`,
     ...Object.keys(annotations).flatMap((key) => /claim.*/.exec(key) ?? []),

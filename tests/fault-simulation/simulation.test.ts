@@ -47,6 +47,13 @@ test("backends find, confirm and end their own matches and no others, whatever f
     expect(totals[event], event).toBeGreaterThan(0);
 });
 
+test("with reuse, the matches of a server stay apart, and a release and a drain finish", { tags: "slow" }, async () => {
+  const totals = await run("reuse", 3);
+  expect(totals.restarts).toBeGreaterThan(50);
+  expect(totals["late calls"]).toBeGreaterThan(30);
+  expect(totals["replays of ended matches"]).toBeGreaterThan(10);
+});
+
 test("a deposed leader stops writing, and a seed determines the whole run", { tags: "slow" }, async () => {
   const [first, second] = [await simulate("failover", 2), await simulate("failover", 2)];
   if (first.failure) expect.fail(first.failure);

@@ -12,7 +12,7 @@ import type { RequestRate } from "#kube/transport/throttled-transport.ts";
 import type { EmbeddedTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { Callers } from "./callers.ts";
 import { ClusterOracle } from "./cluster-oracle.ts";
-import type { Game } from "./game.ts";
+import type { GamePod } from "./game-pod.ts";
 import { startKubernetes } from "./kubernetes.ts";
 import { type Conditions, Link, Network } from "./network.ts";
 import { Peer } from "./peers.ts";
@@ -44,7 +44,7 @@ export class Simulation {
   readonly controllers: Controller[] = [];
   /** The other clusters, by the endpoint that a policy names. */
   readonly peers = new Map<string, Peer>();
-  readonly games = new Map<string, Game>();
+  readonly games = new Map<string, GamePod>();
   /** Covers every change that the oracles saw, with its time and author. */
   readonly digest = createHash("sha256");
   /** Choices of the scenario besides the settings, for the report. */
@@ -71,7 +71,7 @@ export class Simulation {
     this.network.onWriteSent.push((sender, { path }) => {
       if (!this.gamesInterfere || sender.role !== "allocator" || !timeline.chance(0.15)) return;
       const name = /\/gameservers\/(.+)/.exec(path)?.[1] ?? "";
-      timeline.after(timeline.around(settings.writeLatencyMs), () => this.games.get(name)?.interfere());
+      timeline.after(timeline.around(settings.writeLatencyMs), () => this.games.get(name)?.game.interfere());
     });
   }
 

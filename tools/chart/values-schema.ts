@@ -21,7 +21,7 @@ const MAY_BE_PARTIAL = ["stadion.allocator.tokens", "stadion.flowControl"];
 const OPTIONAL_VALUES: readonly (readonly [RegExp, JsonObject])[] = [
   [/^$/, { nameOverride: "", fullnameOverride: "", global: {}, enabled: true }],
   [/^agones\.image\.\w+$/, { tag: "" }],
-  [/^agones\.image\.(?!testGame)\w+$/, { pullSecret: "" }],
+  [/^agones\.image\.(?!testGame|runner)\w+$/, { pullSecret: "" }],
   [/\.pdb$/, { maxUnavailable: 1 }],
 ];
 

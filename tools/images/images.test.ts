@@ -1,12 +1,14 @@
 import { hash } from "node:crypto";
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { extract } from "tar";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { PINNED } from "#runtime/pinned-node.mjs";
+import { Program } from "#tests/process-harness/program.ts";
 import { createLayer, writeArchive } from "./archive.ts";
 import { DEFAULT_TAG, IMAGES, imageNode, runtimeFiles } from "./images.ts";
+import { compileRunner, goVersion } from "./runner.ts";
 
 const FILES = [
   ["/bin/game", Buffer.from("\x7fELF")],
@@ -54,7 +56,7 @@ test.runIf(PINNED)("the images get the pinned Node.js, whichever one runs the bu
 
 test("the Dockerfile declares the same image names, entrypoints and environment as the archive", () => {
   const read = (name: string) => readFileSync(join(import.meta.dirname, "../..", name), "utf8");
-  const targets = [...read("Dockerfile").matchAll(/^FROM base AS (\S+)\n(?:ENV (.*)\n)?ENTRYPOINT (.*)/gm)];
+  const targets = [...read("Dockerfile").matchAll(/^FROM (?:base|static) AS (\S+)\n(?:ENV (.*)\n)?ENTRYPOINT (.*)/gm)];
   expect(
     Object.fromEntries(
       targets.map(([, name, env, entrypoint = ""]) => [
@@ -65,3 +67,33 @@ test("the Dockerfile declares the same image names, entrypoints and environment 
   ).toEqual(IMAGES);
   for (const word of [...Object.keys(IMAGES), DEFAULT_TAG]) expect(read("docker-bake.hcl")).toContain(`"${word}"`);
 });
+
+test.runIf(goVersion())(
+  "the runner is a static program for amd64 and arm64",
+  { tags: "slow", timeout: 300_000 },
+  () => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), "stadion-runner-"));
+    for (const [arch, machine] of Object.entries({ amd64: 62, arm64: 183 })) {
+      compileRunner(join(folder.path, arch), arch);
+      const elf = readFileSync(join(folder.path, arch));
+      expect(elf.readUInt16LE(18)).toBe(machine);
+      const segments = Array.from({ length: elf.readUInt16LE(56) }, (_, at) => elf.readUInt32LE(64 + 56 * at));
+      const INTERPRETER = 3;
+      expect(segments).not.toContain(INTERPRETER);
+    }
+  },
+);
+
+test.runIf(process.platform === "linux")(
+  "without Go, the archive has the other images, and a warning names the runner",
+  { tags: "slow", timeout: 300_000 },
+  async () => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), "stadion-no-go-"));
+    writeFileSync(join(folder.path, "go"), "#!/bin/sh\nexit 127\n", { mode: 0o755 });
+    const args = [join(import.meta.dirname, "../build-images.ts"), `--output=${join(folder.path, "images.tar")}`];
+    const env = { PATH: `${folder.path}:${process.env.PATH}` };
+    const { code, out, err } = await new Program(process.execPath, args, { env }).ended;
+    expect({ code, err }).toEqual({ code: 0, err: expect.stringMatching(/stadion-runner is missing.* needs Go/) });
+    expect(out.match(/(?<=stadion-).*(?=:)/g)).toEqual(Object.keys(IMAGES).filter((key) => key !== "runner"));
+  },
+);

@@ -1,4 +1,4 @@
-/** Stadion's images. All share two layers, Node and the bundles, and differ only in their entry point. */
+/** Stadion's images. All but the runner share two layers, Node and the bundles, and differ only in their entry point. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,6 +11,7 @@ import { SIDECAR_ENVIRONMENT, SIDECAR_FILES, SIDECAR_FLAGS } from "../build/side
 import { createLayer, type Files, type Image } from "./archive.ts";
 import { debianLicenses, isSharedLibrary } from "./debian.ts";
 import { ROOT } from "./programs.ts";
+import { goVersion, runnerFiles } from "./runner.ts";
 
 export const DEFAULT_REGISTRY = "localhost";
 export const REGISTRY_PATTERN: RegExp = /^[a-z0-9][a-z0-9.-]*(:\d+)?(\/[a-z0-9][a-z0-9._-]*)*$/;
@@ -38,6 +39,7 @@ export const IMAGES: Readonly<Record<string, Pick<Image, "entrypoint" | "env">>>
     env: Object.entries(SIDECAR_ENVIRONMENT).map((entry) => entry.join("=")),
   },
   "simple-game-server": { entrypoint: ["node", "/app/simple-game-server.mjs"], env: ["LISTEN_ADDRESS=0.0.0.0"] },
+  runner: { entrypoint: ["/runner"] },
 };
 
 export const imageName = (registry: string, key: string, tag: string): string => `${registry}/stadion-${key}:${tag}`;
@@ -59,15 +61,17 @@ export function imageNode(): ImageNode {
   return { file, ...JSON.parse(execFileSync(file, ["--print", facts], { encoding: "utf8" })) };
 }
 
-/** Bundles the sources and builds every image for the architecture of this machine, which must run Linux. */
+/** Bundles the sources and builds every image for the architecture of this machine, which must run Linux. Without Go, it leaves out the runner. */
 export async function buildImages(registry = DEFAULT_REGISTRY, tag = DEFAULT_TAG): Promise<readonly Image[]> {
   const layers = [createLayer(runtimeFiles()), createLayer(await programFiles())];
-  return Object.entries(IMAGES).map(([name, image]) => ({
-    ...image,
-    name: imageName(registry, name, tag),
-    layers,
-    user: "1000:1000",
-  }));
+  return Object.entries(IMAGES)
+    .filter(([key]) => key !== "runner" || goVersion() !== undefined)
+    .map(([key, image]) => ({
+      ...image,
+      name: imageName(registry, key, tag),
+      layers: key === "runner" ? [createLayer(runnerFiles())] : layers,
+      user: "1000:1000",
+    }));
 }
 
 /** An executable at `target`, and the shared libraries that it needs from this machine. */

@@ -7,6 +7,7 @@ import { type Command, type Environment, ROOT, type Workspace } from "#tests/con
 import { writeArchive } from "../images/archive.ts";
 import { setDefaultRegistry } from "../images/chart.ts";
 import { buildImages } from "../images/images.ts";
+import { GO, RUNNER_SOURCE } from "../images/runner.ts";
 import { tool } from "../kubernetes-tools.ts";
 import { bundledComponents, packedComponents, readTar, runtimeComponents, sbom } from "./sbom.ts";
 
@@ -41,7 +42,14 @@ const PYTHON: Toolchain = { name: "Python 3 with venv", probe: ["python3", "-c",
 export const PARTS: Readonly<Record<string, Part>> = {
   npm: { needs: [NPM], includesNode: true, build: packNpm },
   chart: { needs: [GIT, { name: "Helm 3 or 4", probe: [HELM, "version"] }], build: packChart },
-  images: { needs: [{ name: "Linux with glibc", probe: ["ldd", "--version"] }], includesNode: true, build: packImages },
+  images: {
+    needs: [
+      { name: "Linux with glibc", probe: ["ldd", "--version"] },
+      { name: GO, probe: ["go", "-C", RUNNER_SOURCE, "list"] },
+    ],
+    includesNode: true,
+    build: packImages,
+  },
   cpp: { needs: [GIT], build: (release) => packSources(release, "sdks", "cpp") },
   csharp: {
     needs: [GIT, { name: "the .NET 8 SDK", probe: [DOTNET, "--version"], env: DOTNET_ENV }],

@@ -11,6 +11,7 @@ import { LICENSES_FILE, licensedPackages } from "../build/licenses.ts";
 import type { Files } from "../images/archive.ts";
 import { debianPackagesOf, dpkgQuery, isSharedLibrary } from "../images/debian.ts";
 import { imageNode } from "../images/images.ts";
+import { goVersion } from "../images/runner.ts";
 
 export interface Component {
   readonly type: "application" | "container" | "file" | "library";
@@ -72,12 +73,21 @@ const nodeComponent = (version: string): Component => ({
   cpe: `cpe:2.3:a:nodejs:node.js:${version}:*:*:*:*:*:*:*`,
 });
 
-/** Node.js and the shared libraries that the images copy from this machine. On Debian and Ubuntu, also the libraries' packages. */
+/** Go's standard library, which is part of the runner. */
+const goComponent = (version = goVersion()): Component => ({
+  type: "library",
+  name: "stdlib",
+  version,
+  purl: `pkg:golang/stdlib@${version}`,
+});
+
+/** Node.js, Go and the shared libraries that the images copy from this machine. On Debian and Ubuntu, also the libraries' packages. */
 export async function runtimeComponents(files: Files): Promise<Component[]> {
   const libraries = [...files].filter(([path]) => isSharedLibrary(path));
   const owners = debianPackagesOf(libraries.map(([path]) => `/${path}`));
   return [
     nodeComponent(imageNode().version),
+    ...(files.has("runner") ? [goComponent()] : []),
     ...(await Promise.all(owners.map(debianComponent))),
     ...libraries.map(
       ([path, content]): Component => ({

@@ -965,6 +965,8 @@ spec:
               value: "100"
             - name: PROMETHEUS_EXPORTER
               value: "true"
+            - name: RUNNER_IMAGE
+              value: "localhost/stadion-runner:0.3.0"
             - name: SDK_SERVICE_ACCOUNT
               value: "agones-sdk"
             - name: SIDECAR_CPU_LIMIT

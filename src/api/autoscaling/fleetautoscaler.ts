@@ -112,7 +112,7 @@ const FleetAutoscalerBehavior = Type.Object(
               minimum: 0,
               maximum: 3600,
               description:
-                "The fleet shrinks only to the largest size wanted within this time. If absent, 300 with scaleToZero and otherwise 0.",
+                "The fleet shrinks only to the largest size wanted within this time. If absent, 300 with scaleToZero or a fleet that has reuse, and otherwise 0.",
             }),
           ),
         },

@@ -33,6 +33,21 @@ export function nodeMatches(pod: Pick<Pod, "spec">, node: Node): boolean {
   return !required || (required.nodeSelectorTerms ?? []).some((term) => termMatches(term, node));
 }
 
+const OS_LABELS: readonly string[] = ["kubernetes.io/os", "beta.kubernetes.io/os"];
+
+export function requiresWindows(spec: PodSpec | undefined): boolean {
+  if (!spec) return false;
+  const required = affinityOf({ spec }).nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  const expressions = (required?.nodeSelectorTerms ?? []).flatMap((term) => term.matchExpressions ?? []);
+  return (
+    spec.os?.name === "windows" ||
+    OS_LABELS.some((label) => spec.nodeSelector?.[label] === "windows") ||
+    expressions.some(
+      ({ key, operator, values }) => OS_LABELS.includes(key) && operator === "In" && values?.includes("windows"),
+    )
+  );
+}
+
 /** Sum of the weights of the preferred node terms that the node matches. */
 export function nodePreference(pod: Pod, node: Node): number {
   const preferred = affinityOf(pod).nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];

@@ -1,6 +1,7 @@
 /** Explains why a Pod or a container failed, in one line. */
 import { oneLine } from "../meta/printable.ts";
 import type { ContainerStatus, Pod } from "./pod.ts";
+import { lastRunOutput } from "./supervision.ts";
 
 /** Longer lines are truncated, to keep conditions and events readable. */
 const MAX_LENGTH = 200;
@@ -16,7 +17,7 @@ const WRAPPER_PROGRESS = /^stadion wrap: the (?:game|server) /;
  * Empty if there is no output. It has no control characters, since events and conditions pass it to any terminal.
  */
 export function failureLine(text: string): string {
-  const lines = text
+  const lines = lastRunOutput(text)
     .split("\n")
     .map(oneLine)
     .filter((line) => line !== "" && !WRAPPER_PROGRESS.test(line));

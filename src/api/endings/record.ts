@@ -16,6 +16,7 @@ const seconds = (description: string) => Type.Optional(Type.Number({ description
 const Ending = Type.Object({
   gameServerName: Type.String({ description: "The name of the game server." }),
   gameServerUID: Type.String({ description: "Its UID, which tells servers with the same name apart." }),
+  run: Type.Optional(Int32({ description: "With reuse, which of the server's game processes ended, counted from 1." })),
   fleetName: text("Its Fleet."),
   gameServerSetName: text("Its GameServerSet."),
   revision: Type.Optional(Int32({ description: "The Fleet's revision that it ran, if the Fleet's status named it." })),

@@ -1,7 +1,7 @@
 /** Controller settings that shape the Pods of game servers. */
 import { boolean, duration, integer, jsonObject, quantity, text } from "#runtime/config.ts";
 import { listSettings } from "./settings-common.ts";
-import { SIDECAR_IMAGE } from "./version.ts";
+import { SIDECAR_IMAGE, version } from "./version.ts";
 
 const sidecarQuantity = (what: string) =>
   quantity({ default: undefined, help: `${what} of the SDK server's container; none by default` });
@@ -29,7 +29,11 @@ export const gamePodSettings = {
     default: 500,
     help: "the minimum time between two GameServer updates by an SDK server",
   }),
-  "always-pull-sidecar": boolean({ default: false, help: "always pull the SDK server image" }),
+  "always-pull-sidecar": boolean({ default: false, help: "always pull the images of the SDK server and the runner" }),
+  "runner-image": text({
+    default: `localhost/stadion-runner:${version}`,
+    help: "the image of the init container that adds the runner to a server with spec.reuse",
+  }),
   "record-output": boolean({
     default: true,
     help: "copy a failed game's last output into its Pod's status and its GameServerRecord",

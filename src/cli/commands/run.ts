@@ -36,11 +36,13 @@ interface RunOptions extends WrapperOptions {
   /** In milliseconds. */
   readonly timeout: number;
   readonly env?: readonly Variable[];
+  readonly reuse?: boolean;
   readonly failFast: boolean;
 }
 
 /** A manifest needs a container port. On the local cluster the game listens on its host port instead. */
 const CONTAINER_PORT = 7654;
+const MAX_MATCHES = 100;
 
 /** How long `run` watches a rollout that only has to be verified. The whole probation would slow down every rebuild. */
 const VERIFY_MS = 5000;
@@ -64,6 +66,7 @@ export function addRun(program: Command, session: Session, installation: Install
         "Recreate stops old servers before new ones start; by default RollingUpdate, or the existing fleet's",
       ).choices(["RollingUpdate", "Recreate"]),
     )
+    .option("--reuse", `after a match, start a new process on the same server, for up to ${MAX_MATCHES} matches`)
     .addOption(session.namespaceOption())
     .option(
       "-e, --env <name=value>",
@@ -123,6 +126,7 @@ async function run(
     const wanted = manifest(fleet, image, {
       protocol: options.protocol,
       env: options.env,
+      reuse: options.reuse,
       replicas: options.replicas ?? before?.spec.replicas ?? 1,
       minReadySeconds: options.minReadySeconds ?? before?.spec.minReadySeconds,
       strategy: options.strategy ?? (before?.spec.strategy?.type === "Recreate" ? "Recreate" : undefined),
@@ -131,7 +135,10 @@ async function run(
     const changed = rebuilt.map((path) => relative(cwd, path)).join(", ");
     // Values may be secrets.
     const variables = (options.env ?? []).map(({ name }) => `--env=${name}`);
-    const typed = ["stadion run", ...[...variables, ...flags, "--", ...command].map(shellWord)].join(" ");
+    const typed = [
+      "stadion run",
+      ...[...variables, ...(options.reuse ? ["--reuse"] : []), ...flags, "--", ...command].map(shellWord),
+    ].join(" ");
     const changeCause = changed ? `${typed} (new build of ${changed})` : typed;
     // Validate first, so that a rejected fleet leaves no image mapping. Map the image before any server needs it.
     await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true });
@@ -251,7 +258,7 @@ export function programName(program: string): string {
 function manifest(
   fleet: string,
   image: string,
-  { replicas, protocol, minReadySeconds, strategy, env }: Partial<RunOptions>,
+  { replicas, protocol, minReadySeconds, strategy, env, reuse }: Partial<RunOptions>,
 ) {
   const container = { name: "game-server", image, ...(env && { env }) };
   return {
@@ -265,6 +272,7 @@ function manifest(
       template: {
         spec: {
           ports: [{ name: "default", portPolicy: "Dynamic", containerPort: CONTAINER_PORT, protocol }],
+          ...(reuse && { reuse: { maxMatches: MAX_MATCHES } }),
           template: { spec: { containers: [container] } },
         },
       },

@@ -15,6 +15,7 @@ import { controllerOf, type KubeObject } from "#api/meta/object.ts";
 import { printable } from "#api/meta/printable.ts";
 import { imagesOf } from "#operations/images.ts";
 import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#rules/allocation/seats.ts";
+import { describeReuse } from "#rules/gameserver/reuse.ts";
 import { oneLine, textTable } from "../output.ts";
 import type { Related } from "./related.ts";
 
@@ -97,6 +98,7 @@ function header(object: KubeObject, now: number): string[] {
       deletionTimestamp ? `since ${deletionTimestamp}; finalizers: ${finalizers?.join(", ") || "none"}` : undefined,
     ],
     Owner: [owner && `${owner.kind}/${owner.name}`],
+    Reuse: [object.kind === "GameServer" ? describeReuse(object as GameServer) : undefined],
     Labels: pairs(labels),
     Annotations: pairs(annotations),
   };

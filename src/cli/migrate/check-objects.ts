@@ -2,14 +2,13 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { timeZoneError } from "#api/autoscaling/schedule.ts";
+import { requiresWindows } from "#api/core/node-affinity.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { INSTALLATION_SECRETS } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { blocker, type Finding, warning } from "./finding.ts";
 import { listAt, valueAt } from "./helm-values.ts";
 import { containerOf, gameNamespaces, type Snapshot, webhookSecrets } from "./snapshot.ts";
-
-const OS_LABELS: readonly JsonValue[] = ["kubernetes.io/os", "beta.kubernetes.io/os"];
 
 const nameOf = (kind: string, { metadata }: Pick<KubeObject, "metadata">): string =>
   `${kind} ${metadata.namespace}/${metadata.name}`;
@@ -88,30 +87,9 @@ export function* checkPolicies({ policies, values, namespace, deployments, gaps 
   }
 }
 
-function requiresWindows(pod: JsonValue | undefined): boolean {
-  const selectsWindows = (term: JsonValue): boolean =>
-    listAt(term, "matchExpressions").some(
-      (each) =>
-        OS_LABELS.includes(valueAt(each, "key") ?? "") &&
-        valueAt(each, "operator") === "In" &&
-        listAt(each, "values").includes("windows"),
-    );
-  return (
-    valueAt(pod, "os.name") === "windows" ||
-    Object.entries(valueAt(pod, "nodeSelector") ?? {}).some(
-      ([key, os]) => OS_LABELS.includes(key) && os === "windows",
-    ) ||
-    listAt(pod, "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms").some(
-      selectsWindows,
-    )
-  );
-}
-
 /** Servers on Windows nodes reveal the fleets that get there by other means, such as a RuntimeClass. */
 export function checkWindows({ fleets, servers, windowsNodes }: Snapshot): Finding[] {
-  const selecting = fleets.filter(({ spec }) =>
-    requiresWindows(valueAt(spec as unknown as JsonValue, "template.spec.template.spec")),
-  );
+  const selecting = fleets.filter(({ spec }) => requiresWindows(spec?.template?.spec?.template?.spec));
   const running = servers
     .filter(({ status }) => windowsNodes.has(status?.nodeName))
     .map(({ metadata }) => {

@@ -103,6 +103,7 @@ export function figures({ waitSeconds }: Scenario): readonly (readonly [string, 
     ["Server-hours", ({ serverHours }) => formatNumber(serverHours)],
     ["Node-hours", ({ nodeHours }) => formatNumber(nodeHours)],
     ["Peak servers", ({ peakServers }) => formatNumber(peakServers)],
+    ["New Pods", ({ newPods }) => formatNumber(newPods)],
   ];
 }
 

@@ -1,5 +1,6 @@
 /** The interface for running containers, implemented by OS processes, in-process handlers and a simulation. */
 import type { Container, Pod } from "#api/core/pod.ts";
+import type { ReportRun } from "#api/core/supervision.ts";
 import type { ExecResult } from "./process/process-host.ts";
 
 export interface ContainerEnd {
@@ -9,6 +10,8 @@ export interface ContainerEnd {
   readonly message?: string;
   /** Milliseconds since the epoch. */
   readonly finishedAt: number;
+  /** The pod's handler wants another run at once, whatever the restart policy. */
+  readonly startsAgain?: true;
 }
 
 /** Runs a command with a container's environment, folder and user. `expand` replaces `$(NAME)`. Rejects if it cannot be started. */
@@ -26,6 +29,8 @@ export interface LiveContainer {
   stop(): void;
   /** Stops the container immediately. */
   kill(): void;
+  /** After `ended`, kills the processes that the container left behind. */
+  killStrays?(): Promise<void> | undefined;
   readonly exec?: ExecCommand;
   /** The PID of the container's main process, if it has one. */
   pid?(): number | undefined;
@@ -33,6 +38,8 @@ export interface LiveContainer {
   readonly environment?: Readonly<Record<string, string>>;
   /** Serves an HTTP probe without a socket. Handler containers only. */
   probe?(port: number, path: string): Promise<{ readonly status: number; readonly body: string }>;
+  /** Decides for the pod's supervised container. Handler containers only. */
+  readonly reportRun?: ReportRun | undefined;
 }
 
 export interface StartRequest {

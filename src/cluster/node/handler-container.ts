@@ -3,6 +3,7 @@
  * server is registered as `agones-gameserver-sidecar`.
  */
 import type { Container, Pod } from "#api/core/pod.ts";
+import type { ReportRun } from "#api/core/supervision.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 
 export interface HandlerContainerContext {
@@ -27,6 +28,8 @@ export interface HandlerContainer {
   readonly environment: Readonly<Record<string, string>>;
   /** Serves, without a socket, any HTTP probe in the pod that targets one of this container's ports. */
   probe(port: number, path: string): Promise<{ readonly status: number; readonly body: string }>;
+  /** Decides for the pod's supervised container. */
+  readonly reportRun?: ReportRun;
   /** Closes sockets and flushes queued writes, with a short timeout. */
   stop(): Promise<void>;
 }

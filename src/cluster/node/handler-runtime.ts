@@ -85,5 +85,6 @@ function live(handler: HandlerContainer, id: string, clock: Clock): LiveContaine
     kill: stop,
     environment: handler.environment,
     probe: (port, path) => handler.probe(port, path),
+    reportRun: handler.reportRun,
   };
 }

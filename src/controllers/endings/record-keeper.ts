@@ -60,6 +60,8 @@ export class RecordKeeper implements Runnable {
   }
 
   add(ended: EndedServer): void {
+    // A record says that its server is gone.
+    if (ended.isReused) return;
     const isFailedStop = this.#failedStops.report(ended);
     const { ending } = ended;
     if (!isFailedStop && !isFailedMatch(ending) && (!isFailure(ending.reason) || wasStoppedIdle(ending))) return;

@@ -4,6 +4,7 @@ import type { GameServer, GameServerState } from "#api/agones/gameserver/gameser
 import { controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
+import { FAILED_STOP, LAST_RUN_ANNOTATION, RUN_ANNOTATION } from "#rules/gameserver/reuse.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { endingMetrics } from "../metrics/ending-metrics.ts";
@@ -189,4 +190,37 @@ test("a failed match is reported with its fleet's running and recent matches", a
   ]);
   await clock.advance(330_000);
   expect(crash("c")).toEqual({ failed: 1, total: 2 });
+});
+
+const inRun = (run: number, state: GameServerState, annotations = {}, labels = {}): GameServer =>
+  buildGameServer("a", state, {
+    metadata: { labels, annotations: { [RUN_ANNOTATION]: String(run), ...annotations } },
+    spec: { reuse: { maxMatches: 9 } },
+  });
+
+test("each run of a reusing server is reported with its own times and labels, and a crash with its own output", async () => {
+  const { clock, servers, pods, ended } = start();
+  pods.put(pod("a"));
+  for (const run of [1, 2])
+    for (const state of ["Scheduled", "Ready", "Allocated"] as const) {
+      servers.put(inRun(run, state, {}, state === "Allocated" ? { match: `m${run}` } : {}));
+      await clock.advance(2000);
+    }
+  const terminated = { exitCode: 1, message: "Error: the first match\nstadion-runner: run 2\nthe second\n" };
+  pods.put(pod("a", { phase: "Failed", containerStatuses: [{ name: "game", state: { terminated } }] }));
+  servers.put(inRun(2, "Unhealthy"));
+  const stateSeconds = { starting: 2, ready: 2, allocated: 2 };
+  expect(ended).toMatchObject([
+    { isReused: true, ending: { run: 1, reason: "Completed", inMatch: true, labels: { match: "m1" }, stateSeconds } },
+    { output: "the second\n", ending: { run: 2, reason: "Crashed", stateSeconds } },
+  ]);
+});
+
+test("a process that fails to stop is a failed stop of its own run, and no failed start of the next", () => {
+  const { servers, pods, ended } = start();
+  pods.put(pod("a"));
+  servers.put(inRun(2, "Scheduled"));
+  servers.put(inRun(2, "Shutdown", { [LAST_RUN_ANNOTATION]: FAILED_STOP }));
+  pods.put(pod("a", exited(137)));
+  expect(ended).toMatchObject([{ ending: { run: 1, reason: "Completed", stopFailure: "Killed" } }]);
 });

@@ -9,6 +9,7 @@ import { isDisrupted, matchOutcome } from "#rules/endings/classify.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isInCanary } from "#rules/fleet/rollout.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
+import { runOf, runStart } from "#rules/gameserver/reuse.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_OWNER, type ControllerInformers, serversOfFleet, surroundingsOf } from "../informers.ts";
@@ -97,7 +98,7 @@ export class RolloutObserver {
     const started = watch === known && servers.find(({ metadata }) => !watch.upSince.has(metadata.name));
     if (started) {
       watch.lastStart = now;
-      watch.startMs = this.#clock.now() - Date.parse(started.metadata.creationTimestamp ?? "");
+      watch.startMs = this.#clock.now() - (runStart(started) ?? Number.NaN);
     }
     watch.allocatedAt = watch.allocatedAt.filter((time) => now - time < watch.startMs);
     watch.upSince = new Map(servers.map(({ metadata: { name } }) => [name, watch.upSince.get(name) ?? now]));
@@ -189,6 +190,8 @@ export class RolloutObserver {
     }
     if (after.status?.state === "Unhealthy" && upMs < watch.probationMs && !isDisrupted(after, surroundings))
       watch.earlyFailure = `${whyNotReady(after, surroundings.pod)}; servers are failing shortly after becoming Ready`;
+    // The next run may be Ready before the fleet's next pass.
+    if (runOf(after) > runOf(before)) watch.upSince.delete(name);
   }
 
   #count(watch: Watch, isStable: boolean, hasFailed: boolean): void {

@@ -12,8 +12,15 @@ export const FAST_SYNC_MS = 1000;
 export const syncIntervalMs = ({ spec }: FleetAutoscaler): number =>
   (spec.sync?.fixedInterval?.seconds || DEFAULT_SYNC_SECONDS) * 1000;
 
-/** Without a window, servers that start slowly would be removed as soon as the request that needed them gives up. */
-const SCALE_TO_ZERO_WINDOW_SECONDS = 300;
+/**
+ * For fleets that scale to zero or reuse their servers. Without a window, a server that starts slowly would be removed as soon as the
+ * request that needed it gives up, and a reusing one as soon as its match ends.
+ */
+const DEFAULT_WINDOW_SECONDS = 300;
+
+const windowSecondsOf = ({ spec: { behavior } }: FleetAutoscaler, { spec }: Fleet): number =>
+  behavior?.scaleDown?.stabilizationWindowSeconds ??
+  (behavior?.scaleToZero || spec.template.spec.reuse ? DEFAULT_WINDOW_SECONDS : 0);
 
 /** A size that was wanted, and the monotonic time when it was last wanted. */
 export interface Recommendation {
@@ -70,7 +77,7 @@ export function decideBehavior(
   const current = usage.fleet.spec.replicas ?? 0;
   const max = maxReplicas(effectivePolicy(autoscaler, evaluation.chainId), usage.fleet) ?? current;
   return decideStabilized(
-    autoscaler,
+    windowSecondsOf(autoscaler, usage.fleet),
     decideForUsage(autoscaler, evaluation, usage),
     Math.min(current, max),
     history,
@@ -99,14 +106,12 @@ function decideForUsage(
  * Without a history, as after a restart, the ceiling counts as just wanted.
  */
 function decideStabilized(
-  { spec: { behavior } }: FleetAutoscaler,
+  seconds: number,
   size: Size,
   ceiling: number,
   history: readonly Recommendation[] | undefined,
   now: number,
 ): Stabilized {
-  const seconds =
-    behavior?.scaleDown?.stabilizationWindowSeconds ?? (behavior?.scaleToZero ? SCALE_TO_ZERO_WINDOW_SECONDS : 0);
   const larger = (history ?? [{ replicas: ceiling, at: now }]).filter(
     ({ replicas, at }) => replicas > size.replicas && now - at < seconds * 1000,
   );

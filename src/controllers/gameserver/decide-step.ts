@@ -9,6 +9,7 @@ import type { EventType } from "#api/core/event.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { withoutMatchMarks } from "#rules/allocation/match-marks.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
 
 /** An event to record on the GameServer once its write succeeded. */
 export interface Note {
@@ -136,6 +137,8 @@ function decideReady({ gameServer, pod, node }: StepSnapshot, rules: PodRules): 
   const become = (there: GameServer, ...notes: Note[]): Step => {
     const marked = rules.gates.SidecarContainers ? there : withReadyContainer(there, pod);
     if ("type" in marked) return marked;
+    // An event for each run would add a fifth to a match's API requests.
+    if (runOf(marked) > 1) return write(asReady(marked), ...notes);
     return write(asReady(marked), ...notes, normal("Ready", "SDK.Ready() complete"));
   };
   if (gameServer.status?.nodeName) return become(withPodAddresses(gameServer, pod));

@@ -3,6 +3,7 @@ import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { deletionOrder, type NodeServerCounts } from "#rules/fleet/deletion-order.ts";
+import { LAST_RUN_ANNOTATION } from "#rules/gameserver/reuse.ts";
 
 const carries = (
   have: Readonly<Record<string, string>> | undefined,
@@ -12,14 +13,22 @@ const carries = (
 const hasMarks = (overflow: AllocationOverflow | null | undefined): overflow is AllocationOverflow =>
   Object.keys({ ...overflow?.labels, ...overflow?.annotations }).length > 0;
 
-/** True if the set has overflow labels or annotations, and the server carries all of them. */
-export const isMarked = (
-  { metadata }: GameServer,
-  { spec: { allocationOverflow: overflow } }: GameServerSet,
-): boolean =>
+const hasAll = ({ metadata }: GameServer, overflow: AllocationOverflow | null | undefined): boolean =>
   hasMarks(overflow) &&
   carries(metadata.labels, overflow.labels) &&
   carries(metadata.annotations, overflow.annotations);
+
+/** True if the set has overflow labels or annotations, and the server carries all of them. */
+export const isMarked = (server: GameServer, { spec }: GameServerSet): boolean =>
+  hasAll(server, spec.allocationOverflow);
+
+/** A surplus server is not reused, which also keeps the set's marks from reaching another match. */
+const overflowOf = ({
+  spec: { allocationOverflow, template },
+}: GameServerSet): AllocationOverflow | null | undefined =>
+  template.spec.reuse
+    ? { ...allocationOverflow, annotations: { ...allocationOverflow?.annotations, [LAST_RUN_ANNOTATION]: "Surplus" } }
+    : allocationOverflow;
 
 /**
  * Applies the overflow labels and annotations to Allocated servers in excess of the set's replicas, so that the game
@@ -30,10 +39,10 @@ export function decideOverflow(
   servers: readonly GameServer[],
   nodes: ReadonlyMap<string, NodeServerCounts>,
 ): readonly GameServer[] {
-  const overflow = set.spec.allocationOverflow;
+  const overflow = overflowOf(set);
   if (!hasMarks(overflow)) return [];
   const allocated = servers.filter((server) => server.status?.state === "Allocated" && !isBeingDeleted(server));
-  const unmarked = allocated.filter((server) => !isMarked(server, set));
+  const unmarked = allocated.filter((server) => !hasAll(server, overflow));
   const marked = allocated.length - unmarked.length;
   const wanted = Math.max(0, allocated.length - set.spec.replicas - marked);
   return deletionOrder(set.spec.scheduling, set.spec.priorities ?? [], unmarked, nodes)

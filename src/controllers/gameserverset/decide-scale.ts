@@ -3,6 +3,7 @@ import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { deletionOrder, type NodeServerCounts } from "#rules/fleet/deletion-order.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
 import {
   decideReplacements,
   isReplacement,
@@ -90,7 +91,8 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
     if (state === "Unhealthy" || (state === "Error" && hold === 0) || first.has(server)) unusable.push(server);
     else {
       if (hold > 0) recheckAfterMs = Math.min(recheckAfterMs ?? hold, hold);
-      if (isPending(server)) pending++;
+      // The limit protects the scheduler and the kubelets, for which a later run is no work.
+      if (isPending(server) && runOf(server) === 1) pending++;
       up.push(server);
     }
   }

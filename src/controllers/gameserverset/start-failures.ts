@@ -1,5 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive } from "#api/agones/gameserver/predicates.ts";
+import { hasFailedToStop, runOf, runStart } from "#rules/gameserver/reuse.ts";
 
 const FIRST_DELAY_MS = 1_000;
 const MAX_FAILURE_DELAY_MS = 600_000;
@@ -13,6 +14,8 @@ const PROBE_AFTER_ROUNDS = 2;
 interface TrackedServer {
   /** The round in which the server first appeared. */
   readonly round: number;
+  /** Each run of a reusing server is a start of its own. */
+  readonly run: number;
   /** `settled`: the outcome has been counted or does not matter. */
   start: "starting" | "calledReady" | "settled";
 }
@@ -82,12 +85,22 @@ export class StartFailures {
   track(servers: readonly GameServer[]): void {
     for (const server of servers)
       if (!this.#servers.has(nameOf(server)))
-        this.#servers.set(nameOf(server), { round: this.#round, start: isShutdown(server) ? "settled" : "starting" });
+        this.#servers.set(nameOf(server), {
+          round: this.#round,
+          run: runOf(server),
+          start: isShutdown(server) ? "settled" : "starting",
+        });
   }
 
   /** Records a Ready call, which `observe` would miss if the server ended between two reconciles. */
   onChanged(server: GameServer): void {
-    const tracked = this.#servers.get(nameOf(server));
+    let tracked = this.#servers.get(nameOf(server));
+    if (tracked && runOf(server) > tracked.run) {
+      // Like a clean shutdown after Ready, the end of a run shows that the build works.
+      if (tracked.start !== "settled") this.#resetFailures();
+      tracked = { round: this.#round, run: runOf(server), start: "starting" };
+      this.#servers.set(nameOf(server), tracked);
+    }
     if (tracked?.start !== "starting" || !hasCalledReady(server)) return;
     tracked.start = "calledReady";
     if (!this.#failedAfterReady) this.#resetFailures();
@@ -163,7 +176,7 @@ export class StartFailures {
       return undefined;
     }
     tracked.start = "settled";
-    if (isExempt(server)) return undefined;
+    if (isExempt(server) || hasFailedToStop(server)) return undefined;
     const succeeded = calledReady && (isShutdown(server) || isStable(server, now));
     if (!succeeded) return tracked.round === this.#round ? { server, calledReady } : undefined;
     // A clean shutdown after Ready shows that the build works. A late crash counts neither way.
@@ -205,8 +218,7 @@ export class StartFailures {
 }
 
 const nameOf = ({ metadata }: GameServer): string => metadata.name ?? "";
-const ageOf = ({ metadata }: GameServer, now: number): number =>
-  metadata.creationTimestamp ? now - Date.parse(metadata.creationTimestamp) : 0;
+const ageOf = (server: GameServer, now: number): number => now - (runStart(server) ?? now);
 const isStable = (server: GameServer, now: number): boolean => ageOf(server, now) >= STABLE_AFTER_MS;
 const hasFailed = ({ status }: GameServer): boolean => status?.state === "Unhealthy" || status?.state === "Error";
 const isShutdown = ({ status }: GameServer): boolean => status?.state === "Shutdown";

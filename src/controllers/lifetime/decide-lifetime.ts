@@ -6,6 +6,7 @@ import { endedBy } from "#api/endings/end-reason.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { drainWarning, withDrainWarning } from "#rules/gameserver/drain.ts";
 import { isMarkedForAge, withoutAgeMark } from "#rules/gameserver/lifetime.ts";
+import { runOf, runStart } from "#rules/gameserver/reuse.ts";
 import { matchStart, readySince } from "#rules/gameserver/state-times.ts";
 
 /** The share of `maxReadySeconds` by which a server's limit can be extended, so that a fleet is not replaced at once. */
@@ -28,10 +29,10 @@ export interface Period {
 export function periodOf(server: GameServer): Period | undefined {
   if (hasEnded(server)) return undefined;
   const { maxStartingSeconds, maxReadySeconds, maxAllocatedSeconds } = server.spec.lifetime ?? {};
-  const { annotations, creationTimestamp, uid = "" } = server.metadata;
+  const { annotations, uid = "" } = server.metadata;
   if (isBeforeReadyCall(server)) {
-    const storedStart = Date.parse(creationTimestamp ?? "") || undefined;
-    return { kind: "starting", id: "starting", limitMs: maxStartingSeconds && maxStartingSeconds * 1000, storedStart };
+    const limitMs = maxStartingSeconds && maxStartingSeconds * 1000;
+    return { kind: "starting", id: `starting ${runOf(server)}`, limitMs, storedStart: runStart(server) };
   }
   if (server.status?.state === "Allocated") {
     const storedStart = matchStart(server);

@@ -12,6 +12,7 @@ import {
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { keyRecordName } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { withReplacedMetadata } from "../gameserver/reset.ts";
 import { allocationTimes } from "../gameserver/state-times.ts";
 import { claimAnnotations, isAbandoned, withAbandoned } from "./claim.ts";
 import { withRequestedHolds } from "./hold-seats.ts";
@@ -59,7 +60,12 @@ export function applyAllocation(
     },
     status: { ...status, state: "Allocated" },
   };
-  const marked = withMatchMarks(base, changed, spec, matchIdIn(spec.metadata) !== undefined);
+  const marked = withMatchMarks(
+    base,
+    withReplacedMetadata(base, changed, spec),
+    spec,
+    matchIdIn(spec.metadata) !== undefined,
+  );
   const taken = withLoadLimit(base, withHostedMatches(base, marked, spec), spec.loadSeconds);
   if (!gates.CountsAndLists) return { gameServer: taken, errors: { counters: [], lists: [] } };
   const counted = run(taken, counterActions(spec));

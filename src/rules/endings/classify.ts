@@ -8,6 +8,7 @@ import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { END_REASONS, type EndReason, type Outcome, storedEndReason } from "#api/endings/end-reason.ts";
 import { isControlledBy } from "#api/meta/object.ts";
 import { isAbandoned, pendingClaim } from "../allocation/claim.ts";
+import { hasFailedToStop } from "../gameserver/reuse.ts";
 import { gameExit, isStop, previousExit } from "./game-exit.ts";
 
 /** A server's Pod and node when it changed. Undefined if they no longer exist. */
@@ -35,6 +36,7 @@ export function classifyEnding(before: GameServer | undefined, after: GameServer
   // A game may call Shutdown when its Pod is told to stop.
   if (pod?.metadata.deletionTimestamp && !after.metadata.deletionTimestamp)
     return disruption(after, own) ?? "PodDeleted";
+  if (hasFailedToStop(after)) return "Completed";
   if (before) return isBeforeReadyCall(before) ? "NeverReady" : (unusedMatch(before) ?? "Completed");
   // A set moves its Unhealthy servers to Shutdown, and that step was not seen.
   const exit = gameExit(after, pod);

@@ -6,6 +6,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
+import { runOf, runStart } from "../gameserver/reuse.ts";
 import { type Obstacle, obstacleOf, scheduledAt, whyNotReady } from "../gameserver/why-not-ready.ts";
 
 /** How long a server may take to become Ready before it is reported as stuck. */
@@ -58,7 +59,7 @@ type Timing = Pick<StartSnapshot, "scheduledAt" | "now">;
 
 /** Milliseconds until a starting server counts as stuck. The time that it has waited for its node is not held against it. */
 export const timeLeft = (server: GameServer, { scheduledAt, now }: Timing): number =>
-  (scheduledAt(server) ?? (Date.parse(server.metadata.creationTimestamp ?? "") || now)) + STUCK_MS - now;
+  (runOf(server) > 1 ? (runStart(server) ?? now) : (scheduledAt(server) ?? runStart(server) ?? now)) + STUCK_MS - now;
 
 /** Servers that are not Ready, in use, being deleted or returning to Ready after a match. */
 export const startingServers = (servers: readonly GameServer[]): readonly GameServer[] =>

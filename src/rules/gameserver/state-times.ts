@@ -7,9 +7,9 @@ import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 
 /** Set when an Allocated server is allocated again, which moves `agones.dev/last-allocated`. */
-const MATCH_START_ANNOTATION = "stadion.dev/match-start";
+export const MATCH_START_ANNOTATION = "stadion.dev/match-start";
 /** Set when a server becomes Ready after a match, or with `maxReadySeconds`. */
-const READY_SINCE_ANNOTATION = "stadion.dev/ready-since";
+export const READY_SINCE_ANNOTATION = "stadion.dev/ready-since";
 
 const lastAllocated = ({ metadata }: GameServer): string => metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "";
 

@@ -23,15 +23,25 @@ import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserv
 import { mappedPort } from "#api/agones/gameserver/port-policy.ts";
 import { avoidNode } from "#api/core/node-affinity.ts";
 import type { Container, ContainerPort, Pod, PodSpec, Protocol } from "#api/core/pod.ts";
+import { SUPERVISED_ANNOTATION } from "#api/core/supervision.ts";
 import { controllerReference, type ObjectMeta } from "#api/meta/object.ts";
 import { NODE_SDK_PORTS, SDK_SERVER_KEY, usesNodeSdk } from "./node-sdk.ts";
-import { buildSidecar, SIDECAR_HEALTH_PORT, SIDECAR_STATE_VOLUME, type SidecarOptions } from "./sidecar.ts";
+import { withRunner } from "./runner.ts";
+import {
+  buildSidecar,
+  runnerInstaller,
+  SIDECAR_HEALTH_PORT,
+  SIDECAR_STATE_VOLUME,
+  type SidecarOptions,
+} from "./sidecar.ts";
 
 export interface PodOptions {
   readonly gates: FeatureGates;
   /** Stadion's version. */
   readonly version: string;
   readonly sidecar: SidecarOptions;
+  /** For servers with `spec.reuse`. Absent on a local cluster, whose node agent plays the runner's part. */
+  readonly runnerImage?: string;
   /** The current address of the node SDK server's Service. Without it, every Pod gets a sidecar. */
   readonly nodeSdkHost?: () => string;
   /** The node that is being vacated now, if any. New Pods prefer the others. */
@@ -53,12 +63,14 @@ export interface PodOptions {
  */
 export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
   const { spec, status } = gameServer;
-  const { product = generic } = options;
+  const { product = generic, runnerImage } = options;
+  const installer = spec.reuse && runnerImage && runnerInstaller(gameServer, runnerImage, options.sidecar);
   const withPorts = addPorts(podSpecOf(spec), spec.ports ?? []);
   const nodeSdkHost = usesNodeSdk(gameServer) ? options.nodeSdkHost?.() : undefined;
   const vacated = options.vacatedNode?.();
   const steps: readonly Step[] = [
     ...(nodeSdkHost ? nodeSdkSteps(nodeSdkHost, options) : sidecarSteps(gameServer, options)),
+    (pod) => (installer ? withRunner(pod, spec.container, installer) : pod),
     (pod) => (options.recordOutput === false ? pod : reportLastOutput(pod, spec.container)),
     (pod) => (options.gates.SidecarContainers ? { ...pod, restartPolicy: pod.restartPolicy || "Never" } : pod),
     (pod) => (spec.scheduling === "Packed" ? attractToGameServers(pod) : pod),
@@ -67,10 +79,16 @@ export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
   const metadata = podMetadata(gameServer, withPorts.passthrough, options.version);
   // The label decides who serves the Pod, so a template must not set it.
   const { [SDK_SERVER_KEY]: _, ...labels } = metadata.labels ?? {};
+  const { [SUPERVISED_ANNOTATION]: __, ...annotations } = metadata.annotations ?? {};
+  const supervised = spec.reuse && !installer && { [SUPERVISED_ANNOTATION]: spec.container ?? "" };
   const built: Pod = {
     apiVersion: "v1",
     kind: "Pod",
-    metadata: { ...metadata, labels: { ...labels, ...(nodeSdkHost && { [SDK_SERVER_KEY]: "node" }) } },
+    metadata: {
+      ...metadata,
+      labels: { ...labels, ...(nodeSdkHost && { [SDK_SERVER_KEY]: "node" }) },
+      annotations: { ...annotations, ...supervised },
+    },
     spec: steps.reduce<PodSpec>((pod, step) => step(pod), {
       ...withPorts.pod,
       hostname: withPorts.pod.hostname || (gameServer.metadata.name ?? "").replaceAll(".", "-"),

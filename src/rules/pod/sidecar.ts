@@ -62,6 +62,19 @@ export function buildSidecar(gameServer: GameServer, gates: FeatureGates, option
   };
 }
 
+/** The settings of the runner's init container. It follows the sidecar's. */
+export function runnerInstaller(
+  gameServer: GameServer,
+  image: string,
+  options: SidecarOptions,
+): Omit<Container, "name"> {
+  return {
+    image,
+    ...(options.alwaysPull && { imagePullPolicy: "Always" }),
+    securityContext: securityContextOf(gameServer, options),
+  };
+}
+
 function securityContextOf({ spec }: GameServer, options: SidecarOptions): Container["securityContext"] {
   const { securityContext: given, runAsUser = 1000 } = options;
   if (given) {

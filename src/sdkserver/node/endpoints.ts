@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import type { BoundMethods } from "#net/grpc/handlers.ts";
 import type { Endpoint } from "#net/grpc/listener.ts";
-import { RestListeners } from "#net/grpc/rest.ts";
+import { type Page, RestListeners } from "#net/grpc/rest.ts";
 import { GrpcListeners } from "#net/grpc/service.ts";
 import { SDK_LIMITS } from "#net/http/peer-limits.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -16,7 +16,7 @@ export interface Endpoints {
   close(): Promise<void>;
 }
 
-export type EndpointsFactory = (methods: Readonly<Record<Protocol, BoundMethods>>) => Endpoints;
+export type EndpointsFactory = (methods: Readonly<Record<Protocol, BoundMethods>>, page?: Page) => Endpoints;
 
 /** Per gRPC connection. Clients queue further calls. */
 const MAX_CONCURRENT_CALLS = 100;
@@ -28,10 +28,10 @@ export function endpointsFactory(clock: Clock, maxConnections: number): Endpoint
   const limits = { ...SDK_LIMITS, exemptConnections };
   const grpc = new GrpcListeners(SDK_SERVICES, clock, limits);
   const rest = new RestListeners(SDK_SERVICES, clock, limits);
-  return (methods) => {
+  return (methods, page) => {
     const endpoints: Readonly<Record<Protocol, Endpoint>> = {
       grpc: grpc.endpoint(methods.grpc, { maxConcurrentStreams: MAX_CONCURRENT_CALLS }),
-      http: rest.endpoint(methods.http),
+      http: rest.endpoint(methods.http, { page }),
     };
     return {
       serve: (protocol, socket) => {

@@ -7,7 +7,9 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
 import type { Client } from "#kube/client.ts";
 import type { BoundMethods } from "#net/grpc/handlers.ts";
-import { GameServerSession, type SessionOptions } from "../game-server-session.ts";
+import type { SessionOptions } from "../game-server-session.ts";
+import { GameRuns } from "../runs/game-runs.ts";
+import { runnerRoute } from "../runs/runner-route.ts";
 import { sdkMethods } from "../sdk-handlers.ts";
 import { openSidecarState } from "../sidecar/sidecar-state-file.ts";
 import { limitCalls } from "./call-limits.ts";
@@ -47,40 +49,49 @@ export async function openNodeGame(options: NodeGameOptions): Promise<NodeGame> 
   const logDiskError = (error: unknown): void => log.error({ error, folder }, "Cannot write the game's state");
   await mkdir(folder, { recursive: true, mode: 0o700 }).catch(logDiskError);
   const state = await openSidecarState(join(folder, "changes.json"), log);
-  const session = new GameServerSession({ ...options, ...state, source: earlySource(options), random: Math.random });
-  session.start();
+  const reconnect = async (): Promise<void> => {
+    cancelGrace?.();
+    const last = endpoints;
+    endpoints = openEndpoints();
+    await last.close();
+  };
+  const runs = new GameRuns({ ...options, ...state, source: earlySource(options), random: Math.random, reconnect });
+  runs.session.start();
 
   // A resumed session suspends health checks until the next ping, since some gRPC clients never reopen their stream.
   // A game that has not used such a stream reconnects for its next ping, so its checks resume after a grace period.
   const streamMarker = join(folder, "health-stream");
   const cancelGrace =
-    state.resumed && !existsSync(streamMarker) ? clock.after(RECONNECT_GRACE_MS, () => session.ping()) : undefined;
+    state.resumed && !existsSync(streamMarker) ? clock.after(RECONNECT_GRACE_MS, () => runs.session.ping()) : undefined;
   let marking: Promise<void> | undefined;
-  const http = limitCalls(sdkMethods(session, gates, log, maxListItems), callsPerSecond, clock, options.metrics);
-  const grpc: BoundMethods = {
-    get: (method) => {
-      if (method.name === "Health") marking ??= writeFile(streamMarker, "").catch(logDiskError);
-      return http.get(method);
-    },
+  const openEndpoints = (): Endpoints => {
+    const http = limitCalls(sdkMethods(runs.session, gates, log, maxListItems), callsPerSecond, clock, options.metrics);
+    const grpc: BoundMethods = {
+      get: (method) => {
+        if (method.name === "Health") marking ??= writeFile(streamMarker, "").catch(logDiskError);
+        return http.get(method);
+      },
+    };
+    return options.createEndpoints({ grpc, http }, runnerRoute(runs));
   };
-  const endpoints = options.createEndpoints({ grpc, http });
+  let endpoints = openEndpoints();
 
   let cancelHealthStart: (() => void) | undefined;
   return {
-    serve: endpoints.serve,
-    writeDelayMs: () => session.writeDelayMs,
+    serve: (protocol, socket) => endpoints.serve(protocol, socket),
+    writeDelayMs: () => runs.session.writeDelayMs,
     observe: (pod, { spec: { health } }) => {
       const container = gameContainer(pod);
       if (cancelHealthStart || !container?.state?.running || container.started === false) return;
       // The kubelet's first probe can come up to one period after the initial delay.
       const delayMs = ((health?.initialDelaySeconds ?? 0) + (health?.periodSeconds ?? 0)) * 1000;
       const elapsedMs = state.resumed ? clock.now() - Date.parse(container.state.running.startedAt ?? "") || 0 : 0;
-      cancelHealthStart = clock.after(Math.min(Math.max(0, delayMs - elapsedMs), 2 ** 31 - 1), () => session.probe());
+      cancelHealthStart = clock.after(Math.min(Math.max(0, delayMs - elapsedMs), 2 ** 31 - 1), () => runs.probe());
     },
     close: async () => {
       cancelGrace?.();
       cancelHealthStart?.();
-      await session.stop(STOP_BUDGET_MS);
+      await runs.stop(STOP_BUDGET_MS);
       await Promise.all([endpoints.close(), marking]);
     },
   };

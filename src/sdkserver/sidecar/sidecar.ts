@@ -14,10 +14,11 @@ import { createTimedServer } from "#net/http/peer-timeouts.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
-import { GameServerSession } from "../game-server-session.ts";
 import { informerSource, trimGameServer } from "../game-server-source.ts";
 import { handleProbe } from "../health-probe.ts";
-import { SdkListeners } from "../listeners.ts";
+import { type ListenerPair, SdkListeners } from "../listeners.ts";
+import { GameRuns } from "../runs/game-runs.ts";
+import { runnerRoute } from "../runs/runner-route.ts";
 import { detectStalledWatch } from "../stalled-watch.ts";
 import { SidecarEnd } from "./sidecar-end.ts";
 import { openSidecarState } from "./sidecar-state-file.ts";
@@ -79,7 +80,8 @@ export async function runSidecar(
   const source = informerSource(informer);
   const state = await openSidecarState(options.stateFile, log);
   const end = new SidecarEnd({ ...options, source });
-  const session = new GameServerSession({
+  let ports: OpenPorts | undefined;
+  const runs = new GameRuns({
     ...options,
     ...state,
     random: options.random ?? Math.random,
@@ -87,13 +89,14 @@ export async function runSidecar(
     writer: detectStalledWatch(client, informer, clock),
     recorder,
     onAsked: (asked) => end.ask(asked),
+    reconnect: async () => ports?.reopen(),
   });
   const serving = Promise.withResolvers<void>();
   const server: Runnable = {
     name: "SDK server",
     run: async (signal) => {
-      session.start();
-      const close = await open(session, options);
+      runs.session.start();
+      ports = await open(runs, options);
       serving.resolve();
       try {
         await Promise.race([found(informer, options), aborted(signal)]);
@@ -101,8 +104,8 @@ export async function runSidecar(
         if (!informer.synced) throw new SidecarError("NeverConnected", "terminated before the API server responded");
         if (options.outlivesSignal) await end.reached(forced);
       } finally {
-        await session.stop(STOP_BUDGET_MS);
-        await close();
+        await runs.stop(STOP_BUDGET_MS);
+        await ports.close();
       }
     },
   };
@@ -125,14 +128,21 @@ async function found(informer: Informer<GameServer>, { namespace, name, log }: S
   log.info({}, "GameServer loaded");
 }
 
-/** Opens all ports and returns a handle to close them. */
-async function open(session: GameServerSession, options: SidecarOptions): Promise<() => Promise<void>> {
+interface OpenPorts {
+  /** Serves the current run's session on new SDK listeners. */
+  reopen(): Promise<void>;
+  close(): Promise<void>;
+}
+
+async function open(runs: GameRuns, options: SidecarOptions): Promise<OpenPorts> {
   const { host, allowedHosts, grpcPort, httpPort, healthPort, gates, clock, log, random = Math.random } = options;
   const listeners = new SdkListeners({ host, portRange: { first: 0, last: 0 }, clock, random });
   const { maxListItems } = options;
-  const pair = await listeners.open({ session, gates, maxListItems, log, allowedHosts, ports: { grpcPort, httpPort } });
+  const openAt = (ports: Pick<ListenerPair, "grpcPort" | "httpPort">): Promise<ListenerPair> =>
+    listeners.open({ session: runs.session, gates, maxListItems, log, allowedHosts, ports, page: runnerRoute(runs) });
+  let pair = await openAt({ grpcPort, httpPort });
   const health = createTimedServer(clock, (request, response) => {
-    const { status, body } = handleProbe(session, (request.url ?? "").replace(/\?.*/s, ""));
+    const { status, body } = handleProbe(runs, (request.url ?? "").replace(/\?.*/s, ""));
     response.writeHead(status, { "content-type": "text/plain; charset=utf-8" }).end(body);
   });
   // The kubelet never probes a system-assigned port, so such a port is not exposed on all interfaces.
@@ -142,10 +152,16 @@ async function open(session: GameServerSession, options: SidecarOptions): Promis
     log.error({ error, healthPort }, "failed to bind the health port"),
   );
   log.info({ grpcPort: pair.grpcPort, httpPort: pair.httpPort, healthPort: portOf(health) }, "SDK server is listening");
-  return async () => {
-    health.close();
-    health.closeAllConnections();
-    await pair.close();
+  return {
+    reopen: async () => {
+      await pair.close();
+      pair = await openAt(pair);
+    },
+    close: async () => {
+      health.close();
+      health.closeAllConnections();
+      await pair.close();
+    },
   };
 }
 

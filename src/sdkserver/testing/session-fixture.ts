@@ -2,13 +2,14 @@
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
-import { GameServerSession, type SessionOptions } from "../game-server-session.ts";
+import type { SessionOptions } from "../game-server-session.ts";
+import { GameRuns } from "../runs/game-runs.ts";
 import { FakeGameServerApi, NAME, NAMESPACE } from "./fake-gameserver-api.ts";
 
 export function startSession(api = new FakeGameServerApi(), options: Partial<SessionOptions> = {}) {
   const clock = new FakeClock();
   const recorder = new FakeEventRecorder();
-  const session = new GameServerSession({
+  const { session } = new GameRuns({
     namespace: NAMESPACE,
     name: NAME,
     source: api,
@@ -20,6 +21,7 @@ export function startSession(api = new FakeGameServerApi(), options: Partial<Ses
     resumed: false,
     kept: { id: "life", serial: 0, changes: [] },
     random: () => 1,
+    reconnect: async () => {},
     ...options,
   });
   session.start();

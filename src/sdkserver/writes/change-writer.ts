@@ -240,7 +240,9 @@ export class ChangeWriter {
     if (!base) return this.#stall("stale");
     const state = this.#state;
     const inDoubt = state.phase === "in-doubt";
-    const serial = inDoubt && this.#pending.hasSealed ? state.serial : this.#lastSerial;
+    const due = inDoubt && this.#pending.hasSealed ? state.serial : this.#lastSerial;
+    // A reset in the same write would hide the match's last changes, such as its result, from every watcher.
+    const serial = Math.min(due, (base.spec.reuse && this.#pending.lastBeforeShutdown) || due);
     const changes = this.#changesUpTo(serial, base);
     const later = this.#pending.all.filter((change) => change.serial > serial);
     const force = inDoubt || this.#replayWouldChange(base);
@@ -251,10 +253,10 @@ export class ChangeWriter {
       const { event } = decideState(base, changes, later, endless);
       if (event?.reason === "SDKChangeDropped") this.#options.onDropped(event);
       this.#settle(serial);
-      return "done";
+      return this.#pending.isEmpty ? "done" : "again";
     }
     this.#sent.set(serial, write);
-    if (!this.#pending.hasSealed) this.#pending.seal();
+    if (!this.#pending.hasSealed) this.#pending.seal(serial);
     this.#state = { phase: inDoubt ? "in-doubt" : "sending", serial };
     return this.#send(base, write, serial, changes);
   }

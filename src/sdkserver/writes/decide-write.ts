@@ -11,6 +11,8 @@ import { CLAIMED_ANNOTATION, withAbandoned } from "#rules/allocation/claim.ts";
 import { LOADED_ANNOTATION } from "#rules/allocation/load.ts";
 import { withoutMatchIds } from "#rules/allocation/match-ids.ts";
 import { withoutMatchMarks } from "#rules/allocation/match-marks.ts";
+import { resetForNextRun } from "#rules/gameserver/reset.ts";
+import { whyNotReused } from "#rules/gameserver/reuse.ts";
 import { allocationTimes } from "#rules/gameserver/state-times.ts";
 import { allocationIdOf, SDK_ALLOCATION_ANNOTATION, SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
 import { applyCounts, countsEvents, isCountsChange } from "../counts/decide-counts.ts";
@@ -64,7 +66,7 @@ export function decideWrite(
     ...(postponed && { [POSTPONED_STATE_ANNOTATION]: postponed }),
   };
   const counts = changes.filter(isCountsChange);
-  const wanted = applyCounts(
+  const asked = applyCounts(
     {
       ...gameServer,
       metadata: {
@@ -77,6 +79,9 @@ export function decideWrite(
     counts,
     later.filter(isCountsChange),
   );
+  const mayReuse = state?.state === "Shutdown" && gameServer.spec.reuse && !endless;
+  const obstacle = mayReuse && whyNotReused(gameServer, state.seenAllocation);
+  const wanted = mayReuse && !obstacle ? resetForNextRun(asked, now) : asked;
   // A stale copy may still show the previous match as confirmed or loaded, so both are always written.
   // So is a timed reservation, because its write starts the timer.
   const isRequired =
@@ -94,12 +99,20 @@ export function decideWrite(
       { op: "test", path: "/metadata/resourceVersion", value: metadata.resourceVersion ?? "" },
       ...difference(gameServer, marked),
     ],
-    events: event ? [event] : [],
-    countsEvents: countsEvents(gameServer, wanted, counts),
+    events: obstacle ? [notReused(obstacle)] : event ? [event] : [],
+    countsEvents: countsEvents(gameServer, asked, counts),
     ...(state && { state: state.state }),
     ...(reservedUntil !== undefined && { reservedUntil }),
   };
 }
+
+export const NOT_REUSED = "NotReused";
+
+const notReused = (why: string): WriteEvent => ({
+  type: "Normal",
+  reason: NOT_REUSED,
+  message: `The game has ended, and the server is not reused: ${why}`,
+});
 
 /** The annotations that record a change to Allocated; otherwise empty. */
 export function allocationStamp(stored: GameServer | undefined, change: StateChange | undefined): Entries {

@@ -30,6 +30,14 @@ export class PendingChanges {
     return change?.type === "state" ? change : undefined;
   }
 
+  /** The serial of the last change before a pending Shutdown, if there are both. */
+  get lastBeforeShutdown(): number | undefined {
+    const { state } = this;
+    if (state?.state !== "Shutdown") return undefined;
+    const earlier = this.all.map(({ serial }) => serial).filter((serial) => serial < state.serial);
+    return earlier.length > 0 ? Math.max(...earlier) : undefined;
+  }
+
   get isEmpty(): boolean {
     return this.#newest.size === 0 && this.#sealed.length === 0;
   }
@@ -43,6 +51,9 @@ export class PendingChanges {
     const older = this.#newest.get(slotOf(change));
     if (older?.type === "state" && change.type === "state" && change.state === "Allocated")
       return older.state !== "Allocated" || older.startsMatch ? { ...change, startsMatch: true } : change;
+    // A repeat must not vouch for an allocation that came after the game had decided to end.
+    if (older?.type === "state" && change.type === "state" && older.state === "Shutdown" && change.state === "Shutdown")
+      return { ...older, serial: change.serial };
     return older && isCountsChange(older) && isCountsChange(change) ? mergeCounts(older, change) : change;
   }
 
@@ -55,8 +66,8 @@ export class PendingChanges {
   }
 
   /** Freezes the counter, list and player changes that a write is about to send. */
-  seal(): void {
-    const taken = [...this.#newest.values()].filter(isCountsChange);
+  seal(upTo: number): void {
+    const taken = [...this.#newest.values()].filter(isCountsChange).filter(({ serial }) => serial <= upTo);
     for (const change of taken) this.#newest.delete(slotOf(change));
     this.#sealed = [...this.#sealed, ...taken];
   }

@@ -15,6 +15,8 @@ export interface StoredChanges {
   readonly changes: readonly PendingChange[];
   /** The ID of the last allocation seen. It applies to calls that arrive after a restart, before the GameServer has loaded. */
   readonly seenAllocation?: string;
+  /** The run that the changes belong to, on a server with reuse. */
+  readonly run?: number;
 }
 
 /** Serials skipped at a restart, because the previous process may have used them in marks without saving them. */
@@ -33,7 +35,7 @@ const STATES: Readonly<Record<StateChange["state"], true>> = {
  * `TypeError` for corrupt data.
  */
 export function restoredState(saved: JsonObject | undefined): StoredChanges {
-  const { id, serial, changes, seenAllocation } = saved ?? {};
+  const { id, serial, changes, seenAllocation, run } = saved ?? {};
   if (id === undefined) return initialState();
   if (typeof id !== "string" || !isSerial(serial) || !Array.isArray(changes) || !changes.every(isPendingChange))
     throw new TypeError("invalid SDK change journal");
@@ -43,6 +45,7 @@ export function restoredState(saved: JsonObject | undefined): StoredChanges {
     serial: serial + RESTART_SERIAL_GAP,
     changes: changes.map(toChange),
     ...(typeof seenAllocation === "string" && { seenAllocation }),
+    ...(isSerial(run) && { run }),
   };
 }
 
@@ -54,8 +57,14 @@ export function initialState(): StoredChanges {
 }
 
 /** As JSON; `restoredState` reads it. */
-export function storedAsJson({ id, serial, changes, seenAllocation }: StoredChanges): JsonObject {
-  return { id, serial, changes: changes as unknown as JsonValue, ...(seenAllocation && { seenAllocation }) };
+export function storedAsJson({ id, serial, changes, seenAllocation, run }: StoredChanges): JsonObject {
+  return {
+    id,
+    serial,
+    changes: changes as unknown as JsonValue,
+    ...(seenAllocation && { seenAllocation }),
+    ...(run && { run }),
+  };
 }
 
 function isPendingChange(value: JsonValue): value is JsonObject {

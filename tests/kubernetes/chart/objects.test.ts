@@ -87,11 +87,17 @@ test("the roles grant exactly the permissions that the programs are tested with"
   );
 });
 
-test("the registry applies to every image, including the sidecar", async () => {
+test("the registry applies to every image, including the sidecar and the runner", async () => {
   expect(envOf(await render([]), "controller").SIDECAR_IMAGE).toBe(SIDECAR_IMAGE);
   const objects = await render(["agones.image.registry=example.com/games", "agones.image.tag=20260101"]);
   expect(envOf(objects, "controller").SIDECAR_IMAGE).toBe("example.com/games/stadion-sdk:20260101");
+  expect(envOf(objects, "controller").RUNNER_IMAGE).toBe("example.com/games/stadion-runner:20260101");
   expect(JSON.stringify(objects)).not.toContain("localhost/");
+});
+
+test("the runner's image has a default for values that predate it", async () => {
+  const { RUNNER_IMAGE } = envOf(await render(["agones.image.runner=null"]), "controller");
+  expect(RUNNER_IMAGE).toBe(SIDECAR_IMAGE.replace("sdk", "runner"));
 });
 
 test("the node SDK server can pull with the controller's Secret, since the sidecar's is in the game namespaces", async () => {

@@ -24,6 +24,8 @@ export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
   previousRelease("0.1.0", "53b8a83"),
 ];
 
+export const LAST_WITHOUT_REUSE: PreviousRelease = previousRelease("0.3.0", "d60670e3");
+
 /** The path of an archive with only the chart of a commit. */
 export function releasedChart(commit: string): string {
   const archive = join(CACHE, `chart-${commit}.tgz`);

@@ -53,7 +53,9 @@ async function expectBothPlatforms(tag: string): Promise<void> {
     const images = await inspect(user, imageName(REGISTRY, key, tag));
     expect(Object.keys(images).sort(), key).toEqual(["linux/amd64", "linux/arm64"]);
     for (const [platform, { config, rootfs }] of Object.entries(images)) {
-      expect(rootfs.diff_ids[0], `${key} for ${platform}`).toBe(base[platform]?.rootfs.diff_ids[0]);
+      expect(rootfs.diff_ids[0] === base[platform]?.rootfs.diff_ids[0], `${key} for ${platform}`).toBe(
+        key !== "runner",
+      );
       expect(config).toMatchObject({
         User: "1000:1000",
         Entrypoint: entrypoint,
@@ -111,7 +113,7 @@ test("the printed command installs Stadion, and a game replies", async () => {
   await user.sh(guide("examples/kubernetes/fleet.yaml"));
   expect(await user.sh(`${guide("echo hello")}\n${guide("echo EXIT")}`)).toContain("ACK: hello");
 
-  const used = Object.keys(IMAGES).filter((key) => key !== "processor");
+  const used = Object.keys(IMAGES).filter((key) => key !== "processor" && key !== "runner");
   expect(pulledImages()).toEqual(expect.arrayContaining(used.map((key) => imageName(REGISTRY, key, DEFAULT_TAG))));
 });
 
@@ -125,6 +127,17 @@ test("curl allocates a server with the generated client key", async () => {
   });
   await assertPlaying(cluster, match);
   await cluster.kubectl("scale", "fleet/simple-game-server", "--replicas=0");
+});
+
+test("only a reusing fleet pulls the runner, with the sidecar's Secret", async () => {
+  const runner = imageName(REGISTRY, "runner", DEFAULT_TAG);
+  expect(pulledImages()).not.toContain(runner);
+  const image = imageName("localhost", "simple-game-server", DEFAULT_TAG);
+  const containers = [{ name: "game", image, command: IMAGES["simple-game-server"]?.entrypoint as string[] }];
+  const spec = { reuse: { maxMatches: 5 }, template: { spec: { containers } } };
+  await assertPlaying(cluster, await allocateFrom("reusing", fleet("reusing", 1, spec)));
+  expect(pulledImages()).toContain(runner);
+  await cluster.kubectl("delete", "fleet", "reusing");
 });
 
 test("the arm64 sidecar takes a game through Ready and a match", async () => {

@@ -2,10 +2,12 @@
  * A stand-in for the Dockerfile's base image, which a test cluster cannot pull. It has the pinned Node.js and Debian's libraries for
  * both platforms. Only amd64 has a shell and npm, so a build fails if it runs anything on arm64.
  */
-import { cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { onPath } from "#tests/process-harness/on-path.ts";
 import { executableFiles, imageNode } from "../../../tools/images/images.ts";
+import { ROOT } from "../../../tools/images/programs.ts";
 import { MIRROR_HOST } from "./servers.ts";
 import { FOLDERS } from "./tools.ts";
 
@@ -41,4 +43,14 @@ export function baseImageCommand(context: string, npmRegistry: string): string {
   ];
   writeFileSync(join(context, "Dockerfile"), dockerfile.join("\n"));
   return `docker buildx build --platform=linux/amd64,linux/arm64 --tag=${baseImageName()} --push ${context}`;
+}
+
+/** The same for the image that compiles the runner. It adds this machine's Go to the first stand-in, for amd64 only. */
+export function goImageCommand(context: string): string {
+  const name = /GO_IMAGE=docker\.io(\S+)/.exec(readFileSync(join(ROOT, "Dockerfile"), "utf8"))?.[1];
+  const go = execFileSync("go", ["env", "GOROOT"], { encoding: "utf8" }).trim();
+  const dockerfile = [`FROM ${baseImageName()}`, "COPY . /usr/local/go", "ENV PATH=/usr/local/go/bin:/bin"];
+  mkdirSync(context);
+  writeFileSync(join(context, "Dockerfile"), dockerfile.join("\n"));
+  return `docker buildx build --platform=linux/amd64 --tag=${MIRROR_HOST}${name} --file=${context}/Dockerfile --push ${go}`;
 }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { ROOT } from "#tests/conformance/workspace.ts";
 import { type CommandResult, Program } from "#tests/process-harness/program.ts";
 import type { Sandbox } from "../pod-cluster/sandbox.ts";
-import { baseImageCommand } from "./base-image.ts";
+import { baseImageCommand, goImageCommand } from "./base-image.ts";
 import {
   MIRROR_HOST,
   PASSWORD,
@@ -73,6 +73,7 @@ export async function startWorkstation(sandbox: Sandbox, stack: AsyncDisposableS
     return out;
   };
   await sh(baseImageCommand(join(folder, "base"), npm.url));
+  await sh(goImageCommand(join(folder, "go")));
   return { folder, attempt, sh, withPodman: configurePodman(folder) };
 }
 

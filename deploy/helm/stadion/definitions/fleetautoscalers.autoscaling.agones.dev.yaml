@@ -872,7 +872,7 @@ spec:
                           format: int32
                           minimum: 0
                           maximum: 3600
-                          description: The fleet shrinks only to the largest size wanted within this time. If absent, 300 with scaleToZero and otherwise 0.
+                          description: The fleet shrinks only to the largest size wanted within this time. If absent, 300 with scaleToZero or a fleet that has reuse, and otherwise 0.
                       description: How the fleet shrinks.
                   description: Adjusts the size that the policy gives. Stadion only.
               description: The desired state.

@@ -38,6 +38,10 @@ spec:
                 gameServerUID:
                   type: string
                   description: Its UID, which tells servers with the same name apart.
+                run:
+                  type: integer
+                  format: int32
+                  description: With reuse, which of the server's game processes ended, counted from 1.
                 fleetName:
                   type: string
                   description: Its Fleet.

@@ -202,7 +202,7 @@ spec:
                       format: int32
                       minimum: 1
                       maximum: 31536000
-                      description: Ends a server whose game has not called Ready this long after its creation. In a Fleet, the time counts from when it gets a node.
+                      description: Ends a server whose game has not called Ready this long after its creation. In a Fleet, the time counts from when it gets a node. With reuse, it starts again after each match.
                     maxReadySeconds:
                       type: integer
                       format: int32
@@ -216,6 +216,18 @@ spec:
                       maximum: 31536000
                       description: Shuts down a server this long after it changed to Allocated. The game is warned first through stadion.dev/drain-deadline.
                   description: Limits on the time that the server spends in each state. There are none unless they are set.
+                reuse:
+                  type: object
+                  required:
+                    - maxMatches
+                  properties:
+                    maxMatches:
+                      type: integer
+                      format: int32
+                      minimum: 1
+                      maximum: 1000000
+                      description: How many game processes the server runs, one after another, before it is replaced.
+                  description: After a match that ends normally, starts a new game process in the same Pod. The game's container must have a command.
                 immutableReplicas:
                   type: integer
                   format: int32

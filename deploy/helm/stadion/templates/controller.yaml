@@ -38,6 +38,7 @@ env:
   MAX_POD_PENDING_COUNT: {{ $values.maxPodPendingCount }}
   SDK_SERVICE_ACCOUNT: {{ $agones.serviceaccount.sdk.name | quote }}
   SIDECAR_IMAGE: {{ include "stadion.image" (list . "sdk") | quote }}
+  RUNNER_IMAGE: {{ include "stadion.image" (list . "runner") | quote }}
   ALWAYS_PULL_SIDECAR: {{ $sdk.alwaysPull }}
   SIDECAR_CPU_REQUEST: {{ $sdk.cpuRequest }}
   SIDECAR_CPU_LIMIT: {{ $sdk.cpuLimit }}

@@ -126,7 +126,7 @@ const limit = (description: string) => Type.Optional(Int32({ minimum: 1, maximum
 const Lifetime = Type.Object(
   {
     maxStartingSeconds: limit(
-      "Ends a server whose game has not called Ready this long after its creation. In a Fleet, the time counts from when it gets a node.",
+      "Ends a server whose game has not called Ready this long after its creation. In a Fleet, the time counts from when it gets a node. With reuse, it starts again after each match.",
     ),
     maxReadySeconds: limit(
       "Replaces a server that has been idle this long, plus up to 10% jitter. In a Fleet, it stays until its replacement is Ready.",
@@ -136,6 +136,20 @@ const Lifetime = Type.Object(
     ),
   },
   { description: "Limits on the time that the server spends in each state. There are none unless they are set." },
+);
+
+const Reuse = Type.Object(
+  {
+    maxMatches: Int32({
+      minimum: 1,
+      maximum: 1_000_000,
+      description: "How many game processes the server runs, one after another, before it is replaced.",
+    }),
+  },
+  {
+    description:
+      "After a match that ends normally, starts a new game process in the same Pod. The game's container must have a command.",
+  },
 );
 
 const immutableReplicas = Int32({
@@ -180,6 +194,7 @@ export const GameServerSpec = Type.Object({
   lists: Type.Optional(listsOf("The initial lists, by name.")),
   eviction: Type.Optional(Eviction),
   lifetime: Type.Optional(Lifetime),
+  reuse: Type.Optional(Reuse),
   immutableReplicas: Type.Optional(immutableReplicas),
   template: PodTemplate,
 });

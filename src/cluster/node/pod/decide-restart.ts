@@ -42,6 +42,8 @@ export type ContainerState =
     }
   | { readonly kind: "ended"; readonly end: Termination };
 
+export const NOT_STARTED: ContainerState = { kind: "waiting", reason: "ContainerCreating", attempts: 0, retryAt: 0 };
+
 export interface ContainerView {
   readonly state: ContainerState;
   /** The number of previous runs, which is also the index of the current run. */

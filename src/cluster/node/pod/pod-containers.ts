@@ -1,15 +1,17 @@
 /** Tracks a pod's containers: their state, running instances and probes. Decisions are made in `decide-pod.ts`. */
 import { isHealthPaused } from "#api/core/health-pause.ts";
-import type { Container, Pod, Probe } from "#api/core/pod.ts";
+import { type Container, DEFAULT_GRACE_SECONDS, type Pod, type Probe } from "#api/core/pod.ts";
+import { isSupervised } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { ContainerEnd, ContainerRuntime, LiveContainer, StartResult } from "../container-runtime.ts";
 import { initialViews, type RecoveredPod } from "../state/recover-pod.ts";
-import { containersOf, isLive } from "./decide-pod.ts";
-import { type ContainerState, type ContainerView, createBackoff, nextBackoff } from "./decide-restart.ts";
+import { containersOf, isLive, MAX_TIMER_MS } from "./decide-pod.ts";
+import { type ContainerState, type ContainerView, createBackoff, NOT_STARTED, nextBackoff } from "./decide-restart.ts";
 import type { PodEvents } from "./pod-events.ts";
 import type { PodAddresses } from "./pod-status.ts";
 import { type ProbeTarget, runHook } from "./probe-attempt.ts";
 import { type ProbeResult, startProbes } from "./probes.ts";
+import { supervise } from "./supervise.ts";
 
 export interface PodContainersOptions {
   /** Runs every container that has no handler of its own. */
@@ -48,7 +50,7 @@ export class PodContainers {
   /** Containers whose skipped command was reported, so that a probe does not repeat the warning. */
   readonly #warned = new Set<string>();
   readonly handlerNames: ReadonlySet<string>;
-  #detached = false;
+  readonly #detaching = new AbortController();
 
   constructor(options: PodContainersOptions) {
     const pod = options.pod();
@@ -60,6 +62,10 @@ export class PodContainers {
 
   get views(): ReadonlyMap<string, ContainerView> {
     return this.#views;
+  }
+
+  get #detached(): boolean {
+    return this.#detaching.signal.aborted;
   }
 
   /** True if a process container is starting or running. */
@@ -161,7 +167,7 @@ export class PodContainers {
     });
     if (lifecycle?.postStart) void this.#postStart(container, live);
     this.#watch(name, live);
-    if (this.handlerNames.has(name)) return;
+    if (this.handlerNames.has(name) || (view.restartCount > 0 && isSupervised(pod(), name))) return;
     events.started(pod(), `Started container ${name}`);
   }
 
@@ -201,7 +207,8 @@ export class PodContainers {
   }
 
   /** Watches for the container's exit and starts its probes. */
-  #watch(name: string, container: LiveContainer): void {
+  #watch(name: string, live: LiveContainer): void {
+    const container = this.#supervised(name, live);
     this.#live.set(name, container);
     if (this.#detached) {
       if (this.handlerNames.has(name)) container.stop();
@@ -217,6 +224,18 @@ export class PodContainers {
     if ([...this.handlerNames].every((each) => this.#live.has(each)))
       for (const each of this.#live.keys()) this.#startProbes(each);
     else if (this.handlerNames.has(name)) this.#startProbes(name);
+  }
+
+  #supervised(name: string, live: LiveContainer): LiveContainer {
+    const { clock, pod } = this.#options;
+    if (!isSupervised(pod(), name)) return live;
+    return supervise(live, {
+      run: (this.#views.get(name)?.restartCount ?? 0) + 1,
+      graceMs: Math.min(Number(pod().spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000, MAX_TIMER_MS),
+      handler: () => this.#live.values().find(({ reportRun }) => reportRun)?.reportRun,
+      detached: this.#detaching.signal,
+      clock,
+    });
   }
 
   #startProbes(name: string): void {
@@ -273,14 +292,16 @@ export class PodContainers {
     this.#options.changed();
   }
 
-  #ended(name: string, end: ContainerEnd, containerID: string | undefined): void {
+  #ended(name: string, { startsAgain, ...end }: ContainerEnd, containerID: string | undefined): void {
     const state = this.#views.get(name)?.state;
     const running = state?.kind === "running" ? state : undefined;
     this.#endProbes.get(name)?.();
     this.#endProbes.delete(name);
     this.#cancelHook(name);
     this.#live.delete(name);
-    this.#set(name, { state: { kind: "ended", end: { ...end, containerID, startedAt: running?.startedAt } } });
+    const last = { ...end, containerID, startedAt: running?.startedAt };
+    const restartCount = (this.#views.get(name)?.restartCount ?? 0) + 1;
+    this.#set(name, startsAgain ? { state: NOT_STARTED, restartCount, last } : { state: { kind: "ended", end: last } });
     if (end.exitCode !== 0 && !running?.stopping) {
       const { events, pod } = this.#options;
       const why = end.message ? `: ${end.message}` : "";
@@ -318,7 +339,7 @@ export class PodContainers {
    * starting.
    */
   async detach(): Promise<void> {
-    this.#detached = true;
+    this.#detaching.abort();
     for (const end of this.#endProbes.values()) end();
     // The next agent repeats a preStop hook but not a postStart hook, so a postStart command is left to finish.
     for (const [name, { state }] of this.#views) {

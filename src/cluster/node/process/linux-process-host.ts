@@ -63,7 +63,7 @@ class LinuxProcessHost implements ProcessHost {
   /** Maps `STADION_RUN` to the current run file for runs whose folder was moved. Their keepers cannot write an exit file. */
   readonly #moved = new Map<string, string>();
   readonly #toSweep = new Set<string>();
-  readonly #sweeps = new Rounds(() => this.#killStrays());
+  readonly #sweeps = new Rounds(() => this.#sweepQueued());
   #orphans: ReadonlyMap<number, readonly number[]> = new Map();
   readonly #orphanScans = new Rounds(async () => {
     this.#orphans = await this.#scan(orphansByGroup);
@@ -177,7 +177,7 @@ class LinuxProcessHost implements ProcessHost {
   async #afterEnd(runFile: string): Promise<ProcessEnd | undefined> {
     const end = await this.endOf(runFile);
     if (end) this.#sweepLater(runFile);
-    else await this.#sweep(runFile);
+    else await this.killStrays(runFile);
     return end;
   }
 
@@ -187,17 +187,17 @@ class LinuxProcessHost implements ProcessHost {
     this.#sweepDue = true;
     this.#clock.after(this.#straySweepMs, () => {
       this.#sweepDue = false;
-      void this.#sweep(runFile);
+      void this.killStrays(runFile);
     });
   }
 
   /** Kills every process of the run. One scan serves all runs that were queued before it began. */
-  #sweep(runFile: string): Promise<void> {
+  killStrays(runFile: string): Promise<void> {
     this.#toSweep.add(runFile);
     return this.#sweeps.next();
   }
 
-  async #killStrays(): Promise<void> {
+  async #sweepQueued(): Promise<void> {
     const runs = new Set(this.#toSweep);
     this.#toSweep.clear();
     const members = this.#withCurrentPaths(await this.#scan(() => processesWith(RUN_VARIABLE)));

@@ -1,8 +1,9 @@
 /** Turns a container and its image mapping into a command line, an environment, a working directory and a user. */
 import { existsSync } from "node:fs";
-import { chown, stat } from "node:fs/promises";
+import { chown, rm, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import type { Container, Pod } from "#api/core/pod.ts";
+import { isSupervised } from "#api/core/supervision.ts";
 import { expandVariables } from "#api/core/variables.ts";
 import type { Reader } from "#kube/client.ts";
 import { isProgramPath, programFile } from "#runtime/program-path.ts";
@@ -39,15 +40,24 @@ export async function prepareSpawn(
   image: ImageCommand,
   options: PrepareOptions,
 ): Promise<SpawnRequest> {
-  const { pod, container, run, environment: overrides } = request;
+  const { pod, container, run } = request;
   const { host, folder, reader, node, events } = options;
   const { uid = "", name = "" } = pod.metadata;
   const requested = containerUser(pod, container, options.handlers);
   const { user, podGroup }: ContainerUser = requested.podGroup !== undefined && host.canSwitchUsers() ? requested : {};
-  const makeScratch = async (): Promise<string> => {
-    const scratch = await folder.makeScratchFolder(uid, container.name, podGroup);
+  const makeScratch = async (folderName = container.name): Promise<string> => {
+    const scratch = await folder.makeScratchFolder(uid, folderName, podGroup);
     if (user) await chown(scratch, user.uid, user.gid);
     return scratch;
+  };
+  const emptyTemporary = async (): Promise<string> => {
+    await rm(await makeScratch(`${container.name}.tmp`), { recursive: true, force: true });
+    return makeScratch(`${container.name}.tmp`);
+  };
+  const temporary = isSupervised(pod, container.name) && (await emptyTemporary());
+  const overrides = {
+    ...request.environment,
+    ...(temporary && { TMPDIR: temporary, TEMP: temporary, TMP: temporary }),
   };
   const folderOf = (volume: string): string => folder.volumeFolder(uid, volume, podGroup);
   const defaults = {

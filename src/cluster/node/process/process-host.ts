@@ -89,6 +89,8 @@ export interface ProcessHost {
    * processes that it leaves end with the run. Rejects if nothing was started.
    */
   exec(request: ExecRequest, signal: AbortSignal): Promise<ExecResult>;
+  /** Kills the processes that left the group of a run that has ended. Otherwise that happens a few seconds later, or never. */
+  killStrays?(runFile: string): Promise<void>;
   canSwitchUsers(): boolean;
   /**
    * Adopts the live runs of the state folder, even if it was moved, and returns them by run file. Call once, before the first

@@ -86,6 +86,7 @@ class ProcessRuntime implements ContainerRuntime {
       ended: process.ended.then((end) => this.#endOf(process.runFile, end, program)),
       stop: () => process.signal("SIGTERM"),
       kill: () => process.signal("SIGKILL"),
+      killStrays: () => this.#options.host.killStrays?.(process.runFile),
       exec: containerExec(this.#options.host, process.runFile),
       pid: () => process.mainProcess(),
     };

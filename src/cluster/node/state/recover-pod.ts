@@ -1,8 +1,15 @@
 /** Recovers the state of a pod's containers, which a previous agent may have started. */
 import type { Container, Pod } from "#api/core/pod.ts";
-import { type ContainerRuntime, type LiveContainer, type RecoveredRun, unknownEnd } from "../container-runtime.ts";
+import { isSupervised } from "#api/core/supervision.ts";
+import {
+  type ContainerEnd,
+  type ContainerRuntime,
+  type LiveContainer,
+  type RecoveredRun,
+  unknownEnd,
+} from "../container-runtime.ts";
 import { containersOf } from "../pod/decide-pod.ts";
-import type { ContainerView, Termination } from "../pod/decide-restart.ts";
+import { type ContainerView, NOT_STARTED, type Termination } from "../pod/decide-restart.ts";
 import type { ContainerRecord, PodRecord, PodStore } from "./state-folder.ts";
 
 export interface RecoveredPod {
@@ -14,7 +21,7 @@ export interface RecoveredPod {
 }
 
 const untouched: ContainerView = {
-  state: { kind: "waiting", reason: "ContainerCreating", attempts: 0, retryAt: 0 },
+  state: NOT_STARTED,
   restartCount: 0,
 };
 
@@ -41,7 +48,8 @@ export async function recoverViews(
     const noted = record?.containers[name];
     const known = noted ?? fromStatus(pod, name);
     const runtime = runtimeOf(name);
-    const found = known?.end ? undefined : await runtime.recover(uid, name, known?.run ?? 0);
+    const run = known?.end ? undefined : await runtime.recover(uid, name, known?.run ?? 0);
+    const found = run?.kind === "ended" && isSupervised(pod, name) && !record?.nodeStopped ? undecided(run.end) : run;
     const { view, running } = recoverContainer(pod, container, { known, noted: noted !== undefined, found }, now);
     views.set(name, view);
     if (running) live.set(name, running);
@@ -50,6 +58,12 @@ export async function recoverViews(
   const nodeStopped = record?.nodeStopped === true && live.size === 0;
   return { views, live, stoppingSince: record?.stoppingSince, nodeStopped };
 }
+
+/** A supervised container that exited while no agent ran still needs its handler's decision. */
+const undecided = (end: ContainerEnd): RecoveredRun => ({
+  kind: "running",
+  container: { id: "", ended: Promise.resolve(end), stop: () => {}, kill: () => {} },
+});
 
 interface Traces {
   readonly known: ContainerRecord | undefined;

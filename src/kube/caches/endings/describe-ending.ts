@@ -3,11 +3,13 @@ import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { lastRunOutput } from "#api/core/supervision.ts";
 import { type EndReason, isFailure, matchEndedBy } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { disruptionTarget } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, signalOf } from "#rules/endings/game-exit.ts";
 import { templateHash } from "#rules/fleet/rollout.ts";
+import { hasFailedToStop, runOf } from "#rules/gameserver/reuse.ts";
 import { matchStart } from "#rules/gameserver/state-times.ts";
 import { describeObstacle, obstacleOf } from "#rules/gameserver/why-not-ready.ts";
 
@@ -43,6 +45,7 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
   return {
     gameServerName: name,
     gameServerUID: uid,
+    run: server.spec.reuse && runOf(server) - (hasFailedToStop(server) ? 1 : 0),
     fleetName: labels?.[FLEET_LABEL] || undefined,
     gameServerSetName: labels?.[GAMESERVERSET_LABEL],
     revision: set && revisionOf(set, fleet),
@@ -71,7 +74,7 @@ export function outputOf({ spec }: GameServer, exit: GameExit | undefined): stri
   if (!exit?.message || sources.some(({ terminationMessagePolicy }) => terminationMessagePolicy === "File"))
     return undefined;
   // Cutting inside a character leaves replacement characters at the start.
-  return Buffer.from(exit.message)
+  return Buffer.from(lastRunOutput(exit.message))
     .subarray(-MAX_OUTPUT_BYTES)
     .toString()
     .replace(/^\uFFFD+/, "");

@@ -1,6 +1,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { isBeforeReadyCall } from "#rules/endings/classify.ts";
+import { runStart } from "#rules/gameserver/reuse.ts";
 import { matchStart, readySince } from "#rules/gameserver/state-times.ts";
 import type { Clock } from "#runtime/clock.ts";
 
@@ -25,7 +26,7 @@ function phaseOf(server: GameServer): Phase {
 /** When the server's current phase began, by another machine's clock. */
 function storedStart(server: GameServer): number | undefined {
   const phase = phaseOf(server);
-  if (phase === "starting") return Date.parse(server.metadata.creationTimestamp ?? "") || undefined;
+  if (phase === "starting") return runStart(server);
   if (phase === "allocated") return matchStart(server);
   return phase === "ready" ? readySince(server) : undefined;
 }

@@ -9,8 +9,16 @@ import type { Ending } from "#api/endings/record.ts";
 import { controllerOf, isControlledBy, objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { timeText } from "#api/meta/time.ts";
-import { classifyEnding, hasEnded, isOrderlyStop, reviseReason, type Surroundings } from "#rules/endings/classify.ts";
+import {
+  classifyEnding,
+  hasEnded,
+  isOrderlyStop,
+  reviseReason,
+  type Surroundings,
+  unusedMatch,
+} from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, previousExit } from "#rules/endings/game-exit.ts";
+import { hasFailedToStop, runOf } from "#rules/gameserver/reuse.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
@@ -31,6 +39,8 @@ export interface EndedServer {
   readonly ending: Ending;
   /** Kept apart from `ending`, because it may hold secrets. */
   readonly output: string | undefined;
+  /** Only a run has ended, and the server goes on. */
+  readonly isReused?: true;
 }
 
 export interface EndingTrackerOptions {
@@ -50,6 +60,8 @@ export interface EndingTrackerOptions {
   readonly clock: Clock;
   readonly log: Logger;
 }
+
+type Moment = Omit<EndingSnapshot, "reason" | "pod">;
 
 /** Why a server ended, as one version of its Pod shows it. */
 interface Verdict {
@@ -71,7 +83,7 @@ interface Stopping extends Verdict {
 }
 
 /**
- * Logs each server that ends and passes it to the listeners, once, from the caches and without requests. The reason is
+ * Logs each server or run that ends and passes it to the listeners, once, from the caches and without requests. The reason is
  * decided when the server ends, because the cleanup that follows destroys the evidence. A server that had already ended
  * at startup is reported too, so a report can repeat after a change of leader but is not lost.
  */
@@ -141,7 +153,31 @@ export class EndingTracker implements Runnable {
     const timing = this.#timings.get(server.metadata.uid);
     if (!timing || timing === "ended") return;
     if (hasEnded(server)) this.#end(old, server, timing);
+    else if (runOf(server) > runOf(old)) this.#endRun(old, server, timing);
     else this.#timer.changed(timing, old, server);
+  }
+
+  /** Only a run that ends normally is followed by another. */
+  #endRun(last: GameServer, next: GameServer, timing: Timing): void {
+    const reason = unusedMatch(last) ?? "Completed";
+    const ending = describeEnding({ ...this.#momentOf(last, last, timing), reason, pod: undefined });
+    this.#timings.set(next.metadata.uid, this.#timer.start(next, true));
+    this.#options.log.info({ gsKey: objectKey(last), ending }, "GameServer run ended");
+    for (const listener of this.#listeners)
+      listener({ namespace: last.metadata.namespace ?? "", ending, output: undefined, isReused: true });
+  }
+
+  #momentOf(before: GameServer | undefined, server: GameServer, timing: Timing | undefined): Moment {
+    const { informers, clock } = this.#options;
+    const { namespace, labels } = server.metadata;
+    return {
+      before,
+      server,
+      set: informers.gameServerSets.lister.get(`${namespace}/${labels?.[GAMESERVERSET_LABEL]}`),
+      fleet: informers.fleets.lister.get(`${namespace}/${labels?.[FLEET_LABEL]}`),
+      stateSeconds: before && timing && this.#timer.stop(timing, before),
+      now: clock.now(),
+    };
   }
 
   #deleted(server: GameServer): void {
@@ -155,21 +191,14 @@ export class EndingTracker implements Runnable {
   }
 
   #end(before: GameServer | undefined, server: GameServer, timing: Timing | undefined): void {
-    const { informers, clock, isBystander } = this.#options;
-    const { uid, namespace, labels } = server.metadata;
+    const { informers, isBystander } = this.#options;
+    const { uid } = server.metadata;
     const cachedPod = this.#podOf(server);
     const pod = cachedPod ?? this.#lostPods.get(uid);
     this.#lostPods.delete(uid);
     this.#timings.set(uid, "ended");
     const node = informers.nodes.synced ? informers.nodes.lister.get(server.status?.nodeName ?? "") : "unknown";
-    const moment = {
-      before,
-      server,
-      set: informers.gameServerSets.lister.get(`${namespace}/${labels?.[GAMESERVERSET_LABEL]}`),
-      fleet: informers.fleets.lister.get(`${namespace}/${labels?.[FLEET_LABEL]}`),
-      stateSeconds: before && timing && this.#timer.stop(timing, before),
-      now: clock.now(),
-    };
+    const moment = this.#momentOf(before, server, timing);
     // A deletion that followed the ending did not cause it.
     const decide = (seen: Pod | undefined): Verdict =>
       verdictOf(moment, {
@@ -254,7 +283,7 @@ const withDeletion = (pod: Pod, deletionTimestamp: string | undefined): Pod => (
   metadata: { ...pod.metadata, deletionTimestamp },
 });
 
-function verdictOf(moment: Omit<EndingSnapshot, "reason" | "pod">, around: Surroundings): Verdict {
+function verdictOf(moment: Moment, around: Surroundings): Verdict {
   const { before, server } = moment;
   const { pod } = around;
   const reason = classifyEnding(before, server, around);
@@ -262,7 +291,7 @@ function verdictOf(moment: Omit<EndingSnapshot, "reason" | "pod">, around: Surro
   return {
     ending: describeEnding({ ...moment, reason, pod }),
     exit: gameExit(server, pod) ?? (hasCrashed ? previousExit(server, pod) : undefined),
-    isOrderly: isOrderlyStop(reason, before ?? server),
+    isOrderly: hasFailedToStop(server) || isOrderlyStop(reason, before ?? server),
     hasPod: pod !== undefined,
   };
 }

@@ -1,0 +1,3 @@
+module stadion.dev/runner
+
+go 1.24

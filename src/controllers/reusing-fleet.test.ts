@@ -1,0 +1,91 @@
+/** Fleets with reuse under traffic, with the real controllers. */
+import { expect, test } from "vitest";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import { resetForNextRun } from "#rules/gameserver/reset.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
+import { inState, withFleet } from "#tests/controller-harness/arena.ts";
+import { askForState, changeObject, fleetOf, templateOf, versionOf } from "#tests/controller-harness/changes.ts";
+import { cordon } from "#tests/controller-harness/node-changes.ts";
+import { fixed } from "#tests/controller-harness/release-fleets.ts";
+import { Traffic } from "#tests/controller-harness/traffic.ts";
+import { withState } from "./gameserver/decide-step.ts";
+
+const template = { spec: { ...templateOf("good").spec, reuse: { maxMatches: 100 } } };
+const namesOf = (servers: readonly GameServer[]) => servers.map(({ metadata }) => metadata.name);
+
+test("under a Buffer autoscaler with its defaults and steady demand, nine matches in ten need no new Pod", {
+  tags: "slow",
+}, async () => {
+  const world = await withFleet(undefined);
+  const traffic = new Traffic(world, { everyMs: 4000, matchMs: 60_000, turnMs: 4000 });
+  await world.api.client.create(FLEETS, fleetOf("arena", 0, "good", { template }));
+  await world.api.client.create(FLEETAUTOSCALERS, {
+    apiVersion: "autoscaling.agones.dev/v1",
+    kind: "FleetAutoscaler",
+    metadata: { name: "arena", namespace: "default" },
+    spec: { fleetName: "arena", policy: { type: "Buffer", buffer: { bufferSize: 10, maxReplicas: 90 } } },
+  });
+  await traffic.run(180_000);
+  const warm = new Set(namesOf(await world.servers()));
+  const seen = new Set(warm);
+  traffic.served.length = 0;
+  for (let seconds = 0; seconds < 600; seconds += 20) {
+    await traffic.run(20_000);
+    for (const name of namesOf(await world.servers())) seen.add(name);
+  }
+  expect(traffic.refused).toBe(0);
+  expect(seen.size - warm.size).toBeLessThan(traffic.served.length / 10);
+});
+
+test.each([false, true])(
+  "an aborted build gets no further match, and its servers end with their matches (restarts at once: %s)",
+  async (restartsAtOnce) => {
+    const strategy = { canary: { steps: [{ weight: 50 }] } };
+    const options = { everyMs: 2000, matchMs: 10_000, restartsAtOnce, spec: { template, strategy } };
+    const { world, traffic } = await fixed(12, options);
+    await traffic.release("good2");
+    await traffic.run(40_000);
+    const ofCanary = async () => (await world.servers()).filter((server) => versionOf(server) === "good2");
+    expect(inState(await ofCanary(), "Allocated").some((server) => runOf(server) > 1)).toBe(true);
+    await traffic.ask("abort");
+    await traffic.idle(500);
+    traffic.served.length = 0;
+    await traffic.run(20_000);
+    expect(new Set(traffic.served)).toEqual(new Set(["good"]));
+    expect(await ofCanary()).toEqual([]);
+  },
+);
+
+test("minReadySeconds starts again with each run, however quick the restart", async () => {
+  const spec = { template, minReadySeconds: 15 };
+  const { world, traffic } = await fixed(1, { spec });
+  await traffic.release("good2");
+  await traffic.idle(5000);
+  const name = (await world.servers()).find((server) => versionOf(server) === "good2")?.metadata.name ?? "";
+  await askForState(world.api.client, name, "Allocated");
+  await traffic.idle(3000);
+  // The fleet's controller may make no pass between the two.
+  await changeObject(world.api.client, GAMESERVERS, name, (server) =>
+    withState(resetForNextRun(server, world.clock.now()), "Ready"),
+  );
+  await traffic.idle(12_000);
+  expect((await traffic.rollout()).availableReplicas).toBe(0);
+  await traffic.idle(6000);
+  expect(await traffic.ready()).toEqual(["good2"]);
+});
+
+test("a server that replaced another in a drain is an ordinary one in its later runs, whose failed start counts", async () => {
+  const { world, traffic } = await fixed(1, { matchMs: 2000, spec: { template } });
+  await world.nodes.add("node-2");
+  await cordon(world.api.client, "node-1");
+  await traffic.idle(5000);
+  await traffic.request();
+  while (inState(await world.servers(), "Scheduled").length === 0) await traffic.idle(500);
+  const [server] = (await world.servers()) as [GameServer];
+  expect([server.status?.nodeName, runOf(server)]).toEqual(["node-2", 2]);
+  await traffic.crash(server);
+  await traffic.idle(500);
+  expect((await world.sets())[0]?.status?.startProblems).toMatchObject([{ reason: "StartsFail" }]);
+});

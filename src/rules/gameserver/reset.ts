@@ -1,0 +1,111 @@
+/** Removes what a run left on its GameServer, and keeps the record of allocation metadata that this needs. */
+import {
+  LAST_ALLOCATED_ANNOTATION,
+  REPLACES_ANNOTATION,
+  SDK_CHECK_ANNOTATION,
+  SDK_PREFIX,
+  SDK_REPLY_ANNOTATION,
+  SDK_VERSION_ANNOTATION,
+} from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { isJsonObject } from "#api/meta/json.ts";
+import { CLAIM_KEY_ANNOTATION, CLAIM_WINDOW_ANNOTATION, withAbandoned } from "../allocation/claim.ts";
+import { withoutMatchMarks, worldOf } from "../allocation/match-marks.ts";
+import { EXPIRED_SEATS_ANNOTATION, HELD_SEATS_ANNOTATION, RETURNING_SEATS_ANNOTATION } from "../allocation/seats.ts";
+import { RUN_ANNOTATION, RUN_START_ANNOTATION, runOf } from "./reuse.ts";
+import { MATCH_START_ANNOTATION, READY_SINCE_ANNOTATION } from "./state-times.ts";
+import { SDK_ALLOCATION_ANNOTATION } from "./write-ids.ts";
+
+/** JSON: for each label and annotation that this run's allocations have set, the value before, or null. */
+const REPLACED_ANNOTATION = "stadion.dev/replaced-metadata";
+const KINDS = ["labels", "annotations"] as const;
+
+type Entries = Readonly<Record<string, string>>;
+type Replaced = Readonly<Record<(typeof KINDS)[number], Readonly<Record<string, unknown>>>>;
+
+const OF_ONE_RUN: ReadonlySet<string> = new Set([
+  REPLACED_ANNOTATION,
+  REPLACES_ANNOTATION,
+  CLAIM_KEY_ANNOTATION,
+  CLAIM_WINDOW_ANNOTATION,
+  SDK_CHECK_ANNOTATION,
+  SDK_REPLY_ANNOTATION,
+  EXPIRED_SEATS_ANNOTATION,
+  HELD_SEATS_ANNOTATION,
+  RETURNING_SEATS_ANNOTATION,
+  MATCH_START_ANNOTATION,
+  READY_SINCE_ANNOTATION,
+  SDK_ALLOCATION_ANNOTATION,
+]);
+
+function replacedIn({ metadata }: GameServer): Replaced {
+  try {
+    const { labels, annotations } = JSON.parse(metadata.annotations?.[REPLACED_ANNOTATION] ?? "{}");
+    return { labels: isJsonObject(labels) ? labels : {}, annotations: isJsonObject(annotations) ? annotations : {} };
+  } catch {
+    return { labels: {}, annotations: {} };
+  }
+}
+
+/** Records in `allocated` what the request's metadata replaces in `base`. The request cannot change the record or the run. */
+export function withReplacedMetadata(
+  base: GameServer,
+  allocated: GameServer,
+  { metadata }: GameServerAllocationSpec,
+): GameServer {
+  if (!base.spec.reuse || !KINDS.some((kind) => Object.keys(metadata?.[kind] ?? {}).length > 0)) return allocated;
+  const isOwn = (key: string): boolean => [REPLACED_ANNOTATION, RUN_ANNOTATION, RUN_START_ANNOTATION].includes(key);
+  const earlier = replacedIn(base);
+  const replaced = KINDS.map((kind) => {
+    const before = new Map(Object.entries(base.metadata[kind] ?? {}));
+    const keys = Object.keys(metadata?.[kind] ?? {}).filter((key) => !isOwn(key));
+    return [kind, { ...Object.fromEntries(keys.map((key) => [key, before.get(key) ?? null])), ...earlier[kind] }];
+  });
+  const annotations = {
+    ...filtered(allocated.metadata.annotations, (key) => !isOwn(key)),
+    ...filtered(base.metadata.annotations, isOwn),
+    [REPLACED_ANNOTATION]: JSON.stringify(Object.fromEntries(replaced)),
+  };
+  return { ...allocated, metadata: { ...allocated.metadata, annotations } };
+}
+
+/** The server at the start of its next run. It keeps its world, because the last process may still be saving that. */
+export function resetForNextRun(server: GameServer, now: number): GameServer {
+  const { metadata, spec, status = {} } = withAbandoned(worldOf(server) ? server : withoutMatchMarks(server), false);
+  const replaced = replacedIn(server);
+  const restored = (kind: (typeof KINDS)[number]): Entries =>
+    filtered({ ...metadata[kind], ...replaced[kind] }, (key) => !OF_ONE_RUN.has(key) && !isFromGame(key));
+  const lastAllocated = metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "";
+  const { reservedUntil: _, ...kept } = status;
+  return {
+    ...server,
+    metadata: {
+      ...metadata,
+      labels: restored("labels"),
+      annotations: {
+        ...restored("annotations"),
+        [LAST_ALLOCATED_ANNOTATION]: lastAllocated,
+        [RUN_ANNOTATION]: String(runOf(server) + 1),
+        [RUN_START_ANNOTATION]: `${new Date(now).toISOString()}/${lastAllocated}`,
+      },
+    },
+    status: {
+      ...kept,
+      state: "Scheduled",
+      ...(status.counters && { counters: spec.counters ?? {} }),
+      ...(status.lists && { lists: spec.lists ?? {} }),
+      ...(status.players && { players: { count: 0n, capacity: spec.players?.initialCapacity ?? 0n, ids: [] } }),
+    },
+  };
+}
+
+const isFromGame = (key: string): boolean => key.startsWith(SDK_PREFIX) && key !== SDK_VERSION_ANNOTATION;
+
+/** Also leaves out every value that is not a string. */
+const filtered = (entries: Readonly<Record<string, unknown>> | undefined, keeps: (key: string) => boolean): Entries =>
+  Object.fromEntries(
+    Object.entries(entries ?? {}).flatMap(([key, value]) =>
+      typeof value === "string" && keeps(key) ? [[key, value]] : [],
+    ),
+  );

@@ -1,0 +1,74 @@
+/** Reuse gives a server a new game process after each match. One process is a *run*. */
+import { END_REASON_ANNOTATION, LAST_ALLOCATED_ANNOTATION, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { allHolds } from "../allocation/seats.ts";
+import { drainWarning } from "./drain.ts";
+import { hasUnseenAllocation } from "./write-ids.ts";
+
+/** The number of the current run, from the second on. */
+export const RUN_ANNOTATION = "stadion.dev/run";
+/** `TIME/LAST_ALLOCATED`: when the last run ended, and `agones.dev/last-allocated` at that time. */
+export const RUN_START_ANNOTATION = "stadion.dev/run-start";
+/** With any value, the current run is the last. The value is shown as the reason. */
+export const LAST_RUN_ANNOTATION = "stadion.dev/last-run";
+
+/** Counted from 1. */
+export function runOf({ metadata, spec }: GameServer): number {
+  const run = spec.reuse ? Number(metadata.annotations?.[RUN_ANNOTATION]) : 1;
+  return Number.isSafeInteger(run) && run > 1 ? run : 1;
+}
+
+/** When the last run ended, or else when the server was created, in RFC 3339. */
+export const runStartTime = ({ metadata }: GameServer): string | undefined =>
+  metadata.annotations?.[RUN_START_ANNOTATION]?.split("/")[0] ?? metadata.creationTimestamp ?? undefined;
+
+/** Like `runStartTime`, in milliseconds since the epoch. */
+export function runStart(server: GameServer): number | undefined {
+  const time = Date.parse(runStartTime(server) ?? "");
+  return Number.isNaN(time) ? undefined : time;
+}
+
+/** The value of the last-run mark on a server that was reset, but whose next process never started. */
+export const FAILED_STOP = "FailedStop";
+
+/** Such a server ends before Ready through no fault of its new run. */
+export const hasFailedToStop = ({ metadata }: GameServer): boolean =>
+  metadata.annotations?.[LAST_RUN_ANNOTATION] === FAILED_STOP;
+
+const hasHadMatch = ({ metadata: { annotations } }: GameServer): boolean =>
+  annotations?.[LAST_ALLOCATED_ANNOTATION] !== annotations?.[RUN_START_ANNOTATION]?.split("/")[1];
+
+/** Why the current run is the server's last, however it ends. Undefined if another may follow. */
+export function whyLastRun(server: GameServer): string | undefined {
+  const { reuse } = server.spec;
+  const annotations = server.metadata.annotations ?? {};
+  if (!reuse) return "it has no spec.reuse";
+  if (isBeingDeleted(server) || server.status?.state === "Unhealthy" || annotations[END_REASON_ANNOTATION])
+    return "it is ending";
+  if (runOf(server) >= reuse.maxMatches) return `it has reached maxMatches (${reuse.maxMatches})`;
+  const mark = drainWarning(server)?.reason ?? annotations[REPLACE_ANNOTATION] ?? annotations[LAST_RUN_ANNOTATION];
+  return mark === undefined ? undefined : `it is to be replaced (${mark})`;
+}
+
+/**
+ * Why a server whose game has just ended normally gets no new process. Undefined if it gets one. `seenAllocation` is the
+ * allocation that the game could know of.
+ */
+export function whyNotReused(server: GameServer, seenAllocation: string | undefined): string | undefined {
+  const why = whyLastRun(server);
+  if (why) return why;
+  // A game that exits by itself would otherwise restart in a loop, without the set's back-off.
+  if (!(isActive(server) || server.status?.state === "RequestReady") || !hasHadMatch(server))
+    return "its run had no match";
+  if (hasUnseenAllocation(server, seenAllocation) || allHolds(server).length > 0)
+    return "players are still on their way to it";
+  return undefined;
+}
+
+/** Undefined for a server without `spec.reuse`. */
+export function describeReuse(server: GameServer): string | undefined {
+  const why = whyLastRun(server);
+  const next = why ? `it is not reused, because ${why}` : "it is reused if its match ends normally";
+  return server.spec.reuse && `run ${runOf(server)} of at most ${server.spec.reuse.maxMatches}; ${next}`;
+}

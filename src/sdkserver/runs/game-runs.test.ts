@@ -1,0 +1,260 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
+import { withDrainWarning } from "#rules/gameserver/drain.ts";
+import { LAST_RUN_ANNOTATION, runOf } from "#rules/gameserver/reuse.ts";
+import type { Fault } from "../testing/fake-gameserver-api.ts";
+import { ReusingServer, TEMPLATE_LABELS } from "../testing/runs-fixture.ts";
+
+const signal = new AbortController().signal;
+const MATCH = {
+  idempotencyKey: "secret",
+  claimTimeoutSeconds: 60,
+  metadata: { labels: { map: "secret", match: "secret" }, annotations: { password: "secret" } },
+  counters: { score: { action: "Increment" as const, amount: 3n, capacity: 7n } },
+  lists: { players: { addValues: ["secret"] } },
+};
+const SEAT = { lists: { players: { addValues: ["ana"], holdSeconds: 30 } } };
+
+async function inMatch(spec: object = MATCH, maxMatches?: number): Promise<ReusingServer> {
+  const server = new ReusingServer(maxMatches);
+  await server.ready();
+  server.allocate(spec);
+  return server;
+}
+
+function expectFresh({ metadata, status, spec }: GameServer): void {
+  expect(status).toMatchObject({ state: "Scheduled", counters: spec.counters, lists: spec.lists });
+  expect(metadata.labels).toEqual(TEMPLATE_LABELS);
+  const bookkeeping = /^(agones.dev\/last-allocated|stadion.dev\/(run|run-start|sdk-write|allocation-writes))$/;
+  expect(Object.keys(metadata.annotations ?? {}).filter((key) => !bookkeeping.test(key))).toEqual([]);
+}
+
+test("Shutdown() resets the server in one write, and the old process sees only that it has shut down", async () => {
+  const server = await inMatch();
+  const { session } = server.runs;
+  const writes = server.api.effects.length;
+  const stop = server.report({ run: 1 });
+  await server.until(session.shutdown());
+  expect(await stop).toBe("stop");
+  await server.until(Promise.all([session.ready(), session.setLabel("late", "secret")]));
+  await server.pass();
+  expect(await session.read(signal)).toMatchObject({ metadata: MATCH.metadata, status: { state: "Shutdown" } });
+  expect(await server.report({ run: 1, exitCode: 143 })).toBe("start");
+  expectFresh(await server.runs.session.read(signal));
+  expect(server.api.effects.length - writes).toBe(1);
+  const events = server.recorder.events.length;
+  await server.ready();
+  expect([server.stored.status?.state, runOf(server.stored), server.recorder.events.length]).toEqual([
+    "Ready",
+    2,
+    events,
+  ]);
+});
+
+test("watchers see a match's last annotation, and other writers' metadata stays", async () => {
+  const server = await inMatch();
+  const { session } = server.runs;
+  server.api.write({ metadata: { labels: { ...server.stored.metadata.labels, team: "ops" } } });
+  await server.until(session.setLabel("first", "1"));
+  await server.until(session.setAnnotation("winner", "ana").then(() => session.shutdown()));
+  await server.pass();
+  expect(server.api.effects.at(-1)?.before.metadata.annotations).toMatchObject({ "agones.dev/sdk-winner": "ana" });
+  expect(server.stored.metadata.labels).toEqual({ ...TEMPLATE_LABELS, team: "ops" });
+});
+
+test("the last annotation has a write of its own, however long the API server is away", async () => {
+  const server = await inMatch();
+  const { session } = server.runs;
+  server.api.faults.push(...Array<Fault>(8).fill("unreachable"));
+  await server.until(session.setAnnotation("winner", "ana").then(() => session.shutdown()));
+  await server.pass(60_000);
+  expect(server.api.effects.at(-1)?.before.metadata.annotations).toMatchObject({ "agones.dev/sdk-winner": "ana" });
+  expectFresh(server.stored);
+});
+
+test.each([false, true])(
+  "Shutdown() is written although the change before it is in doubt and then replaced (restart: %s)",
+  async (restarts) => {
+    const server = await inMatch();
+    const calls = async () => {
+      await server.runs.session.setLabel("result", "1");
+      await server.runs.session.shutdown();
+      await server.runs.session.append(signal, "players", "late");
+    };
+    server.api.faults.push(...Array<Fault>(4).fill("unreachable"));
+    await server.until(calls());
+    if (restarts) server.crash();
+    await server.pass(1500);
+    await server.until(server.runs.session.setLabel("result", "2"));
+    await server.pass(60_000);
+    expectFresh(server.stored);
+  },
+);
+
+test.each(["waits for SIGTERM", "exits"])(
+  "a lobby that gets a player while its Shutdown() is queued is not reused, if its game %s",
+  async (end) => {
+    const server = await inMatch();
+    const { session } = server.runs;
+    await server.until(session.setLabel("first", "1"));
+    const calls = Promise.all([session.setLabel("second", "2"), session.shutdown()]);
+    await server.clock.advance(10);
+    server.allocate();
+    if (end === "exits") await server.report({ run: 1, exitCode: 0 });
+    await server.until(calls);
+    await server.pass(5000);
+    expect(server.stored.status?.state).toBe("Shutdown");
+  },
+);
+
+test("a world stays taken until its process has exited, and the next process does not see it through a slow watch", async () => {
+  const server = await inMatch({ exclusiveKey: "castle" });
+  await server.until(server.runs.session.shutdown());
+  expect([server.stored.status?.state, worldOf(server.stored)]).toEqual(["Scheduled", "castle"]);
+  server.api.live = false;
+  server.clock.after(5000, () => server.api.show());
+  expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");
+  expectFresh(await server.runs.session.read(signal));
+});
+
+test("a lobby that closes with Reserve() is reused", async () => {
+  const server = await inMatch();
+  await server.until(server.runs.session.reserve(0n));
+  await server.pass();
+  expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");
+  expectFresh(server.stored);
+});
+
+test.each<[string, (server: ReusingServer) => unknown]>([
+  [
+    "a drain warning",
+    ({ api, stored }) => api.create(withDrainWarning(stored, "lifetime", { reason: "MaxAllocatedSeconds" })),
+  ],
+  [
+    "a mark for its last run",
+    ({ api, stored }) =>
+      api.write({
+        metadata: { annotations: { ...stored.metadata.annotations, [LAST_RUN_ANNOTATION]: "OldRevision" } },
+      }),
+  ],
+  ["a held seat", (server) => server.allocate(SEAT)],
+  [
+    "an allocation that the game had not seen",
+    async (server) => {
+      server.api.live = false;
+      await server.pass();
+      server.allocate();
+      server.clock.after(3000, () => server.api.show());
+    },
+  ],
+  ["a disk that cannot record the next run", (server) => Object.assign(server, { canSave: false })],
+])("a server with %s is shut down", async (_, change) => {
+  const server = await inMatch();
+  await change(server);
+  expect(await server.report({ run: 1, exitCode: 0 })).toBe("exit");
+  await server.pass();
+  expect(server.stored.status?.state).toBe("Shutdown");
+});
+
+test("a run without a match is the last, and so is the one that reaches maxMatches", async () => {
+  for (const [maxMatches, plays, why] of [
+    [9, false, "no match"],
+    [2, true, "maxMatches"],
+  ] as const) {
+    const server = await inMatch(MATCH, maxMatches);
+    expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");
+    await server.ready();
+    if (plays) server.allocate();
+    expect(await server.report({ run: 2, exitCode: 0 })).toBe("exit");
+    expect(server.stored.status?.state).toBe("Shutdown");
+    expect(server.recorder.events.at(-1)).toMatchObject({ reason: "NotReused", message: expect.stringContaining(why) });
+  }
+});
+
+test("a crash ends the Pod without a write, and a failed stop shuts the server down", async () => {
+  const crashed = await inMatch();
+  expect(await crashed.report({ run: 1, exitCode: 1 })).toBe("exit");
+  expect(crashed.stored.status?.state).toBe("Allocated");
+  const killed = await inMatch();
+  await killed.until(killed.runs.session.shutdown());
+  expect(await killed.report({ run: 1, exitCode: 137 })).toBe("exit");
+  expect(killed.stored.status?.state).toBe("Shutdown");
+});
+
+test("a game is stopped if a rollback has removed spec.reuse, and the reset is the first write to show it", async () => {
+  const server = await inMatch();
+  await server.pass();
+  const { reuse: _, ...spec } = server.stored.spec;
+  server.api.stored = { ...server.stored, spec };
+  await server.until(server.runs.session.shutdown());
+  expect(await server.report({ run: 1 })).toBe("stop");
+  expect(await server.report({ run: 1, exitCode: 0 })).toBe("exit");
+});
+
+test("a later run gets the initial delay, and then fails its health check without a ping", async () => {
+  const server = await inMatch();
+  server.runs.probe();
+  await server.until(server.runs.session.shutdown());
+  await server.pass(60_000);
+  expect(server.runs.probe()).toBe(true);
+  await server.report({ run: 1, exitCode: 0 });
+  for (let seconds = 0; seconds < 35; seconds++) {
+    await server.pass();
+    expect(server.runs.probe()).toBe(true);
+  }
+  await server.pass(20_000);
+  expect([server.runs.probe(), server.stored.status?.state]).toEqual([false, "Unhealthy"]);
+});
+
+test("a request cannot change the run, or what the reset restores", async () => {
+  const annotations = { "stadion.dev/run": "7", "stadion.dev/replaced-metadata": "{}" };
+  const server = await inMatch({ metadata: { ...MATCH.metadata, annotations } });
+  await server.pass();
+  server.allocate({ metadata: { labels: { map: "third" }, annotations } });
+  expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");
+  expectFresh(server.stored);
+});
+
+const faults = fc.array(fc.constantFrom<Fault | undefined>(undefined, "lost-response", "unreachable", "overtaken"), {
+  maxLength: 4,
+});
+const matches = fc.array(
+  fc.record({ faults, callsShutdown: fc.boolean(), isWorld: fc.boolean(), crashesAt: fc.subarray([0, 1, 2, 3, 4, 5]) }),
+  { minLength: 2, maxLength: 4 },
+);
+
+test("no state crosses between matches, and none is ended by the one before, through failed writes and restarts", () =>
+  fc.assert(
+    fc.asyncProperty(matches, async (all) => {
+      const server = new ReusingServer();
+      for (const [index, { faults, callsShutdown, isWorld, crashesAt }] of all.entries()) {
+        let step = 0;
+        const mayCrash = (): void => void (crashesAt.includes(step++) && server.crash());
+        await server.ready();
+        await server.pass(10_000);
+        server.allocate({ ...MATCH, ...(isWorld && { exclusiveKey: "secret" }) });
+        await server.pass();
+        mayCrash();
+        await server.pass(10_000);
+        expect(await server.runs.session.read(signal)).toMatchObject({ status: { state: "Allocated" } });
+        server.api.faults.push(...faults);
+        await server.until(server.runs.session.setLabel("result", "secret"));
+        mayCrash();
+        if (callsShutdown) {
+          await server.until(server.runs.session.shutdown());
+          mayCrash();
+          await server.until(server.runs.session.append(signal, "players", "late"));
+          await server.until(server.runs.session.setAnnotation("late", "secret"));
+        }
+        expect(await server.report({ run: index + 1, exitCode: 0 }, mayCrash)).toBe("start");
+        mayCrash();
+        server.api.faults.length = 0;
+        await server.pass(5000);
+        expectFresh(server.stored);
+        expect(runOf(server.stored)).toBe(index + 2);
+      }
+    }),
+    { numRuns: Number(process.env.RUNS_RUNS ?? 30) },
+  ));

@@ -1,0 +1,184 @@
+/**
+ * Gives each run of a game a session of its own, and tells the runner what to do. The runner repeats its report until it gets
+ * another order than `wait`, so either side can restart or lose a message. A server without `spec.reuse` has one run.
+ *
+ *     Shutdown(), or exit code 0 ─► the reset is stored ─► stop ─► the process has exited ─► a new session ─► start
+ */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { failedStop } from "#api/core/container-exit.ts";
+import type { RunOrder, RunReport } from "#api/core/supervision.ts";
+import type { JsonValue } from "#api/meta/json.ts";
+import { diffJson } from "#api/meta/patch/json-diff.ts";
+import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import { hasMatchMarks, withoutMatchMarks } from "#rules/allocation/match-marks.ts";
+import { FAILED_STOP, LAST_RUN_ANNOTATION } from "#rules/gameserver/reuse.ts";
+import { GameServerSession, type SessionOptions } from "../game-server-session.ts";
+import { RecoveringGameServer } from "../lost-writes.ts";
+import { NOT_REUSED } from "../writes/decide-write.ts";
+import type { StoredChanges } from "../writes/stored-changes.ts";
+import { RunView } from "./run-view.ts";
+
+export interface RunsOptions extends SessionOptions {
+  /** Closes every connection of the last run, so that none of its calls arrives late, and serves the new session on the same ports. */
+  readonly reconnect: () => Promise<void>;
+}
+
+/** How long one report waits for pending writes. */
+const SETTLE_MS = 2000;
+
+export class GameRuns {
+  readonly #options: RunsOptions;
+  /** The newest version, even if it belongs to the next run. */
+  readonly #stored: RecoveringGameServer;
+  readonly #closed = new AbortController();
+  #view: RunView;
+  #session: GameServerSession;
+  #advancing: Promise<void> | undefined;
+  /** Set if the next run could not be prepared. */
+  #isBroken = false;
+  #isStopped = false;
+  /** Set from the end of a run until the health checks of the next one start. */
+  #cancelHealthDelay: (() => void) | undefined;
+
+  constructor(options: RunsOptions) {
+    this.#options = options;
+    this.#stored = new RecoveringGameServer({
+      ...options,
+      writerId: options.kept.id,
+      lastSerial: () => this.#session.lastSerial,
+      signal: this.#closed.signal,
+    });
+    this.#view = new RunView(options, this.#stored, options.kept.run);
+    this.#session = this.#open(options.kept, options.resumed);
+  }
+
+  get session(): GameServerSession {
+    return this.#session;
+  }
+
+  /** Like the session's, but passes between two runs, and for the initial delay of a later one. */
+  probe(): boolean {
+    return this.#view.isOver || this.#cancelHealthDelay !== undefined || this.#session.probe();
+  }
+
+  async stop(budgetMs: number): Promise<void> {
+    this.#isStopped = true;
+    await this.#advancing;
+    this.#cancelHealthDelay?.();
+    await this.#session.stop(budgetMs);
+    this.#closed.abort();
+  }
+
+  /** For a process that is running, resolves only when it must stop, or when `signal` aborts. */
+  async report({ run, exitCode }: RunReport, signal: AbortSignal): Promise<RunOrder> {
+    if (this.#advancing || this.#isStopped) return "wait";
+    const view = this.#view;
+    await this.#session.read(signal);
+    if (view !== this.#view || this.#advancing) return "wait";
+    if (exitCode !== undefined) {
+      if (run === view.run) return this.#afterExit(view, exitCode);
+      return run + 1 === view.run ? this.#beforeStart(exitCode) : "exit";
+    }
+    // The journal was lost while the last process was stopping, so its calls may have reached this run.
+    if (run + 1 === view.run) await this.#session.shutdown();
+    await view.whenOver(signal);
+    return view.isOver ? "stop" : "wait";
+  }
+
+  async #afterExit(view: RunView, exitCode: number): Promise<RunOrder> {
+    if (!this.#stored.current?.spec.reuse) return "exit";
+    if (exitCode === 0 && !view.isOver) await this.#session.shutdown();
+    const isSettled = view.isOver || (await this.#session.settle(SETTLE_MS));
+    if (!view.isOver) return isSettled || exitCode !== 0 ? "exit" : "wait";
+    if (view === this.#view && !this.#isStopped)
+      this.#advancing ??= this.#advance().finally(() => {
+        this.#advancing = undefined;
+      });
+    return "wait";
+  }
+
+  async #advance(): Promise<void> {
+    const { kept, keep, reconnect, log } = this.#options;
+    const { run = 1 } = this.#view;
+    await this.#session.stop(0);
+    const next = { id: kept.id, serial: this.#session.lastSerial, changes: [], run: run + 1 };
+    this.#cancelHealthDelay?.();
+    this.#cancelHealthDelay = () => {};
+    this.#view = new RunView(this.#options, this.#stored, next.run);
+    this.#session = this.#open(next, false);
+    this.#session.start();
+    try {
+      // After a restart, the old number would make the new run look finished.
+      await Promise.all([keep?.(next), reconnect()]);
+    } catch (error) {
+      log.error({ error }, "cannot prepare the next run");
+      this.#isBroken = true;
+    }
+  }
+
+  async #beforeStart(exitCode: number): Promise<RunOrder> {
+    const stored = this.#stored.current as GameServer;
+    if (stored.status?.state !== "Scheduled" || isBeingDeleted(stored)) return "exit";
+    if (this.#isBroken || failedStop({ exitCode })) {
+      const annotations = { ...stored.metadata.annotations, [LAST_RUN_ANNOTATION]: FAILED_STOP };
+      return this.#write(stored, {
+        ...stored,
+        metadata: { ...stored.metadata, annotations },
+        status: { ...stored.status, state: "Shutdown" },
+      });
+    }
+    if (hasMatchMarks(stored)) return this.#write(stored, withoutMatchMarks(stored));
+    this.#delayHealth(stored);
+    return "start";
+  }
+
+  /** The next report finds the result, or repeats the write. */
+  async #write(stored: GameServer, wanted: GameServer): Promise<RunOrder> {
+    const { namespace, name, log } = this.#options;
+    const guard = {
+      op: "test",
+      path: "/metadata/resourceVersion",
+      value: stored.metadata.resourceVersion ?? "",
+    } as const;
+    const changes = diffJson(stored as unknown as JsonValue, wanted as unknown as JsonValue);
+    await this.#view.writer
+      .patch(GAMESERVERS, namespace, name, { type: "json", operations: [guard, ...changes] })
+      .catch((error: unknown) => log.warn({ error }, "GameServer update failed, retrying"));
+    return "wait";
+  }
+
+  /** The kubelet applies the initial delay only to the first run. Its first probe can come up to one period later. */
+  #delayHealth({ spec: { health } }: GameServer): void {
+    const delayMs = ((health?.initialDelaySeconds ?? 0) + (health?.periodSeconds ?? 0)) * 1000;
+    this.#cancelHealthDelay?.();
+    this.#cancelHealthDelay = this.#options.clock.after(Math.min(delayMs, 2 ** 31 - 1), () => {
+      this.#cancelHealthDelay = undefined;
+      // Otherwise the session would take the last run's mark for a restart, and wait for a first ping.
+      this.#session.ping();
+      this.#session.probe();
+    });
+  }
+
+  #open(kept: StoredChanges, resumed: boolean): GameServerSession {
+    const { keep, recorder } = this.#options;
+    const view = this.#view;
+    const runs = (): Pick<StoredChanges, "run"> =>
+      this.#stored.current?.spec.reuse ? { run: view.run } : { run: kept.run };
+    // The routine events of each run would double its API requests.
+    const event: EventRecorder["event"] = (object, type, reason, message) => {
+      const isRoutine = type === "Normal" && reason !== NOT_REUSED && (view.isOver || view.run !== 1);
+      if (!isRoutine) recorder.event(object, type, reason, message);
+    };
+    return new GameServerSession({
+      ...this.#options,
+      source: view.source,
+      writer: view.writer,
+      recorder: { event },
+      resumed,
+      kept,
+      keep: keep && ((content) => keep({ ...content, ...runs() })),
+    });
+  }
+}

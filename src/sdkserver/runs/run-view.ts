@@ -1,0 +1,114 @@
+/**
+ * What one run sees of its GameServer. Once the server has been reset for the next run, this one sees itself as Shutdown for
+ * good, and its writes are dropped. To its session, the reset therefore looks like the Shutdown that the game asked for.
+ */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { Writer } from "#kube/client.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import type { SessionOptions } from "../game-server-session.ts";
+import type { GameServerSource } from "../game-server-source.ts";
+import type { RecoveringGameServer } from "../lost-writes.ts";
+
+type Options = Pick<SessionOptions, "source" | "writer" | "uid">;
+
+export class RunView {
+  readonly source: GameServerSource;
+  readonly writer: Pick<Writer, "patch">;
+  readonly #uid: string | undefined;
+  readonly #stored: RecoveringGameServer;
+  readonly #whenOver = new Set<() => void>();
+  #run: number | undefined;
+  #last: GameServer | undefined;
+  #frozen: GameServer | undefined;
+  #reuse: GameServer["spec"]["reuse"];
+
+  /** All runs of a server share `stored`. Without a `run`, it is the one that the server has when it is first seen. */
+  constructor({ source, writer, uid }: Options, stored: RecoveringGameServer, run: number | undefined) {
+    this.#uid = uid;
+    this.#stored = stored;
+    this.#run = run;
+    this.source = {
+      synced: source.synced,
+      ...(source.load && { load: async () => source.load?.() }),
+      get: (namespace, name) => {
+        const cached = source.get(namespace, name);
+        return cached && this.#see(cached);
+      },
+      subscribe: (namespace, name, listener) => {
+        const leave = stored.subscribe((server) => listener(server && this.#shown(server)));
+        const unsubscribe = source.subscribe(namespace, name, (server, isListed) =>
+          listener(this.#see(server, isListed)),
+        );
+        return () => {
+          leave();
+          unsubscribe();
+        };
+      },
+    };
+    const patch = async (...request: Parameters<Writer["patch"]>): Promise<GameServer | undefined> =>
+      this.#frozen ?? this.#see((await writer.patch(...request)) as GameServer);
+    this.writer = { patch: patch as Writer["patch"] };
+  }
+
+  /** Undefined until the server has been seen. */
+  get run(): number | undefined {
+    return this.#run;
+  }
+
+  get isOver(): boolean {
+    return this.#frozen !== undefined;
+  }
+
+  /** Resolves once the server has been reset, or `signal` aborts. */
+  whenOver(signal: AbortSignal): Promise<void> {
+    if (this.isOver || signal.aborted) return Promise.resolve();
+    return new Promise((resolve) => {
+      const done = (): void => {
+        this.#whenOver.delete(done);
+        signal.removeEventListener("abort", done);
+        resolve();
+      };
+      this.#whenOver.add(done);
+      signal.addEventListener("abort", done);
+    });
+  }
+
+  /** Another object of the same name passes unchanged. */
+  #see(server: GameServer | undefined, isListed?: boolean): GameServer | undefined {
+    const stored = this.#stored;
+    if (!stored.current && (!server || server.metadata.uid !== (this.#uid ?? server.metadata.uid))) return server;
+    stored.offer(server, isListed);
+    return stored.gone ? server : this.#shown(stored.current as GameServer);
+  }
+
+  #shown(server: GameServer): GameServer {
+    // An earlier release's CRD hides the field without a new version, so the response to a reset can lack it.
+    this.#reuse ??= server.spec.reuse;
+    const run = runOf({ ...server, spec: { ...server.spec, reuse: this.#reuse } });
+    this.#run ??= run;
+    if (!this.#frozen && run > this.#run) {
+      this.#frozen = asShutDown(this.#last ?? server, server);
+      for (const done of this.#whenOver) done();
+    }
+    this.#last = server;
+    if (this.#frozen || run === this.#run) return this.#frozen ?? server;
+    // A restore has taken the server back for good. A reset would not reach this run's number, so its process would never be stopped.
+    const { reuse: _, ...spec } = server.spec;
+    return { ...server, spec };
+  }
+}
+
+/** With the version and the mark of the reset, which confirm the session's last write. */
+function asShutDown(last: GameServer, { metadata: { resourceVersion, annotations } }: GameServer): GameServer {
+  const mark = annotations?.[SDK_WRITE_ANNOTATION];
+  return {
+    ...last,
+    metadata: {
+      ...last.metadata,
+      resourceVersion,
+      annotations: { ...last.metadata.annotations, ...(mark && { [SDK_WRITE_ANNOTATION]: mark }) },
+    },
+    status: { ...last.status, state: "Shutdown" },
+  };
+}

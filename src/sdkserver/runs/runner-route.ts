@@ -1,0 +1,20 @@
+/** The runner's one call, on the SDK's HTTP port: `POST /stadion/runner?run=N[&exitCode=N]`. The body of the response is the order. */
+import type { Page } from "#net/grpc/rest.ts";
+import type { GameRuns } from "./game-runs.ts";
+
+const REPORT = /^\/stadion\/runner\?run=(\d{1,9})(?:&exitCode=(\d{1,3}))?$/;
+
+export const runnerRoute =
+  (runs: Pick<GameRuns, "report">): Page =>
+  (request, response) => {
+    const [, run, exitCode] = (request.method === "POST" && REPORT.exec(request.url ?? "")) || [];
+    if (run === undefined) return false;
+    const left = new AbortController();
+    response.once("close", () => left.abort());
+    request.resume();
+    void runs
+      .report({ run: Number(run), ...(exitCode && { exitCode: Number(exitCode) }) }, left.signal)
+      .catch(() => "wait")
+      .then((order) => response.writeHead(200, { "content-length": order.length, connection: "close" }).end(order));
+    return true;
+  };

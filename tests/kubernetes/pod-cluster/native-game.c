@@ -1,0 +1,72 @@
+/*
+ * A game server that starts in about a millisecond. It replies to each datagram on UDP port 7654:
+ *
+ *   SHUTDOWN, EXIT, CRASH   "ACK: " and the command. It then calls Shutdown(), exits with 0, or exits with 1.
+ *   LABEL check VALUE       The same, after it has set that label.
+ *   anything else           Its user, its process ID, and whether it was the first to create a file in TMPDIR.
+ */
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+static const char *setting(const char *name, const char *otherwise) { return getenv(name) ? getenv(name) : otherwise; }
+
+/* Repeats the SDK call until it succeeds. */
+static void call(const char *route, const char *body) {
+  char request[512];
+  int size = snprintf(request, sizeof request,
+                      "%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n%s", route,
+                      strlen(body), body);
+  struct sockaddr_in sdk = {.sin_family = AF_INET, .sin_port = htons(atoi(setting("AGONES_SDK_HTTP_PORT", "9358")))};
+  sdk.sin_addr.s_addr = inet_addr(setting("AGONES_SDK_GRPC_HOST", "127.0.0.1"));
+  for (;; usleep(50000)) {
+    char response[4096] = {0};
+    int server = socket(AF_INET, SOCK_STREAM, 0);
+    if (connect(server, (struct sockaddr *)&sdk, sizeof sdk) == 0 && send(server, request, size, MSG_NOSIGNAL) == size)
+      recv(server, response, sizeof response - 1, 0);
+    close(server);
+    if (strncmp(response + 9, "200", 3) == 0) return;
+  }
+}
+
+static void *report_health(void *unused) {
+  for (;; sleep(2)) call("POST /health", "{}");
+  return unused;
+}
+
+static void stop(int signal) { _exit(signal != SIGTERM); }
+
+int main(void) {
+  signal(SIGTERM, stop);
+  char file[256];
+  snprintf(file, sizeof file, "%s/match", setting("TMPDIR", "/tmp"));
+  int is_first = open(file, O_CREAT | O_EXCL, 0400) >= 0;
+  struct sockaddr_in own = {.sin_family = AF_INET, .sin_port = htons(7654)}, sender;
+  int game = socket(AF_INET, SOCK_DGRAM, 0);
+  if (bind(game, (struct sockaddr *)&own, sizeof own) != 0) return 2;
+  pthread_t thread;
+  pthread_create(&thread, NULL, report_health, NULL);
+  call("POST /ready", "{}");
+  for (;;) {
+    char command[128] = {0}, value[64], text[256];
+    socklen_t length = sizeof sender;
+    if (recvfrom(game, command, sizeof command - 1, 0, (struct sockaddr *)&sender, &length) < 0) continue;
+    int is_label = sscanf(command, "LABEL check %63s", value) == 1;
+    int shuts_down = !strcmp(command, "SHUTDOWN"), exits = !strcmp(command, "EXIT"), crashes = !strcmp(command, "CRASH");
+    if (is_label) {
+      snprintf(text, sizeof text, "{\"key\":\"check\",\"value\":\"%s\"}", value);
+      call("PUT /metadata/label", text);
+    }
+    if (is_label || shuts_down || exits || crashes) snprintf(text, sizeof text, "ACK: %s", command);
+    else snprintf(text, sizeof text, "{\"user\":%d,\"pid\":%d,\"isFirst\":%s}", getuid(), getpid(), is_first ? "true" : "false");
+    sendto(game, text, strlen(text), 0, (struct sockaddr *)&sender, length);
+    if (exits || crashes) return crashes;
+    if (shuts_down) call("POST /shutdown", "{}");
+  }
+}
