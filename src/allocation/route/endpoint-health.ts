@@ -70,7 +70,8 @@ export class EndpointHealth {
   #failingSince: number | undefined;
   #allocatedAt = NEVER;
   #outageEndedAt = NEVER;
-  #trialEndsAt = NEVER;
+  /** When each running trial stops counting, the oldest first. */
+  #trials: number[] = [];
 
   constructor(options: HealthOptions) {
     this.#options = options;
@@ -88,14 +89,16 @@ export class EndpointHealth {
   get standing(): Standing {
     const state = this.#advance();
     if (this.#probeFails) return state === "Down" ? "down" : "reserve";
-    const awaitsTrial = state === "Down" ? this.#needsTrial : state === "Recovering" && this.#now < this.#trialEndsAt;
-    if (awaitsTrial) return this.#isOnlySlow ? "reserve" : "down";
-    return state === "Down" ? "reserve" : "available";
+    if (state === "Down") return this.#needsTrial && !this.#isOnlySlow ? "down" : "reserve";
+    // A second place keeps a trial that waits for a server, or that follows its key elsewhere, from blocking the cluster.
+    const hasPassed = this.#passedTrials > 0;
+    if (state !== "Recovering" || this.#runningTrials.length < (hasPassed ? 2 : 1)) return "available";
+    return this.#isOnlySlow || hasPassed ? "reserve" : "down";
   }
 
-  /** A request has chosen the endpoint. While it is Recovering, others skip it until that request's call ends. */
+  /** A request has chosen the endpoint. While it is Recovering, that request's call is a trial. */
   choose(): void {
-    if (this.#advance() === "Recovering") this.#trialEndsAt = this.#now + 2 * this.#options.slowMs;
+    if (this.#advance() === "Recovering") this.#trials = [...this.#runningTrials, this.#now + 2 * this.#options.slowMs];
   }
 
   /** Runs `check`, which resolves with the round-trip time, unless the last one is still running. Never rejects. */
@@ -155,7 +158,8 @@ export class EndpointHealth {
       if (isFault && !isSlow)
         this.#callFailed(started, isCutShort ? waitMs : 0, isCutShort ? "an allocation timed out" : error.message);
     }
-    if (started + 2 * slowMs >= this.#trialEndsAt) this.#trialEndsAt = NEVER;
+    const own = this.#trials.findLastIndex((endsAt) => endsAt <= started + 2 * slowMs);
+    if (own >= 0) this.#trials.splice(own, 1);
     return outcome;
   }
 
@@ -240,6 +244,10 @@ export class EndpointHealth {
 
   #note(message: string): void {
     this.#lastError = { message: message.slice(0, MAX_MESSAGE_LENGTH), at: this.#options.clock.now() };
+  }
+
+  get #runningTrials(): number[] {
+    return this.#trials.filter((endsAt) => endsAt > this.#now);
   }
 
   get #now(): number {
