@@ -8,7 +8,7 @@
  * const { address, ports } = await cluster.allocate({ fleet: "arena" });
  * await cluster.stop();
  */
-export { StadionError, type StadionErrorCode } from "#operations/errors.ts";
+
 export type { EndMatchResult, ListMatchesOptions, Match, MatchOptions } from "./library/match-types.ts";
 export type {
   ApiObject,
@@ -32,3 +32,4 @@ export type {
   TokenOptions,
   WaitForFleetOptions,
 } from "./library/types.ts";
+export { StadionError, type StadionErrorCode } from "./operations/errors.ts";

@@ -16,6 +16,7 @@ const CHECKS: Readonly<Record<string, readonly string[]>> = {
   "agones.dev.FleetController": ["fleet-workerqueue"],
   "autoscaling.agones.dev.FleetAutoscalerController": ["fleetautoscaler-workerqueue"],
   "stadion.dev.ClaimController": ["claim-workerqueue"],
+  "stadion.dev.LoadController": ["load-workerqueue"],
   "stadion.dev.DrainController": ["drain-workerqueue"],
   "stadion.dev.FleetHistoryController": ["fleet-history-workerqueue"],
   "stadion.dev.LifetimeController": ["lifetime-workerqueue"],

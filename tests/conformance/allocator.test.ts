@@ -36,7 +36,9 @@ describe.runIf(isSelected("allocator"))("allocator", () => {
     const grpcurl = (...args: string[]) =>
       workspace.run(["grpcurl", "-cacert=ca.crt", "-cert=client.crt", "-key=client.key", ...args], { cwd });
     const allocate = (body: string) => grpcurl("-d", body, url.host, "allocation.AllocationService/Allocate");
-    expect(await grpcurl(url.host, "list")).toBe("allocation.AllocationService\ngrpc.health.v1.Health\n");
+    expect(await grpcurl(url.host, "list")).toBe(
+      "allocation.AllocationService\ngrpc.health.v1.Health\nstadion.matches.v1.MatchService\n",
+    );
     expect(await grpcurl(url.host, "describe", "allocation.AllocationRequest")).toContain("idempotencyKey = 1002");
     expect(JSON.parse(await allocate(request))).toMatchObject({ source: "local" });
     await expect(allocate("{}")).rejects.toThrow("ResourceExhausted");

@@ -170,6 +170,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
       "gameserverset-allocationoverflow-workerqueue",
       "gameserverset-workerqueue",
       "lifetime-workerqueue",
+      "load-workerqueue",
     ]);
     expect(new Set(Object.values(checks))).toEqual(new Set(["OK"]));
     const lines = controller.process.output
