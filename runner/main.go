@@ -3,6 +3,9 @@
 //
 //	runner install FOLDER
 //	runner run GRACE_SECONDS COMMAND [ARGUMENT...]
+//	runner launch GRACE_SECONDS COMMAND [ARGUMENT...]
+//
+// With launch, even the first process waits for an order.
 package main
 
 import (
@@ -15,7 +18,9 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -36,10 +41,10 @@ func main() {
 	switch {
 	case len(arguments) == 2 && arguments[0] == "install":
 		err = install(arguments[1])
-	case len(arguments) > 2 && arguments[0] == "run":
-		err = run(arguments[1], arguments[2:])
+	case len(arguments) > 2 && (arguments[0] == "run" || arguments[0] == "launch"):
+		err = run(arguments[1], arguments[2:], arguments[0] == "launch")
 	default:
-		err = errors.New("usage: runner install FOLDER | runner run GRACE_SECONDS COMMAND [ARGUMENT...]")
+		err = errors.New("usage: runner install FOLDER | runner run|launch GRACE_SECONDS COMMAND [ARGUMENT...]")
 	}
 	if err != nil {
 		say("%v", err)
@@ -66,7 +71,7 @@ func install(folder string) error {
 }
 
 // run returns only if the game cannot be started. Otherwise it exits with the code of the game's last process.
-func run(graceSeconds string, command []string) error {
+func run(graceSeconds string, command []string, awaitsOrder bool) error {
 	grace, err := strconv.Atoi(graceSeconds)
 	if err != nil {
 		return fmt.Errorf("GRACE_SECONDS must be an integer: %q", graceSeconds)
@@ -86,45 +91,69 @@ func run(graceSeconds string, command []string) error {
 	if err := errors.Join(emptyFolder(temporary), os.Setenv("TMPDIR", temporary)); err != nil {
 		return err
 	}
-	for number := 1; ; number++ {
-		if number > 1 {
+	order, number, code := "start", 0, 0
+	if awaitsOrder {
+		order = "hold"
+	}
+	for isFirst := true; ; isFirst = false {
+		for order == "hold" {
+			order = report(terminating, "", "hold", "start", "exit")
+		}
+		// A signal that came between two runs was not meant for the next one.
+		for len(signals) > 0 {
+			<-signals
+		}
+		if !strings.HasPrefix(order, "start") || terminating.Err() != nil {
+			os.Exit(code)
+		}
+		launch := parseLaunch(order, number+1, grace)
+		number = launch.number
+		if !isFirst {
 			say("run %d", number)
 		}
-		game, err := start(command)
+		game, err := start(command, launch)
 		if err != nil {
 			return err
 		}
 		// Go would otherwise keep over 1 MB of free heap.
 		debug.FreeOSMemory()
-		code := supervise(game, number, time.Duration(grace)*time.Second, signals)
+		code = supervise(game, launch, signals)
+		if slices.Contains(launch.normalExitCodes, strconv.Itoa(code)) {
+			code = 0
+		}
 		if err := errors.Join(killChildren(), emptyFolder(temporary)); err != nil {
 			say("cannot clean up after run %d: %v", number, err)
 			os.Exit(code)
 		}
 		deciding, cancel := context.WithTimeout(terminating, decisionTimeout)
-		order := report(deciding, fmt.Sprintf("run=%d&exitCode=%d", number, code), "start", "exit")
+		order = report(deciding, fmt.Sprintf("run=%d&exitCode=%d", number, code), "hold", "start", "exit")
 		cancel()
-		// A signal that came between two runs was not meant for the next one.
-		for len(signals) > 0 {
-			<-signals
-		}
-		if order != "start" || terminating.Err() != nil {
-			os.Exit(code)
+		if order == "hold" {
+			code = 0
 		}
 	}
 }
 
 // supervise passes signals and the order to stop on to the game, and returns its exit code.
-func supervise(game *os.Process, number int, grace time.Duration, signals <-chan os.Signal) int {
-	defer func() { _ = game.Release() }()
+func supervise(game *game, launch launch, signals <-chan os.Signal) int {
+	defer game.release()
 	running, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	exited := make(chan int, 1)
 	stop := make(chan struct{}, 1)
 	go func() { exited <- reapUntil(game.Pid) }()
-	go awaitStop(running, number, stop)
-	// A signal fails only if the game has just exited. Many games take a second SIGTERM as an order to quit without saving.
-	terminate := sync.OnceFunc(func() { _ = game.Signal(syscall.SIGTERM) })
+	go awaitStop(running, launch.number, stop)
+	starting, stopStarting := context.WithCancel(running)
+	defer stopStarting()
+	if launch.port != 0 {
+		go reportSockets(starting, launch.number, launch.port)
+	}
+	// Many games take a second SIGTERM as an order to quit without saving.
+	terminate := sync.OnceFunc(func() {
+		// A game may finish loading before it stops. It must not be offered to players.
+		stopStarting()
+		game.stop(launch)
+	})
 	var graceOver <-chan time.Time
 	for {
 		select {
@@ -138,7 +167,7 @@ func supervise(game *os.Process, number int, grace time.Duration, signals <-chan
 			}
 		case <-stop:
 			terminate()
-			graceOver = time.After(grace)
+			graceOver = time.After(launch.grace)
 		case <-graceOver:
 			_ = game.Kill()
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"os"
-	"os/exec"
 	"strconv"
 	"syscall"
 	"time"
@@ -24,18 +23,6 @@ func adoptOrphans() error {
 		return os.NewSyscallError("prctl", errno)
 	}
 	return nil
-}
-
-func start(command []string) (*os.Process, error) {
-	path, err := exec.LookPath(command[0])
-	if err != nil && !errors.Is(err, exec.ErrDot) {
-		return nil, err
-	}
-	return os.StartProcess(path, command, &os.ProcAttr{
-		Files: []*os.File{os.Stdin, os.Stdout, os.Stderr},
-		// As for any entry point. Otherwise a script's `kill 0` would reach the runner.
-		Sys: &syscall.SysProcAttr{Setsid: true},
-	})
 }
 
 // reapUntil reaps children until the given one exits, and returns its exit code as a shell would.

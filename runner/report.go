@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -16,12 +17,17 @@ const (
 	firstPause    = 5 * time.Millisecond
 	maxPause      = time.Second
 	stoppingPause = 100 * time.Millisecond
+	socketPause   = 25 * time.Millisecond
+	maxEntries    = 4
+	// Enough for every parameter at its largest.
+	maxResponseBytes = 256 << 10
 )
 
 // report repeats a report until the SDK server gives one of the awaited orders. It returns "" if the context ends first.
 func report(ctx context.Context, query string, awaited ...string) string {
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
-		if order := post(ctx, query); slices.Contains(awaited, order) {
+		order := post(ctx, query)
+		if name, _, _ := strings.Cut(order, "?"); slices.Contains(awaited, name) {
 			return order
 		}
 		if !sleep(ctx, pause) {
@@ -34,11 +40,37 @@ func report(ctx context.Context, query string, awaited ...string) string {
 // would otherwise take the stopping process for the next one.
 func awaitStop(running context.Context, number int, stop chan<- struct{}) {
 	query := fmt.Sprintf("run=%d", number)
-	report(running, query, "stop")
+	for report(running, query, "hold", "stop") == "hold" {
+	}
 	stop <- struct{}{}
 	for sleep(running, stoppingPause) {
 		post(running, query)
 	}
+}
+
+// reportSockets sends the kernel's entries for the port, until the SDK server has found the game's among them.
+func reportSockets(ctx context.Context, number, port int) {
+	for sleep(ctx, socketPause) {
+		tcp, udp := socketEntries("tcp", port), socketEntries("udp", port)
+		if tcp+udp != "" && post(ctx, fmt.Sprintf("run=%d&tcp=%s&udp=%s", number, tcp, udp)) == "hold" {
+			return
+		}
+	}
+}
+
+// socketEntries returns the first entries that mention the port, encoded for a query. The kernel lists TCP listeners first.
+func socketEntries(protocol string, port int) (entries string) {
+	for _, table := range []string{protocol, protocol + "6"} {
+		text, _ := os.ReadFile("/proc/net/" + table)
+		found := 0
+		for line := range strings.Lines(string(text)) {
+			if found < maxEntries && strings.Contains(line, fmt.Sprintf(":%04X ", port)) {
+				entries += url.QueryEscape(line)
+				found++
+			}
+		}
+	}
+	return entries
 }
 
 // sleep returns false if the context ends first.
@@ -64,7 +96,7 @@ func post(ctx context.Context, query string) string {
 	defer context.AfterFunc(ctx, func() { _ = connection.Close() })()
 	// A failed write shows as an empty response.
 	_, _ = fmt.Fprintf(connection, "POST /stadion/runner?%s HTTP/1.0\r\nHost: localhost\r\n\r\n", query)
-	response, _ := io.ReadAll(io.LimitReader(connection, 4096))
+	response, _ := io.ReadAll(io.LimitReader(connection, maxResponseBytes))
 	head, order, _ := strings.Cut(string(response), "\r\n\r\n")
 	switch {
 	case strings.HasPrefix(head, "HTTP/1.1 404 "):

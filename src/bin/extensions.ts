@@ -48,7 +48,7 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
           client,
           clock,
           nodeSdkServer: config.nodeSdkHost !== "",
-          reuseNeedsCommand: true,
+          runnerNeedsCommand: true,
           clearManagedFields: config.clearManagedFields,
         }),
       ],

@@ -22,7 +22,7 @@ import type { JsonObject } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
 import { moveWarnings } from "#rules/fleet/moving-servers.ts";
 import { misplacedSdkAnnotation, nodeSdkErrors, nodeSdkWarnings } from "#rules/pod/node-sdk.ts";
-import { reuseErrors, reuseWarnings } from "#rules/pod/validate-reuse.ts";
+import { runnerErrors, runnerWarnings } from "#rules/pod/validate-runner.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { createReader, DecodeError, type Reader } from "./admission-decode.ts";
 import { gameServerWarnings } from "./gameserver-warnings.ts";
@@ -36,8 +36,8 @@ export interface AgonesAdmissionOptions {
   readonly product?: CloudProduct;
   /** Whether game servers may opt in to a node SDK server. Default true: the local node agent is one. */
   readonly nodeSdkServer?: boolean;
-  /** Whether a template with `reuse` must give the game's command. Default false: the local node agent finds it from the image. */
-  readonly reuseNeedsCommand?: boolean;
+  /** Whether a template with `reuse` or `launch` must give the game's command. Default false: the local node agent finds it from the image. */
+  readonly runnerNeedsCommand?: boolean;
   /** Whether the objects that Stadion creates lose their field tracking. Default true. */
   readonly clearManagedFields?: boolean;
   /** Finds the autoscaler of a Fleet whose replicas are removed. Default: no Fleet has one. */
@@ -135,9 +135,9 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
   };
 }
 
-/** Adds the rules for the node SDK server and for reuse to the kinds that describe game servers. */
+/** Adds the rules for the node SDK server and for the runner to the kinds that describe game servers. */
 function withPodChecks(kinds: Kinds, options: AgonesAdmissionOptions): Kinds {
-  const { gates, nodeSdkServer = true, reuseNeedsCommand: needsCommand = false } = options;
+  const { gates, nodeSdkServer = true, runnerNeedsCommand: needsCommand = false } = options;
   const extend = (name: string, kind: KindAdmission): KindAdmission => {
     const path = name === "GameServer" ? "" : "spec.template";
     const templateOf = (object: JsonObject) => (path ? ((object as Partial<Fleet>).spec?.template ?? {}) : object);
@@ -146,7 +146,7 @@ function withPodChecks(kinds: Kinds, options: AgonesAdmissionOptions): Kinds {
     const errors = (object: JsonObject): readonly FieldError[] => [
       ...nodeSdkErrors(templateOf(object), path, nodeSdkServer),
       ...(name === "Fleet" ? misplacedSdkAnnotation((object as Partial<Fleet>).metadata, "", path) : []),
-      ...reuseErrors(specOf(object), child(path, "spec"), { gates, isInSet: inSet(object), needsCommand }),
+      ...runnerErrors(specOf(object), child(path, "spec"), { gates, isInSet: inSet(object), needsCommand }),
     ];
     return {
       ...kind,
@@ -160,7 +160,7 @@ function withPodChecks(kinds: Kinds, options: AgonesAdmissionOptions): Kinds {
         ...(kind.warnings?.(object) ?? []),
         ...nodeSdkWarnings(templateOf(object), path),
         // A set would log the warning again for each server.
-        ...(name === "GameServer" ? [] : reuseWarnings(specOf(object), child(path, "spec"))),
+        ...(name === "GameServer" && inSet(object) ? [] : runnerWarnings(specOf(object), child(path, "spec"))),
       ],
     };
   };

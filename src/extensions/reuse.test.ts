@@ -5,7 +5,7 @@ import type { AgonesAdmissionOptions } from "./admission.ts";
 import { createKinds, type KindAdmission } from "./admission-kinds.ts";
 
 const admission = (kind: string, options: Partial<AgonesAdmissionOptions> = {}) =>
-  createKinds({ gates: featureGates(), version: "1", reuseNeedsCommand: true, ...options }).get(
+  createKinds({ gates: featureGates(), version: "1", runnerNeedsCommand: true, ...options }).get(
     `${kind}.agones.dev`,
   ) as KindAdmission;
 
@@ -72,7 +72,7 @@ test.each<[string, Changes, string?]>([
 test("only a local cluster accepts an only container without a command", () => {
   const fleet = owner({ reuse: { maxMatches: 5 }, template: { spec: { containers: [{ name: "a", image: "a" }] } } });
   expect(rejected(admission("Fleet"), fleet)).toEqual([`spec.template.${POD}.containers[0].command`]);
-  expect(rejected(admission("Fleet", { reuseNeedsCommand: undefined }), fleet)).toEqual([]);
+  expect(rejected(admission("Fleet", { runnerNeedsCommand: undefined }), fleet)).toEqual([]);
 });
 
 test("rejects reuse outside a set", () => {

@@ -23,11 +23,19 @@ export async function listeningSockets(): Promise<readonly ListeningSocket[] | u
   for (const table of ["tcp", "udp", "tcp6", "udp6"]) {
     const text = await readFile(`/proc/net/${table}`, "latin1").catch(() => "");
     if (!text && !table.endsWith("6")) return undefined;
-    const protocol = table.slice(0, 3).toUpperCase();
-    for (const [, port = "", state, inode = ""] of text.matchAll(/^ *\d+: \w+:(\w+) \S+ (\w+)(?: +\S+){5} +(\d+)/gm)) {
-      if (protocol === "UDP" || state === TCP_LISTEN)
-        sockets.push({ port: `${protocol}/${Number.parseInt(port, 16)}`, inode });
-    }
+    sockets.push(...socketsIn(table, text));
   }
   return sockets;
 }
+
+/** The listening sockets in lines of a table such as `tcp6`. */
+export function socketsIn(table: string, text: string): ListeningSocket[] {
+  const protocol = table.slice(0, 3).toUpperCase();
+  return [...text.matchAll(/^ *\d+: \w+:(\w+) \S+ (\w+)(?: +\S+){5} +(\d+)/gm)].flatMap(
+    ([, port = "", state, inode = ""]) =>
+      protocol === "UDP" || state === TCP_LISTEN ? { port: `${protocol}/${Number.parseInt(port, 16)}`, inode } : [],
+  );
+}
+
+/** A game with a TCPUDP port must listen on both. */
+export const protocolsOf = (protocol: string): string[] => ["TCP", "UDP"].filter((each) => protocol.includes(each));

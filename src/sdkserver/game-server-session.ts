@@ -53,6 +53,10 @@ export interface SessionOptions {
   readonly random: () => number;
   /** Allows leaving Shutdown and Unhealthy, as local mode does. */
   readonly endless?: boolean;
+  /** What a call of the game means. Undefined if it changes nothing. */
+  readonly translate?: (change: Change) => Change | undefined;
+  /** True while no process is expected to ping. */
+  readonly pausesHealth?: () => boolean;
   /** Called for each state that the game requests. */
   readonly onAsked?: (state: StateChange["state"]) => void;
 }
@@ -139,7 +143,7 @@ export class GameServerSession {
       resumed,
       paused: () => {
         const { current } = this.#newest;
-        return current !== undefined && isHealthPaused(current, clock.now());
+        return options.pausesHealth?.() || (current !== undefined && isHealthPaused(current, clock.now()));
       },
       onUnhealthy: () => this.#failHealth(),
       onSuspended: () =>
@@ -317,7 +321,8 @@ export class GameServerSession {
 
   async #note(change: Change): Promise<void> {
     if (this.#stopping) throw stopped();
-    await this.#changes.submit(change);
+    const meant = this.#options.translate ? this.#options.translate(change) : change;
+    if (meant) await this.#changes.submit(meant);
   }
 
   /** Changes are written in order, so the reply proves to the controller that no earlier call is still pending here. */

@@ -5,7 +5,7 @@ import type { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { stripVTControlCharacters } from "node:util";
 import { systemClock } from "#runtime/clock.ts";
-import { listeningSockets } from "#runtime/listening-ports.ts";
+import { listeningSockets, protocolsOf } from "#runtime/listening-ports.ts";
 import { type ProcessFamily, type SocketOwner, socketOwner } from "./socket-owner.ts";
 
 const MAX_LINE_CHARS = 16_384;
@@ -42,8 +42,7 @@ export interface PortCondition {
 
 /** Resolves when the game or one of its descendants listens on the port. */
 export async function waitForPort(condition: PortCondition): Promise<void> {
-  for (const protocol of ["TCP", "UDP"])
-    if (condition.protocol.includes(protocol)) await waitForSocket({ ...condition, protocol });
+  for (const protocol of protocolsOf(condition.protocol)) await waitForSocket({ ...condition, protocol });
 }
 
 async function waitForSocket({ port, protocol, family, log, signal }: PortCondition): Promise<void> {

@@ -1,4 +1,5 @@
 /** How a runner, or the local node agent in its place, lets the SDK server decide when the game's process stops and starts again. */
+import type { StopSignal } from "../agones/gameserver/launch.ts";
 import type { KubeObject } from "../meta/object.ts";
 
 /** On a Pod without a runner: the container for which the node agent plays the runner's part. */
@@ -7,18 +8,47 @@ export const SUPERVISED_ANNOTATION = "stadion.dev/supervised-container";
 export const isSupervised = ({ metadata }: Pick<KubeObject, "metadata">, container: string): boolean =>
   metadata.annotations?.[SUPERVISED_ANNOTATION] === container;
 
+/** On such a Pod: even the container's first process waits for an order. */
+export const AWAITS_LAUNCH_ANNOTATION = "stadion.dev/awaits-launch";
+
 export interface RunReport {
-  /** How many processes the runner has started. */
-  readonly run: number;
+  /** The number of the last process that the runner has started. Absent before the first `Launch`, and after `hold`. */
+  readonly run?: number;
+  /** What listens in the Pod, such as `UDP/7000`. Reported beside the other reports, until the order is `hold`. */
+  readonly listening?: readonly string[];
   /** Set once the last of them and all of its children have exited. 128 + N stands for the signal N. */
   readonly exitCode?: number;
 }
 
+/** The order to start a process of a server with `spec.launch`. */
+export interface Launch {
+  /** The number under which to report the process. */
+  readonly run: number;
+  /** Text to replace in the command line and the environment, in one pass. */
+  readonly replacements: Readonly<Record<string, string>>;
+  /** Asks for reports on what listens on this port. */
+  readonly port?: number | undefined;
+  /** In place of SIGTERM, also when the container is told to stop. */
+  readonly stopSignal?: StopSignal | undefined;
+  /** Lines for the standard input, in place of a signal. */
+  readonly stopCommand?: readonly string[] | undefined;
+  /** They are reported as 0, and end the container with 0. */
+  readonly normalExitCodes?: readonly number[] | undefined;
+  /** In place of the Pod's grace period, for the order `stop`. */
+  readonly graceSeconds?: number | undefined;
+}
+
 /**
- * `wait` asks for the report again. `stop` sends SIGTERM, and SIGKILL after the grace period. `exit` ends the container with the
- * game's exit code.
+ * - `wait` asks for the report again. After an exit, the runner gives up if it gets no other order within a minute.
+ * - `hold` asks for a report at once. After an exit, the runner then reports that no process runs, without a time limit.
+ * - `stop` sends SIGTERM, and SIGKILL after the grace period.
+ * - `start` starts the next process as the last one was started.
+ * - `exit` ends the container with the game's exit code.
  */
-export type RunOrder = "wait" | "stop" | "start" | "exit";
+export type RunOrder = "wait" | "hold" | "stop" | "start" | "exit" | Launch;
+
+/** The value of a parameter's variable in the Pod. The kubelet expands `$(NAME)` to it, so only a declared reference is replaced. */
+export const placeholderOf = (name: string): string => `<stadion-parameter:${name}>`;
 
 /** For a process that is running, resolves only when it must stop, or when `signal` aborts. */
 export type ReportRun = (report: RunReport, signal: AbortSignal) => Promise<RunOrder>;

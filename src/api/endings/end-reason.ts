@@ -32,6 +32,7 @@ export const END_REASONS = {
   MaxStartingSeconds: reason("Failed", "The server was not Ready within lifetime.maxStartingSeconds"),
   MaxAllocatedSeconds: reason("Failed", "The match ran longer than lifetime.maxAllocatedSeconds"),
   LoadTimeout: reason("Failed", "The game did not load in time"),
+  LaunchFailed: reason("Failed", "The game that the allocation started ended before it had loaded"),
   NodeLost: reason("Disrupted", "The node shut down, stopped responding or was replaced"),
   ClusterStopped: reason("Disrupted", "The local cluster was stopped"),
   Drained: reason("Disrupted", "The Pod was removed through the eviction API"),

@@ -1,5 +1,5 @@
 import { END_REASON_ANNOTATION, REPLACES_ANNOTATION } from "#api/agones/constants.ts";
-import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { generatedName, randomSuffix } from "#api/meta/names.ts";
@@ -8,7 +8,9 @@ import { isAlreadyExists, isRejected, isThrottled, unlessDeleted } from "#api/me
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { gameServerFromSet } from "#rules/fleet/children.ts";
+import { launchesOnAllocation, TEST_RUN_ANNOTATION } from "#rules/gameserver/launch.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { probationMs } from "../fleet/decide-health.ts";
 import type { OwnWrites } from "../own-writes.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";
 import { endReasonOf } from "./decide-replacements.ts";
@@ -40,10 +42,10 @@ export class ServerRequests {
   }
 
   /** The name is generated here, so that a retry cannot create a second server. */
-  async create(set: GameServerSet, replaced?: GameServer): Promise<void> {
+  async create(set: GameServerSet, fleet: Fleet | undefined, replaced?: GameServer): Promise<void> {
     const { ports, recorder, random } = this.#options;
     const name = this.#reusable.pop() ?? generatedName(`${set.metadata.name}-`, randomSuffix(random));
-    const server = gameServerFromSet(set, name);
+    const server = annotated(gameServerFromSet(set, name), TEST_RUN_ANNOTATION, testRunSeconds(set, fleet)?.toString());
     const wanted = replaced ? annotated(server, REPLACES_ANNOTATION, replaced.metadata.name) : server;
     try {
       await this.#own.create(wanted, () => this.#post(set, wanted));
@@ -96,6 +98,12 @@ export class ServerRequests {
     this.#withoutPortsUntil = clock.monotonic() + WITHOUT_PORTS_MS;
     return created;
   }
+}
+
+/** Until a revision is stable, a game that would start only on allocation also runs for the probation. */
+function testRunSeconds(set: GameServerSet, fleet: Fleet | undefined): number | undefined {
+  const isProved = !fleet || fleet.status?.rollout?.stableGameServerSet === set.metadata.name;
+  return isProved || !launchesOnAllocation(set.spec.template.spec) ? undefined : probationMs(fleet, set) / 1000;
 }
 
 /** Admission webhooks and policies choose their own status code and message, so only other causes can be ruled out. */

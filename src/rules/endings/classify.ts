@@ -8,6 +8,7 @@ import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { END_REASONS, type EndReason, type Outcome, storedEndReason } from "#api/endings/end-reason.ts";
 import { isControlledBy } from "#api/meta/object.ts";
 import { isAbandoned, pendingClaim } from "../allocation/claim.ts";
+import { isLaunching } from "../gameserver/launch.ts";
 import { hasFailedToStop } from "../gameserver/reuse.ts";
 import { gameExit, isStop, previousExit } from "./game-exit.ts";
 
@@ -37,7 +38,8 @@ export function classifyEnding(before: GameServer | undefined, after: GameServer
   if (pod?.metadata.deletionTimestamp && !after.metadata.deletionTimestamp)
     return disruption(after, own) ?? "PodDeleted";
   if (hasFailedToStop(after)) return "Completed";
-  if (before) return isBeforeReadyCall(before) ? "NeverReady" : (unusedMatch(before) ?? "Completed");
+  if (before && isBeforeReadyCall(before)) return "NeverReady";
+  if (before) return unusedMatch(before) ?? (hasFailedToLaunch(before, after) ? "LaunchFailed" : "Completed");
   // A set moves its Unhealthy servers to Shutdown, and that step was not seen.
   const exit = gameExit(after, pod);
   return pod?.status?.reason || (exit && !isStop(exit))
@@ -45,9 +47,13 @@ export function classifyEnding(before: GameServer | undefined, after: GameServer
     : "Completed";
 }
 
+const hasFailedToLaunch = (before: GameServer, after: GameServer): boolean =>
+  before.status?.state === "Allocated" && isLaunching(after);
+
 /** Corrects a reason with the Pod's final status. A game may shut down or fall silent before the kubelet reports why. */
 export function reviseReason(reason: EndReason, server: GameServer, pod: Pod | undefined): EndReason {
-  if (reason !== "Completed" && reason !== "HealthTimeout" && reason !== "NeverReady") return reason;
+  if (reason !== "Completed" && reason !== "HealthTimeout" && reason !== "NeverReady" && reason !== "LaunchFailed")
+    return reason;
   if (pod?.status?.reason === "Evicted") return "Evicted";
   const isOutOfMemory = reason !== "Completed" && gameExit(server, pod)?.reason === "OOMKilled";
   return statedDisruption(server, pod) ?? (isOutOfMemory ? "OutOfMemory" : reason);

@@ -13,6 +13,7 @@ import { isJsonObject } from "#api/meta/json.ts";
 import { CLAIM_KEY_ANNOTATION, CLAIM_WINDOW_ANNOTATION, withAbandoned } from "../allocation/claim.ts";
 import { withoutMatchMarks, worldOf } from "../allocation/match-marks.ts";
 import { EXPIRED_SEATS_ANNOTATION, HELD_SEATS_ANNOTATION, RETURNING_SEATS_ANNOTATION } from "../allocation/seats.ts";
+import { PARAMETERS_ANNOTATION, TEST_RUN_ANNOTATION } from "./launch.ts";
 import { RUN_ANNOTATION, RUN_START_ANNOTATION, runOf } from "./reuse.ts";
 import { MATCH_START_ANNOTATION, READY_SINCE_ANNOTATION } from "./state-times.ts";
 import { SDK_ALLOCATION_ANNOTATION } from "./write-ids.ts";
@@ -27,6 +28,8 @@ type Replaced = Readonly<Record<(typeof KINDS)[number], Readonly<Record<string, 
 const OF_ONE_RUN: ReadonlySet<string> = new Set([
   REPLACED_ANNOTATION,
   REPLACES_ANNOTATION,
+  PARAMETERS_ANNOTATION,
+  TEST_RUN_ANNOTATION,
   CLAIM_KEY_ANNOTATION,
   CLAIM_WINDOW_ANNOTATION,
   SDK_CHECK_ANNOTATION,

@@ -23,8 +23,9 @@ import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserv
 import { mappedPort } from "#api/agones/gameserver/port-policy.ts";
 import { avoidNode } from "#api/core/node-affinity.ts";
 import type { Container, ContainerPort, Pod, PodSpec, Protocol } from "#api/core/pod.ts";
-import { SUPERVISED_ANNOTATION } from "#api/core/supervision.ts";
+import { AWAITS_LAUNCH_ANNOTATION, placeholderOf, SUPERVISED_ANNOTATION } from "#api/core/supervision.ts";
 import { controllerReference, type ObjectMeta } from "#api/meta/object.ts";
+import { needsRunner } from "../gameserver/launch.ts";
 import { NODE_SDK_PORTS, SDK_SERVER_KEY, usesNodeSdk } from "./node-sdk.ts";
 import { withRunner } from "./runner.ts";
 import {
@@ -40,7 +41,7 @@ export interface PodOptions {
   /** Stadion's version. */
   readonly version: string;
   readonly sidecar: SidecarOptions;
-  /** For servers with `spec.reuse`. Absent on a local cluster, whose node agent plays the runner's part. */
+  /** For servers with `spec.reuse` or `spec.launch`. Absent on a local cluster, whose node agent plays the runner's part. */
   readonly runnerImage?: string;
   /** The current address of the node SDK server's Service. Without it, every Pod gets a sidecar. */
   readonly nodeSdkHost?: () => string;
@@ -64,13 +65,14 @@ export interface PodOptions {
 export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
   const { spec, status } = gameServer;
   const { product = generic, runnerImage } = options;
-  const installer = spec.reuse && runnerImage && runnerInstaller(gameServer, runnerImage, options.sidecar);
+  const installer = needsRunner(spec) && runnerImage && runnerInstaller(gameServer, runnerImage, options.sidecar);
   const withPorts = addPorts(podSpecOf(spec), spec.ports ?? []);
   const nodeSdkHost = usesNodeSdk(gameServer) ? options.nodeSdkHost?.() : undefined;
   const vacated = options.vacatedNode?.();
   const steps: readonly Step[] = [
     ...(nodeSdkHost ? nodeSdkSteps(nodeSdkHost, options) : sidecarSteps(gameServer, options)),
-    (pod) => (installer ? withRunner(pod, spec.container, installer) : pod),
+    (pod) => addParameters(pod, gameServer),
+    (pod) => (installer ? withRunner(pod, spec, installer) : pod),
     (pod) => (options.recordOutput === false ? pod : reportLastOutput(pod, spec.container)),
     (pod) => (options.gates.SidecarContainers ? { ...pod, restartPolicy: pod.restartPolicy || "Never" } : pod),
     (pod) => (spec.scheduling === "Packed" ? attractToGameServers(pod) : pod),
@@ -79,8 +81,12 @@ export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
   const metadata = podMetadata(gameServer, withPorts.passthrough, options.version);
   // The label decides who serves the Pod, so a template must not set it.
   const { [SDK_SERVER_KEY]: _, ...labels } = metadata.labels ?? {};
-  const { [SUPERVISED_ANNOTATION]: __, ...annotations } = metadata.annotations ?? {};
-  const supervised = spec.reuse && !installer && { [SUPERVISED_ANNOTATION]: spec.container ?? "" };
+  const { [SUPERVISED_ANNOTATION]: __, [AWAITS_LAUNCH_ANNOTATION]: ___, ...annotations } = metadata.annotations ?? {};
+  const supervised = needsRunner(spec) &&
+    !installer && {
+      [SUPERVISED_ANNOTATION]: spec.container ?? "",
+      ...(spec.launch && { [AWAITS_LAUNCH_ANNOTATION]: "true" }),
+    };
   const built: Pod = {
     apiVersion: "v1",
     kind: "Pod",
@@ -251,6 +257,16 @@ function addLivenessProbe(pod: PodSpec, gameServer: GameServer): PodSpec {
   return changeGameContainer(pod, gameServer, (container) =>
     container.livenessProbe ? container : { ...container, livenessProbe },
   );
+}
+
+/** They come first, so that the template's own variables can refer to them. */
+function addParameters(pod: PodSpec, gameServer: GameServer): PodSpec {
+  const env = gameServer.spec.launch?.parameters?.map(({ name }) => ({ name, value: placeholderOf(name) }));
+  if (!env?.length) return pod;
+  return changeGameContainer(pod, gameServer, (container) => ({
+    ...container,
+    env: [...env, ...(container.env ?? [])],
+  }));
 }
 
 function changeGameContainer(pod: PodSpec, { spec }: GameServer, change: (container: Container) => Container): PodSpec {

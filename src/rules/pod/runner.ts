@@ -1,4 +1,5 @@
 /** Makes the runner the entry point of the game's container. An init container copies it into a volume. */
+import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import {
   type Container,
   DEFAULT_GRACE_SECONDS,
@@ -14,11 +15,15 @@ export const RUNNER_FOLDER = "/stadion-runner";
 const MOUNT = { name: RUNNER_NAME, mountPath: RUNNER_FOLDER };
 
 /** `installer` has the runner's image, and the settings that the sidecar would have. */
-export function withRunner(pod: PodSpec, game: string | undefined, installer: Omit<Container, "name">): PodSpec {
+export function withRunner(
+  pod: PodSpec,
+  { container: game, launch }: GameServerSpec,
+  installer: Omit<Container, "name">,
+): PodSpec {
   const grace = String(pod.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS);
   const wrapped = (container: Container): Container => ({
     ...container,
-    command: [`${RUNNER_FOLDER}/runner`, "run", grace, ...(container.command ?? [])],
+    command: [`${RUNNER_FOLDER}/runner`, launch ? "launch" : "run", grace, ...(container.command ?? [])],
     volumeMounts: [...(container.volumeMounts ?? []), MOUNT],
   });
   const { resources } = pod.containers.find(({ name }) => name === game) ?? {};

@@ -18,15 +18,15 @@ import { GameServerSession, type SessionOptions } from "../game-server-session.t
 import { RecoveringGameServer } from "../lost-writes.ts";
 import { NOT_REUSED } from "../writes/decide-write.ts";
 import type { StoredChanges } from "../writes/stored-changes.ts";
+import { TEST_RUN } from "./decide-launch.ts";
+import { Launcher, SETTLE_MS } from "./launcher.ts";
+import { RunHealth } from "./run-health.ts";
 import { RunView } from "./run-view.ts";
 
 export interface RunsOptions extends SessionOptions {
   /** Closes every connection of the last run, so that none of its calls arrives late, and serves the new session on the same ports. */
   readonly reconnect: () => Promise<void>;
 }
-
-/** How long one report waits for pending writes. */
-const SETTLE_MS = 2000;
 
 export class GameRuns {
   readonly #options: RunsOptions;
@@ -39,8 +39,8 @@ export class GameRuns {
   /** Set if the next run could not be prepared. */
   #isBroken = false;
   #isStopped = false;
-  /** Set from the end of a run until the health checks of the next one start. */
-  #cancelHealthDelay: (() => void) | undefined;
+  readonly #health: RunHealth;
+  readonly #launcher: Launcher;
 
   constructor(options: RunsOptions) {
     this.#options = options;
@@ -50,6 +50,9 @@ export class GameRuns {
       lastSerial: () => this.#session.lastSerial,
       signal: this.#closed.signal,
     });
+    const session = (): GameServerSession => this.#session;
+    this.#health = new RunHealth(options.clock, session);
+    this.#launcher = new Launcher({ ...options, stored: this.#stored, session, health: this.#health });
     this.#view = new RunView(options, this.#stored, options.kept.run);
     this.#session = this.#open(options.kept, options.resumed);
   }
@@ -60,23 +63,32 @@ export class GameRuns {
 
   /** Like the session's, but passes between two runs, and for the initial delay of a later one. */
   probe(): boolean {
-    return this.#view.isOver || this.#cancelHealthDelay !== undefined || this.#session.probe();
+    return this.#view.isOver || this.#pausesHealth || this.#session.probe();
+  }
+
+  /** A game without an SDK is healthy while it runs. */
+  get #pausesHealth(): boolean {
+    return this.#health.isPaused || this.#stored.current?.spec.launch?.readyOnPort !== undefined;
   }
 
   async stop(budgetMs: number): Promise<void> {
     this.#isStopped = true;
     await this.#advancing;
-    this.#cancelHealthDelay?.();
+    this.#health.pause();
     await this.#session.stop(budgetMs);
     this.#closed.abort();
   }
 
   /** For a process that is running, resolves only when it must stop, or when `signal` aborts. */
-  async report({ run, exitCode }: RunReport, signal: AbortSignal): Promise<RunOrder> {
+  async report({ run, exitCode, listening }: RunReport, signal: AbortSignal): Promise<RunOrder> {
     if (this.#advancing || this.#isStopped) return "wait";
     const view = this.#view;
     await this.#session.read(signal);
     if (view !== this.#view || this.#advancing) return "wait";
+    if (run === undefined) return view.isOver ? "exit" : this.#launcher.idle(view.run ?? 1, signal);
+    if (listening) return view.isOver ? "hold" : this.#launcher.listens(run, listening);
+    if (run === TEST_RUN)
+      return exitCode === undefined ? this.#launcher.testRuns(signal) : this.#launcher.testExited(exitCode);
     if (exitCode !== undefined) {
       if (run === view.run) return this.#afterExit(view, exitCode);
       return run + 1 === view.run ? this.#beforeStart(exitCode) : "exit";
@@ -88,8 +100,8 @@ export class GameRuns {
   }
 
   async #afterExit(view: RunView, exitCode: number): Promise<RunOrder> {
-    if (!this.#stored.current?.spec.reuse) return "exit";
-    if (exitCode === 0 && !view.isOver) await this.#session.shutdown();
+    // Without reuse, the container's exit ends the server. That must not overtake the game's last calls.
+    if (exitCode === 0 && !view.isOver && this.#stored.current?.spec.reuse) await this.#session.shutdown();
     const isSettled = view.isOver || (await this.#session.settle(SETTLE_MS));
     if (!view.isOver) return isSettled || exitCode !== 0 ? "exit" : "wait";
     if (view === this.#view && !this.#isStopped)
@@ -104,8 +116,7 @@ export class GameRuns {
     const { run = 1 } = this.#view;
     await this.#session.stop(0);
     const next = { id: kept.id, serial: this.#session.lastSerial, changes: [], run: run + 1 };
-    this.#cancelHealthDelay?.();
-    this.#cancelHealthDelay = () => {};
+    this.#health.pause();
     this.#view = new RunView(this.#options, this.#stored, next.run);
     this.#session = this.#open(next, false);
     this.#session.start();
@@ -130,7 +141,8 @@ export class GameRuns {
       });
     }
     if (hasMatchMarks(stored)) return this.#write(stored, withoutMatchMarks(stored));
-    this.#delayHealth(stored);
+    if (stored.spec.launch) return "hold";
+    this.#health.startAfterDelay(stored.spec.health);
     return "start";
   }
 
@@ -149,18 +161,6 @@ export class GameRuns {
     return "wait";
   }
 
-  /** The kubelet applies the initial delay only to the first run. Its first probe can come up to one period later. */
-  #delayHealth({ spec: { health } }: GameServer): void {
-    const delayMs = ((health?.initialDelaySeconds ?? 0) + (health?.periodSeconds ?? 0)) * 1000;
-    this.#cancelHealthDelay?.();
-    this.#cancelHealthDelay = this.#options.clock.after(Math.min(delayMs, 2 ** 31 - 1), () => {
-      this.#cancelHealthDelay = undefined;
-      // Otherwise the session would take the last run's mark for a restart, and wait for a first ping.
-      this.#session.ping();
-      this.#session.probe();
-    });
-  }
-
   #open(kept: StoredChanges, resumed: boolean): GameServerSession {
     const { keep, recorder } = this.#options;
     const view = this.#view;
@@ -176,6 +176,8 @@ export class GameRuns {
       source: view.source,
       writer: view.writer,
       recorder: { event },
+      translate: (change) => this.#launcher.translate(change),
+      pausesHealth: () => this.#pausesHealth,
       resumed,
       kept,
       keep: keep && ((content) => keep({ ...content, ...runs() })),

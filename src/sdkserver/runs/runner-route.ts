@@ -1,20 +1,52 @@
-/** The runner's one call, on the SDK's HTTP port: `POST /stadion/runner?run=N[&exitCode=N]`. The body of the response is the order. */
+/**
+ * The runner's one call, on the SDK's HTTP port: `POST /stadion/runner?[run=N[&exitCode=N]]`. A report on what listens has lines
+ * of the kernel's socket tables in the parameters `tcp` and `udp`. The body of the response is the order.
+ */
+import { STOP_SIGNALS } from "#api/agones/gameserver/launch.ts";
+import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import type { Page } from "#net/grpc/rest.ts";
+import { socketsIn } from "#runtime/listening-ports.ts";
 import type { GameRuns } from "./game-runs.ts";
 
-const REPORT = /^\/stadion\/runner\?run=(\d{1,9})(?:&exitCode=(\d{1,3}))?$/;
+const REPORT = /^\/stadion\/runner\?(?:run=(\d{1,9})(?:&exitCode=(\d{1,3})|&(tcp=[^&]*&udp=[^&]*))?)?$/;
 
 export const runnerRoute =
   (runs: Pick<GameRuns, "report">): Page =>
   (request, response) => {
-    const [, run, exitCode] = (request.method === "POST" && REPORT.exec(request.url ?? "")) || [];
-    if (run === undefined) return false;
+    const report = request.method === "POST" && reportIn(request.url ?? "");
+    if (!report) return false;
     const left = new AbortController();
     response.once("close", () => left.abort());
     request.resume();
     void runs
-      .report({ run: Number(run), ...(exitCode && { exitCode: Number(exitCode) }) }, left.signal)
-      .catch(() => "wait")
+      .report(report, left.signal)
+      .then(orderText, () => "wait")
       .then((order) => response.writeHead(200, { "content-length": order.length, connection: "close" }).end(order));
     return true;
   };
+
+function reportIn(url: string): RunReport | undefined {
+  const [isReport, run, exitCode, tables] = REPORT.exec(url) ?? [];
+  if (!isReport) return undefined;
+  const listening = [...new URLSearchParams(tables)].flatMap(([table, text]) => socketsIn(table, text));
+  return {
+    ...(run && { run: Number(run) }),
+    ...(exitCode && { exitCode: Number(exitCode) }),
+    ...(tables && { listening: listening.map(({ port }) => port) }),
+  };
+}
+
+/** A launch is `start?` and a query string. */
+function orderText(order: RunOrder): string {
+  if (typeof order === "string") return order;
+  const { replacements, stopSignal, stopCommand = [], normalExitCodes = [], ...numbers } = order;
+  const entries = [
+    ...Object.entries({ ...numbers, stopSignal: stopSignal && STOP_SIGNALS[stopSignal] }),
+    ...Object.entries(replacements).flatMap((pair) => pair.map((text) => ["replace", text])),
+    ...stopCommand.map((line) => ["stopCommand", line]),
+    ...normalExitCodes.map((code) => ["normalExitCode", code]),
+  ];
+  const query = new URLSearchParams();
+  for (const [name, value] of entries) if (value !== undefined) query.append(String(name), String(value));
+  return `start?${query}`;
+}

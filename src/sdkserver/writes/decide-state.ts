@@ -9,6 +9,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { allHolds } from "#rules/allocation/seats.ts";
+import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
 import { hasUnseenAllocation } from "#rules/gameserver/write-ids.ts";
 import { lastAddition, type Ordered } from "../counts/decide-list.ts";
 import type { Change, StateChange, WriteEvent } from "./decide-types.ts";
@@ -81,6 +82,8 @@ function objectionTo(
 ): string | undefined {
   if (hasUnseenAllocation(gameServer, seenAllocation))
     return "the server was allocated, and the SDK server had not seen that at the time of the call";
+  if (launchesOnAllocation(gameServer.spec) && gameServer.status?.state === "Allocated")
+    return "a game that an allocation has started cannot host another match";
   const lists = seatLists(gameServer);
   const hasArrival = pending.some(
     (change) => change.type === "list" && lastAddition(change) > askedAt && lists.includes(change.key),

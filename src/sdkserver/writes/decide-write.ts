@@ -11,6 +11,7 @@ import { CLAIMED_ANNOTATION, withAbandoned } from "#rules/allocation/claim.ts";
 import { LOADED_ANNOTATION } from "#rules/allocation/load.ts";
 import { withoutMatchIds } from "#rules/allocation/match-ids.ts";
 import { withoutMatchMarks } from "#rules/allocation/match-marks.ts";
+import { isLaunching } from "#rules/gameserver/launch.ts";
 import { resetForNextRun } from "#rules/gameserver/reset.ts";
 import { whyNotReused } from "#rules/gameserver/reuse.ts";
 import { allocationTimes } from "#rules/gameserver/state-times.ts";
@@ -80,7 +81,8 @@ export function decideWrite(
     later.filter(isCountsChange),
   );
   const mayReuse = state?.state === "Shutdown" && gameServer.spec.reuse && !endless;
-  const obstacle = mayReuse && whyNotReused(gameServer, state.seenAllocation);
+  const obstacle =
+    mayReuse && (whyNotReused(gameServer, state.seenAllocation) ?? (isLaunching(asked) && "its game had not loaded"));
   const wanted = mayReuse && !obstacle ? resetForNextRun(asked, now) : asked;
   // A stale copy may still show the previous match as confirmed or loaded, so both are always written.
   // So is a timed reservation, because its write starts the timer.

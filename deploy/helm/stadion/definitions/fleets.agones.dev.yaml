@@ -440,6 +440,69 @@ spec:
                               maximum: 1000000
                               description: How many game processes the server runs, one after another, before it is replaced.
                           description: After a match that ends normally, starts a new game process in the same Pod. The game's container must have a command.
+                        launch:
+                          type: object
+                          properties:
+                            when:
+                              type: string
+                              enum:
+                                - Created
+                                - Allocated
+                              description: "With Allocated, the server is Ready without a game, and an allocation starts it. Default: Created."
+                            parameters:
+                              type: array
+                              items:
+                                type: object
+                                required:
+                                  - name
+                                properties:
+                                  name:
+                                    type: string
+                                    maxLength: 63
+                                    pattern: ^[A-Za-z_][A-Za-z0-9_]*$
+                                    description: The name of the environment variable. The container's command, args and env can use it as $(NAME).
+                                  default:
+                                    type: string
+                                    description: "The value if the allocation gives none. Default: empty."
+                                  pattern:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 1024
+                                    description: "An RE2 expression that the whole value must match. Default: [A-Za-z0-9][A-Za-z0-9_.-]{0,63}"
+                              maxItems: 32
+                              description: "The settings that an allocation may give the game. Needs when: Allocated."
+                            readyOnPort:
+                              type: string
+                              minLength: 1
+                              description: "For a game without an SDK: the name of an entry of spec.ports. The game is ready once it listens there, and healthy while it runs."
+                            stopSignal:
+                              type: string
+                              enum:
+                                - SIGHUP
+                                - SIGINT
+                                - SIGQUIT
+                                - SIGUSR1
+                                - SIGUSR2
+                                - SIGTERM
+                              description: "The signal that stops the game. Default: SIGTERM."
+                            stopCommand:
+                              type: array
+                              items:
+                                type: string
+                                maxLength: 256
+                                pattern: ^[^\r\n]+$
+                              maxItems: 8
+                              description: Lines for the game's standard input that stop it, in place of a signal.
+                            normalExitCodes:
+                              type: array
+                              items:
+                                type: integer
+                                format: int32
+                                minimum: 1
+                                maximum: 255
+                              maxItems: 255
+                              description: Exit codes that mean the same as 0.
+                          description: How the game's process is started and stopped. The game's container must have a command.
                         immutableReplicas:
                           type: integer
                           format: int32

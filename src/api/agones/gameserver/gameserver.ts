@@ -6,6 +6,7 @@ import type { PodTemplateSpec } from "../../core/pod.ts";
 import type { KubeObject, ObjectMeta } from "../../meta/object.ts";
 import { countersOf, GameServerStatusPort, listsOf, SchedulingStrategy } from "../common.ts";
 import { ArrayOf, described, Int32, Int64, Nullable, OneOf } from "../schema/schema.ts";
+import { Launch } from "./launch.ts";
 
 export const GAMESERVER_STATES = [
   "PortAllocation",
@@ -195,6 +196,7 @@ export const GameServerSpec = Type.Object({
   eviction: Type.Optional(Eviction),
   lifetime: Type.Optional(Lifetime),
   reuse: Type.Optional(Reuse),
+  launch: Type.Optional(Launch),
   immutableReplicas: Type.Optional(immutableReplicas),
   template: PodTemplate,
 });

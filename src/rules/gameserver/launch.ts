@@ -1,0 +1,48 @@
+/** A server with `launch.when: Allocated` is Ready without a game. An allocation records its parameters, and the SDK server starts the game. */
+import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
+import { isJsonObject } from "#api/meta/json.ts";
+import { isLoaded } from "../allocation/load.ts";
+
+/** JSON: the parameters of the allocation that started the match. Only the allocator sets it, after checking them. */
+export const PARAMETERS_ANNOTATION = "stadion.dev/launch-parameters";
+/** On a server of an unproved revision: for how many seconds after Ready a test run of the game continues. */
+export const TEST_RUN_ANNOTATION = "stadion.dev/test-run-seconds";
+
+export const launchesOnAllocation = ({ launch }: GameServerSpec): boolean => launch?.when === "Allocated";
+
+/** True if the runner, or the local node agent in its place, starts the game. */
+export const needsRunner = ({ reuse, launch }: GameServerSpec): boolean => Boolean(reuse ?? launch);
+
+/** True until the game that an allocation starts has loaded. */
+export const isLaunching = ({ spec, metadata }: GameServer): boolean =>
+  launchesOnAllocation(spec) && !isLoaded(metadata.annotations);
+
+/** Every declared parameter, with its default. */
+export const defaultParameters = ({ launch }: GameServerSpec): Record<string, string> =>
+  Object.fromEntries((launch?.parameters ?? []).map((parameter) => [parameter.name, parameter.default ?? ""]));
+
+/** Every declared parameter, with the value for the server's match. */
+export function parametersOf({ spec, metadata }: GameServer): Record<string, string> {
+  const given = parse(metadata.annotations?.[PARAMETERS_ANNOTATION]);
+  return Object.fromEntries(
+    Object.entries(defaultParameters(spec)).map(([name, fallback]) => {
+      const value = given[name];
+      return [name, typeof value === "string" ? value : fallback];
+    }),
+  );
+}
+
+function parse(text = "{}"): Readonly<Record<string, unknown>> {
+  try {
+    const value = JSON.parse(text);
+    return isJsonObject(value) ? value : {};
+  } catch {
+    return {};
+  }
+}
+
+/** Undefined if the server has no test run. */
+export function testRunMs({ spec, metadata }: GameServer): number | undefined {
+  const seconds = Number(metadata.annotations?.[TEST_RUN_ANNOTATION]);
+  return launchesOnAllocation(spec) && seconds > 0 ? seconds * 1000 : undefined;
+}

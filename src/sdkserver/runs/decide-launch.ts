@@ -1,0 +1,41 @@
+/** Decides whether to start the game of a server with `spec.launch`, and how. */
+import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserver.ts";
+import { type Launch, placeholderOf } from "#api/core/supervision.ts";
+import { isBeforeReadyCall } from "#rules/endings/classify.ts";
+import { defaultParameters, launchesOnAllocation, parametersOf, testRunMs } from "#rules/gameserver/launch.ts";
+import { protocolsOf } from "#runtime/listening-ports.ts";
+
+/** The number under which a test run is reported. Other runs count from 1. */
+export const TEST_RUN = 0;
+/** Players may be waiting for the server, and a test run has nothing to save. */
+const TEST_GRACE_SECONDS = 2;
+
+/** For a server without a process. Undefined if it must wait for an allocation. */
+export function decideLaunch(server: GameServer, run: number): Launch | undefined {
+  if (!launchesOnAllocation(server.spec) || server.status?.state === "Allocated")
+    return launchOf(server, run, parametersOf(server));
+  if (!isBeforeReadyCall(server) || testRunMs(server) === undefined) return undefined;
+  return { ...launchOf(server, TEST_RUN, defaultParameters(server.spec)), graceSeconds: TEST_GRACE_SECONDS };
+}
+
+function launchOf(server: GameServer, run: number, values: Readonly<Record<string, string>>): Launch {
+  const { stopSignal, stopCommand, normalExitCodes } = server.spec.launch ?? {};
+  const replacements = Object.fromEntries(Object.entries(values).map(([name, value]) => [placeholderOf(name), value]));
+  return { run, replacements, port: readyPorts(server)[0]?.containerPort, stopSignal, stopCommand, normalExitCodes };
+}
+
+/** A TCPUDP port has become two by the time that the Pod exists. */
+function readyPorts({ spec }: GameServer): readonly GameServerPort[] {
+  const wanted = spec.launch?.readyOnPort;
+  if (wanted === undefined) return [];
+  const named = (...names: string[]) => (spec.ports ?? []).filter(({ name = "" }) => names.includes(name));
+  return named(wanted).length > 0 ? named(wanted) : named(`${wanted}-tcp`, `${wanted}-udp`);
+}
+
+/** `listening` has entries such as `UDP/7000`. */
+export function isListening(server: GameServer, listening: readonly string[]): boolean {
+  const needed = readyPorts(server).flatMap(({ protocol = "UDP", containerPort }) =>
+    protocolsOf(protocol).map((each) => `${each}/${containerPort}`),
+  );
+  return needed.length > 0 && needed.every((each) => listening.includes(each));
+}

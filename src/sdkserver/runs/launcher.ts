@@ -1,0 +1,146 @@
+/**
+ * Starts the processes of a server with `spec.launch`.
+ *
+ *     no process ─► [a test run, on an unproved revision] ─► Ready, without a game ─► Allocated ─► the game starts ─► loaded
+ *
+ * A test run is the real game with the default parameters. The server becomes Ready when that game is, and fails if it does,
+ * so a release judges the build like any other. Nothing else that the test run asks for is stored.
+ */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { failedStop } from "#api/core/container-exit.ts";
+import type { RunOrder } from "#api/core/supervision.ts";
+import { RpcError } from "#net/grpc/rpc-error.ts";
+import { LOADED_ANNOTATION } from "#rules/allocation/load.ts";
+import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
+import { isLaunching, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
+import type { Clock } from "#runtime/clock.ts";
+import type { GameServerSession } from "../game-server-session.ts";
+import type { NewestGameServer } from "../newest-game-server.ts";
+import type { Change } from "../writes/decide-types.ts";
+import { decideLaunch, isListening, TEST_RUN } from "./decide-launch.ts";
+import type { RunHealth } from "./run-health.ts";
+
+interface LauncherOptions {
+  readonly stored: NewestGameServer;
+  readonly session: () => GameServerSession;
+  readonly health: RunHealth;
+  /** Closes every connection, so that no call of the test run arrives late. */
+  readonly reconnect: () => Promise<void>;
+  readonly clock: Clock;
+}
+
+/** How long a report waits for a change. A quiet connection could otherwise be dropped unnoticed. */
+const HOLD_MS = 20_000;
+/** How long one report waits for pending writes. */
+export const SETTLE_MS = 2000;
+
+export class Launcher {
+  readonly #options: LauncherOptions;
+  readonly #waiting = new Set<() => void>();
+  /** Set while a test run may make calls. `endsAt` is a monotonic time, and is known once the server is Ready. */
+  #test: { endsAt?: number; isStopping?: boolean; isClosed?: boolean } | undefined;
+
+  constructor(options: LauncherOptions) {
+    this.#options = options;
+    options.stored.subscribe(() => this.#wake());
+  }
+
+  /** What a call of the game means. Undefined if it changes nothing. */
+  translate(change: Change): Change | undefined {
+    const server = this.#options.stored.current;
+    if (!server || !launchesOnAllocation(server.spec)) return change;
+    const state = change.type === "state" ? change.state : undefined;
+    if (state === "Reserved")
+      throw new RpcError("FailedPrecondition", "Reserve() cannot be used with spec.launch.when: Allocated");
+    if (this.#test) {
+      if (isBeforeReadyCall(server)) return state === "RequestReady" || state === "Shutdown" ? change : undefined;
+      if (state === "Shutdown") this.#endTest();
+      return undefined;
+    }
+    const hasLoaded = state === "RequestReady" && server.status?.state === "Allocated";
+    return hasLoaded ? { type: "annotation", key: LOADED_ANNOTATION, value: "true" } : change;
+  }
+
+  /** No process runs. */
+  async idle(run: number, signal: AbortSignal): Promise<RunOrder> {
+    const { session, health } = this.#options;
+    const server = this.#server;
+    if (!server.spec.launch || hasEnded(server)) return "exit";
+    const launch = decideLaunch(server, run);
+    this.#test = launch?.run === TEST_RUN ? {} : undefined;
+    if (launch) {
+      health.startAfterDelay(server.spec.health);
+      return launch;
+    }
+    health.pause();
+    const changed = this.#change(HOLD_MS, signal);
+    if (isBeforeReadyCall(server)) await session().ready();
+    await changed;
+    return "hold";
+  }
+
+  /** Makes the Ready call of a game without an SDK. A repeat must not end a match that has begun since. */
+  async listens(run: number | undefined, listening: readonly string[]): Promise<RunOrder> {
+    const server = this.#server;
+    if (!isListening(server, listening)) return "wait";
+    if (isBeforeReadyCall(server) || (run !== TEST_RUN && isLaunching(server))) await this.#options.session().ready();
+    return "hold";
+  }
+
+  /** A test run goes on until its time has passed, or the server is allocated. */
+  async testRuns(signal: AbortSignal): Promise<RunOrder> {
+    const { clock, health } = this.#options;
+    this.#test ??= {};
+    const [test, server] = [this.#test, this.#server];
+    if (!isBeforeReadyCall(server)) test.endsAt ??= clock.monotonic() + (testRunMs(server) ?? 0);
+    const remainingMs = (test.endsAt ?? Number.POSITIVE_INFINITY) - clock.monotonic();
+    if (!test.isStopping && remainingMs > 0 && server.status?.state !== "Allocated") {
+      await this.#change(Math.min(remainingMs, HOLD_MS), signal);
+      return "hold";
+    }
+    test.isStopping = true;
+    health.pause();
+    return "stop";
+  }
+
+  /** A test run that fails ends the container, as the game of any other server would. */
+  async testExited(exitCode: number): Promise<RunOrder> {
+    const { session, health, reconnect } = this.#options;
+    if (!(await session().settle(SETTLE_MS)) && exitCode === 0) return "wait";
+    const server = this.#server;
+    const isExpected = this.#test?.isStopping || server.status?.state === "Allocated" || !failedStop({ exitCode });
+    if (isBeforeReadyCall(server) || !isExpected) return "exit";
+    health.pause();
+    if (!this.#test || this.#test.isClosed) return "hold";
+    this.#test = { isStopping: true, isClosed: true };
+    void reconnect().catch(() => {});
+    return "wait";
+  }
+
+  get #server(): GameServer {
+    return this.#options.stored.current as GameServer;
+  }
+
+  #endTest(): void {
+    this.#test = { ...this.#test, isStopping: true };
+    this.#wake();
+  }
+
+  #wake(): void {
+    for (const done of this.#waiting) done();
+  }
+
+  #change(ms: number, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const done = (): void => {
+        cancel();
+        this.#waiting.delete(done);
+        signal.removeEventListener("abort", done);
+        resolve();
+      };
+      const cancel = this.#options.clock.after(ms, done);
+      this.#waiting.add(done);
+      signal.addEventListener("abort", done);
+    });
+  }
+}
