@@ -4,6 +4,7 @@
 //	runner install FOLDER
 //	runner run GRACE_SECONDS COMMAND [ARGUMENT...]
 //	runner launch GRACE_SECONDS COMMAND [ARGUMENT...]
+//	runner forward HOST PORT...
 //
 // With launch, even the first process waits for an order.
 package main
@@ -43,8 +44,10 @@ func main() {
 		err = install(arguments[1])
 	case len(arguments) > 2 && (arguments[0] == "run" || arguments[0] == "launch"):
 		err = run(arguments[1], arguments[2:], arguments[0] == "launch")
+	case len(arguments) > 2 && arguments[0] == "forward":
+		err = forward(arguments[1], arguments[2:])
 	default:
-		err = errors.New("usage: runner install FOLDER | runner run|launch GRACE_SECONDS COMMAND [ARGUMENT...]")
+		err = errors.New("usage: runner install FOLDER | run|launch GRACE_SECONDS COMMAND... | forward HOST PORT...")
 	}
 	if err != nil {
 		say("%v", err)

@@ -19,6 +19,8 @@ const (
 	stoppingPause = 100 * time.Millisecond
 	socketPause   = 25 * time.Millisecond
 	maxEntries    = 4
+	// An attempt gets no reply at all if it is made just as a node SDK server goes away.
+	dialTimeout = 2 * time.Second
 	// Enough for every parameter at its largest.
 	maxResponseBytes = 256 << 10
 )
@@ -87,7 +89,7 @@ func sleep(ctx context.Context, pause time.Duration) bool {
 func post(ctx context.Context, query string) string {
 	host := cmp.Or(os.Getenv("AGONES_SDK_GRPC_HOST"), "127.0.0.1")
 	port := cmp.Or(os.Getenv("AGONES_SDK_HTTP_PORT"), "9358")
-	dialer := net.Dialer{Timeout: 2 * time.Second}
+	dialer := net.Dialer{Timeout: dialTimeout}
 	connection, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(host, port))
 	if err != nil {
 		return "wait"

@@ -144,7 +144,7 @@ function withPodChecks(kinds: Kinds, options: AgonesAdmissionOptions): Kinds {
     const specOf = (object: JsonObject) => (templateOf(object) as Partial<GameServer>).spec;
     const inSet = (object: JsonObject): boolean => name !== "GameServer" || isInSet(object as unknown as GameServer);
     const errors = (object: JsonObject): readonly FieldError[] => [
-      ...nodeSdkErrors(templateOf(object), path, nodeSdkServer),
+      ...nodeSdkErrors(templateOf(object), path, nodeSdkServer, gates),
       ...(name === "Fleet" ? misplacedSdkAnnotation((object as Partial<Fleet>).metadata, "", path) : []),
       ...runnerErrors(specOf(object), child(path, "spec"), { gates, isInSet: inSet(object), needsCommand }),
     ];

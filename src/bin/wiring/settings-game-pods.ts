@@ -32,7 +32,7 @@ export const gamePodSettings = {
   "always-pull-sidecar": boolean({ default: false, help: "always pull the images of the SDK server and the runner" }),
   "runner-image": text({
     default: `localhost/stadion-runner:${version}`,
-    help: "the image of the init container that adds the runner to a server with spec.reuse or spec.launch",
+    help: "the image of the runner, for servers with spec.reuse, spec.launch or the SDK server node-localhost",
   }),
   "record-output": boolean({
     default: true,

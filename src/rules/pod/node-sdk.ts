@@ -1,12 +1,16 @@
 /** Opting a game server out of its sidecar, in favour of the SDK server of its Kubernetes node. */
 
+import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { child, type FieldError, forbidden, invalid, key, notSupported } from "#api/meta/field.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
 
-/** `node` or `sidecar`: an annotation on a GameServer, and a label on a Pod that was built without a sidecar. */
+/** An annotation on a GameServer, with one of the modes. A Pod that was built without a sidecar has it as a label, with the value `node`. */
 export const SDK_SERVER_KEY = "stadion.dev/sdk-server";
-const MODES: readonly string[] = ["node", "sidecar"];
+/** Like `node`, and a forwarder offers its ports on localhost. */
+const FORWARDED = "node-localhost";
+const MODES: readonly string[] = ["node", FORWARDED, "sidecar"];
+export const FORWARDER_NAME = "stadion-forwarder";
 
 /** The ports of the node SDK server's Service. */
 export const NODE_SDK_PORTS = { grpcPort: 9357, httpPort: 9358 } as const;
@@ -17,17 +21,22 @@ interface Template {
   readonly spec?: GameServerSpec;
 }
 
-export const usesNodeSdk = ({ metadata }: Template): boolean => metadata?.annotations?.[SDK_SERVER_KEY] === "node";
+export const usesForwarder = ({ metadata }: Template): boolean => metadata?.annotations?.[SDK_SERVER_KEY] === FORWARDED;
+
+export const usesNodeSdk = (template: Template): boolean =>
+  template.metadata?.annotations?.[SDK_SERVER_KEY] === "node" || usesForwarder(template);
 
 const annotationPath = (path: string): string => key(child(path, "metadata.annotations"), SDK_SERVER_KEY);
 
 /** Validates the annotation of the GameServer or template at `path`. */
-export function nodeSdkErrors({ metadata, spec }: Template, path: string, installed: boolean): readonly FieldError[] {
+export function nodeSdkErrors({ metadata, spec }: Template, path: string, installed: boolean, gates: FeatureGates): readonly FieldError[] {
   const field = annotationPath(path);
   const mode = metadata?.annotations?.[SDK_SERVER_KEY] ?? "sidecar";
   const errors = misplacedSdkAnnotation(spec?.template?.metadata, child(path, "spec.template"), path);
   if (!MODES.includes(mode)) errors.push(notSupported(field, mode, MODES));
-  if (mode !== "node") return errors;
+  if (!usesNodeSdk({ metadata })) return errors;
+  if (mode === FORWARDED && !gates.SidecarContainers)
+    errors.push(invalid(field, mode, "needs the feature flag SidecarContainers"));
   if (!installed)
     errors.push(
       invalid(field, mode, "the node SDK server is not installed: set the Helm value stadion.nodeSdkServer.enabled"),

@@ -26,11 +26,11 @@ import type { Container, ContainerPort, Pod, PodSpec, Protocol } from "#api/core
 import { AWAITS_LAUNCH_ANNOTATION, placeholderOf, SUPERVISED_ANNOTATION } from "#api/core/supervision.ts";
 import { controllerReference, type ObjectMeta } from "#api/meta/object.ts";
 import { needsRunner } from "../gameserver/launch.ts";
-import { NODE_SDK_PORTS, SDK_SERVER_KEY, usesNodeSdk } from "./node-sdk.ts";
-import { withRunner } from "./runner.ts";
+import { NODE_SDK_PORTS, SDK_SERVER_KEY, usesForwarder, usesNodeSdk } from "./node-sdk.ts";
+import { withForwarder, withRunner } from "./runner.ts";
 import {
   buildSidecar,
-  runnerInstaller,
+  runnerContainer,
   SIDECAR_HEALTH_PORT,
   SIDECAR_STATE_VOLUME,
   type SidecarOptions,
@@ -41,7 +41,7 @@ export interface PodOptions {
   /** Stadion's version. */
   readonly version: string;
   readonly sidecar: SidecarOptions;
-  /** For servers with `spec.reuse` or `spec.launch`. Absent on a local cluster, whose node agent plays the runner's part. */
+  /** Absent on a local cluster, whose node agent plays the runner's part. */
   readonly runnerImage?: string;
   /** The current address of the node SDK server's Service. Without it, every Pod gets a sidecar. */
   readonly nodeSdkHost?: () => string;
@@ -65,12 +65,14 @@ export interface PodOptions {
 export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
   const { spec, status } = gameServer;
   const { product = generic, runnerImage } = options;
-  const installer = needsRunner(spec) && runnerImage && runnerInstaller(gameServer, runnerImage, options.sidecar);
+  const runner = runnerImage && runnerContainer(gameServer, runnerImage, options.sidecar);
+  const installer = needsRunner(spec) && runner;
   const withPorts = addPorts(podSpecOf(spec), spec.ports ?? []);
   const nodeSdkHost = usesNodeSdk(gameServer) ? options.nodeSdkHost?.() : undefined;
   const vacated = options.vacatedNode?.();
   const steps: readonly Step[] = [
     ...(nodeSdkHost ? nodeSdkSteps(nodeSdkHost, options) : sidecarSteps(gameServer, options)),
+    (pod) => (nodeSdkHost && runner && usesForwarder(gameServer) ? withForwarder(pod, spec.container, nodeSdkHost, runner) : pod),
     (pod) => addParameters(pod, gameServer),
     (pod) => (installer ? withRunner(pod, spec, installer) : pod),
     (pod) => (options.recordOutput === false ? pod : reportLastOutput(pod, spec.container)),

@@ -1,4 +1,4 @@
-/** Makes the runner the entry point of the game's container. An init container copies it into a volume. */
+/** Adds the runner to a Pod: as the entry point of the game's container, from a volume that an init container fills, or as a forwarder. */
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import {
   type Container,
@@ -7,6 +7,7 @@ import {
   type ResourceList,
   type ResourceRequirements,
 } from "#api/core/pod.ts";
+import { FORWARDER_NAME, NODE_SDK_PORTS } from "./node-sdk.ts";
 
 /** Of the volume and of the init container. */
 export const RUNNER_NAME = "stadion-runner";
@@ -41,6 +42,21 @@ export function withRunner(
     containers: pod.containers.map((each) => (each.name === game ? wrapped(each) : each)),
     volumes: [...(pod.volumes ?? []), { name: RUNNER_NAME, emptyDir: {} }],
   };
+}
+
+/** A sidecar container, so that it starts before the game and outlasts it. It works whatever the game's entry point is. */
+export function withForwarder(pod: PodSpec, game: string | undefined, host: string, base: Omit<Container, "name">): PodSpec {
+  const { limits } = pod.containers.find(({ name }) => name === game)?.resources ?? {};
+  // Limits only where the game has them, and equal to the requests, so that the Pod's quality of service class does not fall.
+  const own = { ...(limits?.cpu && { cpu: "100m" }), ...(limits?.memory && { memory: "16Mi" }) };
+  const forwarder: Container = {
+    ...base,
+    name: FORWARDER_NAME,
+    args: ["forward", host, ...Object.values(NODE_SDK_PORTS).map(String)],
+    restartPolicy: "Always",
+    resources: { requests: { cpu: "1m", memory: "8Mi", ...own }, limits: own },
+  };
+  return { ...pod, initContainers: [forwarder, ...(pod.initContainers ?? [])] };
 }
 
 /** With the game's values, the init container changes neither the Pod's requests nor its quality of service class. */

@@ -63,7 +63,7 @@ export function buildSidecar(gameServer: GameServer, gates: FeatureGates, option
 }
 
 /** The settings of the runner's init container. It follows the sidecar's. */
-export function runnerInstaller(
+export function runnerContainer(
   gameServer: GameServer,
   image: string,
   options: SidecarOptions,
