@@ -8,10 +8,10 @@ import { constants } from "node:os";
 import type { Readable, Writable } from "node:stream";
 import { isatty } from "node:tty";
 import { systemClock } from "#runtime/clock.ts";
+import type { ProcessFamily } from "#runtime/socket-owner.ts";
 import { stopChild, WRAPPER_NAME } from "#runtime/stop-processes.ts";
 import type { WrapperOptions } from "./options.ts";
 import { openPipes } from "./pipes.ts";
-import type { ProcessFamily } from "./socket-owner.ts";
 
 const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
 /** How long to wait for output after the exit. A background process may keep the pipes open indefinitely. */
@@ -83,7 +83,7 @@ export class GameProcess {
     this.#input = stdin;
     this.#options = options;
     this.#log = log;
-    this.family = { pid: child.pid as number, variable };
+    this.family = { pid: child.pid as number, variable, adopter: process.pid };
     child.on("error", (error) => log(error.message));
     stdin?.on("error", () => {});
     this.exited = new Promise((resolve) =>

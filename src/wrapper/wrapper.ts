@@ -1,9 +1,10 @@
 /** Runs an unmodified game server and makes its SDK calls. It runs in games' images, so it uses only APIs of Node.js 20. */
 import { DRAIN_DEADLINE_ANNOTATION, DRAIN_REASON_ANNOTATION } from "#api/agones/constants.ts";
-import { waitForLine, waitForPort } from "./conditions.ts";
+import { waitForPort } from "#runtime/wait-for-port.ts";
 import { GameProcess } from "./game-process.ts";
 import type { WrapperOptions } from "./options.ts";
 import { type Annotations, SdkReporter } from "./sdk-reporter.ts";
+import { waitForLine } from "./wait-for-line.ts";
 
 const log = (message: string): void => console.error(`stadion wrap: ${message}`);
 

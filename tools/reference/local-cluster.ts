@@ -1,6 +1,6 @@
 /** The tables of docs/reference/local-cluster.md. */
 import { INERT_KINDS } from "#api/core/inert-kinds.ts";
-import { CONTAINER_FIELDS, type FieldRule, POD_FIELDS } from "#local/manifest-support/field-table.ts";
+import { CONTAINER_FIELDS, type FieldRule, LAUNCH_FIELDS, POD_FIELDS } from "#local/manifest-support/field-table.ts";
 import { code, table } from "./markdown.ts";
 
 const ORDER: readonly FieldRule["support"][] = ["works", "harmless", "warning"];
@@ -19,6 +19,7 @@ export function localClusterBlocks(): Map<string, string> {
     advice,
   ]);
   return new Map([
+    ["launch", fieldTable(LAUNCH_FIELDS)],
     ["pod", fieldTable(POD_FIELDS)],
     ["container", fieldTable(CONTAINER_FIELDS)],
     ["kinds", table(["Kinds", "Warning"], kinds)],

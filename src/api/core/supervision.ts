@@ -11,6 +11,9 @@ export const isSupervised = ({ metadata }: Pick<KubeObject, "metadata">, contain
 /** On such a Pod: even the container's first process waits for an order. */
 export const AWAITS_LAUNCH_ANNOTATION = "stadion.dev/awaits-launch";
 
+export const awaitsLaunch = (pod: Pick<KubeObject, "metadata">, container: string): boolean =>
+  isSupervised(pod, container) && pod.metadata.annotations?.[AWAITS_LAUNCH_ANNOTATION] !== undefined;
+
 export interface RunReport {
   /** The number of the last process that the runner has started. Absent before the first `Launch`, and after `hold`. */
   readonly run?: number;

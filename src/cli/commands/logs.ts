@@ -1,9 +1,11 @@
 import type { Command } from "commander";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage } from "#operations/outage.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, wholeNumber, withoutKind } from "../arguments.ts";
-import { copyLog, type LogOptions } from "../logs/copy-log.ts";
+import { describeLaunch } from "../describe/launch.ts";
+import { copyLog, type LogContext, type LogOptions } from "../logs/copy-log.ts";
 import { printFleetLogs } from "../logs/fleet-logs.ts";
 import { printSelectedLogs } from "../logs/selected-logs.ts";
 import type { Session } from "../session.ts";
@@ -63,8 +65,18 @@ async function logs(session: Session, word: string | undefined, options: LogOpti
   if (word !== undefined) {
     const fleet = withoutKind(word, FLEET_KINDS);
     if (fleet !== word) await printFleetLogs(context, fleet);
-    else await copyLog(context, withoutKind(word, SERVER_KINDS));
+    else await printServerLog(context, withoutKind(word, SERVER_KINDS));
     return;
   }
   await printSelectedLogs(context, selector ?? "");
+}
+
+/** The log of a server without a match is empty, or that of a test run or an earlier match. */
+async function printServerLog(context: LogContext, name: string): Promise<void> {
+  const { connection, session, options } = context;
+  // Permission to read logs does not imply permission to read game servers.
+  const server = await connection.client.get(GAMESERVERS, options.namespace, name).catch(() => undefined);
+  const launch = server && server.status?.state !== "Allocated" && describeLaunch(server);
+  if (launch) session.terminal.err(`Game server ${name} has no match: ${launch}.`);
+  await copyLog(context, name);
 }

@@ -17,6 +17,7 @@ import { imagesOf } from "#operations/images.ts";
 import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#rules/allocation/seats.ts";
 import { describeReuse } from "#rules/gameserver/reuse.ts";
 import { oneLine, textTable } from "../output.ts";
+import { describeLaunch } from "./launch.ts";
 import type { Related } from "./related.ts";
 
 const MAX_EVENTS = 20;
@@ -99,6 +100,7 @@ function header(object: KubeObject, now: number): string[] {
     ],
     Owner: [owner && `${owner.kind}/${owner.name}`],
     Reuse: [object.kind === "GameServer" ? describeReuse(object as GameServer) : undefined],
+    Launch: [object.kind === "GameServer" ? describeLaunch(object as GameServer) : undefined],
     Labels: pairs(labels),
     Annotations: pairs(annotations),
   };

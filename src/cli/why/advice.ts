@@ -6,10 +6,11 @@ import type { Ending } from "#api/endings/record.ts";
 const READ_OUTPUT = `Read the game's output. If its last lines are missing, the game buffers them: put "stdbuf -oL" before the program, or set PYTHONUNBUFFERED=1 for Python.`;
 
 const BY_REASON: Partial<Record<EndReason, string>> = {
-  Crashed: `${READ_OUTPUT} A game that ends on purpose must call Shutdown() or exit with 0, or list its code in the wrapper's --normal-exit-codes.`,
+  Crashed: `${READ_OUTPUT} A game that ends on purpose must call Shutdown() or exit with 0, or list its code in launch.normalExitCodes or the wrapper's --normal-exit-codes.`,
   OutOfMemory: "Raise resources.limits.memory of the game's container, or look for a leak.",
   HealthTimeout: "Look for a hang, and check that the game calls Health() within health.periodSeconds.",
   NeverReady: "The game must call Ready() and keep running. If it loads slowly, raise health.initialDelaySeconds.",
+  LaunchFailed: `Check that the game accepts the allocation's parameters, and keeps running. ${READ_OUTPUT}`,
   CreateFailed: "Correct the template, or the quota or policy that rejected the Pod.",
   Evicted: "Set resource requests that cover what the game uses, and check the node's memory and disk.",
   PodFailed: "Check the Pod's activeDeadlineSeconds and the node's events.",
@@ -42,7 +43,7 @@ const BY_SIGNAL: ReadonlyMap<string | undefined, string> = new Map([
 
 const BY_STOP_FAILURE: Record<StopFailure, string> = {
   Crashed:
-    "Read the game's output, and check its save. If this exit code is normal, list it in the wrapper's --normal-exit-codes.",
+    "Read the game's output, and check its save. If this exit code is normal, list it in launch.normalExitCodes or the wrapper's --normal-exit-codes.",
   Killed: "Check that the game exits on SIGTERM. If it needs longer to save, raise terminationGracePeriodSeconds.",
 };
 

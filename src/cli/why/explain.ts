@@ -14,6 +14,7 @@ import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { matchStart } from "#rules/gameserver/state-times.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
+import { describeLaunch } from "../describe/launch.ts";
 import { adviceFor } from "./advice.ts";
 import { isLogOf } from "./ended-servers.ts";
 import { endingOfEvents, knownReason } from "./event-ending.ts";
@@ -222,11 +223,12 @@ function describeServer(server: GameServer, pod: Pod | undefined): Pick<Explanat
     const ending = state === "Unhealthy" ? "It has failed and has no record yet" : "It is shutting down";
     return { summary: server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION] ?? ending };
   }
-  if (isBeforeReadyCall(server)) return { summary: `It is ${state}: ${whyNotReady(server, pod)}` };
+  const launch = describeLaunch(server)?.replace(/^/, "; ") ?? "";
+  if (isBeforeReadyCall(server)) return { summary: `It is ${state}: ${whyNotReady(server, pod)}${launch}` };
   const warning = drainWarning(server);
   const deadline = warning?.deadline ? ` by ${new Date(warning.deadline).toISOString()}` : "";
   const warned = warning ? `, and has been asked to finish${deadline} (${warning.reason})` : "";
-  return { summary: `It is ${state}${nodeName ? ` on ${nodeName}` : ""}${warned}` };
+  return { summary: `It is ${state}${nodeName ? ` on ${nodeName}` : ""}${warned}${launch}` };
 }
 
 const entry = (time: string | null | undefined, message: string): TimelineEntry[] => (time ? [{ time, message }] : []);

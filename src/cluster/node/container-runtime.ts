@@ -1,6 +1,7 @@
 /** The interface for running containers, implemented by OS processes, in-process handlers and a simulation. */
 import type { Container, Pod } from "#api/core/pod.ts";
-import type { ReportRun } from "#api/core/supervision.ts";
+import type { Launch, ReportRun } from "#api/core/supervision.ts";
+import type { PortCondition } from "#runtime/wait-for-port.ts";
 import type { ExecResult } from "./process/process-host.ts";
 
 export interface ContainerEnd {
@@ -20,6 +21,9 @@ export type ExecCommand = (
   options: { readonly expand: boolean; readonly signal: AbortSignal },
 ) => Promise<ExecResult>;
 
+/** What is kept of the order that started a process. */
+export type LaunchSettings = Omit<Launch, "replacements">;
+
 /** A container that is running until `ended` resolves. */
 export interface LiveContainer {
   readonly id: string;
@@ -34,12 +38,21 @@ export interface LiveContainer {
   readonly exec?: ExecCommand;
   /** The PID of the container's main process, if it has one. */
   pid?(): number | undefined;
+  readonly launch?: LaunchSettings | undefined;
+  /** Resolves when a process of the pod listens on the port. Rejects if this machine cannot tell. */
+  waitForPort?(condition: Omit<PortCondition, "family">): Promise<void>;
   /** Variables that a handler container adds to every other container. */
   readonly environment?: Readonly<Record<string, string>>;
   /** Serves an HTTP probe without a socket. Handler containers only. */
   probe?(port: number, path: string): Promise<{ readonly status: number; readonly body: string }>;
   /** Decides for the pod's supervised container. Handler containers only. */
   readonly reportRun?: ReportRun | undefined;
+}
+
+/** A container that has all it needs, and whose process waits for an order. It leaves no trace for the next agent. */
+export interface IdleContainer extends Pick<LiveContainer, "id" | "exec"> {
+  /** Never rejects. */
+  start(launch: Launch): Promise<LiveContainer | ContainerEnd>;
 }
 
 export interface StartRequest {
@@ -52,7 +65,7 @@ export interface StartRequest {
 }
 
 export type StartResult =
-  | { readonly kind: "running"; readonly container: LiveContainer }
+  | { readonly kind: "running"; readonly container: LiveContainer | IdleContainer }
   /** A prerequisite is missing, so nothing ran. The start is retried later. */
   | { readonly kind: "waiting"; readonly reason: string; readonly message: string }
   /** The container failed to start, which counts as a failed run. */
@@ -61,7 +74,7 @@ export type StartResult =
 /** The state of a run started by a previous agent. */
 export type RecoveredRun =
   | { readonly kind: "running"; readonly container: LiveContainer }
-  | { readonly kind: "ended"; readonly end: ContainerEnd }
+  | { readonly kind: "ended"; readonly end: ContainerEnd; readonly launch?: LaunchSettings | undefined }
   /** It never started, or left no trace. */
   | { readonly kind: "never" }
   /** It stopped with the agent and resumes under the same run number. */

@@ -1,5 +1,6 @@
-/** What each field of a Pod does on the local cluster. This table produces the warnings and docs/reference/local-cluster.md. */
+/** What each field of a Pod, and of `spec.launch`, does on the local cluster. This table produces the warnings and docs/reference/local-cluster.md. */
 
+import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import type { Node } from "#api/core/node.ts";
 import { nodeMatches } from "#api/core/node-affinity.ts";
 import { type Container, dataMounts, type PodSpec, volumeVariable } from "#api/core/pod.ts";
@@ -10,12 +11,15 @@ export interface Machine {
   /** Of the node agent. Absent on Windows. */
   readonly uid?: number;
   readonly gid?: number;
+  /** As `process.platform`. */
+  readonly platform: string;
   canSwitchUsers(): boolean;
 }
 
 export interface FieldContext {
   readonly pod: PodSpec;
   readonly container?: Container;
+  readonly server?: GameServerSpec;
   readonly machine: Machine;
   /** The last property name in the field's path. */
   readonly name: string;
@@ -69,6 +73,27 @@ const identityRules = (fields: string): readonly FieldRule[] => [
       const affected = container ? [container] : [...(pod.initContainers ?? []), ...pod.containers];
       return value === true && machine.uid === 0 && !(affected.every(hasUser) && machine.canSwitchUsers());
     },
+  ),
+];
+
+export const LAUNCH_FIELDS: readonly FieldRule[] = [
+  works(
+    "launch.when launch.stopCommand launch.normalExitCodes",
+    "The node agent does the runner's work, so the container needs no `command`.",
+  ),
+  works("launch.parameters", "An image mapping can use `$(NAME)` too. On Windows, the game cannot start through `cmd`."),
+  works("launch.readyOnPort", "The game must listen on the host port. See [Ports](#ports)."),
+  works("launch.stopSignal", "Sent to the container's first process."),
+  warning(
+    "launch.readyOnPort",
+    "A UDP port can be checked only on Linux, so elsewhere the game never becomes ready. Use a TCP port, or the wrapper's `--ready-on-log`.",
+    (value, { server, machine }) =>
+      machine.platform !== "linux" && server?.ports?.find(({ name }) => name === value)?.protocol !== "TCP",
+  ),
+  warning(
+    "launch.stopSignal",
+    "Windows has no signals, so the game is killed there. Use `stopCommand`.",
+    (_, { machine }) => machine.platform === "win32",
   ),
 ];
 

@@ -2,10 +2,14 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { portVariable } from "#api/core/variables.ts";
+import { isLaunching } from "#rules/gameserver/launch.ts";
 import type { ListeningPorts } from "#runtime/listening-ports.ts";
 
-export const acceptsPlayers = ({ metadata, status }: GameServer): boolean =>
-  !metadata.deletionTimestamp && ["Ready", "Reserved", "Allocated"].includes(status?.state ?? "");
+/** A game that starts on allocation has no port open until it has loaded. */
+export const acceptsPlayers = (server: GameServer): boolean =>
+  !server.metadata.deletionTimestamp &&
+  ["Ready", "Reserved", "Allocated"].includes(server.status?.state ?? "") &&
+  !isLaunching(server);
 
 /** The text leaves out the port number, so that it is the same for all servers of a Fleet. */
 export function portWarnings(server: GameServer, listening: ListeningPorts): readonly string[] {

@@ -1,13 +1,14 @@
 import { expect, test } from "vitest";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
+import { Launch } from "#api/agones/gameserver/launch.ts";
 import type { PodSpec } from "#api/core/pod.ts";
 import { kubernetesSchema } from "#api/core/schemas.ts";
-import { CONTAINER_FIELDS, type Machine, POD_FIELDS } from "./field-table.ts";
+import { CONTAINER_FIELDS, LAUNCH_FIELDS, type Machine, POD_FIELDS } from "./field-table.ts";
 import { podWarnings, serverWarnings } from "./warnings.ts";
 
 const node = { apiVersion: "v1", kind: "Node", metadata: { name: "here", labels: { pool: "games" } } };
-const user: Machine = { nodes: [node], uid: 1000, gid: 1000, canSwitchUsers: () => false };
-const root: Machine = { nodes: [node], uid: 0, gid: 0, canSwitchUsers: () => true };
+const user: Machine = { nodes: [node], uid: 1000, gid: 1000, platform: "linux", canSwitchUsers: () => false };
+const root: Machine = { nodes: [node], uid: 0, gid: 0, platform: "linux", canSwitchUsers: () => true };
 
 const podOf = (pod: object, container: object): PodSpec => ({ ...pod, containers: [{ name: "game", ...container }] });
 const warnedFields = (pod: PodSpec, machine: Machine): string =>
@@ -96,4 +97,23 @@ test("portPolicy None warns only for replicated servers", () => {
   };
   expect(serverWarnings(spec, false, user)).toEqual([]);
   expect(serverWarnings(spec, true, user)).toEqual([expect.stringContaining("only one can listen on port 7654")]);
+});
+
+test("the field rules cover exactly the fields of spec.launch", () => {
+  const fields = Object.keys(Launch.properties).map((name) => `launch.${name}`);
+  expect(new Set(LAUNCH_FIELDS.flatMap((rule) => rule.fields))).toEqual(new Set(fields));
+});
+
+test.each([
+  ["linux", "UDP", []],
+  ["darwin", "TCP", []],
+  ["darwin", "UDP", ["launch.readyOnPort"]],
+  ["win32", "TCPUDP", ["launch.readyOnPort", "launch.stopSignal"]],
+] as const)("spec.launch on %s with a %s port warns about %j", (platform, protocol, fields) => {
+  const spec: GameServerSpec = {
+    ports: [{ name: "game", protocol }],
+    launch: { readyOnPort: "game", stopSignal: "SIGINT" },
+    template: { spec: podOf({}, {}) },
+  };
+  expect(serverWarnings(spec, true, { ...user, platform }).map((text) => text.split(" of ")[0])).toEqual(fields);
 });

@@ -6,13 +6,14 @@ import type { InertKind } from "#api/core/inert-kinds.ts";
 import type { Node } from "#api/core/node.ts";
 import type { PodSpec } from "#api/core/pod.ts";
 import { canSwitchUsers } from "#cluster/node/process/switch-user.ts";
-import { CONTAINER_FIELDS, type FieldContext, type FieldRule, type Machine, POD_FIELDS } from "./field-table.ts";
+import { CONTAINER_FIELDS, type FieldContext, type FieldRule, LAUNCH_FIELDS, type Machine, POD_FIELDS } from "./field-table.ts";
 
 /** The control plane and the node agent run as the same user. */
 export const thisMachine = (nodes: readonly Node[]): Machine => ({
   nodes,
   uid: process.getuid?.(),
   gid: process.getgid?.(),
+  platform: process.platform,
   canSwitchUsers,
 });
 
@@ -31,7 +32,7 @@ export function podWarnings(pod: PodSpec, machine: Machine): readonly string[] {
 /** `isReplicated`: the spec belongs to a Fleet or a GameServerSet. */
 export function serverWarnings(spec: GameServerSpec, isReplicated: boolean, machine: Machine): readonly string[] {
   const pod = podSpecOf(spec);
-  const warnings = [...podWarnings(pod, machine)];
+  const warnings = [...podWarnings(pod, machine), ...ruleWarnings(LAUNCH_FIELDS, { pod, server: spec, machine })];
   const game = pod.containers.find(({ name }) => name === spec.container) ?? pod.containers[0];
   if (game?.livenessProbe && !spec.health?.disabled && game.livenessProbe.httpGet?.path !== "/gshealthz")
     warnings.push(
@@ -47,12 +48,12 @@ export function serverWarnings(spec: GameServerSpec, isReplicated: boolean, mach
 }
 
 function ruleWarnings(rules: readonly FieldRule[], context: Omit<FieldContext, "name">): readonly string[] {
-  const { pod, container } = context;
-  const where = container ? `container "${container.name}"` : "the Pod";
+  const { pod, container, server } = context;
+  const where = container ? `container "${container.name}"` : server ? "the GameServer" : "the Pod";
   return rules.flatMap(({ support, fields, note, when = (value) => value !== false }) => {
     if (support !== "warning") return [];
     const found = fields
-      .flatMap((field) => valuesAt({ value: container ?? pod, path: "", name: "" }, field.split(".")))
+      .flatMap((field) => valuesAt({ value: container ?? server ?? pod, path: "", name: "" }, field.split(".")))
       .map(({ value, path, name }) => ({ path, result: when(value, { ...context, name }) }))
       .filter(({ result }) => result);
     const byText = Map.groupBy(found, ({ result }) => (result === true ? note.replaceAll("`", "") : result));

@@ -29,7 +29,7 @@ export interface LogChunk {
 }
 
 const CHUNK_BYTES = 64 * 1024;
-const FOLLOW_MS = 200;
+export const FOLLOW_MS = 200;
 const NEWLINE = 10;
 
 /**

@@ -1,5 +1,7 @@
 /** Serves container log requests: selects the run, the range and when to stop. */
+import { existsSync } from "node:fs";
 import { access } from "node:fs/promises";
+import { awaitsLaunch, isSupervised } from "#api/core/supervision.ts";
 import { badRequest, notFound, statusError } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { containersOf, isLive } from "../pod/decide-pod.ts";
@@ -10,7 +12,7 @@ import type { StateFolder } from "../state/state-folder.ts";
 import type { EndedLogs, EndedPod } from "./ended-logs.ts";
 import type { LogPiece } from "./log-frames.ts";
 import type { LogPlace } from "./log-parts.ts";
-import { type LogChunk, readLog, stampLines } from "./log-reader.ts";
+import { FOLLOW_MS, type LogChunk, type LogSelection, readLog, stampLines } from "./log-reader.ts";
 import type { LogRotator } from "./log-rotator.ts";
 
 const NEWLINE = 10;
@@ -67,23 +69,38 @@ export async function openPodLog(
   const container = containerOf(worker, query);
   // Handlers write to the agent's own log.
   if (worker.isHandler(container)) return nothing();
+  const { tailLines, limitBytes, sinceSeconds, follow = false, previous = false } = query;
   const resumed = query.from === undefined ? undefined : resumptionOf(query.from);
-  const run = resumed?.run ?? runOf(worker, container, query.previous ?? false);
-  const file = logFileOf(folder.runFile(worker.pod.metadata.uid ?? "", container, run));
-  await access(file).catch(() => {
-    throw noLog(worker, container, query.previous ?? false);
-  });
-  const { tailLines, limitBytes, sinceSeconds, follow = false } = query;
-  const startAt = sinceSeconds === undefined ? undefined : keeper.startOf(file, clock.now() - sinceSeconds * 1000);
-  const ended = () => {
+  const fileOf = (run: number): string => logFileOf(folder.runFile(worker.pod.metadata.uid ?? "", container, run));
+  const hasEnded = (run: number): boolean => {
     const view = worker.views.get(container);
-    return query.previous === true || view?.restartCount !== run || !isLive(view);
+    return previous || view?.restartCount !== run || !isLive(view);
   };
+  const read = (run: number, selection: LogSelection, atLineStart = true): AsyncGenerator<LogPiece> => {
+    const chunks = readLog(fileOf(run), selection, follow ? { ended: () => hasEnded(run), clock, signal } : undefined);
+    const timeAt = (offset: number) => keeper.timeAt(fileOf(run), offset);
+    return piecesOf(query.timestamps ? stampLines(chunks, timeAt, atLineStart) : chunks, run, atLineStart);
+  };
+  const current = resumed?.run ?? runOf(worker, container, previous);
+  // An idle container shows its last process, if it has had one.
+  const isIdle = !previous && awaitsLaunch(worker.pod, container) && !existsSync(fileOf(current));
+  const run = isIdle ? current - 1 : current;
+  const hasLog = existsSync(fileOf(run));
+  if (!hasLog && (!isIdle || hasEnded(current))) throw noLog(worker, container, previous);
+  const startAt =
+    sinceSeconds === undefined ? undefined : keeper.startOf(fileOf(run), clock.now() - sinceSeconds * 1000);
   const selection = resumed ? { limitBytes, from: resumed.place } : { tailLines, limitBytes, startAt };
-  const chunks = readLog(file, selection, follow ? { ended, clock, signal } : undefined);
-  const timeAt = (offset: number) => keeper.timeAt(file, offset);
-  const atLineStart = resumed?.atLineStart ?? true;
-  return piecesOf(query.timestamps ? stampLines(chunks, timeAt, atLineStart) : chunks, run, atLineStart);
+  const first = hasLog ? read(run, selection, resumed?.atLineStart) : nothing();
+  if (!follow || previous || limitBytes !== undefined || !isSupervised(worker.pod, container)) return first;
+  // On Kubernetes, all processes of the container write to one log.
+  return (async function* () {
+    yield* first;
+    for (let next = run + 1; !signal.aborted && next <= (worker.views.get(container)?.restartCount ?? 0); next++) {
+      while (!signal.aborted && !existsSync(fileOf(next)) && !hasEnded(next))
+        await clock.sleep(FOLLOW_MS, signal).catch(() => {});
+      if (existsSync(fileOf(next))) yield* read(next, {});
+    }
+  })();
 }
 
 /** The time of each line is not kept, so every line counts as written when the pod was deleted. */

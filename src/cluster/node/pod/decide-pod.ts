@@ -230,6 +230,11 @@ class Plan {
   }
 
   #startAt(name: string, at: number): void {
+    const { containers, handlers } = this.#snapshot;
+    // After an agent restart, the handlers are starting while other containers already have a history.
+    const isPending = (handler: string) =>
+      !["running", "ended"].includes(containers.get(handler)?.state.kind ?? "ended");
+    if (!handlers.has(name) && handlers.values().some(isPending)) return;
     if (this.#snapshot.now >= at) this.#actions.push({ type: "start", container: name });
     else this.#wake(at);
   }

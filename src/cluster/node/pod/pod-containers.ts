@@ -1,9 +1,15 @@
 /** Tracks a pod's containers: their state, running instances and probes. Decisions are made in `decide-pod.ts`. */
 import { isHealthPaused } from "#api/core/health-pause.ts";
-import { type Container, DEFAULT_GRACE_SECONDS, type Pod, type Probe } from "#api/core/pod.ts";
-import { isSupervised } from "#api/core/supervision.ts";
+import { type Container, type ContainerPort, DEFAULT_GRACE_SECONDS, type Pod, type Probe } from "#api/core/pod.ts";
+import { awaitsLaunch, isSupervised } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
-import type { ContainerEnd, ContainerRuntime, LiveContainer, StartResult } from "../container-runtime.ts";
+import type {
+  ContainerEnd,
+  ContainerRuntime,
+  IdleContainer,
+  LiveContainer,
+  StartResult,
+} from "../container-runtime.ts";
 import { initialViews, type RecoveredPod } from "../state/recover-pod.ts";
 import { containersOf, isLive, MAX_TIMER_MS } from "./decide-pod.ts";
 import { type ContainerState, type ContainerView, createBackoff, NOT_STARTED, nextBackoff } from "./decide-restart.ts";
@@ -11,7 +17,7 @@ import type { PodEvents } from "./pod-events.ts";
 import type { PodAddresses } from "./pod-status.ts";
 import { type ProbeTarget, runHook } from "./probe-attempt.ts";
 import { type ProbeResult, startProbes } from "./probes.ts";
-import { supervise } from "./supervise.ts";
+import { awaitLaunch, type Supervision, supervise } from "./supervise.ts";
 
 export interface PodContainersOptions {
   /** Runs every container that has no handler of its own. */
@@ -38,6 +44,9 @@ const PAUSED: ProbeResult = { ok: true, message: "" };
 const CONFIG_RETRY_MS = 2_000;
 
 type Running = Extract<ContainerState, { kind: "running" }>;
+
+const isShownRunning = ({ status }: Pod, name: string): boolean =>
+  status?.containerStatuses?.some((each) => each.name === name && each.state?.running) ?? false;
 
 export class PodContainers {
   readonly #options: PodContainersOptions;
@@ -66,6 +75,10 @@ export class PodContainers {
 
   get #detached(): boolean {
     return this.#detaching.signal.aborted;
+  }
+
+  get #podPorts(): ContainerPort[] {
+    return [...this.#specs.values()].flatMap(({ ports = [] }) => ports);
   }
 
   /** True if a process container is starting or running. */
@@ -108,7 +121,7 @@ export class PodContainers {
 
   async #startContainer(container: Container, attempts: number, since: number): Promise<void> {
     const { name } = container;
-    const { events, pod, save } = this.#options;
+    const { clock, events, pod, save } = this.#options;
     const run = this.#views.get(name)?.restartCount ?? 0;
     let result: StartResult;
     try {
@@ -127,6 +140,10 @@ export class PodContainers {
       this.#started(container, result.container, since);
     } else if (result.kind === "ended") {
       this.#ended(name, result.end, undefined);
+    } else if (awaitsLaunch(pod(), name) && isShownRunning(pod(), name)) {
+      // Its server may be Ready, and would take players without being able to start a game.
+      const end = { exitCode: 128, reason: "StartError", message: result.message, finishedAt: clock.now() };
+      this.#ended(name, end, undefined);
     } else {
       this.#refused(name, result.reason, result.message, attempts + 1);
       if (attempts === 0) events.cannotStart(pod(), `Error starting container ${name}: ${result.message}`);
@@ -150,7 +167,7 @@ export class PodContainers {
     }
   }
 
-  #started(container: Container, live: LiveContainer, startedAt: number): void {
+  #started(container: Container, live: LiveContainer | IdleContainer, startedAt: number): void {
     const { name, startupProbe, readinessProbe, lifecycle } = container;
     const { attempt, events, pod } = this.#options;
     const { resumesFrom: _, ...view } = this.#views.get(name) ?? { restartCount: 0 };
@@ -172,7 +189,7 @@ export class PodContainers {
   }
 
   /** Probes wait for the hook. If it fails, the container is stopped. */
-  async #postStart(container: Container, live: LiveContainer): Promise<void> {
+  async #postStart(container: Container, live: Pick<LiveContainer, "exec">): Promise<void> {
     const { name, startupProbe } = container;
     const result = await this.#runHook(container, live, "postStart");
     if (!result) return;
@@ -186,7 +203,7 @@ export class PodContainers {
   /** Resolves to `undefined` if the hook was cancelled, for example because the container exited. */
   async #runHook(
     container: Container,
-    live: LiveContainer,
+    live: Pick<LiveContainer, "exec">,
     kind: "postStart" | "preStop",
   ): Promise<ProbeResult | undefined> {
     const { name, lifecycle } = container;
@@ -207,7 +224,7 @@ export class PodContainers {
   }
 
   /** Watches for the container's exit and starts its probes. */
-  #watch(name: string, live: LiveContainer): void {
+  #watch(name: string, live: LiveContainer | IdleContainer): void {
     const container = this.#supervised(name, live);
     this.#live.set(name, container);
     if (this.#detached) {
@@ -226,16 +243,19 @@ export class PodContainers {
     else if (this.handlerNames.has(name)) this.#startProbes(name);
   }
 
-  #supervised(name: string, live: LiveContainer): LiveContainer {
-    const { clock, pod } = this.#options;
-    if (!isSupervised(pod(), name)) return live;
-    return supervise(live, {
+  #supervised(name: string, live: LiveContainer | IdleContainer): LiveContainer {
+    const { clock, events, pod } = this.#options;
+    const supervision: Supervision = {
       run: (this.#views.get(name)?.restartCount ?? 0) + 1,
       graceMs: Math.min(Number(pod().spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000, MAX_TIMER_MS),
+      ports: this.#podPorts,
+      warn: (message) => events.notListening(pod(), message),
       handler: () => this.#live.values().find(({ reportRun }) => reportRun)?.reportRun,
       detached: this.#detaching.signal,
       clock,
-    });
+    };
+    if ("start" in live) return awaitLaunch(live, supervision);
+    return isSupervised(pod(), name) ? supervise(live, supervision) : live;
   }
 
   #startProbes(name: string): void {
@@ -259,13 +279,12 @@ export class PodContainers {
     this.#endProbes.set(name, stop);
   }
 
-  #target(container: Container, own: LiveContainer | undefined): ProbeTarget {
+  #target(container: Container, own: Pick<LiveContainer, "exec"> | undefined): ProbeTarget {
     const { addresses, clock, events, pod } = this.#options;
     const handlers: ProbeTarget["handlers"] = [...this.#specs.values()].flatMap((candidate) => {
       const live = this.#live.get(candidate.name);
       return live?.probe ? [{ container: candidate, live }] : [];
     });
-    const podPorts = [...this.#specs.values()].flatMap(({ ports = [] }) => ports);
     const skipped = (why: string): void => {
       if (this.#warned.has(container.name)) return;
       this.#warned.add(container.name);
@@ -276,7 +295,7 @@ export class PodContainers {
     };
     return {
       container,
-      podPorts,
+      podPorts: this.#podPorts,
       exec: own?.exec,
       skipped,
       handlers,

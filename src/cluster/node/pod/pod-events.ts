@@ -18,6 +18,8 @@ export interface PodEvents {
   readonly hookFailed: Readonly<Record<"postStart" | "preStop", Write>>;
   /** The manifest names a command or folder that this machine does not have. */
   readonly missingPath: Write;
+  /** The port that makes a game ready is taken, or cannot be checked. */
+  readonly notListening: Write;
   /** Keys under `envFrom` are not valid variable names. */
   readonly skippedVariables: Write;
 }
@@ -40,6 +42,7 @@ export function createPodEvents(recorder: EventRecorder): PodEvents {
     unhealthy: write("Warning", "Unhealthy"),
     hookFailed: { postStart: warnOwner("FailedPostStartHook"), preStop: warnOwner("FailedPreStopHook") },
     missingPath: warnOwner("PathNotFound"),
+    notListening: warnOwner("PortNotListening"),
     skippedVariables: warnOwner("InvalidEnvironmentVariableNames"),
   };
 }

@@ -171,8 +171,8 @@ class Machine {
     result: T,
     dead: () => boolean,
   ): T {
-    if (result.kind !== "running") return result;
-    const { container: live } = result;
+    if (result.kind !== "running" || "start" in result.container) return result;
+    const live = result.container;
     const only = (act: () => void) => () => void (dead() || act());
     return { ...result, container: { ...live, stop: only(live.stop), kill: only(live.kill) } };
   }

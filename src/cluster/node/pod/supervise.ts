@@ -1,14 +1,23 @@
-/** Plays the runner's part for one run of a container: it follows the orders of the pod's handler. */
+/**
+ * Plays the runner's part for one run of a container: it follows the orders of the pod's handler.
+ *
+ *     [idle ─► Launch] ─► the process ─► [stop] ─► its exit ─► start or hold: the next run; exit: the container ends
+ */
+import type { ContainerPort } from "#api/core/pod.ts";
 import type { ReportRun, RunOrder, RunReport } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
-import type { ContainerEnd, LiveContainer } from "../container-runtime.ts";
+import type { ContainerEnd, IdleContainer, LiveContainer } from "../container-runtime.ts";
 
 export interface Supervision {
-  /** Counted from 1. */
+  /** Counted from 1. A `Launch` gives its own number. */
   readonly run: number;
   readonly graceMs: number;
+  /** Of all containers of the pod. */
+  readonly ports?: readonly ContainerPort[];
   /** Undefined while the handler is not running. */
   readonly handler: () => ReportRun | undefined;
+  /** Says why the game's port does not make it ready. */
+  readonly warn?: (message: string) => void;
   /** Aborts when the agent stops managing the pod. */
   readonly detached: AbortSignal;
   readonly clock: Clock;
@@ -19,15 +28,45 @@ const DECISION_MS = 60_000;
 const FIRST_PAUSE_MS = 5;
 const MAX_PAUSE_MS = 1000;
 
+/** The container counts as running while it has no process. If it is stopped then, it ends with code 0. */
+export function awaitLaunch(idle: IdleContainer, supervision: Supervision): LiveContainer {
+  const halted = new AbortController();
+  let live: LiveContainer | undefined;
+  let request: "stop" | "kill" | undefined;
+  const run = async (): Promise<ContainerEnd> => {
+    const order = await orderAfterHolds({}, halted.signal, supervision);
+    if (typeof order !== "object") return { exitCode: 0, reason: "Completed", finishedAt: supervision.clock.now() };
+    const started = await idle.start(order);
+    if ("exitCode" in started) return started;
+    live = supervise(started, supervision);
+    if (request) live[request]();
+    return live.ended;
+  };
+  const halting = (how: "stop" | "kill") => (): void => {
+    halted.abort();
+    if (request !== "kill") request = how;
+    live?.[how]();
+  };
+  return { ...idle, ended: run(), stop: halting("stop"), kill: halting("kill"), pid: () => live?.pid?.() };
+}
+
 /** The container counts as running until the handler has decided. One that the agent stops does not start again. */
 export function supervise(live: LiveContainer, supervision: Supervision): LiveContainer {
-  const { run, graceMs, clock } = supervision;
-  const [exited, halted] = [new AbortController(), new AbortController()];
+  const { graceMs, clock } = supervision;
+  const { run = supervision.run, graceSeconds, port } = live.launch ?? {};
+  const [stopping, exited, halted] = [new AbortController(), new AbortController(), new AbortController()];
+  // Many games take a second signal as an order to quit without saving.
+  const stop = (): void => {
+    if (!stopping.signal.aborted) live.stop();
+    stopping.abort();
+  };
+  // A game may finish loading before it stops. It must not be offered to players.
+  if (port) reportPort(live, { run, port }, AbortSignal.any([stopping.signal, exited.signal]), supervision);
   let cancelKill = (): void => {};
-  void orderFor({ run }, exited.signal, supervision).then((order) => {
+  void orderAfterHolds({ run }, exited.signal, supervision).then((order) => {
     if (order !== "stop") return;
-    live.stop();
-    cancelKill = clock.after(graceMs, () => live.kill());
+    stop();
+    cancelKill = clock.after(graceSeconds === undefined ? graceMs : graceSeconds * 1000, () => live.kill());
   });
   const decide = async (end: ContainerEnd): Promise<ContainerEnd> => {
     exited.abort();
@@ -36,7 +75,7 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
     const cancel = clock.after(DECISION_MS, () => halted.abort());
     const order = await orderFor({ run, exitCode: end.exitCode }, halted.signal, supervision);
     cancel();
-    return order === "start"
+    return order === "start" || order === "hold"
       ? { exitCode: 0, reason: "Completed", finishedAt: end.finishedAt, startsAgain: true }
       : end;
   };
@@ -44,19 +83,44 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
     halted.abort();
     signal();
   };
-  return {
-    ...live,
-    ended: live.ended.then(decide),
-    stop: halting(() => live.stop()),
-    kill: halting(() => live.kill()),
+  return { ...live, ended: live.ended.then(decide), stop: halting(stop), kill: halting(() => live.kill()) };
+}
+
+/** Nothing forwards to the container port here, so it counts as listening once the game has opened its host port. */
+function reportPort(
+  live: LiveContainer,
+  { run, port }: { readonly run: number; readonly port: number },
+  until: AbortSignal,
+  { ports = [], warn = () => {}, ...supervision }: Supervision,
+): void {
+  const accepted = new AbortController();
+  const signal = AbortSignal.any([until, accepted.signal, supervision.detached]);
+  const listening: string[] = [];
+  const watch = async (protocol: string, hostPort: number): Promise<void> => {
+    await live.waitForPort?.({ port: hostPort, protocol, log: warn, signal });
+    listening.push(`${protocol}/${port}`);
+    await orderFor({ run, listening }, signal, supervision);
+    accepted.abort();
   };
+  for (const { containerPort, hostPort, protocol = "TCP" } of ports)
+    if (containerPort === port)
+      watch(protocol, hostPort || port).catch((error: Error) => signal.aborted || warn(error.message));
+}
+
+type Contact = Pick<Supervision, "handler" | "detached" | "clock">;
+
+async function orderAfterHolds(report: RunReport, until: AbortSignal, contact: Contact): Promise<RunOrder | undefined> {
+  for (;;) {
+    const order = await orderFor(report, until, contact);
+    if (order !== "hold") return order;
+  }
 }
 
 /** Undefined if `until` aborts first. */
 async function orderFor(
   report: RunReport,
   until: AbortSignal,
-  { handler, detached, clock }: Supervision,
+  { handler, detached, clock }: Contact,
 ): Promise<RunOrder | undefined> {
   const signal = AbortSignal.any([until, detached]);
   for (let pauseMs = FIRST_PAUSE_MS; !signal.aborted; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {

@@ -1,9 +1,10 @@
 /** The keeper of a run on Linux: its shell script, and how the agent stops the command below it. */
+import { constants, writeFile } from "node:fs/promises";
 import type { Clock } from "#runtime/clock.ts";
 import { isRunning, sendSignal } from "#runtime/processes.ts";
 import { childrenOf, pollUntil, WRAPPER_NAME } from "#runtime/stop-processes.ts";
 import { commandLineOf, firstChild, isAlive, isSuspended, nameOf } from "./proc-files.ts";
-import type { HostProcess, ProcessEnd, ProcessIdentity } from "./process-host.ts";
+import { type HostProcess, type ProcessEnd, type ProcessIdentity, type Signal, stdinFileOf } from "./process-host.ts";
 
 export const RUN_VARIABLE = "STADION_RUN";
 export const KEEPER_NAME = "stadion-keeper";
@@ -61,12 +62,18 @@ export class RunProcess implements HostProcess {
     );
   }
 
-  /** SIGTERM is delayed until the command has started. */
-  signal(name: "SIGTERM" | "SIGKILL"): void {
+  /** Any signal but SIGKILL is delayed until the command has started. */
+  signal(name: Signal): void {
     if (!isAlive(this.identity)) return;
     if (name === "SIGKILL") this.#wasKilled = sendSignal(-this.identity.pid, name);
-    else if (this.#hasBegun()) this.#terminate();
-    else this.#options.clock.after(START_POLL_MS, () => this.signal(name));
+    else if (!this.#hasBegun()) this.#options.clock.after(START_POLL_MS, () => this.signal(name));
+    else if (name === "SIGTERM") this.#terminate();
+    else for (const main of childrenOf(this.identity.pid)) sendSignal(main, name);
+  }
+
+  write(text: string): void {
+    // Without a reader, a named pipe would block the call.
+    writeFile(stdinFileOf(this.runFile), text, { flag: constants.O_WRONLY | constants.O_NONBLOCK }).catch(() => {});
   }
 
   #terminate(): void {

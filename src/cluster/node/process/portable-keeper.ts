@@ -1,6 +1,7 @@
 /**
  * The parent process of one run of the portable host. Over IPC it receives a `KeeperRequest`, sends a `KeeperResponse` and
  * receives a confirmation. Without the confirmation it kills the command, because the next agent may have missed its record.
+ * What arrives on its socket goes to the command's standard input.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -38,6 +39,8 @@ async function run({ runFile, socket, command, environment, workingDirectory, st
     windowsHide: true,
   });
   if (child.pid === undefined) throw (await once(child, "error"))[0];
+  const input = child.stdin?.on("error", () => {});
+  server.on("connection", (agent) => agent.on("data", (chunk) => input?.write(chunk)));
   let stopped: Promise<void> | undefined;
   process.on("SIGTERM", () => {
     if (stopped) child.kill("SIGTERM");

@@ -10,9 +10,11 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { closeSync, existsSync, openSync } from "node:fs";
 import { rm } from "node:fs/promises";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { socketAddress } from "#net/http/local-socket.ts";
 import { watchListener } from "#net/http/socket-probe.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { exitCodeOf, killTree, sendSignal } from "#runtime/processes.ts";
@@ -120,7 +122,13 @@ function hostProcess(runFile: string, record: KeeperRecord, keeperExited: Promis
       // Windows has no SIGTERM. A process there ends like one that does not handle the signal.
       if (IS_WINDOWS || signal === "SIGKILL") killedBy ??= signal;
       if (IS_WINDOWS) killTree(mainPid);
-      else sendSignal(signal === "SIGTERM" && record.forwardsStop ? keeperPid : -keeperPid, signal);
+      else if (signal === "SIGKILL") sendSignal(-keeperPid, signal);
+      else if (signal === "SIGTERM") sendSignal(record.forwardsStop ? keeperPid : -keeperPid, signal);
+      else sendSignal(mainPid, signal);
+    },
+    write: (text) => {
+      const keeper = connect(socketAddress(socket));
+      keeper.on("error", () => {}).end(text);
     },
   };
 }

@@ -4,6 +4,9 @@
  * A *run* is one start of one container. It is named by its run file: a unique absolute path without extension. The host writes
  * `RUN.log` (standard output and error) and, after the exit, `RUN.exit`.
  */
+import type { Launch } from "#api/core/supervision.ts";
+
+export type Signal = "SIGKILL" | NonNullable<Launch["stopSignal"]>;
 
 /** Identifies a process even if its pid is reused. */
 export interface ProcessIdentity {
@@ -55,10 +58,12 @@ export interface HostProcess {
   /** Resolves when the main process has exited, with `undefined` if the exit code is unknown. Never rejects. */
   readonly ended: Promise<ProcessEnd | undefined>;
   /**
-   * SIGKILL reaches every process of the group, and SIGTERM only the main process. If that dies of it, the children that it
+   * SIGKILL reaches every process of the group, and any other only the main process. If that dies of SIGTERM, the children that it
    * leaves get SIGTERM next, and the run lasts until they have exited. Does nothing once `ended`.
    */
-  signal(signal: "SIGTERM" | "SIGKILL"): void;
+  signal(signal: Signal): void;
+  /** Writes to the standard input of a run that was started with `stdin`. Does nothing once `ended`. */
+  write(text: string): void;
   /** The pid of the container's command, if known. */
   mainProcess(): number | undefined;
 }
@@ -114,4 +119,5 @@ export const logFileOf = (runFile: string): string => `${runFile}.log`;
 export const exitFileOf = (runFile: string): string => `${runFile}.exit`;
 export const keeperFileOf = (runFile: string): string => `${runFile}.keeper`;
 export const stdinFileOf = (runFile: string): string => `${runFile}.stdin`;
+export const launchFileOf = (runFile: string): string => `${runFile}.launch`;
 export const contextFileOf = (runFile: string): string => `${runFile}.context`;

@@ -1,9 +1,13 @@
 /** Runs containers as operating-system processes. */
+import { awaitsLaunch, type Launch } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { missingInterpreter } from "#runtime/program-path.ts";
+import type { ProcessFamily } from "#runtime/socket-owner.ts";
+import { waitForPort } from "#runtime/wait-for-port.ts";
 import {
   type ContainerEnd,
   type ContainerRuntime,
+  type LaunchSettings,
   type LiveContainer,
   type RecoveredRun,
   type StartRequest,
@@ -15,8 +19,10 @@ import { type ImageCommand, type ImageResolver, unmappedImage } from "../image-r
 import { logTail } from "../logs/container-log.ts";
 import { containerExec, saveExecContext } from "./container-exec.ts";
 import { CommandError } from "./find-executable.ts";
+import { checkParameters, launched, readLaunch, saveLaunch } from "./launch.ts";
+import { RUN_VARIABLE } from "./linux-keeper.ts";
 import { type PrepareOptions, prepareSpawn } from "./prepare-spawn.ts";
-import { type HostProcess, logFileOf, type ProcessEnd, SpawnError } from "./process-host.ts";
+import { type HostProcess, logFileOf, type ProcessEnd, SpawnError, type SpawnRequest } from "./process-host.ts";
 
 export interface ProcessRuntimeOptions extends PrepareOptions {
   readonly images: ImageResolver;
@@ -63,39 +69,60 @@ class ProcessRuntime implements ContainerRuntime {
     const spawn = await prepareSpawn(request, image, this.#options);
     await folder.prune(uid, container.name, run);
     await saveExecContext(container, spawn);
-    const live = this.#live(await host.spawn(spawn), idOf(uid, container.name, run), spawn.command[0]);
-    return { kind: "running", container: spawn.user ? withAccessHint(live, spawn.user.uid) : live };
+    const id = idOf(uid, container.name, run);
+    if (!awaitsLaunch(pod, container.name)) return { kind: "running", container: await this.#spawn(spawn, id) };
+    checkParameters(spawn);
+    const start = (order: Launch): Promise<LiveContainer | ContainerEnd> =>
+      saveLaunch(spawn.runFile, order)
+        .then((launch) => this.#spawn(launched(spawn, order), id, launch))
+        .catch((error: Error) => this.#startError(error.message));
+    return { kind: "running", container: { id, exec: containerExec(host, spawn.runFile), start } };
+  }
+
+  async #spawn(spawn: SpawnRequest, id: string, launch?: LaunchSettings): Promise<LiveContainer> {
+    const live = this.#live(await this.#options.host.spawn(spawn), id, launch, spawn.command[0]);
+    return spawn.user ? withAccessHint(live, spawn.user.uid) : live;
   }
 
   async recover(uid: string, container: string, run: number): Promise<RecoveredRun> {
     const { host, folder, recovered } = this.#options;
     const runFile = folder.runFile(uid, container, run);
+    const launch = folder.mayHold(uid) ? await readLaunch(runFile) : undefined;
     const process = recovered.get(runFile);
     if (process) {
       recovered.delete(runFile);
-      return { kind: "running", container: this.#live(process, idOf(uid, container, run)) };
+      return { kind: "running", container: this.#live(process, idOf(uid, container, run), launch) };
     }
     if (!folder.mayHold(uid) || !(await host.wasSpawned(runFile))) return { kind: "never" };
-    return { kind: "ended", end: await this.#endOf(runFile, await host.endOf(runFile)) };
+    return { kind: "ended", end: await this.#endOf(runFile, await host.endOf(runFile), launch), launch };
   }
 
   /** `program` is unknown for an adopted process. */
-  #live(process: HostProcess, id: string, program?: string): LiveContainer {
+  #live(process: HostProcess, id: string, launch: LaunchSettings | undefined, program?: string): LiveContainer {
+    const { stopSignal = "SIGTERM", stopCommand = [] } = launch ?? {};
     return {
       id,
-      ended: process.ended.then((end) => this.#endOf(process.runFile, end, program)),
-      stop: () => process.signal("SIGTERM"),
+      launch,
+      ended: process.ended.then((end) => this.#endOf(process.runFile, end, launch, program)),
+      stop: () => (stopCommand.length > 0 ? process.write(`${stopCommand.join("\n")}\n`) : process.signal(stopSignal)),
       kill: () => process.signal("SIGKILL"),
       killStrays: () => this.#options.host.killStrays?.(process.runFile),
       exec: containerExec(this.#options.host, process.runFile),
       pid: () => process.mainProcess(),
+      waitForPort: (condition) => waitForPort({ ...condition, family: familyOf(process) }),
     };
   }
 
-  async #endOf(runFile: string, end: ProcessEnd | undefined, program?: string): Promise<ContainerEnd> {
+  async #endOf(
+    runFile: string,
+    end: ProcessEnd | undefined,
+    launch: LaunchSettings | undefined,
+    program?: string,
+  ): Promise<ContainerEnd> {
     if (!end) return unknownEnd(this.#options.clock.now());
     const { exitCode, finishedAt } = end;
-    if (exitCode === 0) return { exitCode, reason: "Completed", finishedAt };
+    if (exitCode === 0 || launch?.normalExitCodes?.includes(exitCode))
+      return { exitCode: 0, reason: "Completed", finishedAt };
     const missing = exitCode === NOT_FOUND && program && (await missingInterpreter(program));
     if (missing) return { exitCode, reason: "StartError", message: missing, finishedAt };
     const message = await logTail(logFileOf(runFile));
@@ -109,6 +136,14 @@ class ProcessRuntime implements ContainerRuntime {
 }
 
 const idOf = (uid: string, container: string, run: number): string => `process://${uid}/${container}/${run}`;
+
+/** On Kubernetes, any container of the pod may open the port. The names of all their run files begin with the pod's UID. */
+const familyOf = (process: HostProcess): ProcessFamily => ({
+  get pid() {
+    return process.mainProcess() ?? process.identity.pid;
+  },
+  variable: `${RUN_VARIABLE}=${process.runFile.replace(/[^@]*$/, "")}`,
+});
 
 /** Files below a private home folder are the usual reason why a game fails under `runAsUser`. */
 function withAccessHint(live: LiveContainer, uid: number): LiveContainer {

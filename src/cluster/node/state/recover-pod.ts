@@ -1,13 +1,7 @@
 /** Recovers the state of a pod's containers, which a previous agent may have started. */
 import type { Container, Pod } from "#api/core/pod.ts";
-import { isSupervised } from "#api/core/supervision.ts";
-import {
-  type ContainerEnd,
-  type ContainerRuntime,
-  type LiveContainer,
-  type RecoveredRun,
-  unknownEnd,
-} from "../container-runtime.ts";
+import { awaitsLaunch, isSupervised } from "#api/core/supervision.ts";
+import { type ContainerRuntime, type LiveContainer, type RecoveredRun, unknownEnd } from "../container-runtime.ts";
 import { containersOf } from "../pod/decide-pod.ts";
 import { type ContainerView, NOT_STARTED, type Termination } from "../pod/decide-restart.ts";
 import type { ContainerRecord, PodRecord, PodStore } from "./state-folder.ts";
@@ -49,7 +43,7 @@ export async function recoverViews(
     const known = noted ?? fromStatus(pod, name);
     const runtime = runtimeOf(name);
     const run = known?.end ? undefined : await runtime.recover(uid, name, known?.run ?? 0);
-    const found = run?.kind === "ended" && isSupervised(pod, name) && !record?.nodeStopped ? undecided(run.end) : run;
+    const found = isSupervised(pod, name) && !record?.nodeStopped ? supervised(run, awaitsLaunch(pod, name)) : run;
     const { view, running } = recoverContainer(pod, container, { known, noted: noted !== undefined, found }, now);
     views.set(name, view);
     if (running) live.set(name, running);
@@ -59,11 +53,16 @@ export async function recoverViews(
   return { views, live, stoppingSince: record?.stoppingSince, nodeStopped };
 }
 
-/** A supervised container that exited while no agent ran still needs its handler's decision. */
-const undecided = (end: ContainerEnd): RecoveredRun => ({
-  kind: "running",
-  container: { id: "", ended: Promise.resolve(end), stop: () => {}, kill: () => {} },
-});
+/** One that exited while no agent ran still needs its handler's decision. An idle one had no process to leave a trace. */
+function supervised(run: RecoveredRun | undefined, mayBeIdle: boolean): RecoveredRun | undefined {
+  if (run?.kind === "never" && mayBeIdle) return { kind: "resumes" };
+  if (run?.kind !== "ended") return run;
+  const { end, launch } = run;
+  return {
+    kind: "running",
+    container: { id: "", launch, ended: Promise.resolve(end), stop: () => {}, kill: () => {} },
+  };
+}
 
 interface Traces {
   readonly known: ContainerRecord | undefined;

@@ -8,6 +8,7 @@
  *     <folder>/pods/<uid>@<container>.work/        where its processes start, unless its image says otherwise
  *     <folder>/pods/<uid>@<container>.<run>.stdin  named pipe, for `stdin: true`
  *     <folder>/pods/<uid>@<container>.<run>.context  environment for exec probes and hooks
+ *     <folder>/pods/<uid>@<container>.<run>.launch  the order that started it, without the parameters
  *     <folder>/pods/<uid>@<container>.<run>.keeper  how to find a running process again, on Windows and macOS
  *     <folder>/pods/<uid>@<volume>.volume/         a volume
  *     <folder>/pods/<uid>@shared                   link to the working and volume folders of a pod that runs as another user
@@ -20,7 +21,14 @@ import { mkdir, readdir, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Termination } from "../pod/decide-restart.ts";
-import { contextFileOf, exitFileOf, keeperFileOf, logFileOf, stdinFileOf } from "../process/process-host.ts";
+import {
+  contextFileOf,
+  exitFileOf,
+  keeperFileOf,
+  launchFileOf,
+  logFileOf,
+  stdinFileOf,
+} from "../process/process-host.ts";
 import { Rounds } from "../rounds.ts";
 import { makeSharedFolder, removeSharedFolder } from "./shared-folder.ts";
 import { type OnDamaged, StateJournal } from "./state-journal.ts";
@@ -155,6 +163,7 @@ export class StateFolder implements PodStore {
       keeperFileOf(runFile),
       stdinFileOf(runFile),
       contextFileOf(runFile),
+      launchFileOf(runFile),
     ])
       await rm(file, { force: true });
   }

@@ -1,35 +1,14 @@
-/** Conditions that show that a game accepts players. */
+/** Waits until a game listens on its port. The wrapper imports this file, so it uses only APIs of Node.js 20. */
 import { once } from "node:events";
 import { connect } from "node:net";
-import type { Readable } from "node:stream";
-import { StringDecoder } from "node:string_decoder";
-import { stripVTControlCharacters } from "node:util";
-import { systemClock } from "#runtime/clock.ts";
-import { listeningSockets, protocolsOf } from "#runtime/listening-ports.ts";
+import { systemClock } from "./clock.ts";
+import { listeningSockets, protocolsOf } from "./listening-ports.ts";
 import { type ProcessFamily, type SocketOwner, socketOwner } from "./socket-owner.ts";
 
-const MAX_LINE_CHARS = 16_384;
-const PORT_POLL_MS = 250;
+const FIRST_POLL_MS = 25;
+const MAX_POLL_MS = 250;
 /** While another process has the port, each check reads all of /proc. */
 const TAKEN_PORT_POLL_MS = 2_000;
-
-/** Resolves at the first matching line of any stream. An unfinished line counts too, since a prompt has no newline. */
-export function waitForLine(streams: readonly Readable[], pattern: RegExp): Promise<void> {
-  return new Promise((resolve) => {
-    let hasMatched = false;
-    for (const stream of streams) {
-      const decoder = new StringDecoder();
-      let unfinished = "";
-      stream.on("data", (chunk: Buffer) => {
-        if (hasMatched) return;
-        const lines = (unfinished + decoder.write(chunk)).split(/[\r\n]/).map((line) => line.slice(0, MAX_LINE_CHARS));
-        unfinished = lines.at(-1) ?? "";
-        hasMatched = lines.some((line) => pattern.test(stripVTControlCharacters(line)));
-        if (hasMatched) resolve();
-      });
-    }
-  });
-}
 
 export interface PortCondition {
   readonly port: number;
@@ -48,7 +27,7 @@ export async function waitForPort(condition: PortCondition): Promise<void> {
 async function waitForSocket({ port, protocol, family, log, signal }: PortCondition): Promise<void> {
   let previous: SocketOwner | undefined;
   let hasLogged = false;
-  for (;;) {
+  for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(pollMs + 5, MAX_POLL_MS)) {
     const owner = await listenerOf(port, protocol, family);
     if (owner === "Game") return;
     // A process that is exiting or passing on its socket can give a wrong result once.
@@ -60,7 +39,7 @@ async function waitForSocket({ port, protocol, family, log, signal }: PortCondit
       log(`${protocol} port ${port} belongs to a process that the game did not start; still waiting`);
       hasLogged = true;
     }
-    await systemClock.sleep(confirmed ? TAKEN_PORT_POLL_MS : PORT_POLL_MS, signal);
+    await systemClock.sleep(confirmed ? TAKEN_PORT_POLL_MS : pollMs, signal);
   }
 }
 
@@ -71,7 +50,7 @@ async function listenerOf(port: number, protocol: string, family: ProcessFamily)
     const inodes = sockets.filter((socket) => socket.port === `${protocol}/${port}`).map(({ inode }) => inode);
     return inodes.length > 0 ? socketOwner(inodes, family) : undefined;
   }
-  if (protocol === "UDP") throw new Error("cannot check a UDP port without /proc/net: use --ready-on-log");
+  if (protocol === "UDP") throw new Error("cannot check a UDP port without /proc/net: use the wrapper's --ready-on-log");
   const socket = connect(port, "localhost");
   return once(socket, "connect")
     .then(

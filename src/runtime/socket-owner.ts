@@ -4,8 +4,10 @@ import { readdir, readFile, readlink } from "node:fs/promises";
 /** The game and everything that it started. */
 export interface ProcessFamily {
   readonly pid: number;
-  /** A `NAME=value` entry of the game's environment. It identifies descendants whose parent has exited. */
+  /** The start of a `NAME=value` entry of the game's environment. It identifies descendants whose parent has exited. */
   readonly variable: string;
+  /** A process whose children all belong to the game. As a container's first process, the wrapper adopts the game's orphans. */
+  readonly adopter?: number;
 }
 
 /** `Unknown` if a process of the game may not be inspected, as after it has changed its user. */
@@ -36,7 +38,7 @@ async function holdsAny(pid: number, links: ReadonlySet<string>): Promise<boolea
   return isDenied ? undefined : false;
 }
 
-async function membersOf({ pid: game, variable }: ProcessFamily): Promise<ReadonlySet<number>> {
+async function membersOf({ pid: game, variable, adopter }: ProcessFamily): Promise<ReadonlySet<number>> {
   const read = (pid: number, file: string): Promise<string> =>
     readFile(`/proc/${pid}/${file}`, "latin1").catch(() => "");
   const members = new Set([game]);
@@ -47,8 +49,7 @@ async function membersOf({ pid: game, variable }: ProcessFamily): Promise<Readon
     const [state, parent] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     if (!parent || state === "Z") continue;
     children.set(Number(parent), [...(children.get(Number(parent)) ?? []), pid]);
-    // As a container's first process, the wrapper adopts the game's orphans.
-    if (Number(parent) === process.pid || (await read(pid, "environ")).includes(variable)) members.add(pid);
+    if (Number(parent) === adopter || (await read(pid, "environ")).includes(variable)) members.add(pid);
   }
   // Iteration also visits the members that it adds.
   for (const pid of members) for (const child of children.get(pid) ?? []) members.add(child);

@@ -1,0 +1,48 @@
+/** Applies a `Launch` order to a prepared command, and keeps the order for the next agent. */
+import { readFile, writeFile } from "node:fs/promises";
+import { type Launch, placeholderOf } from "#api/core/supervision.ts";
+import type { LaunchSettings } from "../container-runtime.ts";
+import { CommandError } from "./find-executable.ts";
+import { launchFileOf, type SpawnRequest } from "./process-host.ts";
+
+const CMD_OR_BATCH_FILE = /(?:^|[\\/])cmd(?:\.exe)?$|\.(?:bat|cmd)$/i;
+
+/** cmd.exe reads its arguments, and the variables that a batch file uses, as code. Throws `CommandError`. */
+export function checkParameters({ command, environment }: SpawnRequest, platform: string = process.platform): void {
+  const parameter = Object.keys(environment).find((name) => environment[name] === placeholderOf(name));
+  const shell = platform === "win32" && command.find((word) => CMD_OR_BATCH_FILE.test(word));
+  if (parameter && shell)
+    throw new CommandError(
+      `"${shell}" could run the value of the launch parameter ${parameter} as a command: start the game's program directly`,
+    );
+}
+
+/** A value stays within its word, and is not searched again. The program has already been found, so no value can choose it. */
+export function launched(spawn: SpawnRequest, { replacements, stopCommand, port }: Launch): SpawnRequest {
+  const placeholders = new RegExp(Object.keys(replacements).map(RegExp.escape).join("|"), "g");
+  const fill = (text: string): string => text.replace(placeholders, (found) => replacements[found] ?? found);
+  const [program = "", ...args] = spawn.command;
+  return {
+    ...spawn,
+    command: [program, ...args.map(fill)],
+    environment: Object.fromEntries(Object.entries(spawn.environment).map(([name, value]) => [name, fill(value)])),
+    // The end of its input makes a game's console quit.
+    stdin: spawn.stdin || port !== undefined || Boolean(stopCommand?.length),
+  };
+}
+
+/** Call before the process starts. */
+export async function saveLaunch(runFile: string, { replacements: _, ...settings }: Launch): Promise<LaunchSettings> {
+  await writeFile(launchFileOf(runFile), JSON.stringify(settings), { mode: 0o600 });
+  return settings;
+}
+
+/** Undefined if the run started without an order, or a power failure has emptied the file. */
+export async function readLaunch(runFile: string): Promise<LaunchSettings | undefined> {
+  try {
+    return JSON.parse(await readFile(launchFileOf(runFile), "utf8"));
+  } catch (error) {
+    if (error instanceof SyntaxError || (error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Games that start on allocation, on the local cluster.
+ * @module-tag slow
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, test } from "vitest";
+import { runOf } from "#rules/gameserver/reuse.ts";
+import { useCluster } from "#tests/process-harness/cluster.ts";
+import { eventually } from "#tests/process-harness/eventually.ts";
+import { allocateWith, applyLaunchFleet, idleServer, playWith } from "#tests/process-harness/launch.ts";
+import { isAlive, killAll } from "#tests/process-harness/processes.ts";
+
+const cluster = useCluster("--no-quick-start");
+const REUSE = { reuse: { maxMatches: 20 } };
+const LONG_PROBATION = { health: { initialDelaySeconds: 2, periodSeconds: 2, failureThreshold: 4 } };
+
+const prints = (command: string, pattern: RegExp) =>
+  eventually(async () => expect(await cluster.stadion(command)).toMatch(pattern));
+
+async function restartAgent(): Promise<void> {
+  const { pid } = cluster.part("node-agent");
+  killAll([cluster.part("node-agent")]);
+  await eventually(async () => expect(cluster.part("node-agent").pid).not.toBe(pid));
+  await cluster.containers();
+}
+
+test("after its test run a server has no process, and a match starts with its own values", async () => {
+  await applyLaunchFleet(cluster, "plain");
+  const name = await idleServer(cluster, "plain");
+  expect(await cluster.tryStadion(`logs ${name}`)).toMatchObject({
+    out: "map harbor\nstopped by SIGTERM\n",
+    err: expect.stringContaining("no game runs until it is allocated"),
+  });
+  await prints(`why ${name}`, /It is Ready.* no game runs until it is allocated/);
+  const MOTD = `a b; $(MAP) $& <stadion-parameter:MAP> "'`;
+  const match = await playWith(cluster, "plain", { MAP: "dunes", MOTD });
+  expect(await match.ask("look")).toMatchObject({ args: ["--map=dunes", MOTD, "$(MAP)"], MAP: "dunes", MOTD });
+  expect(await cluster.tryStadion(`logs ${name}`)).toMatchObject({ out: "map dunes\n", err: "" });
+  await prints(`describe gs ${name}`, /^Launch: .* has loaded$/m);
+  await match.ask("exit 0");
+  await prints(`why ${name}`, /The match finished/);
+
+  const next = await idleServer(cluster, "plain");
+  expect(await cluster.stadion(`logs ${next}`)).toBe("");
+  await allocateWith(cluster, "plain", { MAP: "missing" });
+  await prints(`why ${next}`, /ended before it had loaded[\s\S]*map missing/);
+  expect(await cluster.stadion("get events")).not.toContain("PortNotListening");
+});
+
+test("a test run, an idle server and a match each outlive the node agent", async () => {
+  await applyLaunchFleet(cluster, "reused", { spec: { ...REUSE, ...LONG_PROBATION } });
+  const name = (await cluster.servers("reused", 1))[0]?.metadata.name ?? "";
+  const follower = cluster.startStadion(`logs -f ${name}`);
+  await follower.prints(/map harbor/);
+  const testRun = await cluster.pid(name);
+  await restartAgent();
+  expect(await cluster.pid(name)).toBe(testRun);
+
+  const first = await playWith(cluster, "reused", { MAP: "dunes" });
+  const { pid } = await first.ask("look");
+  expect([first.name, isAlive(testRun)]).toEqual([name, false]);
+  await restartAgent();
+  expect(await first.ask("shutdown")).toMatchObject({ pid, MAP: "dunes" });
+
+  await idleServer(cluster, "reused");
+  await restartAgent();
+  const second = await playWith(cluster, "reused");
+  expect(await second.ask("exit 0")).toMatchObject({ MAP: "harbor" });
+  await restartAgent();
+  expect(await idleServer(cluster, "reused")).toBe(name);
+  expect(runOf(await cluster.server(name))).toBe(3);
+
+  await cluster.stadion("delete fleet reused");
+  expect((await follower.ended).out).toBe("map harbor\nstopped by SIGTERM\nmap dunes\nstopped by SIGTERM\nmap harbor\n");
+});
+
+test("an idle server stays healthy through a restart of the node agent, and its game finds the SDK", async () => {
+  await applyLaunchFleet(cluster, "idle");
+  await (await playWith(cluster, "idle")).ask("shutdown");
+  const name = await idleServer(cluster, "idle");
+  await restartAgent();
+  await sleep(5000);
+  expect((await playWith(cluster, "idle")).name).toBe(name);
+});
+
+test.each([
+  ["signal", { stopSignal: "SIGINT" }, "stopped by SIGINT"],
+  ["command", { stopCommand: ["save", "quit"] }, "save\nstopped by quit"],
+])("a game without an SDK loads when it listens, and stops by a %s", async (fleet, stop, output) => {
+  const launch = { readyOnPort: "default", normalExitCodes: [7], ...stop };
+  await applyLaunchFleet(cluster, fleet, { build: "no-sdk", launch, spec: REUSE });
+  const first = await playWith(cluster, fleet, { MAP: "dunes" });
+  await first.ask("exit 7");
+  expect(await idleServer(cluster, fleet)).toBe(first.name);
+  await playWith(cluster, fleet, { MAP: "mesa" });
+  await restartAgent();
+  await cluster.stadion(`delete gs ${first.name}`);
+  await prints(`logs ${first.name}`, new RegExp(`^map mesa\n${output}\n$`));
+});
+
+test("with when: Created, a game without an SDK starts at once, and again after each match", async () => {
+  const launch = { when: "Created", parameters: [], readyOnPort: "default" };
+  await applyLaunchFleet(cluster, "eager", { build: "no-sdk", launch, spec: REUSE });
+  const name = (await cluster.servers("eager", 1))[0]?.metadata.name ?? "";
+  const pid = await cluster.pid(name);
+  await allocateWith(cluster, "eager", {});
+  process.kill(pid, "SIGTERM");
+  await eventually(async () => expect(runOf(await cluster.server(name))).toBe(2));
+  expect(await cluster.pid(name)).not.toBe(pid);
+});
+
+test("a test run that ignores the order to stop does not hold up the match", async () => {
+  await applyLaunchFleet(cluster, "stubborn", { build: "ignores-stop", spec: LONG_PROBATION });
+  const match = await playWith(cluster, "stubborn", { MAP: "dunes" });
+  expect(await match.ask("exit 0")).toMatchObject({ MAP: "dunes" });
+  await cluster.stadion("delete fleet stubborn");
+});
+
+test.concurrent.each(["crashes", "crashes-later", "never-pings"])(
+  "a release of a build that %s is Blocked, and the old one keeps serving",
+  async (build) => {
+    const rollout = async () => (await cluster.fleet(build)).status?.rollout;
+    await applyLaunchFleet(cluster, build, { spec: LONG_PROBATION });
+    await eventually(async () => expect((await rollout())?.stableGameServerSet).toBeDefined());
+    const old = await idleServer(cluster, build);
+    await applyLaunchFleet(cluster, build, { build, spec: LONG_PROBATION });
+    await eventually(async () => expect((await rollout())?.phase).toBe("Blocked"), 90_000);
+    expect((await playWith(cluster, build)).name).toBe(old);
+  },
+  150_000,
+);
