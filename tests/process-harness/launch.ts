@@ -57,7 +57,7 @@ export async function allocateWith(cluster: Cluster, fleet: string, parameters: 
     await cluster.ask({
       method: "PATCH",
       path: `/apis/agones.dev/v1/namespaces/default/gameservers/${metadata.name}`,
-      contentType: "application/merge-patch+json",
+      headers: { "content-type": "application/merge-patch+json" },
       body: { metadata: { annotations: { [PARAMETERS_ANNOTATION]: JSON.stringify(parameters) } } },
     });
   const { status } = JSON.parse(await cluster.stadion(`allocate ${fleet} --wait 30s -o json`));

@@ -4,6 +4,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { needsHostPort } from "#api/agones/gameserver/port-policy.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { containerFailure } from "#api/core/pod-failure.ts";
+import { AWAITS_LAUNCH_ANNOTATION } from "#api/core/supervision.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
 
 /** A problem that blocks a server's start and will not clear on its own. */
@@ -106,15 +107,17 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   const state = status?.state ?? "new";
   const rejection = server.metadata.annotations?.[ERROR_MESSAGE_ANNOTATION];
   if (state === "Error" && rejection) return rejection;
+  const listen = portDuty(server, pod);
   if (storedEndReason(server) === "MaxStartingSeconds")
-    return heldUpBy(pod) ?? "the game did not call the SDK's Ready() within lifetime.maxStartingSeconds";
+    return heldUpBy(pod) ?? `the game did not ${listen ?? "call the SDK's Ready()"} within lifetime.maxStartingSeconds`;
   if (pod?.status?.message) return pod.status.message;
   const failure = pod?.status?.containerStatuses?.map(containerFailure).find((each) => each !== undefined);
   if (failure) return failure;
   const ended = pod?.status?.containerStatuses?.find(({ state: container }) => container?.terminated)?.name;
-  const must = "a game must call Ready and keep running";
-  if (state === "Shutdown" && ended) return `container ${ended} exited with code 0 before calling Ready: ${must}`;
-  if (state === "Shutdown") return `the server was shut down before calling Ready: ${must}`;
+  const must = `a game must ${listen ?? "call Ready"} and keep running`;
+  const before = listen ? "before it was ready" : "before calling Ready";
+  if (state === "Shutdown" && ended) return `container ${ended} exited with code 0 ${before}: ${must}`;
+  if (state === "Shutdown") return `the server was shut down ${before}: ${must}`;
   if (ended) return `container ${ended} exited with code 0`;
   const { phase } = pod?.status ?? {};
   const { disabled = false, periodSeconds } = server.spec.health ?? {};
@@ -126,6 +129,15 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   if (noNode) return UNSCHEDULABLE + noNode;
   const [waiting] = waitingOf(pod);
   if (waiting) return describeWaiting(waiting);
-  if (state === "Scheduled" && phase === "Running") return "the game is running but has not called the SDK's Ready()";
+  if (state === "Scheduled" && phase === "Running")
+    return `the game is running but ${listen ? `does not ${listen}` : "has not called the SDK's Ready()"}`;
   return `the server is ${state} and its Pod is ${phase ?? "new"}`;
+}
+
+/** What a game without an SDK must do to be ready. The local cluster does not forward to the container port. */
+function portDuty({ spec }: GameServer, pod: Pod | undefined): string | undefined {
+  const name = spec.launch?.readyOnPort;
+  if (name === undefined) return undefined;
+  const isLocal = pod?.metadata.annotations?.[AWAITS_LAUNCH_ANNOTATION] !== undefined;
+  return `listen on the ${isLocal ? "host" : "container"} port of "${name}"`;
 }

@@ -131,6 +131,7 @@ export class Launcher {
   }
 
   #change(ms: number, signal: AbortSignal): Promise<void> {
+    if (signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
       const done = (): void => {
         cancel();

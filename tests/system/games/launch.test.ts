@@ -124,7 +124,7 @@ test.concurrent.each(["crashes", "crashes-later", "never-pings"])(
     await eventually(async () => expect((await rollout())?.stableGameServerSet).toBeDefined());
     const old = await idleServer(cluster, build);
     await applyLaunchFleet(cluster, build, { build, spec: LONG_PROBATION });
-    await eventually(async () => expect((await rollout())?.phase).toBe("Blocked"), 90_000);
+    await eventually(async () => expect((await rollout())?.phase).toBe("Blocked"), { within: 90_000 });
     expect((await playWith(cluster, build)).name).toBe(old);
   },
   150_000,
