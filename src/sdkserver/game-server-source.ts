@@ -25,9 +25,12 @@ const NO_TEMPLATE: GameServer["spec"]["template"] = { spec: { containers: [] } }
 
 /** An informer transform that saves memory by keeping only the fields that the SDK server and node need. */
 export function trimGameServer(gameServer: GameServer): GameServer {
-  const { health, container, ports, reuse, counters, lists, players } = gameServer.spec;
+  const { health, container, ports, launch, reuse, counters, lists, players } = gameServer.spec;
   const forReset = reuse && { reuse, counters, lists, players };
-  return { ...gameServer, spec: { health, container, ports, ...forReset, template: NO_TEMPLATE } };
+  return {
+    ...gameServer,
+    spec: { health, container, ports, ...(launch && { launch }), ...forReset, template: NO_TEMPLATE },
+  };
 }
 
 /** Serves any number of sessions from one informer with one handler. */

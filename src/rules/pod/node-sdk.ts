@@ -29,7 +29,12 @@ export const usesNodeSdk = (template: Template): boolean =>
 const annotationPath = (path: string): string => key(child(path, "metadata.annotations"), SDK_SERVER_KEY);
 
 /** Validates the annotation of the GameServer or template at `path`. */
-export function nodeSdkErrors({ metadata, spec }: Template, path: string, installed: boolean, gates: FeatureGates): readonly FieldError[] {
+export function nodeSdkErrors(
+  { metadata, spec }: Template,
+  path: string,
+  installed: boolean,
+  gates: FeatureGates,
+): readonly FieldError[] {
   const field = annotationPath(path);
   const mode = metadata?.annotations?.[SDK_SERVER_KEY] ?? "sidecar";
   const errors = misplacedSdkAnnotation(spec?.template?.metadata, child(path, "spec.template"), path);

@@ -72,7 +72,10 @@ export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
   const vacated = options.vacatedNode?.();
   const steps: readonly Step[] = [
     ...(nodeSdkHost ? nodeSdkSteps(nodeSdkHost, options) : sidecarSteps(gameServer, options)),
-    (pod) => (nodeSdkHost && runner && usesForwarder(gameServer) ? withForwarder(pod, spec.container, nodeSdkHost, runner) : pod),
+    (pod) =>
+      nodeSdkHost && runner && usesForwarder(gameServer)
+        ? withForwarder(pod, spec.container, nodeSdkHost, runner)
+        : pod,
     (pod) => addParameters(pod, gameServer),
     (pod) => (installer ? withRunner(pod, spec, installer) : pod),
     (pod) => (options.recordOutput === false ? pod : reportLastOutput(pod, spec.container)),

@@ -45,7 +45,12 @@ export function withRunner(
 }
 
 /** A sidecar container, so that it starts before the game and outlasts it. It works whatever the game's entry point is. */
-export function withForwarder(pod: PodSpec, game: string | undefined, host: string, base: Omit<Container, "name">): PodSpec {
+export function withForwarder(
+  pod: PodSpec,
+  game: string | undefined,
+  host: string,
+  base: Omit<Container, "name">,
+): PodSpec {
   const { limits } = pod.containers.find(({ name }) => name === game)?.resources ?? {};
   // Limits only where the game has them, and equal to the requests, so that the Pod's quality of service class does not fall.
   const own = { ...(limits?.cpu && { cpu: "100m" }), ...(limits?.memory && { memory: "16Mi" }) };
