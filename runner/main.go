@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -26,6 +27,9 @@ const cannotStart = 127
 
 // How long the SDK server has to decide after a process has exited. The container then ends.
 const decisionTimeout = time.Minute
+
+// An image's STOPSIGNAL can replace SIGTERM.
+var stopSignals = []os.Signal{syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM}
 
 func main() {
 	// The default lets the heap grow to 4 MB before the first collection.
@@ -80,8 +84,7 @@ func run(graceSeconds string, command []string) error {
 	}
 	signals := make(chan os.Signal, 16)
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2)
-	// An image's STOPSIGNAL can replace SIGTERM.
-	terminating, _ := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM)
+	terminating, _ := signal.NotifyContext(context.Background(), stopSignals...)
 	temporary := filepath.Join(filepath.Dir(self), "tmp")
 	if err := errors.Join(emptyFolder(temporary), os.Setenv("TMPDIR", temporary)); err != nil {
 		return err
@@ -131,6 +134,9 @@ func supervise(game *os.Process, number int, grace time.Duration, signals <-chan
 		case code := <-exited:
 			return code
 		case received := <-signals:
+			if slices.Contains(stopSignals, received) {
+				announceTermination(number)
+			}
 			if received == syscall.SIGTERM {
 				terminate()
 			} else {

@@ -16,6 +16,8 @@ const (
 	firstPause    = 5 * time.Millisecond
 	maxPause      = time.Second
 	stoppingPause = 100 * time.Millisecond
+	// How long a signal that ends the Pod can be held back.
+	announceTimeout = 500 * time.Millisecond
 )
 
 // report repeats a report until the SDK server gives one of the awaited orders. It returns "" if the context ends first.
@@ -39,6 +41,13 @@ func awaitStop(running context.Context, number int, stop chan<- struct{}) {
 	for sleep(running, stoppingPause) {
 		post(running, query)
 	}
+}
+
+// announceTermination reports that the container was told to stop. Many games then call Shutdown, which would look like the end of a match.
+func announceTermination(number int) {
+	ctx, cancel := context.WithTimeout(context.Background(), announceTimeout)
+	defer cancel()
+	post(ctx, fmt.Sprintf("run=%d&terminating", number))
 }
 
 // sleep returns false if the context ends first.

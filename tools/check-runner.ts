@@ -1,4 +1,4 @@
-/** `npm run check -- runner`: runs gofmt, go vet and Staticcheck on the runner. */
+/** `npm run check -- runner`: runs gofmt, go vet, Staticcheck and go test on the runner. */
 import { spawnSync } from "node:child_process";
 import { GO, goVersion, RUNNER_SOURCE } from "./images/runner.ts";
 
@@ -12,9 +12,10 @@ for (const [file = "", ...args] of [
   ["gofmt", "-s", "-d", "."],
   ["go", "vet", "."],
   ["go", "run", STATICCHECK, "."],
+  ["go", "test", "."],
 ]) {
   const { status, stdout } = spawnSync(file, args, { cwd: RUNNER_SOURCE, stdio: ["ignore", "pipe", "inherit"] });
   process.stdout.write(stdout ?? "");
   // gofmt succeeds even if it prints a difference.
-  if (status !== 0 || stdout.length > 0) process.exitCode = 1;
+  if (status !== 0 || (file === "gofmt" && stdout.length > 0)) process.exitCode = 1;
 }

@@ -13,6 +13,7 @@ import { isHealthPaused } from "#api/core/health-pause.ts";
 import type { Writer } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
+import { LAST_RUN_ANNOTATION } from "#rules/gameserver/reuse.ts";
 import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -28,7 +29,7 @@ import { Departures } from "./seats/departures.ts";
 import { ListAppender } from "./seats/list-appender.ts";
 import { SeatTimers } from "./seats/seat-timers.ts";
 import { ChangeWriter } from "./writes/change-writer.ts";
-import { isClosedToPlayers } from "./writes/decide-state.ts";
+import { freesServer, isClosedToPlayers } from "./writes/decide-state.ts";
 import type { Change, StateChange } from "./writes/decide-types.ts";
 import type { StoredChanges } from "./writes/stored-changes.ts";
 
@@ -53,6 +54,8 @@ export interface SessionOptions {
   readonly random: () => number;
   /** Allows leaving Shutdown and Unhealthy, as local mode does. */
   readonly endless?: boolean;
+  /** True if the game has only just been started, so that its first Ready() or Reserve() cannot mean the end of a match. */
+  readonly isNewProcess?: boolean;
   /** Called for each state that the game requests. */
   readonly onAsked?: (state: StateChange["state"]) => void;
 }
@@ -90,6 +93,7 @@ export class GameServerSession {
   readonly #countsEvents: TokenBucket;
   #unhealthy: boolean;
   #stopping = false;
+  #hasAsked = false;
   #lastCheck: string | undefined;
   #unsubscribe = (): void => {};
 
@@ -198,6 +202,11 @@ export class GameServerSession {
 
   async setAnnotation(key: string, value: string): Promise<void> {
     await this.#note(annotationChange(key, value));
+  }
+
+  /** Keeps the server from being reused after this run. */
+  markLastRun(reason: string): Promise<void> {
+    return this.#note({ type: "annotation", key: LAST_RUN_ANNOTATION, value: reason });
   }
 
   /**
@@ -310,6 +319,10 @@ export class GameServerSession {
   async #ask(change: StateChange): Promise<void> {
     this.#changes.checkState(change);
     this.#options.onAsked?.(change.state);
+    const isFirst = this.#options.isNewProcess && !this.#hasAsked;
+    this.#hasAsked = true;
+    // After an etcd restore, a server can be allocated while its game still loads.
+    if (isFirst && freesServer(change) && this.#newest.current?.status?.state === "Allocated") return;
     this.#reserve.cancel();
     // Unhealthy is final.
     if (!this.#unhealthy) await this.#note(change);

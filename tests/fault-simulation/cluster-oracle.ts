@@ -95,12 +95,12 @@ export class ClusterOracle {
     const set = ownerOf(server);
     if (!set) return;
     const { cordonedNode = "none" } = this.#records;
-    // A server that has to move runs beside its replacement.
-    const running = this.#serversOf(set).filter(
-      ({ stored }) => !isEnding(stored) && stored?.status?.nodeName !== cordonedNode,
-    );
+    const running = this.#serversOf(set).filter(({ stored }) => !isEnding(stored));
     const replicas = this.#recentReplicas(set);
-    if (running.length > replicas)
+    // A server that has to move runs beside its replacement, within the surge.
+    const moving = running.filter(({ stored }) => stored?.status?.nodeName === cordonedNode).length;
+    const surge = Math.ceil(this.#recentReplicas(ownerOf(this.#sets.get(set))) * SURGE);
+    if (running.length > replicas + Math.min(moving, Math.max(1, surge)))
       this.#records.violation(
         "invariant 6: a set creates no more servers than its replicas",
         `a set of ${replicas} has ${running.length} servers`,

@@ -120,14 +120,15 @@ async function browse(simulation: Simulation): Promise<void> {
   } while (pageToken);
 }
 
-export const matches: Scenario = {
+/** With `maxMatches`, the fleets reuse their servers. */
+export const matches = (maxMatches?: number): Scenario => ({
   peers: () => ["far"],
   settings: (timeline) => ({ ...chaos.settings(timeline), allocators: 2 }),
   run: async (simulation) => {
     const { timeline, settings, peers } = simulation;
     const clusters = [simulation, ...[...peers.values()].map(({ cluster }) => cluster)];
-    await createFleets(simulation, { lobby: { replicas: 2, rooms: 4n } });
-    for (const cluster of clusters) await createFleets(cluster, { arena: { replicas: 8 } });
+    await createFleets(simulation, { lobby: { replicas: 2, rooms: 4n, maxMatches } });
+    for (const cluster of clusters) await createFleets(cluster, { arena: { replicas: 8, maxMatches } });
     for (const region of ["home", "far"]) await createPolicy(simulation, region, 1);
     await timeline.sleep(5000);
     const stops = [
@@ -144,4 +145,4 @@ export const matches: Scenario = {
     for (const stop of stops) stop();
     await Promise.all(clusters.map(checkRecovery));
   },
-};
+});

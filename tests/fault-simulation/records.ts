@@ -62,7 +62,7 @@ export class RunRecord {
   lastRevision = Number.POSITIVE_INFINITY;
   process: "awaited" | "running" | "exited" = "awaited";
   readyCalled = false;
-  /** The revision that the game had seen when it last called Shutdown(). Infinite after an exit with code 0. */
+  /** The revision that the game had seen when it last called Shutdown(). Infinite after an exit with code 0, or endMatch. */
   endedHavingSeen: number | undefined;
   /** The highest values passed to SetLabel. */
   readonly label = noCalls();

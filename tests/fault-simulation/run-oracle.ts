@@ -7,10 +7,11 @@ import type { Process } from "./timeline.ts";
 export const NOT_ENDED_BY_PREDECESSOR = "no match is ended by its predecessor's call, timer or exit";
 const NO_STATE_CROSSES = "no state crosses between matches";
 
-/** Call when a server has gone back to Scheduled, before its allocations are marked as ended. */
+/** Call when a server has gone back to Scheduled, before its allocations are marked as ended. `ServerOracle` checks an allocator's reset. */
 export function checkReset(records: Records, server: ServerRecord, revision: number, author: Process): void {
   const { run, allocation } = server;
-  if (author.role !== "sidecar" || run.endedHavingSeen === undefined)
+  if (author.role === "allocator") run.endedHavingSeen = Number.POSITIVE_INFINITY;
+  else if (author.role !== "sidecar" || run.endedHavingSeen === undefined)
     records.violation(NOT_ENDED_BY_PREDECESSOR, `${author.name} reset a run that had not ended`, server);
   else if (allocation && allocation.revision > run.endedHavingSeen)
     records.violation("a server with players on their way is not reused", allocation.request.id, server);
@@ -79,5 +80,7 @@ function foreignState({ metadata, status }: GameServer, run: RunRecord): string 
   if (annotations["agones.dev/sdk-claimed"] && !run.allocations.some(({ isConfirming }) => isConfirming))
     return "a confirmation";
   if (own.length > 0) return undefined;
-  return Object.keys({ ...labels, ...annotations }).find((key) => /claim|abandoned|sdk-check|postponed/.test(key));
+  return Object.keys({ ...labels, ...annotations }).find((key) =>
+    /claim|abandoned|sdk-check|postponed|load|hosted/.test(key),
+  );
 }

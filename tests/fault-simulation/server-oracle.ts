@@ -10,6 +10,8 @@ import type { Process, Timeline } from "./timeline.ts";
 export const ABANDONED_LABEL = "stadion.dev/abandoned";
 export const NO_SERVER_IF_REFUSED = "a refused request takes no server";
 
+const ENDS_OWN_MATCH = "endMatch ends its own match and no other";
+
 export const stateOf = (server: GameServer | undefined): string | undefined =>
   !server || server.metadata.deletionTimestamp ? "Deleted" : server.status?.state;
 export const isInUse = (server: GameServer | undefined): boolean =>
@@ -57,9 +59,11 @@ export class ServerOracle {
       this.#records.violation("a server that is ending never comes back", `it was ${stateOf(old)}`, record);
     const isReset = stateOf(server) === "Scheduled" && (isInUse(old) || /Ready$/.test(stateOf(old) ?? ""));
     if (isReset) checkReset(this.#records, record, revision, author);
+    if (isReset && author.role === "allocator" && stateOf(old) !== "Allocated")
+      this.#records.violation(ENDS_OWN_MATCH, `it was ${stateOf(old)}`, record);
     if (isInUse(old) && stateOf(server) !== stateOf(old)) this.#checkLeftUse(record, old, author);
     if (!server) return;
-    if (author.role === "allocator" && !(isEnding(server) && !isEnding(old)))
+    if (author.role === "allocator" && !isReset && !(isEnding(server) && !isEnding(old)))
       this.#checkAllocations(record, old, revision, author);
     if (!isReset) this.#checkCounts(record, old, author);
     if (server.spec.reuse) checkRun(this.#records, record);
@@ -70,8 +74,9 @@ export class ServerOracle {
     const change = `${author.name} changed it from ${stateOf(old)} to ${stateOf(stored)}`;
     const hosted = record.allocations.filter(({ endedAt }) => !endedAt);
     for (const each of record.allocations) each.endedAt ??= this.#timeline.now;
-    if (stateOf(stored) === "Scheduled") return;
-    if (!isEnding(stored)) {
+    const isReset = stateOf(stored) === "Scheduled";
+    if (isReset && author.role !== "allocator") return;
+    if (!isEnding(stored) && !isReset) {
       if (allocation && !allocation.release)
         this.#records.violation(
           "invariant 3: only a game that has seen an allocation can undo it",
@@ -80,7 +85,8 @@ export class ServerOracle {
         );
     } else if (author.role === "allocator") {
       if (hosted.length !== 1 || !allocation?.request.isEndRequested)
-        this.#records.violation("endMatch ends its own match and no other", change, record);
+        this.#records.violation(ENDS_OWN_MATCH, change, record);
+      if (isReset) this.#records.count("resets by endMatch");
     } else if (record.exited || (author.role === "sidecar" && record.run.endedHavingSeen !== undefined)) return;
     else if (allocation && this.#isLoadOverdue(allocation) && stateOf(stored) === "Shutdown") {
       allocation.reclaimedAt = this.#timeline.now;

@@ -54,6 +54,12 @@ test("with reuse, the matches of a server stay apart, and a release and a drain 
   expect(totals["replays of ended matches"]).toBeGreaterThan(10);
 });
 
+test("with reuse, endMatch ends one run and no later one", { tags: "slow" }, async () => {
+  const totals = await run("reuse-matches", 1);
+  expect(totals["resets by endMatch"]).toBeGreaterThan(0);
+  expect(totals["end AlreadyEnded"]).toBeGreaterThan(0);
+});
+
 test("a deposed leader stops writing, and a seed determines the whole run", { tags: "slow" }, async () => {
   const [first, second] = [await simulate("failover", 2), await simulate("failover", 2)];
   if (first.failure) expect.fail(first.failure);

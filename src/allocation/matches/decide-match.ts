@@ -6,6 +6,7 @@ import { type EndReason, matchEndedBy, storedEndReason } from "#api/endings/end-
 import { matchIdOf, matchLabelOf, matchLabelsOf } from "#rules/allocation/match-ids.ts";
 import { isInMatch, stayOf, worldOf } from "#rules/allocation/match-marks.ts";
 import { unusedMatch } from "#rules/endings/classify.ts";
+import { inRunOf } from "#rules/gameserver/reset.ts";
 import { matchStart } from "#rules/gameserver/state-times.ts";
 
 /** Everything by which a request can name a match. */
@@ -72,7 +73,7 @@ export function goesOn({ names, server }: RunningMatch, later: GameServer | unde
 
 /** `later` is the first version of the server without the match, if any is left. */
 export function endOf({ names, server }: RunningMatch, later: GameServer | undefined, endedAt?: number): EndedMatch {
-  const own = later?.metadata.uid === server.metadata.uid ? later : undefined;
+  const own = later && later.metadata.uid === server.metadata.uid ? inRunOf(server, later) : undefined;
   // After a gap in the watch, the server may have ended in a later match.
   const isOfMatch = own !== undefined && (stayOf(own) ?? stayOf(server)) === stayOf(server);
   return {

@@ -1,7 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { ENDED_BY_ANNOTATION, endedBy } from "#api/endings/end-reason.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { isConflict, isObjectNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
@@ -21,6 +20,7 @@ import { isLoaded, stayWithLoad } from "#rules/allocation/load.ts";
 import { hostsSeveral } from "#rules/allocation/match-ids.ts";
 import { isInMatch } from "#rules/allocation/match-marks.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
+import { endedByCaller } from "#rules/gameserver/reset.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { Admission } from "../admit/admission.ts";
@@ -121,8 +121,7 @@ export class LocalMatches implements Handlers {
           "SERVER_SHARED",
           `${describeMatch(request)} was not ended, because game server ${names.gameServerName} may host other matches`,
         );
-      const annotations = { ...server.metadata.annotations, [ENDED_BY_ANNOTATION]: call.callerName };
-      return endedBy({ ...server, metadata: { ...server.metadata, annotations } }, "Shutdown", "MatchEnded");
+      return endedByCaller(server, call.callerName, this.#clock.now());
     });
     const [match] = [...running, ...ended];
     const result = running.length > 0 ? "Ended" : match ? "AlreadyEnded" : "NotFound";

@@ -12,6 +12,8 @@ export interface RunReport {
   readonly run: number;
   /** Set once the last of them and all of its children have exited. 128 + N stands for the signal N. */
   readonly exitCode?: number;
+  /** The container was told to stop. The runner passes that signal on when it has the response. */
+  readonly isTerminating?: boolean;
 }
 
 /**

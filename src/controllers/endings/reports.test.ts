@@ -4,6 +4,7 @@ import type { GameServer, GameServerState } from "#api/agones/gameserver/gameser
 import { controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
+import { matchOutcome } from "#rules/endings/classify.ts";
 import { FAILED_STOP, LAST_RUN_ANNOTATION, RUN_ANNOTATION } from "#rules/gameserver/reuse.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -223,4 +224,30 @@ test("a process that fails to stop is a failed stop of its own run, and no faile
   servers.put(inRun(2, "Shutdown", { [LAST_RUN_ANNOTATION]: FAILED_STOP }));
   pods.put(pod("a", exited(137)));
   expect(ended).toMatchObject([{ ending: { run: 1, reason: "Completed", stopFailure: "Killed" } }]);
+});
+
+test("a run that a backend ends is reported with the caller, and the next one without", () => {
+  const { servers, pods, ended } = start();
+  pods.put(pod("a"));
+  servers.put(inRun(1, "Allocated"));
+  servers.put(inRun(2, "Scheduled", { "stadion.dev/ended-by": "token:backend" }));
+  servers.put(inRun(2, "Allocated"));
+  servers.put(inRun(3, "Scheduled"));
+  expect(ended.map(({ ending }) => [ending.run, ending.reason, ending.message])).toEqual([
+    [1, "MatchEnded", "Ended by token:backend"],
+    [2, "Completed", undefined],
+  ]);
+});
+
+test("a game that calls Shutdown() because its Pod is deleted has lost its match, although the server was reset", () => {
+  const { servers, pods, ended } = start();
+  const [playing, reset] = [inRun(2, "Allocated"), inRun(3, "Scheduled")];
+  const deleted = { ...pod("a"), metadata: { ...pod("a").metadata, deletionTimestamp: "2026-01-01T00:00:00Z" } };
+  servers.put(playing);
+  pods.put(deleted);
+  servers.put(reset);
+  servers.put(inRun(3, "Unhealthy"));
+  pods.remove("a");
+  expect(ended).toMatchObject([{ ending: { run: 2, reason: "PodDeleted", inMatch: true } }]);
+  expect(matchOutcome(playing, reset, { pod: deleted, node: "unknown" })).toBe("Disrupted");
 });

@@ -6,7 +6,7 @@ import { isInMatch, STAY_ANNOTATION, stayOf } from "./match-marks.ts";
 /** With the value `true`, the match is playable. A game sets it by calling `SetAnnotation("loaded", "true")`. */
 export const LOADED_ANNOTATION = "agones.dev/sdk-loaded";
 /** `STAY,LAST_ALLOCATED,SECONDS`. Any allocation that does not renew it cancels the limit, because its players have the address. */
-const LOAD_ANNOTATION = "stadion.dev/load-timeout";
+export const LOAD_ANNOTATION = "stadion.dev/load-timeout";
 
 type Annotations = Readonly<Record<string, string>> | undefined;
 

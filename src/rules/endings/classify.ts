@@ -8,6 +8,7 @@ import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { END_REASONS, type EndReason, type Outcome, storedEndReason } from "#api/endings/end-reason.ts";
 import { isControlledBy } from "#api/meta/object.ts";
 import { isAbandoned, pendingClaim } from "../allocation/claim.ts";
+import { inRunOf } from "../gameserver/reset.ts";
 import { hasFailedToStop } from "../gameserver/reuse.ts";
 import { gameExit, isStop, previousExit } from "./game-exit.ts";
 
@@ -135,8 +136,9 @@ function failure(before: GameServer | undefined, after: GameServer, pod: Pod | u
 }
 
 /** What the match that ended between two versions of a server says of its build; undefined if none ended. */
-export function matchOutcome(before: GameServer, after: GameServer, surroundings: Surroundings): Outcome | undefined {
+export function matchOutcome(before: GameServer, later: GameServer, surroundings: Surroundings): Outcome | undefined {
   if (before.status?.state !== "Allocated" || before.metadata.deletionTimestamp) return undefined;
+  const after = inRunOf(before, later);
   if (hasEnded(after)) {
     const reason = classifyEnding(before, after, surroundings);
     // A working game reaches this limit too, if its players stay or never came.

@@ -9,13 +9,16 @@ import {
 } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { ENDED_BY_ANNOTATION, endedBy } from "#api/endings/end-reason.ts";
 import { isJsonObject } from "#api/meta/json.ts";
 import { CLAIM_KEY_ANNOTATION, CLAIM_WINDOW_ANNOTATION, withAbandoned } from "../allocation/claim.ts";
+import { LOAD_ANNOTATION } from "../allocation/load.ts";
+import { withoutMatchIds } from "../allocation/match-ids.ts";
 import { withoutMatchMarks, worldOf } from "../allocation/match-marks.ts";
 import { EXPIRED_SEATS_ANNOTATION, HELD_SEATS_ANNOTATION, RETURNING_SEATS_ANNOTATION } from "../allocation/seats.ts";
-import { RUN_ANNOTATION, RUN_START_ANNOTATION, runOf } from "./reuse.ts";
+import { RUN_ANNOTATION, RUN_START_ANNOTATION, runOf, whyNotReused } from "./reuse.ts";
 import { MATCH_START_ANNOTATION, READY_SINCE_ANNOTATION } from "./state-times.ts";
-import { SDK_ALLOCATION_ANNOTATION } from "./write-ids.ts";
+import { currentAllocation, SDK_ALLOCATION_ANNOTATION } from "./write-ids.ts";
 
 /** JSON: for each label and annotation that this run's allocations have set, the value before, or null. */
 const REPLACED_ANNOTATION = "stadion.dev/replaced-metadata";
@@ -29,6 +32,8 @@ const OF_ONE_RUN: ReadonlySet<string> = new Set([
   REPLACES_ANNOTATION,
   CLAIM_KEY_ANNOTATION,
   CLAIM_WINDOW_ANNOTATION,
+  LOAD_ANNOTATION,
+  ENDED_BY_ANNOTATION,
   SDK_CHECK_ANNOTATION,
   SDK_REPLY_ANNOTATION,
   EXPIRED_SEATS_ANNOTATION,
@@ -72,7 +77,8 @@ export function withReplacedMetadata(
 
 /** The server at the start of its next run. It keeps its world, because the last process may still be saving that. */
 export function resetForNextRun(server: GameServer, now: number): GameServer {
-  const { metadata, spec, status = {} } = withAbandoned(worldOf(server) ? server : withoutMatchMarks(server), false);
+  const unnamed = withoutMatchIds(worldOf(server) ? server : withoutMatchMarks(server));
+  const { metadata, spec, status = {} } = withAbandoned(unnamed, false);
   const replaced = replacedIn(server);
   const restored = (kind: (typeof KINDS)[number]): Entries =>
     filtered({ ...metadata[kind], ...replaced[kind] }, (key) => !OF_ONE_RUN.has(key) && !isFromGame(key));
@@ -98,6 +104,27 @@ export function resetForNextRun(server: GameServer, now: number): GameServer {
       ...(status.players && { players: { count: 0n, capacity: spec.players?.initialCapacity ?? 0n, ids: [] } }),
     },
   };
+}
+
+const withCaller = (server: GameServer, caller: string): GameServer => ({
+  ...server,
+  metadata: { ...server.metadata, annotations: { ...server.metadata.annotations, [ENDED_BY_ANNOTATION]: caller } },
+});
+
+/** The update with which a caller ends the server's match. After a reset, the caller's name stays until the next process is Ready. */
+export function endedByCaller(server: GameServer, caller: string, now: number): GameServer {
+  const isReused = whyNotReused(server, currentAllocation(server)) === undefined;
+  return withCaller(isReused ? resetForNextRun(server, now) : endedBy(server, "Shutdown", "MatchEnded"), caller);
+}
+
+/** `later`, a later version of `last`. If that is in another run, the version that would have ended `last` without reuse. */
+export function inRunOf(last: GameServer, later: GameServer): GameServer {
+  if (runOf(later) <= runOf(last)) return later;
+  const caller = runOf(later) === runOf(last) + 1 ? later.metadata.annotations?.[ENDED_BY_ANNOTATION] : undefined;
+  const ended = { ...last, metadata: { ...last.metadata, resourceVersion: later.metadata.resourceVersion } };
+  return caller === undefined
+    ? { ...ended, status: { ...last.status, state: "Shutdown" } }
+    : withCaller(endedBy(ended, "Shutdown", "MatchEnded"), caller);
 }
 
 const isFromGame = (key: string): boolean => key.startsWith(SDK_PREFIX) && key !== SDK_VERSION_ANNOTATION;

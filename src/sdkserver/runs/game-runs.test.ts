@@ -24,8 +24,8 @@ async function inMatch(spec: object = MATCH, maxMatches?: number): Promise<Reusi
   return server;
 }
 
-function expectFresh({ metadata, status, spec }: GameServer): void {
-  expect(status).toMatchObject({ state: "Scheduled", counters: spec.counters, lists: spec.lists });
+function expectFresh({ metadata, status, spec }: GameServer, state = "Scheduled"): void {
+  expect(status).toMatchObject({ state, counters: spec.counters, lists: spec.lists });
   expect(metadata.labels).toEqual(TEMPLATE_LABELS);
   const bookkeeping = /^(agones.dev\/last-allocated|stadion.dev\/(run|run-start|sdk-write|allocation-writes))$/;
   expect(Object.keys(metadata.annotations ?? {}).filter((key) => !bookkeeping.test(key))).toEqual([]);
@@ -51,6 +51,27 @@ test("Shutdown() resets the server in one write, and the old process sees only t
     2,
     events,
   ]);
+});
+
+test.each([false, true])("endMatch stops the process, and drops its pending calls (restart: %s)", async (restarts) => {
+  const server = await inMatch();
+  await server.pass();
+  server.api.faults.push("unreachable", "unreachable");
+  await server.until(server.runs.session.setLabel("late", "secret").then(() => server.runs.session.ready()));
+  server.endMatch();
+  if (restarts) server.crash();
+  expect(await server.report({ run: 1 })).toBe("stop");
+  expect(await server.report({ run: 1, exitCode: 143 })).toBe("start");
+  await server.pass(20_000);
+  expect([server.stored.status?.state, server.stored.metadata.labels]).toEqual(["Scheduled", TEMPLATE_LABELS]);
+});
+
+test("the caller that ended a run is forgotten when the next process is Ready", async () => {
+  const server = await inMatch();
+  server.endMatch();
+  await server.report({ run: 1, exitCode: 143 });
+  await server.ready();
+  expectFresh(server.stored, "Ready");
 });
 
 test("watchers see a match's last annotation, and other writers' metadata stays", async () => {
@@ -138,6 +159,10 @@ test.each<[string, (server: ReusingServer) => unknown]>([
       api.write({
         metadata: { annotations: { ...stored.metadata.annotations, [LAST_RUN_ANNOTATION]: "OldRevision" } },
       }),
+  ],
+  [
+    "a Pod that was told to stop",
+    (server) => server.until(server.runs.report({ run: 1, isTerminating: true }, signal)),
   ],
   ["a held seat", (server) => server.allocate(SEAT)],
   [

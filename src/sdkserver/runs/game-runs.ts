@@ -13,7 +13,7 @@ import type { JsonValue } from "#api/meta/json.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { hasMatchMarks, withoutMatchMarks } from "#rules/allocation/match-marks.ts";
-import { FAILED_STOP, LAST_RUN_ANNOTATION } from "#rules/gameserver/reuse.ts";
+import { FAILED_STOP, LAST_RUN_ANNOTATION, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { GameServerSession, type SessionOptions } from "../game-server-session.ts";
 import { RecoveringGameServer } from "../lost-writes.ts";
 import { NOT_REUSED } from "../writes/decide-write.ts";
@@ -72,11 +72,12 @@ export class GameRuns {
   }
 
   /** For a process that is running, resolves only when it must stop, or when `signal` aborts. */
-  async report({ run, exitCode }: RunReport, signal: AbortSignal): Promise<RunOrder> {
+  async report({ run, exitCode, isTerminating }: RunReport, signal: AbortSignal): Promise<RunOrder> {
     if (this.#advancing || this.#isStopped) return "wait";
     const view = this.#view;
-    await this.#session.read(signal);
+    const server = await this.#session.read(signal);
     if (view !== this.#view || this.#advancing) return "wait";
+    if (isTerminating) return this.#beforeTermination(server);
     if (exitCode !== undefined) {
       if (run === view.run) return this.#afterExit(view, exitCode);
       return run + 1 === view.run ? this.#beforeStart(exitCode) : "exit";
@@ -85,6 +86,11 @@ export class GameRuns {
     if (run + 1 === view.run) await this.#session.shutdown();
     await view.whenOver(signal);
     return view.isOver ? "stop" : "wait";
+  }
+
+  async #beforeTermination(server: GameServer): Promise<RunOrder> {
+    if (!whyLastRun(server)) await this.#session.markLastRun("PodStopping");
+    return "wait";
   }
 
   async #afterExit(view: RunView, exitCode: number): Promise<RunOrder> {
@@ -177,6 +183,7 @@ export class GameRuns {
       writer: view.writer,
       recorder: { event },
       resumed,
+      isNewProcess: !resumed && (kept.run ?? 1) > 1,
       kept,
       keep: keep && ((content) => keep({ ...content, ...runs() })),
     });

@@ -88,3 +88,29 @@ test.each<[string, Step, (server: ReusingServer, snapshot: GameServer) => void]>
   await server.pass();
   expect(server.stored.status?.state).toBe("Shutdown");
 });
+
+test("a match on a Ready snapshot survives the first Ready() of a process that was still loading", async () => {
+  const { server, snapshot } = await played("Ready", "Scheduled");
+  server.api.live = false;
+  server.api.restore(snapshot);
+  server.allocate();
+  server.api.live = true;
+  server.api.relist();
+  await server.pass();
+  await server.ready();
+  expect(server.stored.status?.state).toBe("Allocated");
+  // A game may still end its match this way.
+  await server.ready();
+  expect(server.stored.status?.state).toBe("Ready");
+});
+
+test("a run that a backend has ended does not come back", async () => {
+  const { server } = await played("Ready", "Allocated");
+  const snapshot = server.stored;
+  server.endMatch();
+  await server.pass();
+  server.api.restore(snapshot, labelled(snapshot));
+  await server.pass();
+  expect(await server.report({ run: 3, exitCode: 0 })).toBe("start");
+  expect([runOf(server.stored), server.stored.status?.state]).toEqual([4, "Scheduled"]);
+});

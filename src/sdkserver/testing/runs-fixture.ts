@@ -5,6 +5,7 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
+import { endedByCaller } from "#rules/gameserver/reset.ts";
 import { ALLOCATION_WRITES_ANNOTATION } from "#rules/gameserver/write-ids.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -75,6 +76,10 @@ export class ReusingServer {
     };
     const { metadata } = gameServer;
     this.api.create({ ...gameServer, metadata: { ...metadata, annotations: { ...metadata.annotations, ...mark } } });
+  }
+
+  endMatch(): void {
+    this.api.create(endedByCaller(this.stored, "token:backend", this.clock.now()));
   }
 
   /** Repeats the report as the runner does. `between` runs before each repeat. */

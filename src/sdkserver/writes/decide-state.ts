@@ -26,7 +26,7 @@ interface StateDecision {
 }
 
 const isState = (change: Change): change is StateChange => change.type === "state";
-const freesServer = ({ state }: StateChange): boolean => state === "RequestReady" || state === "Reserved";
+export const freesServer = ({ state }: StateChange): boolean => state === "RequestReady" || state === "Reserved";
 
 /**
  * Decides whether a write of `changes` sets the requested state, or without a request, the one that an earlier write postponed.

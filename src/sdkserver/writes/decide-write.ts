@@ -2,6 +2,7 @@
 
 import { END_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer, GameServerState, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
+import { ENDED_BY_ANNOTATION } from "#api/endings/end-reason.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
@@ -65,6 +66,9 @@ export function decideWrite(
     ...(state?.state === "Unhealthy" && healthTimeoutStamp(gameServer)),
     ...(postponed && { [POSTPONED_STATE_ANNOTATION]: postponed }),
   };
+  const kept = without(metadata.annotations, POSTPONED_STATE_ANNOTATION);
+  // The name of the caller that ended the last run must not reach the next match.
+  const leavesReset = state && gameServer.status?.state === "Scheduled";
   const counts = changes.filter(isCountsChange);
   const asked = applyCounts(
     {
@@ -72,7 +76,7 @@ export function decideWrite(
       metadata: {
         ...metadata,
         labels: merged(metadata.labels, entries(changes, "label")),
-        annotations: merged(without(metadata.annotations, POSTPONED_STATE_ANNOTATION), annotations),
+        annotations: merged(leavesReset ? without(kept, ENDED_BY_ANNOTATION) : kept, annotations),
       },
       status: state ? withState(status, state.state, reservedUntil) : status,
     },

@@ -169,6 +169,15 @@ describe.runIf(process.platform === "linux" && goVersion())("the runner", { time
   }, 300_000);
   afterAll(() => stack.disposeAsync());
 
+  test("keeps a game that calls Shutdown() on the Pod's SIGTERM from being reset", async () => {
+    const pod = await ReusingPod.start(IGNORES_STOP);
+    await pod.play(1);
+    pod.runner.signal("SIGTERM");
+    await eventually(() => expect(pod.runner.out).toContain("got TERM"));
+    await pod.call("/shutdown");
+    await pod.reaches("Shutdown", 1);
+  });
+
   test("starts the next process after Shutdown() or exit code 0, and ends with the code of a crash", async () => {
     const pod = await ReusingPod.start("trap 'exit 3' USR1");
     await pod.play(1);

@@ -4,7 +4,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { failedStop } from "#api/core/container-exit.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { END_REASONS, isFailedMatch } from "#api/endings/end-reason.ts";
+import { END_REASONS, isFailedMatch, storedEndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { controllerOf, isControlledBy, objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
@@ -18,6 +18,7 @@ import {
   unusedMatch,
 } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, previousExit } from "#rules/endings/game-exit.ts";
+import { inRunOf } from "#rules/gameserver/reset.ts";
 import { hasFailedToStop, runOf } from "#rules/gameserver/reuse.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -157,14 +158,26 @@ export class EndingTracker implements Runnable {
     else this.#timer.changed(timing, old, server);
   }
 
-  /** Only a run that ends normally is followed by another. */
   #endRun(last: GameServer, next: GameServer, timing: Timing): void {
-    const reason = unusedMatch(last) ?? "Completed";
-    const ending = describeEnding({ ...this.#momentOf(last, last, timing), reason, pod: undefined });
+    const ended = inRunOf(last, next);
+    // A game may call Shutdown because its Pod is being deleted, before the SDK server knows that. No run follows then.
+    if (this.#wasPodStopping(next)) {
+      this.#end(last, ended, timing);
+      return;
+    }
+    const reason = storedEndReason(ended) ?? unusedMatch(last) ?? "Completed";
+    const ending = describeEnding({ ...this.#momentOf(last, ended, timing), reason, pod: undefined });
     this.#timings.set(next.metadata.uid, this.#timer.start(next, true));
     this.#options.log.info({ gsKey: objectKey(last), ending }, "GameServer run ended");
     for (const listener of this.#listeners)
       listener({ namespace: last.metadata.namespace ?? "", ending, output: undefined, isReused: true });
+  }
+
+  #wasPodStopping(server: GameServer): boolean {
+    const { uid } = server.metadata;
+    return [...(this.#podVersions.get(uid) ?? []), this.#podOf(server) ?? this.#lostPods.get(uid)].some(
+      (pod) => pod?.metadata.deletionTimestamp && !(this.#options.isBystander && isNewerVersion(pod, server)),
+    );
   }
 
   #momentOf(before: GameServer | undefined, server: GameServer, timing: Timing | undefined): Moment {
