@@ -54,6 +54,7 @@ async function checkFound(simulation: Simulation, request: RequestRecord, name: 
 }
 
 async function confirm(simulation: Simulation, request: RequestRecord, name: object): Promise<void> {
+  for (const each of request.allocations) each.isConfirming = true;
   const answer = await call(simulation, "confirmMatch", name);
   const [allocation, last] = [running(request), request.allocations.at(-1)];
   if (typeof answer === "object" && last) {

@@ -55,12 +55,19 @@ export function checkView(records: Records, server: ServerRecord, run: RunRecord
 /** Call for every response that names a server. */
 export function checkResponse(
   records: Records,
-  { request, server, endedAt = Number.POSITIVE_INFINITY }: Allocation,
+  { request, server, fromReady, endedAt = Number.POSITIVE_INFINITY }: Allocation,
   status: GameServerAllocation["status"],
   sentAt: number,
 ): void {
   const { match = request.id } = status?.metadata?.annotations ?? {};
-  if (match !== request.id) records.violation(NO_STATE_CROSSES, `${request.id} is told about ${match}`, server);
+  // A request without an ID leaves the one of the lobby that it joins.
+  const isOfLobby =
+    !fromReady &&
+    server.allocations.some(
+      (each) => each.request.id === match && (each.endedAt ?? Number.POSITIVE_INFINITY) === endedAt,
+    );
+  if (match !== request.id && !isOfLobby)
+    records.violation(NO_STATE_CROSSES, `${request.id} is told about ${match}`, server);
   if (endedAt >= sentAt) return;
   records.count("replays of ended matches");
   if (!status?.ended) records.violation("a key whose match has ended says so", request.id, server);

@@ -66,6 +66,20 @@ test.each([false, true])("endMatch stops the process, and drops its pending call
   expect([server.stored.status?.state, server.stored.metadata.labels]).toEqual(["Scheduled", TEMPLATE_LABELS]);
 });
 
+test("an SDK server that was down for a whole match does not take its process for the next one", async () => {
+  const server = new ReusingServer();
+  await server.ready();
+  server.api.live = false;
+  server.allocate();
+  server.endMatch();
+  server.api.show();
+  server.crash();
+  await server.until(server.runs.session.setLabel("late", "secret"));
+  await server.pass();
+  expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");
+  expect(server.stored.metadata.labels).toEqual(TEMPLATE_LABELS);
+});
+
 test("the caller that ended a run is forgotten when the next process is Ready", async () => {
   const server = await inMatch();
   server.endMatch();
@@ -208,13 +222,15 @@ test("a crash ends the Pod without a write, and a failed stop shuts the server d
   expect(killed.stored.status?.state).toBe("Shutdown");
 });
 
-test("a game is stopped if a rollback has removed spec.reuse, and the reset is the first write to show it", async () => {
+test.each([true, false])("no run follows a rollback that only the reset shows (Shutdown(): %s)", async (calls) => {
   const server = await inMatch();
   await server.pass();
   const { reuse: _, ...spec } = server.stored.spec;
   server.api.stored = { ...server.stored, spec };
-  await server.until(server.runs.session.shutdown());
-  expect(await server.report({ run: 1 })).toBe("stop");
+  if (calls) {
+    await server.until(server.runs.session.shutdown());
+    expect(await server.report({ run: 1 })).toBe("stop");
+  }
   expect(await server.report({ run: 1, exitCode: 0 })).toBe("exit");
 });
 

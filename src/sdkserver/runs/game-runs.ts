@@ -126,7 +126,7 @@ export class GameRuns {
 
   async #beforeStart(exitCode: number): Promise<RunOrder> {
     const stored = this.#stored.current as GameServer;
-    if (stored.status?.state !== "Scheduled" || isBeingDeleted(stored)) return "exit";
+    if (!stored.spec.reuse || stored.status?.state !== "Scheduled" || isBeingDeleted(stored)) return "exit";
     if (this.#isBroken || failedStop({ exitCode })) {
       const annotations = { ...stored.metadata.annotations, [LAST_RUN_ANNOTATION]: FAILED_STOP };
       return this.#write(stored, {

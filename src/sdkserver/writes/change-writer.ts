@@ -94,6 +94,7 @@ export class ChangeWriter {
   /** A lower bound on the bytes that the game may still add. */
   #freeBytes = 0;
   #seenAllocation: string | undefined;
+  #hasSavedRun: boolean;
   /** When changes were last settled, or became pending. */
   #waitingSince: number;
   /** Callbacks that wait for a serial to settle. */
@@ -108,6 +109,7 @@ export class ChangeWriter {
     this.#lastSerial = restored.serial;
     this.#waitingSince = options.clock.monotonic();
     this.#seenAllocation = restored.seenAllocation;
+    this.#hasSavedRun = restored.run !== undefined;
     if (restored.changes.length > 0) this.#state = { phase: "in-doubt", serial: restored.serial };
     this.#queue = new WriteQueue(() => this.#attempt(), options);
     this.#journal = new ChangeJournal({
@@ -218,11 +220,19 @@ export class ChangeWriter {
       this.#freeBytes = 0;
       this.#confirmFromMark(gameServer);
       this.#noteAllocation(currentAllocation(gameServer));
+      if (gameServer.spec.reuse) this.#noteRun();
       this.#queue.refresh();
     } else {
       this.#queue.abandon();
       this.#settle(this.#lastSerial);
     }
+  }
+
+  /** An allocator can end a run while the SDK server is down. After the restart, only the journal tells which process is running. */
+  #noteRun(): void {
+    if (this.#hasSavedRun) return;
+    this.#hasSavedRun = true;
+    this.#journal.onContentChanged();
   }
 
   #noteAllocation(id: string | undefined): void {

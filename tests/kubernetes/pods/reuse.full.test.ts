@@ -1,9 +1,13 @@
 /** Servers with `spec.reuse`, with the sidecar and with the node SDK server. */
+import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
+import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
+import { startCommand } from "#tests/cli-harness/command-line.ts";
+import { echoedToken } from "#tests/process-harness/teeworlds.ts";
 import { CHART } from "../../../tools/chart/files.ts";
 import { buildImages, DEFAULT_TAG } from "../../../tools/images/images.ts";
 import { PodCluster, RELEASE, SYSTEM, TEST_VALUES } from "../pod-cluster/cluster.ts";
@@ -12,8 +16,8 @@ import { apiAllocator, assertPlaying, type Match, send, serversOf, untilReady } 
 import { loadNativeGame, type NativeFleetOptions, nativeFleet } from "../pod-cluster/native-game.ts";
 import { daemonPod, killDaemon, NODE_SDK_VALUES } from "../pod-cluster/node-sdk.ts";
 import { buildPreviousRelease, LAST_WITHOUT_REUSE, type PreviousRelease } from "../pod-cluster/previous-releases.ts";
-
 import { loadImages } from "../pod-cluster/start.ts";
+import { loadTeeworlds, TEEWORLDS, teeworldsFleet } from "../pod-cluster/teeworlds.ts";
 
 const MODES = ["sidecar", "node"] as const;
 const health = { initialDelaySeconds: 5, periodSeconds: 4, failureThreshold: 3 };
@@ -25,10 +29,17 @@ const serverOf = ({ gameServerName }: Match) => cluster.client.get(GAMESERVERS, 
 const isRemoved = (match: Match) => retry(() => expect(podOf(match)).rejects.toThrow(/not found/), 90_000);
 
 /** The match has its Pod's own address, because the restricted level forbids host ports. */
-async function allocate(fleetName: string): Promise<Match> {
-  const match = await retry(() => apiAllocator(cluster)(fleetName, { metadata: { labels: { map: "harbor" } } }));
+async function allocate(fleetName: string, matchId?: string): Promise<Match> {
+  const fields = { metadata: { labels: { map: "harbor" } }, ...(matchId && { matchId }) };
+  const match = await retry(() => apiAllocator(cluster)(fleetName, fields));
   const address = await retry(async () => (await podOf(match)).status?.podIP ?? expect.unreachable());
   return { ...match, address, ports: [{ port: 7654 }] };
+}
+
+async function matchCommand(verb: "get" | "end", matchId: string): Promise<unknown> {
+  const kubeconfig = cluster.sandbox.path("kubeconfig");
+  const { out, err } = await startCommand(`--kubeconfig ${kubeconfig} match ${verb} ${matchId} -o json`).ended;
+  return JSON.parse(out || expect.unreachable(err));
 }
 
 beforeAll(() => loadNativeGame(cluster.sandbox));
@@ -92,6 +103,39 @@ describe("under the restricted Pod Security level", () => {
     await isRemoved(first);
     await untilReady(cluster, name, 1);
   });
+
+  test.skipIf(!existsSync(TEEWORLDS)).for(MODES)(
+    "Debian's Teeworlds with the %s SDK server is reused after endMatch, and loses its match with its Pod",
+    async (sdkServer) => {
+      const name = `teeworlds-${sdkServer}`;
+      const game = { securityContext: restricted.game?.securityContext ?? {} };
+      await loadTeeworlds(cluster.sandbox);
+      await cluster.apply(teeworldsFleet(name, { ...restricted, game, sdkServer, maxMatches: 100 }));
+      const [first] = await untilReady(cluster, name, 1);
+      for (const run of [1, 2, 3]) {
+        const match = await allocate(name, `${name}-${run}`);
+        if (run > 1) {
+          const last = `${name}-${run - 1}`;
+          expect(await matchCommand("end", last)).toMatchObject({ result: "AlreadyEnded" });
+          expect(await matchCommand("get", last)).toMatchObject({ endReason: "MatchEnded" });
+        }
+        const server = await serverOf(match);
+        expect([server.metadata.uid, runOf(server), server.status?.state]).toEqual([
+          first?.metadata.uid,
+          run,
+          "Allocated",
+        ]);
+        expect(await echoedToken(7654, "12345678", match.address)).toBe("12345678");
+        if (run < 3) expect(await matchCommand("end", `${name}-${run}`)).toMatchObject({ result: "Ended" });
+      }
+      // The wrapper calls Shutdown() when its game has stopped.
+      await cluster.kubectl("delete", "pod", first?.metadata.name ?? "");
+      await retry(async () => {
+        const { items } = await cluster.client.list(GAMESERVERRECORDS, { labelSelector: `agones.dev/fleet=${name}` });
+        expect(items).toMatchObject([{ spec: { run: 3, reason: "PodDeleted", inMatch: true } }]);
+      });
+    },
+  );
 
   test("the runner leaves a Pod's quality of service class as it is", async () => {
     await cluster.apply(nativeFleet("guaranteed", 1, { ...restricted, sdkServer: "node", maxMatches: 100 }));

@@ -1,6 +1,4 @@
 /** A host that runs games without an SDK, is restarted as a service, and is restored from a backup. */
-import { createSocket } from "node:dgram";
-import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -10,6 +8,7 @@ import { saveNodeName } from "#local/node-name.ts";
 import { Cluster, ROOT } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { isAlive, killAll } from "#tests/process-harness/processes.ts";
+import { echoedToken } from "#tests/process-harness/teeworlds.ts";
 
 const cluster = new Cluster();
 const restored = new Cluster();
@@ -22,14 +21,6 @@ beforeAll(async () => {
   await cluster.start(...serviceFlags);
 });
 afterAll(() => Promise.all([cluster.end(), restored.end()]));
-
-/** The first step of a Teeworlds 0.7 handshake: a padded control packet. The server's response carries the client's token. */
-async function echoedToken(port: number | undefined, token: string): Promise<string> {
-  await using socket = createSocket("udp4").bind(0, "127.0.0.1");
-  socket.send(Buffer.concat([Buffer.from(`040000ffffffff05${token}`, "hex")], 520), port, "127.0.0.1");
-  const [response] = await once(socket, "message", { signal: AbortSignal.timeout(5_000) });
-  return response.toString("hex", 3, 7);
-}
 
 test.skipIf(!existsSync("/usr/games/teeworlds-server"))(
   "the Teeworlds example responds to a client",
