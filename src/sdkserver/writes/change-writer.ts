@@ -220,19 +220,14 @@ export class ChangeWriter {
       this.#freeBytes = 0;
       this.#confirmFromMark(gameServer);
       this.#noteAllocation(currentAllocation(gameServer));
-      if (gameServer.spec.reuse) this.#noteRun();
+      // An allocator can end a run while the SDK server is down. Only the journal then tells which process is running.
+      if (gameServer.spec.reuse && !this.#hasSavedRun) this.#journal.onContentChanged();
+      this.#hasSavedRun = true;
       this.#queue.refresh();
     } else {
       this.#queue.abandon();
       this.#settle(this.#lastSerial);
     }
-  }
-
-  /** An allocator can end a run while the SDK server is down. After the restart, only the journal tells which process is running. */
-  #noteRun(): void {
-    if (this.#hasSavedRun) return;
-    this.#hasSavedRun = true;
-    this.#journal.onContentChanged();
   }
 
   #noteAllocation(id: string | undefined): void {
