@@ -18,6 +18,8 @@ export interface RunReport {
   readonly listening?: readonly string[];
   /** Set once the last of them and all of its children have exited. 128 + N stands for the signal N. */
   readonly exitCode?: number;
+  /** The container was told to stop. The runner passes that signal on when it has the response. */
+  readonly isTerminating?: boolean;
 }
 
 /** The order to start a process of a server with `spec.launch`. */

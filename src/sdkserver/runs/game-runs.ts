@@ -13,7 +13,7 @@ import type { JsonValue } from "#api/meta/json.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { hasMatchMarks, withoutMatchMarks } from "#rules/allocation/match-marks.ts";
-import { FAILED_STOP, LAST_RUN_ANNOTATION } from "#rules/gameserver/reuse.ts";
+import { FAILED_STOP, LAST_RUN_ANNOTATION, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { GameServerSession, type SessionOptions } from "../game-server-session.ts";
 import { RecoveringGameServer } from "../lost-writes.ts";
 import { NOT_REUSED } from "../writes/decide-write.ts";
@@ -80,12 +80,13 @@ export class GameRuns {
   }
 
   /** For a process that is running, resolves only when it must stop, or when `signal` aborts. */
-  async report({ run, exitCode, listening }: RunReport, signal: AbortSignal): Promise<RunOrder> {
+  async report({ run, exitCode, listening, isTerminating }: RunReport, signal: AbortSignal): Promise<RunOrder> {
     if (this.#advancing || this.#isStopped) return "wait";
     const view = this.#view;
-    await this.#session.read(signal);
+    const server = await this.#session.read(signal);
     if (view !== this.#view || this.#advancing) return "wait";
-    if (run === undefined) return view.isOver ? "exit" : this.#launcher.idle(view.run ?? 1, signal);
+    if (isTerminating) return this.#beforeTermination(server);
+    if (run === undefined) return this.#withoutProcess(view, signal);
     if (listening) return view.isOver ? "hold" : this.#launcher.listens(run, listening);
     if (run === TEST_RUN)
       return exitCode === undefined ? this.#launcher.testRuns(signal) : this.#launcher.testExited(exitCode);
@@ -99,11 +100,28 @@ export class GameRuns {
     return view.isOver ? "stop" : "wait";
   }
 
+  async #beforeTermination(server: GameServer): Promise<RunOrder> {
+    if (!whyLastRun(server)) await this.#session.markLastRun("PodStopping");
+    return "wait";
+  }
+
   async #afterExit(view: RunView, exitCode: number): Promise<RunOrder> {
     // Without reuse, the container's exit ends the server. That must not overtake the game's last calls.
     if (exitCode === 0 && !view.isOver && this.#stored.current?.spec.reuse) await this.#session.shutdown();
     const isSettled = view.isOver || (await this.#session.settle(SETTLE_MS));
     if (!view.isOver) return isSettled || exitCode !== 0 ? "exit" : "wait";
+    return this.#leave(view);
+  }
+
+  /** A caller can end a match before its game has started. */
+  async #withoutProcess(view: RunView, signal: AbortSignal): Promise<RunOrder> {
+    if (view.isOver) return this.#leave(view);
+    const stored = this.#stored.current as GameServer;
+    if (stored.status?.state === "Scheduled" && hasMatchMarks(stored)) return this.#write(stored, withoutMatchMarks(stored));
+    return this.#launcher.idle(view.run ?? 1, signal);
+  }
+
+  #leave(view: RunView): RunOrder {
     if (view === this.#view && !this.#isStopped)
       this.#advancing ??= this.#advance().finally(() => {
         this.#advancing = undefined;
@@ -131,7 +149,7 @@ export class GameRuns {
 
   async #beforeStart(exitCode: number): Promise<RunOrder> {
     const stored = this.#stored.current as GameServer;
-    if (stored.status?.state !== "Scheduled" || isBeingDeleted(stored)) return "exit";
+    if (!stored.spec.reuse || stored.status?.state !== "Scheduled" || isBeingDeleted(stored)) return "exit";
     if (this.#isBroken || failedStop({ exitCode })) {
       const annotations = { ...stored.metadata.annotations, [LAST_RUN_ANNOTATION]: FAILED_STOP };
       return this.#write(stored, {
@@ -140,8 +158,8 @@ export class GameRuns {
         status: { ...stored.status, state: "Shutdown" },
       });
     }
-    if (hasMatchMarks(stored)) return this.#write(stored, withoutMatchMarks(stored));
     if (stored.spec.launch) return "hold";
+    if (hasMatchMarks(stored)) return this.#write(stored, withoutMatchMarks(stored));
     this.#health.startAfterDelay(stored.spec.health);
     return "start";
   }
@@ -179,6 +197,7 @@ export class GameRuns {
       translate: (change) => this.#launcher.translate(change),
       pausesHealth: () => this.#pausesHealth,
       resumed,
+      isNewProcess: !resumed && (kept.run ?? 1) > 1,
       kept,
       keep: keep && ((content) => keep({ ...content, ...runs() })),
     });

@@ -13,6 +13,7 @@ import { RpcError } from "#net/grpc/rpc-error.ts";
 import { LOADED_ANNOTATION } from "#rules/allocation/load.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { isLaunching, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { GameServerSession } from "../game-server-session.ts";
 import type { NewestGameServer } from "../newest-game-server.ts";
@@ -34,6 +35,10 @@ const HOLD_MS = 20_000;
 /** How long one report waits for pending writes. */
 export const SETTLE_MS = 2000;
 
+/** With reuse, its match may have ended already. */
+const wasAllocated = (server: GameServer): boolean => server.status?.state === "Allocated" || runOf(server) > 1;
+const hasPassedTest = (server: GameServer): boolean => !isBeforeReadyCall(server) || wasAllocated(server);
+
 export class Launcher {
   readonly #options: LauncherOptions;
   readonly #waiting = new Set<() => void>();
@@ -53,7 +58,7 @@ export class Launcher {
     if (state === "Reserved")
       throw new RpcError("FailedPrecondition", "Reserve() cannot be used with spec.launch.when: Allocated");
     if (this.#test) {
-      if (isBeforeReadyCall(server)) return state === "RequestReady" || state === "Shutdown" ? change : undefined;
+      if (!hasPassedTest(server)) return state === "RequestReady" || state === "Shutdown" ? change : undefined;
       if (state === "Shutdown") this.#endTest();
       return undefined;
     }
@@ -92,9 +97,9 @@ export class Launcher {
     const { clock, health } = this.#options;
     this.#test ??= {};
     const [test, server] = [this.#test, this.#server];
-    if (!isBeforeReadyCall(server)) test.endsAt ??= clock.monotonic() + (testRunMs(server) ?? 0);
+    if (hasPassedTest(server)) test.endsAt ??= clock.monotonic() + (testRunMs(server) ?? 0);
     const remainingMs = (test.endsAt ?? Number.POSITIVE_INFINITY) - clock.monotonic();
-    if (!test.isStopping && remainingMs > 0 && server.status?.state !== "Allocated") {
+    if (!test.isStopping && remainingMs > 0 && !wasAllocated(server)) {
       await this.#change(Math.min(remainingMs, HOLD_MS), signal);
       return "hold";
     }
@@ -108,8 +113,8 @@ export class Launcher {
     const { session, health, reconnect } = this.#options;
     if (!(await session().settle(SETTLE_MS)) && exitCode === 0) return "wait";
     const server = this.#server;
-    const isExpected = this.#test?.isStopping || server.status?.state === "Allocated" || !failedStop({ exitCode });
-    if (isBeforeReadyCall(server) || !isExpected) return "exit";
+    const isExpected = this.#test?.isStopping || wasAllocated(server) || !failedStop({ exitCode });
+    if (!hasPassedTest(server) || !isExpected) return "exit";
     health.pause();
     if (!this.#test || this.#test.isClosed) return "hold";
     this.#test = { isStopping: true, isClosed: true };

@@ -18,6 +18,15 @@ const IGNORES_STOP = "trap 'echo got TERM' TERM";
 describe.runIf(canRun)("the runner", { timeout: 90_000 }, () => {
   useRunner();
 
+  test("keeps a game that calls Shutdown() on the Pod's SIGTERM from being reset", async () => {
+    const pod = await ReusingPod.start(IGNORES_STOP);
+    await pod.play(1);
+    pod.runner.signal("SIGTERM");
+    await eventually(() => expect(pod.runner.out).toContain("got TERM"));
+    await pod.call("/shutdown");
+    await pod.reaches("Shutdown", 1);
+  });
+
   test("starts the next process after Shutdown() or exit code 0, and ends with the code of a crash", async () => {
     const pod = await RunnerPod.start("trap 'exit 3' USR1");
     await pod.play(1);

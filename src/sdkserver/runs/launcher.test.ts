@@ -1,0 +1,108 @@
+import { expect, test } from "vitest";
+import type { Launch as LaunchSpec } from "#api/agones/gameserver/launch.ts";
+import type { RunOrder, RunReport } from "#api/core/supervision.ts";
+import { isLoaded } from "#rules/allocation/load.ts";
+import { worldOf } from "#rules/allocation/match-marks.ts";
+import { TEST_RUN_ANNOTATION } from "#rules/gameserver/launch.ts";
+import { ReusingServer } from "../testing/runs-fixture.ts";
+
+/** The first order that is neither `wait` nor `hold`, if one comes within a few holds. */
+async function orderFor(server: ReusingServer, report: RunReport = {}): Promise<RunOrder> {
+  let order: RunOrder = "hold";
+  for (let tries = 0; tries < 4 && order === "hold"; tries++) {
+    order = await server.report(report);
+    await server.pass();
+  }
+  return order;
+}
+
+function open(launch: LaunchSpec = {}, annotations = {}): ReusingServer {
+  const server = new ReusingServer();
+  const { spec, metadata } = server.stored;
+  const ports = [{ name: "game", protocol: "TCPUDP" as const, containerPort: 7000 }];
+  server.api.create({
+    ...server.stored,
+    metadata: { ...metadata, annotations },
+    spec: { ...spec, ports, launch: { when: "Allocated", ...launch } },
+  });
+  return server;
+}
+
+async function launched(launch?: LaunchSpec): Promise<ReusingServer> {
+  const server = open(launch);
+  expect(await orderFor(server)).toBe("hold");
+  expect(server.stored.status?.state).toBe("Ready");
+  server.allocate();
+  expect(await orderFor(server)).toMatchObject({ run: 1 });
+  return server;
+}
+
+/** As the kubelet does. */
+async function probeFor(server: ReusingServer, seconds: number): Promise<void> {
+  for (let passed = 0; passed < seconds; passed += 5) {
+    server.runs.probe();
+    await server.pass(5000);
+  }
+}
+
+test("health checks spare an idle server, and begin with the initial delay after its launch", async () => {
+  const server = open();
+  await orderFor(server);
+  await probeFor(server, 120);
+  server.allocate();
+  await orderFor(server);
+  await probeFor(server, 30);
+  expect(server.stored.status?.state).toBe("Allocated");
+  await probeFor(server, 30);
+  expect(server.stored.status?.state).toBe("Unhealthy");
+});
+
+test("a game without an SDK needs no pings, and has loaded when it listens on both protocols", async () => {
+  const server = await launched({ readyOnPort: "game" });
+  const report = (...listening: string[]) =>
+    server.until(server.runs.report({ run: 1, listening }, new AbortController().signal));
+  expect(await report("TCP/7000", "UDP/7001")).toBe("wait");
+  expect(await report("TCP/7000", "UDP/7000")).toBe("hold");
+  server.crash();
+  await probeFor(server, 600);
+  expect([server.stored.status?.state, isLoaded(server.stored.metadata.annotations)]).toEqual(["Allocated", true]);
+});
+
+test("a launched game cannot return its server to the pool", async () => {
+  const server = await launched();
+  await server.ready();
+  await server.until(server.runs.session.allocate());
+  await expect(server.runs.session.reserve(1n)).rejects.toThrow("Reserve()");
+  server.crash();
+  await server.ready();
+  await server.pass(5000);
+  expect([server.stored.status?.state, isLoaded(server.stored.metadata.annotations)]).toEqual(["Allocated", true]);
+});
+
+test("a match that is ended before its game has started frees the server and its world", async () => {
+  const server = open();
+  await orderFor(server);
+  server.allocate({ exclusiveKey: "island" });
+  server.endMatch();
+  expect(await orderFor(server)).toBe("hold");
+  expect([server.stored.status?.state, worldOf(server.stored)]).toEqual(["Ready", undefined]);
+  server.allocate();
+  expect(await orderFor(server)).toMatchObject({ run: 2 });
+});
+
+test("a test run that never pings makes the server Unhealthy, and one that has ended does not", async () => {
+  const [silent, ended] = [open({}, { [TEST_RUN_ANNOTATION]: "60" }), open({}, { [TEST_RUN_ANNOTATION]: "30" })];
+  for (const server of [silent, ended]) {
+    expect(await orderFor(server)).toMatchObject({ run: 0 });
+    await server.ready();
+  }
+  await probeFor(silent, 55);
+  expect(silent.stored.status?.state).toBe("Unhealthy");
+
+  ended.clock.after(20_000, () => ended.runs.session.ping());
+  expect(await orderFor(ended, { run: 0 })).toBe("stop");
+  expect(await ended.report({ run: 0, exitCode: 137 })).toBe("hold");
+  await probeFor(ended, 120);
+  expect(await orderFor(ended)).toBe("hold");
+  expect(ended.stored.status?.state).toBe("Ready");
+});
