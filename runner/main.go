@@ -33,6 +33,9 @@ const cannotStart = 127
 // How long the SDK server has to decide after a process has exited. The container then ends.
 const decisionTimeout = time.Minute
 
+// An image's STOPSIGNAL can replace SIGTERM.
+var stopSignals = []os.Signal{syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM}
+
 func main() {
 	// The default lets the heap grow to 4 MB before the first collection.
 	debug.SetGCPercent(10)
@@ -88,8 +91,7 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 	}
 	signals := make(chan os.Signal, 16)
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2)
-	// An image's STOPSIGNAL can replace SIGTERM.
-	terminating, _ := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM)
+	terminating, _ := signal.NotifyContext(context.Background(), stopSignals...)
 	temporary := filepath.Join(filepath.Dir(self), "tmp")
 	if err := errors.Join(emptyFolder(temporary), os.Setenv("TMPDIR", temporary)); err != nil {
 		return err
@@ -163,6 +165,9 @@ func supervise(game *game, launch launch, signals <-chan os.Signal) int {
 		case code := <-exited:
 			return code
 		case received := <-signals:
+			if slices.Contains(stopSignals, received) {
+				announceTermination(launch.number)
+			}
 			if received == syscall.SIGTERM {
 				terminate()
 			} else {

@@ -23,6 +23,8 @@ const (
 	dialTimeout = 2 * time.Second
 	// Enough for every parameter at its largest.
 	maxResponseBytes = 256 << 10
+	// How long a signal that ends the Pod can be held back.
+	announceTimeout = 500 * time.Millisecond
 )
 
 // report repeats a report until the SDK server gives one of the awaited orders. It returns "" if the context ends first.
@@ -73,6 +75,13 @@ func socketEntries(protocol string, port int) (entries string) {
 		}
 	}
 	return entries
+}
+
+// announceTermination reports that the container was told to stop. Many games then call Shutdown, which would look like the end of a match.
+func announceTermination(number int) {
+	ctx, cancel := context.WithTimeout(context.Background(), announceTimeout)
+	defer cancel()
+	post(ctx, fmt.Sprintf("run=%d&terminating", number))
 }
 
 // sleep returns false if the context ends first.

@@ -1,5 +1,5 @@
 /**
- * The runner's one call, on the SDK's HTTP port: `POST /stadion/runner?[run=N[&exitCode=N]]`. A report on what listens has lines
+ * The runner's one call, on the SDK's HTTP port: `POST /stadion/runner?[run=N[&exitCode=N|&terminating]]`. A report on what listens has lines
  * of the kernel's socket tables in the parameters `tcp` and `udp`. The body of the response is the order.
  */
 import { STOP_SIGNALS } from "#api/agones/gameserver/launch.ts";
@@ -8,7 +8,7 @@ import type { Page } from "#net/grpc/rest.ts";
 import { socketsIn } from "#runtime/listening-ports.ts";
 import type { GameRuns } from "./game-runs.ts";
 
-const REPORT = /^\/stadion\/runner\?(?:run=(\d{1,9})(?:&exitCode=(\d{1,3})|&(tcp=[^&]*&udp=[^&]*))?)?$/;
+const REPORT = /^\/stadion\/runner\?(?:run=(\d{1,9})(?:&exitCode=(\d{1,3})|&(terminating)|&(tcp=[^&]*&udp=[^&]*))?)?$/;
 
 export const runnerRoute =
   (runs: Pick<GameRuns, "report">): Page =>
@@ -26,12 +26,13 @@ export const runnerRoute =
   };
 
 function reportIn(url: string): RunReport | undefined {
-  const [isReport, run, exitCode, tables] = REPORT.exec(url) ?? [];
+  const [isReport, run, exitCode, terminating, tables] = REPORT.exec(url) ?? [];
   if (!isReport) return undefined;
   const listening = [...new URLSearchParams(tables)].flatMap(([table, text]) => socketsIn(table, text));
   return {
     ...(run && { run: Number(run) }),
     ...(exitCode && { exitCode: Number(exitCode) }),
+    ...(terminating && { isTerminating: true }),
     ...(tables && { listening: listening.map(({ port }) => port) }),
   };
 }
