@@ -19,7 +19,7 @@ export interface LaunchOptions {
   readonly spec?: object;
 }
 
-/** The fleet has one server, and a probation of 2 s unless `spec.health` is replaced. */
+/** The fleet has one server. */
 export function applyLaunchFleet(cluster: Cluster, name: string, options: LaunchOptions = {}): Promise<string> {
   const { build = "good", launch, container, spec } = options;
   const game = {

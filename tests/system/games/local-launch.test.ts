@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { controllerOf } from "#api/meta/object.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
@@ -12,7 +13,7 @@ import { isAlive, killAll } from "#tests/process-harness/processes.ts";
 
 const cluster = useCluster("--no-quick-start");
 const REUSE = { reuse: { maxMatches: 20 } };
-const LONG_PROBATION = { health: { initialDelaySeconds: 2, periodSeconds: 2, failureThreshold: 4 } };
+const LONG_PROBATION = { health: { initialDelaySeconds: 2, periodSeconds: 5, failureThreshold: 12 } };
 
 const prints = (command: string, pattern: RegExp) =>
   eventually(async () => expect(await cluster.stadion(command)).toMatch(pattern));
@@ -120,12 +121,17 @@ test.concurrent.each(["crashes", "crashes-later", "never-pings"])(
   "a release of a build that %s is Blocked, and the old one keeps serving",
   async (build) => {
     const rollout = async () => (await cluster.fleet(build)).status?.rollout;
-    await applyLaunchFleet(cluster, build, { spec: LONG_PROBATION });
+    await applyLaunchFleet(cluster, build);
     await eventually(async () => expect((await rollout())?.stableGameServerSet).toBeDefined());
-    const old = await idleServer(cluster, build);
-    await applyLaunchFleet(cluster, build, { build, spec: LONG_PROBATION });
+    const stable = (await rollout())?.stableGameServerSet;
+    await applyLaunchFleet(cluster, build, { build });
     await eventually(async () => expect((await rollout())?.phase).toBe("Blocked"), { within: 90_000 });
-    expect((await playWith(cluster, build)).name).toBe(old);
+    // As in any fleet of one, maxUnavailable may have cost the old revision its server in the meantime.
+    await eventually(async () => {
+      const ready = (await cluster.gameServers(build)).filter(({ status }) => status?.state === "Ready");
+      expect(ready.map(({ metadata }) => controllerOf({ metadata })?.name)).toContain(stable);
+    });
+    expect((await playWith(cluster, build)).name).toContain(stable);
   },
   150_000,
 );

@@ -25,6 +25,8 @@ export interface Supervision {
 
 /** How long the handler has to decide after the process has exited. The container then ends. */
 const DECISION_MS = 60_000;
+/** How long a signal that ends the container can be held back. */
+const ANNOUNCE_MS = 500;
 const FIRST_PAUSE_MS = 5;
 const MAX_PAUSE_MS = 1000;
 
@@ -61,7 +63,7 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
     stopping.abort();
   };
   // A game may finish loading before it stops. It must not be offered to players.
-  if (port) reportPort(live, { run, port }, AbortSignal.any([stopping.signal, exited.signal]), supervision);
+  if (port) reportPort(live, { run, port }, AbortSignal.any([stopping.signal, halted.signal, exited.signal]), supervision);
   let cancelKill = (): void => {};
   void orderAfterHolds({ run }, exited.signal, supervision).then((order) => {
     if (order !== "stop") return;
@@ -79,11 +81,21 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
       ? { exitCode: 0, reason: "Completed", finishedAt: end.finishedAt, startsAgain: true }
       : end;
   };
+  // Many games then call Shutdown, which would look like the end of a match.
+  const terminate = (): void => {
+    const announced = new AbortController();
+    announced.signal.addEventListener("abort", stop);
+    const cancel = clock.after(ANNOUNCE_MS, () => announced.abort());
+    void Promise.allSettled([supervision.handler()?.({ run, isTerminating: true }, announced.signal)]).then(() => {
+      cancel();
+      announced.abort();
+    });
+  };
   const halting = (signal: () => void) => (): void => {
     halted.abort();
     signal();
   };
-  return { ...live, ended: live.ended.then(decide), stop: halting(stop), kill: halting(() => live.kill()) };
+  return { ...live, ended: live.ended.then(decide), stop: halting(terminate), kill: halting(() => live.kill()) };
 }
 
 /** Nothing forwards to the container port here, so it counts as listening once the game has opened its host port. */
