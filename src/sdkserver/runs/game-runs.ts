@@ -117,7 +117,8 @@ export class GameRuns {
   async #withoutProcess(view: RunView, signal: AbortSignal): Promise<RunOrder> {
     if (view.isOver) return this.#leave(view);
     const stored = this.#stored.current as GameServer;
-    if (stored.status?.state === "Scheduled" && hasMatchMarks(stored)) return this.#write(stored, withoutMatchMarks(stored));
+    if (stored.status?.state === "Scheduled" && hasMatchMarks(stored))
+      return this.#write(stored, withoutMatchMarks(stored));
     return this.#launcher.idle(view.run ?? 1, signal);
   }
 
