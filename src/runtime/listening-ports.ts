@@ -36,6 +36,3 @@ export function socketsIn(table: string, text: string): ListeningSocket[] {
       protocol === "UDP" || state === TCP_LISTEN ? { port: `${protocol}/${Number.parseInt(port, 16)}`, inode } : [],
   );
 }
-
-/** A game with a TCPUDP port must listen on both. */
-export const protocolsOf = (protocol: string): string[] => ["TCP", "UDP"].filter((each) => protocol.includes(each));

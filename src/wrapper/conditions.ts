@@ -4,8 +4,9 @@ import { connect } from "node:net";
 import type { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { stripVTControlCharacters } from "node:util";
+import { protocolsOf } from "#api/core/supervision.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { listeningSockets, protocolsOf } from "#runtime/listening-ports.ts";
+import { listeningSockets } from "#runtime/listening-ports.ts";
 import { type ProcessFamily, type SocketOwner, socketOwner } from "./socket-owner.ts";
 
 const MAX_LINE_CHARS = 16_384;

@@ -1,5 +1,4 @@
 /** How a runner, or the local node agent in its place, lets the SDK server decide when the game's process stops and starts again. */
-import type { StopSignal } from "../agones/gameserver/launch.ts";
 import type { KubeObject } from "../meta/object.ts";
 
 /** On a Pod without a runner: the container for which the node agent plays the runner's part. */
@@ -21,6 +20,13 @@ export interface RunReport {
   /** The container was told to stop. The runner passes that signal on when it has the response. */
   readonly isTerminating?: boolean;
 }
+
+/** With their numbers on Linux. */
+export const STOP_SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGUSR1: 10, SIGUSR2: 12, SIGTERM: 15 } as const;
+export type StopSignal = keyof typeof STOP_SIGNALS;
+
+/** A game with a TCPUDP port must listen on both. */
+export const protocolsOf = (protocol: string): string[] => ["TCP", "UDP"].filter((each) => protocol.includes(each));
 
 /** The order to start a process of a server with `spec.launch`. */
 export interface Launch {

@@ -1,9 +1,8 @@
 /** Decides whether to start the game of a server with `spec.launch`, and how. */
 import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserver.ts";
-import { type Launch, placeholderOf } from "#api/core/supervision.ts";
+import { type Launch, placeholderOf, protocolsOf } from "#api/core/supervision.ts";
 import { isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { defaultParameters, launchesOnAllocation, parametersOf, testRunMs } from "#rules/gameserver/launch.ts";
-import { protocolsOf } from "#runtime/listening-ports.ts";
 
 /** The number under which a test run is reported. Other runs count from 1. */
 export const TEST_RUN = 0;

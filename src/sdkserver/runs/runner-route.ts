@@ -2,8 +2,7 @@
  * The runner's one call, on the SDK's HTTP port: `POST /stadion/runner?[run=N[&exitCode=N|&terminating]]`. A report on what listens has lines
  * of the kernel's socket tables in the parameters `tcp` and `udp`. The body of the response is the order.
  */
-import { STOP_SIGNALS } from "#api/agones/gameserver/launch.ts";
-import type { RunOrder, RunReport } from "#api/core/supervision.ts";
+import { type RunOrder, type RunReport, STOP_SIGNALS } from "#api/core/supervision.ts";
 import type { Page } from "#net/grpc/rest.ts";
 import { socketsIn } from "#runtime/listening-ports.ts";
 import type { GameRuns } from "./game-runs.ts";

@@ -19,7 +19,7 @@ describe.runIf(canRun)("the runner", { timeout: 90_000 }, () => {
   useRunner();
 
   test("keeps a game that calls Shutdown() on the Pod's SIGTERM from being reset", async () => {
-    const pod = await ReusingPod.start(IGNORES_STOP);
+    const pod = await RunnerPod.start(IGNORES_STOP);
     await pod.play(1);
     pod.runner.signal("SIGTERM");
     await eventually(() => expect(pod.runner.out).toContain("got TERM"));

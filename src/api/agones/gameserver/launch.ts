@@ -1,6 +1,7 @@
 /** `spec.launch` of a GameServer: when its game starts, with which settings, and how a game without an SDK is run. */
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { STOP_SIGNALS, type StopSignal } from "../../core/supervision.ts";
 import { ArrayOf, described, Int32, OneOf } from "../schema/schema.ts";
 
 export const MAX_PARAMETERS = 32;
@@ -9,10 +10,6 @@ export const MAX_PARAMETER_BYTES = 1024;
 export const PARAMETER_NAME = "^[A-Za-z_][A-Za-z0-9_]*$";
 /** One word, which no program takes for an option or a path. */
 export const DEFAULT_PATTERN = "[A-Za-z0-9][A-Za-z0-9_.-]{0,63}";
-
-/** With their numbers on Linux. */
-export const STOP_SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGUSR1: 10, SIGUSR2: 12, SIGTERM: 15 } as const;
-export type StopSignal = keyof typeof STOP_SIGNALS;
 
 const LaunchParameter = Type.Object({
   name: Type.String({
