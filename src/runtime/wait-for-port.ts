@@ -1,8 +1,9 @@
 /** Waits until a game listens on its port. The wrapper imports this file, so it uses only APIs of Node.js 20. */
 import { once } from "node:events";
 import { connect } from "node:net";
+import { protocolsOf } from "#api/core/supervision.ts";
 import { systemClock } from "./clock.ts";
-import { listeningSockets, protocolsOf } from "./listening-ports.ts";
+import { listeningSockets } from "./listening-ports.ts";
 import { type ProcessFamily, type SocketOwner, socketOwner } from "./socket-owner.ts";
 
 const FIRST_POLL_MS = 25;
