@@ -51,7 +51,8 @@ async function listenerOf(port: number, protocol: string, family: ProcessFamily)
     const inodes = sockets.filter((socket) => socket.port === `${protocol}/${port}`).map(({ inode }) => inode);
     return inodes.length > 0 ? socketOwner(inodes, family) : undefined;
   }
-  if (protocol === "UDP") throw new Error("cannot check a UDP port without /proc/net: use the wrapper's --ready-on-log");
+  if (protocol === "UDP")
+    throw new Error("cannot check a UDP port without /proc/net: use the wrapper's --ready-on-log");
   const socket = connect(port, "localhost");
   return once(socket, "connect")
     .then(

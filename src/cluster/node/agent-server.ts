@@ -52,6 +52,8 @@ export interface ContainerInfo {
   readonly state: string;
   readonly restartCount: number;
   readonly pid?: number;
+  /** It has no process because it waits for the order to start one. */
+  readonly idle?: true;
   readonly logFile: string;
   /** If it is being stopped, the end of its grace period in milliseconds since the epoch. */
   readonly killAt?: number;

@@ -3,10 +3,12 @@
  * agent that uses the same state folder adopts them.
  */
 
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeAddress } from "#api/core/node.ts";
 import type { Container, Pod, ResourceList } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
+import { awaitsLaunch } from "#api/core/supervision.ts";
 import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";
 import { createEventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -300,7 +302,10 @@ function describeContainers(workers: PodWorkers, folder: StateFolder): readonly 
       const { state, restartCount } = view;
       const logFile = logFileOf(folder.runFile(uid, container, restartCount));
       const pid = worker.pidOf(container);
-      return [{ namespace, pod, container, state: state.kind, restartCount, pid, logFile, killAt: killTimeOf(state) }];
+      const idle = (state.kind !== "ended" && awaitsLaunch(worker.pod, container) && !existsSync(logFile)) || undefined;
+      return [
+        { namespace, pod, container, state: state.kind, restartCount, pid, idle, logFile, killAt: killTimeOf(state) },
+      ];
     });
   });
 }

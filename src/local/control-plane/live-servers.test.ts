@@ -79,6 +79,22 @@ test("a server is live from when its Pod runs until the Pod ends or is deleted",
   expect(left()).toEqual([]);
 });
 
+test("a server without a process is live if it is idle, or once its next run starts", async () => {
+  agent = { ready: true, containers: [{ ...running("idle", "game"), idle: true }, running("reused", "game")] };
+  await clock.advance(100);
+  const inRun = (containerID: string): Pod =>
+    ({
+      ...pod("reused", "Running"),
+      status: { phase: "Running", containerStatuses: [{ name: "game", containerID, state: { running: {} } }] },
+    }) as unknown as Pod;
+  const left = () => ["idle", "reused"].filter((name) => living.isLiving(server(name)));
+  handler.update?.(inRun("1"), inRun("1"));
+  handler.update?.(inRun(""), inRun("1"));
+  expect(left()).toEqual(["idle"]);
+  handler.update?.(inRun("2"), inRun(""));
+  expect(left()).toEqual(["idle", "reused"]);
+});
+
 test("a server whose Pod is first seen Running is live, unless the Pod was in the initial list", async () => {
   handler.add?.(pod("late", "Running"));
   handler.add?.(pod("waiting", "Pending"));

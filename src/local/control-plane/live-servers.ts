@@ -29,8 +29,8 @@ export interface LiveServers extends Runnable {
 }
 
 /**
- * Stored state may be stale, for example after a reboot. A server counts as live only if the node agent reports its process, or
- * its Pod started running after this control plane did.
+ * Stored state may be stale, for example after a reboot. A server counts as live only if the node agent reports its process or
+ * reports it as idle, or if its Pod or its game's next run started after this control plane did.
  */
 export function followLiveServers(options: LiveServersOptions): LiveServers {
   const { agent, gameServers, pods, clock } = options;
@@ -38,6 +38,11 @@ export function followLiveServers(options: LiveServersOptions): LiveServers {
   const reportedOrTimedOut = Promise.withResolvers<void>();
   const reported = Promise.withResolvers<void>();
   const runs = ({ status }: Pod): boolean => status?.phase === "Running";
+  const runIdOf = (pod: Pod): string | undefined => {
+    const container = gameServers.lister.get(objectKey(pod))?.spec.container;
+    const game = pod.status?.containerStatuses?.find(({ name }) => name === container);
+    return game?.state?.running && game.containerID;
+  };
   pods.addHandler({
     // A Pod added after the initial list is new, even if it is first seen as Running.
     add: (pod) => {
@@ -45,16 +50,16 @@ export function followLiveServers(options: LiveServersOptions): LiveServers {
     },
     update: (pod, old) => {
       if (!runs(pod)) living.delete(objectKey(pod));
-      else if (!runs(old)) living.add(objectKey(pod));
+      else if (!runs(old) || (runIdOf(pod) && runIdOf(pod) !== runIdOf(old))) living.add(objectKey(pod));
     },
     delete: (old) => void living.delete(objectKey(old)),
   });
 
   const listen = async (): Promise<boolean> => {
     if (!(await agent.identity())?.ready) return false;
-    for (const { namespace, pod, container, pid } of await agent.containers()) {
+    for (const { namespace, pod, container, pid, idle } of await agent.containers()) {
       const key = `${namespace}/${pod}`;
-      if (pid !== undefined && gameServers.lister.get(key)?.spec.container === container) living.add(key);
+      if ((pid !== undefined || idle) && gameServers.lister.get(key)?.spec.container === container) living.add(key);
     }
     return true;
   };

@@ -81,7 +81,10 @@ export const LAUNCH_FIELDS: readonly FieldRule[] = [
     "launch.when launch.stopCommand launch.normalExitCodes",
     "The node agent does the runner's work, so the container needs no `command`.",
   ),
-  works("launch.parameters", "An image mapping can use `$(NAME)` too. On Windows, the game cannot start through `cmd`."),
+  works(
+    "launch.parameters",
+    "An image mapping can use `$(NAME)` too. On Windows, the game cannot start through `cmd`.",
+  ),
   works("launch.readyOnPort", "The game must listen on the host port. See [Ports](#ports)."),
   works("launch.stopSignal", "Sent to the container's first process."),
   warning(

@@ -6,7 +6,14 @@ import type { InertKind } from "#api/core/inert-kinds.ts";
 import type { Node } from "#api/core/node.ts";
 import type { PodSpec } from "#api/core/pod.ts";
 import { canSwitchUsers } from "#cluster/node/process/switch-user.ts";
-import { CONTAINER_FIELDS, type FieldContext, type FieldRule, LAUNCH_FIELDS, type Machine, POD_FIELDS } from "./field-table.ts";
+import {
+  CONTAINER_FIELDS,
+  type FieldContext,
+  type FieldRule,
+  LAUNCH_FIELDS,
+  type Machine,
+  POD_FIELDS,
+} from "./field-table.ts";
 
 /** The control plane and the node agent run as the same user. */
 export const thisMachine = (nodes: readonly Node[]): Machine => ({

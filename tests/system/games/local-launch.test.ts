@@ -72,13 +72,18 @@ test("a test run, an idle server and a match each outlive the node agent", async
   expect(runOf(await cluster.server(name))).toBe(3);
 
   await cluster.stadion("delete fleet reused");
-  expect((await follower.ended).out).toBe("map harbor\nstopped by SIGTERM\nmap dunes\nstopped by SIGTERM\nmap harbor\n");
+  expect((await follower.ended).out).toBe(
+    "map harbor\nstopped by SIGTERM\nmap dunes\nstopped by SIGTERM\nmap harbor\n",
+  );
 });
 
-test("an idle server stays healthy through a restart of the node agent, and its game finds the SDK", async () => {
+test("an idle server stays healthy through a restart of the cluster, and its game finds the SDK", async () => {
   await applyLaunchFleet(cluster, "idle");
   await (await playWith(cluster, "idle")).ask("shutdown");
   const name = await idleServer(cluster, "idle");
+  await cluster.stadion("stop --keep-servers");
+  await cluster.supervisor.ended;
+  await cluster.start("--no-quick-start");
   await restartAgent();
   await sleep(5000);
   expect((await playWith(cluster, "idle")).name).toBe(name);

@@ -63,7 +63,8 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
     stopping.abort();
   };
   // A game may finish loading before it stops. It must not be offered to players.
-  if (port) reportPort(live, { run, port }, AbortSignal.any([stopping.signal, halted.signal, exited.signal]), supervision);
+  if (port)
+    reportPort(live, { run, port }, AbortSignal.any([stopping.signal, halted.signal, exited.signal]), supervision);
   let cancelKill = (): void => {};
   void orderAfterHolds({ run }, exited.signal, supervision).then((order) => {
     if (order !== "stop") return;

@@ -148,3 +148,12 @@ test("ignores corrupt records, and stale ones whose pid has been reused", async 
     expect((await host.recover(folder)).size).toBe(0);
   }
 });
+
+test("the next agent can write to a run's input, and send it another signal than SIGTERM", async () => {
+  await start({ ...request('trap "exit 7" INT; read line; echo "$line"; while :; do sleep 0.05; done'), stdin: true });
+  const adopted = (await host.recover(folder)).get(runFile);
+  adopted?.write("save\n");
+  await eventually(() => expect(log()).toBe("save\n"));
+  adopted?.signal("SIGINT");
+  expect(await adopted?.ended).toMatchObject({ exitCode: 7 });
+});
