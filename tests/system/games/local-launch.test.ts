@@ -2,6 +2,7 @@
  * Games that start on allocation, on the local cluster.
  * @module-tag slow
  */
+import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { controllerOf } from "#api/meta/object.ts";
@@ -10,8 +11,10 @@ import { useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { allocateWith, applyLaunchFleet, idleServer, playWith } from "#tests/process-harness/launch.ts";
 import { isAlive, killAll } from "#tests/process-harness/processes.ts";
+import { echoedToken } from "#tests/process-harness/teeworlds.ts";
 
 const cluster = useCluster("--no-quick-start");
+const TEEWORLDS = "/usr/games/teeworlds-server";
 const REUSE = { reuse: { maxMatches: 20 } };
 const LONG_PROBATION = { health: { initialDelaySeconds: 2, periodSeconds: 5, failureThreshold: 12 } };
 
@@ -120,6 +123,15 @@ test("a test run that ignores the order to stop does not hold up the match", asy
   const match = await playWith(cluster, "stubborn", { MAP: "dunes" });
   expect(await match.ask("exit 0")).toMatchObject({ MAP: "dunes" });
   await cluster.stadion("delete fleet stubborn");
+});
+
+test.skipIf(!existsSync(TEEWORLDS))("Teeworlds starts with its match's map, and responds to a client", async () => {
+  const args = ["sv_port $(PORT)", "sv_map $(MAP)", "sv_register 0", "bindaddr 127.0.0.1"];
+  const launch = { readyOnPort: "default", parameters: [{ name: "MAP", default: "dm1" }] };
+  await applyLaunchFleet(cluster, "teeworlds", { launch, container: { command: [TEEWORLDS], args } });
+  const { name, address } = await playWith(cluster, "teeworlds", { MAP: "ctf2" });
+  expect(await echoedToken(address.port, "0badcafe")).toBe("0badcafe");
+  await prints(`logs ${name}`, /maps\/ctf2\.map/);
 });
 
 test.concurrent.each(["crashes", "crashes-later", "never-pings"])(
