@@ -9,6 +9,7 @@ import type { Runnable } from "#runtime/runnable.ts";
 import { limitRequests, type RequestLimitOptions } from "./admit/request-limits.ts";
 import type { RestorePause } from "./admit/restore-pause.ts";
 import { awaitingLoad } from "./matches/await-load.ts";
+import type { FindPlaces } from "./matches/clusters.ts";
 import { type MatchServiceOptions, matchService } from "./matches/match-service.ts";
 import { matchesOnDemand, type OnDemandOptions } from "./matches/on-demand.ts";
 import type { ServeMatches } from "./matches/service.ts";
@@ -40,13 +41,19 @@ export interface Pipeline {
 
 /** The first steps in every process. They make no API call, and a request never waits in them. */
 const entrySteps = (observer: Observer, options: EntryOptions): Step[] => [
-  // Counts the outcome, for metrics and `stadion status`.
-  observer.observe,
+  // Counts the outcome for metrics.
+  observer.measure,
   // Applies defaults, and refuses an invalid request.
   validate(options.gates),
   // Refuses a request if this process holds too many for its fleet or namespace.
   limitRequests(options),
 ];
+
+/** In the process that has the caller: counts the call for `stadion status`, and waits for the game to load. */
+const forCaller = (allocate: Allocate, observer: Observer, placesOf: FindPlaces, options: EntryOptions): Allocate => {
+  const withLoad = awaitingLoad(allocate, placesOf, options);
+  return (request, call) => observer.observe(request, call, withLoad);
+};
 
 /** For a process that allocates. */
 export function pipelineToEngine(
@@ -70,8 +77,7 @@ export function pipelineToEngine(
   const allocate = chain(steps, engine.allocate);
   const matches = matchService({ ...options, policies: clusters.monitor, restores });
   return {
-    // The process that has the caller waits for the game to load.
-    allocate: options.isProcessor ? allocate : awaitingLoad(allocate, matches.placesOf, options),
+    allocate: options.isProcessor ? allocate : forCaller(allocate, observer, matches.placesOf, options),
     matches: matches.serve,
     onOverload: observer.refusedUnread,
     onRejected: observer.rejected,
@@ -89,7 +95,7 @@ export function pipelineToProcessor(
   const checkApi = apiCheck(options.client, options.clock);
   const matches = matchesOnDemand(checkApi, options);
   return {
-    allocate: awaitingLoad(chain(entrySteps(observer, options), processor.allocate), matches.placesOf, options),
+    allocate: forCaller(chain(entrySteps(observer, options), processor.allocate), observer, matches.placesOf, options),
     matches: matches.serve,
     onOverload: observer.refusedUnread,
     onRejected: observer.rejected,

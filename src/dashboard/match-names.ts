@@ -1,7 +1,7 @@
 /** The names by which a matchmaker knows a server: its world and its match ID. */
 import { WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { MATCH_LABEL, matchIdIn, matchLabelOf } from "#rules/allocation/match-ids.ts";
+import { MATCH_LABEL, matchIdIn, matchLabelOf, matchLabelsOf } from "#rules/allocation/match-ids.ts";
 import { isBetweenMatches, worldLabelOf, worldOf } from "#rules/allocation/match-marks.ts";
 import type { ServerRow } from "./protocol.ts";
 import { shorten } from "./summaries.ts";
@@ -13,6 +13,16 @@ type Names = Pick<ServerRow, "world" | "matchId">;
 export function namesOf(server: GameServer): Names {
   if (isBetweenMatches(server)) return {};
   return { world: worldOf(server), matchId: matchIdIn(server.metadata) ?? server.metadata.labels?.[MATCH_LABEL] };
+}
+
+/** Every match that the server hosts, as the label would name it. The label itself has only the latest. */
+export const hostedLabels = (server: GameServer): string[] =>
+  isBetweenMatches(server) ? [] : matchLabelsOf(server).map((value) => `${MATCH_LABEL}=${value}`);
+
+/** Tests whether a server hosts the match with exactly this ID. */
+export function hostMatcher(matchId: string): (server: GameServer) => boolean {
+  const label = `${MATCH_LABEL}=${matchLabelOf(matchId)}`;
+  return (server) => hostedLabels(server).includes(label);
 }
 
 /** A record has only labels, which hold a digest in place of a name that is no label value. */

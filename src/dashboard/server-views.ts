@@ -11,7 +11,7 @@ import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { nodeNotices } from "./departures.ts";
 import { type EndedServer, endedServer, endedServers, endingKey, groupEndings } from "./endings.ts";
-import { digestMatcher, namesOf } from "./match-names.ts";
+import { digestMatcher, hostedLabels, hostMatcher, namesOf } from "./match-names.ts";
 import { serverProblems, worstProblems } from "./problems.ts";
 import {
   AVOIDED_FILTER,
@@ -53,8 +53,10 @@ export function serversView(context: ViewContext): View {
     stateOf(server),
     imageOf(server.spec),
     ...Object.values(namesOf(server)),
+    ...hostedLabels(server),
     ...addressesOf(server.status).map(({ address }) => address),
   ];
+  const hosts = hostMatcher(query.searchText);
   const eligibilityOf = cache.eligibility();
   const hasPhase = (server: GameServer): boolean => {
     if (phase === AVOIDED_FILTER) return !!restrictionOf(server, eligibilityOf);
@@ -67,7 +69,7 @@ export function serversView(context: ViewContext): View {
         (!fleet || fleetLabelOf(server) === fleet) &&
         (!node || server.status?.nodeName === node) &&
         (!phase || hasPhase(server)) &&
-        (search.length === 0 || matchesSearch(search, server.metadata, searchable(server))),
+        (search.length === 0 || matchesSearch(search, server.metadata, searchable(server)) || hosts(server)),
     );
   const servers = paginate(matching.sort(byName), page);
   const items = servers.items.map(serverRows(context, nodeNotices(cache)));

@@ -93,7 +93,7 @@ test("reports each change in the Ready count once, and returns the servers sorte
   expect(messages).toEqual([
     "Fleet arena: 0 of 2 game servers Ready",
     "Fleet arena: 1 of 2 game servers Ready (1 Scheduled)",
-    "Fleet arena: 2 of 2 game servers Ready",
+    "Fleet arena: 1 of 2 game servers Ready (1 in use)",
   ]);
 });
 
@@ -120,8 +120,8 @@ test("a scale-down completes when the surplus servers are gone, except Allocated
   await clock.advance(100);
   expect((await waiting).map(({ metadata }) => metadata.name)).toEqual(["a", "c"]);
   expect(messages.slice(1)).toEqual([
-    "Fleet arena: 1 of 1 game servers Ready (1 to be removed, 1 more in use)",
-    "Fleet arena: 1 of 1 game servers Ready (1 more in use)",
+    "Fleet arena: 0 of 1 game servers Ready (2 in use, 1 to be removed)",
+    "Fleet arena: 0 of 1 game servers Ready (2 in use)",
   ]);
 });
 
@@ -158,7 +158,7 @@ test("servers of the previous version count only while they are in use", async (
   shown.servers = [server("old-1", "Ready"), server("old-2", "Allocated")];
   const waiting = wait({ onlyNew: true });
   await clock.advance(100);
-  expect(messages).toEqual(["Fleet arena: 1 of 2 game servers Ready (1 on the previous version)"]);
+  expect(messages).toEqual(["Fleet arena: 0 of 2 game servers Ready (1 on the previous version, 1 in use)"]);
   shown.servers = [server("old-2", "Allocated"), server("new-1", "Ready")];
   await clock.advance(100);
   expect((await waiting).map(({ metadata }) => metadata.name)).toEqual(["new-1", "old-2"]);

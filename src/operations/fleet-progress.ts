@@ -145,7 +145,8 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
         warned.add(kind);
       }
     }
-    const standing = `fleet ${fleet} has ${Math.min(ready.length, wanted)} of ${wanted} servers Ready${surplus > 0 ? `, and ${surplus} too many,` : ""} after ${Math.round(waited / 1000)} s`;
+    const busy = ready.filter(isBusy).length;
+    const standing = `fleet ${fleet} has ${idleOf(ready, wanted)} of ${wanted} servers Ready${busy > 0 ? ` and ${busy} in use` : ""}${surplus > 0 ? `, and ${surplus} too many,` : ""} after ${Math.round(waited / 1000)} s`;
     if (options.failFast && sets && failure && keepsFailing(failure, earlier?.failure))
       throw new StartsFailError("TimedOut", `${standing}, and its game keeps failing: ${failure.cause}`);
     const silent = living.find((server) => server.status?.state === SILENT && target.isCurrent?.(server) !== false);
@@ -272,6 +273,10 @@ function surplusOf(ready: readonly GameServer[], wanted: number): number {
   return Math.max(0, ready.length - Math.max(wanted, busy));
 }
 
+/** The number of servers that are in the state Ready, and will stay. */
+const idleOf = (ready: readonly GameServer[], wanted: number): number =>
+  ready.filter((server) => !isBusy(server)).length - surplusOf(ready, wanted);
+
 function progressLine(
   fleet: string,
   living: readonly GameServer[],
@@ -286,11 +291,11 @@ function progressLine(
     others.set(shown, (others.get(shown) ?? 0) + 1);
   }
   const surplus = surplusOf(ready, wanted);
-  const inUse = ready.length - surplus - wanted;
+  const inUse = ready.filter(isBusy).length;
+  if (inUse > 0) others.set("in use", inUse);
   if (surplus > 0) others.set("to be removed", surplus);
-  if (inUse > 0) others.set("more in use", inUse);
   const rest = [...others].map(([state, count]) => `${count} ${state}`).join(", ");
-  return `Fleet ${fleet}: ${Math.min(ready.length, wanted)} of ${wanted} game servers Ready${rest ? ` (${rest})` : ""}`;
+  return `Fleet ${fleet}: ${idleOf(ready, wanted)} of ${wanted} game servers Ready${rest ? ` (${rest})` : ""}`;
 }
 
 /** The objects whose warnings are relevant: the fleet, its sets and servers, and any server created during the wait. */

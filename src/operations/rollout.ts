@@ -9,6 +9,7 @@ import type { Client, Reader } from "#kube/client.ts";
 import {
   CHANGE_CAUSE_ANNOTATION,
   describeMatches,
+  hasOnlyFailed,
   previousRevision,
   type Revision,
   type RolloutRequest,
@@ -67,10 +68,10 @@ const RISKS = {
   Undone: "was undone",
 } as const;
 
-/** What to tell someone who returns to this revision; undefined if it is stable. */
+/** What to tell someone who returns to this revision; undefined if nothing speaks against it. */
 export function rollbackWarning({ number, outcome, matches }: Revision): string | undefined {
-  if (outcome === "Stable") return undefined;
-  if (outcome === "Failed") return matches && `revision ${number} ${describeMatches(matches)}`;
+  if (outcome === "Stable" && !hasOnlyFailed({ matches })) return undefined;
+  if (outcome === "Stable" || outcome === "Failed") return matches && `revision ${number} ${describeMatches(matches)}`;
   return `revision ${number} ${outcome ? RISKS[outcome] : "is not known to have worked"}`;
 }
 

@@ -8,6 +8,7 @@ import { timeText } from "#api/meta/time.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { createToken } from "#operations/tokens.ts";
 import { inState, settled } from "#tests/controller-harness/arena.ts";
+import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 import { type AllocateRequest, AllocatorClient } from "../../clients/node/src/index.ts";
 import { authority, identity, latencies } from "./clusters.ts";
@@ -201,6 +202,27 @@ const INCIDENTS: Record<string, (incident: Incident) => Promise<string | undefin
     await it.endMatches(1);
     return undefined;
   },
+  "one refusal in many": async (it) => {
+    await it.play(it.between(45, 50));
+    await it.call(1);
+    return undefined;
+  },
+  "a game that never loads": async (it) => {
+    await it.stock(0);
+    await it.entry.world.scale("arena", 3).then(() => settled(it.entry.world));
+    await it.entry.allocateWithLoad();
+    it.truth.refused++;
+    it.truth.failedMatches += 3;
+    return "LoadTimeout";
+  },
+  "a world on a server that must be replaced": async (it) => {
+    await it.stock(0);
+    await it.entry.world.scale("arena", 1).then(() => settled(it.entry.world));
+    await it.entry.joinUnavailableWorld();
+    it.truth.served++;
+    it.truth.refused++;
+    return "WorldUnavailable";
+  },
   "unconfirmed matches": async (it) => {
     it.truth.failedMatches = await it.play(it.between(1, 4), { claimTimeoutSeconds: 5 });
     await it.pass(15_000);
@@ -262,7 +284,12 @@ async function play(topology: Topology, names: readonly string[]): Promise<void>
     expect(failures.length - metric.filter((result) => result === "Retried").length, context).toBe(refused);
 
     const red = all.filter(({ state }) => state === "Refusing" || state === "Failing");
-    const expected = truth.refused > 0 ? ["Refusing"] : truth.failedMatches >= truth.served / 2 ? ["Failing"] : [];
+    const isFailing = truth.failedMatches > truth.refused && truth.failedMatches >= truth.served / 2;
+    const expected = isFailing
+      ? ["Failing"]
+      : truth.refused >= 0.05 * (truth.served + truth.refused)
+        ? ["Refusing"]
+        : [];
     expect([...new Set(red.map(({ state }) => state))], context).toEqual(expected);
     for (const { causes } of red) expect(causes[0]?.reason, context).toMatch(new RegExp(`^(${cause})$`));
     if (topology !== "two URLs" && expected.length === 0) expect(all[0]?.state, context).toBe("Serving");
@@ -280,3 +307,51 @@ test("the headline agrees with the most common incidents", () =>
 test.for(TOPOLOGIES)("the headline agrees with every incident, with %s", { tags: ["slow"] }, (topology) =>
   play(topology, Object.keys(INCIDENTS)),
 );
+
+test("a failing canary among many good matches is the headline", { tags: ["slow"] }, async () => {
+  const it = new Incident(await openRegions("one cluster"), "one cluster", seededRandom(SEED));
+  const { world } = it.entry;
+  await it.signIn();
+  const good = await it.play(it.between(85, 95));
+  const canary = { steps: [{ weight: 100 }], maxFailurePercent: 100 };
+  await world.changeFleet("arena", (fleet) => ({
+    ...fleet,
+    spec: { ...fleet.spec, replicas: good + 8, strategy: { ...fleet.spec.strategy, canary }, template: templateOf("2") },
+  }));
+  await it.pass(60_000, 2000);
+  const bad = it.between(3, 4);
+  await it.call(bad, {
+    selectors: [
+      {
+        matchLabels: {
+          "agones.dev/gameserverset":
+            (await world.sets()).find(({ spec }) => versionOf(spec.template) === "2")?.metadata.name ?? "",
+        },
+      },
+    ],
+  });
+  for (const server of inState(await world.servers(), "Allocated"))
+    if (versionOf(server) === "2")
+      await world.nodes.endGame(await world.api.client.get(PODS, namespace, server.metadata.name ?? ""), "Failed");
+  await it.pass(20_000, 4000);
+  expect(await it.entry.status()).toMatchObject({
+    state: "Failing",
+    summary: expect.stringContaining(`${bad} of ${bad} on revision 2`),
+    causes: [{ command: "rollout undo arena" }],
+  });
+});
+
+test("the headline is never green while calls fail at an unreachable last URL", { tags: ["slow"] }, async () => {
+  const regions = await openRegions("two URLs");
+  const it = new Incident(regions, "two URLs", seededRandom(SEED));
+  await it.signIn();
+  await it.stock(0);
+  regions[1]?.disconnect();
+  // The client announces its next URL until it has found that down.
+  for (const state of ["AtRisk", "Refusing"]) {
+    await it.call(1);
+    await it.pass(20_000, 4000);
+    const status = await it.entry.status();
+    expect([status.state, status.refused + status.passedOn], status.summary).toEqual([state, it.truth.refused]);
+  }
+});

@@ -2,16 +2,18 @@
 import { once } from "node:events";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
-import { onTestFinished } from "vitest";
+import { expect, onTestFinished } from "vitest";
 import { overloaded } from "#allocation/failure.ts";
-import { type Allocate, refused } from "#allocation/outcome.ts";
+import { type Allocate, type Outcome, refused } from "#allocation/outcome.ts";
 import { pipelineToProcessor } from "#allocation/pipeline.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
 import { wireAllocator } from "#allocation/wire-allocator.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { createClaimController } from "#controllers/allocation/claim-controller.ts";
+import { createLoadController } from "#controllers/allocation/load-controller.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
 import { isDown } from "#operations/allocation-status/decide-request-cause.ts";
@@ -20,7 +22,9 @@ import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
 import type { CallResult } from "#rules/allocation/recent-requests.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
-import { withFleet } from "#tests/controller-harness/arena.ts";
+import { requestOf } from "#tests/controller-harness/allocation.ts";
+import { inState, withFleet } from "#tests/controller-harness/arena.ts";
+import { callFor } from "#tests/controller-harness/calls.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
 import type { World } from "#tests/controller-harness/world.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
@@ -40,6 +44,9 @@ export class Region {
   overloads = 0;
   /** How many of the next responses are lost. */
   losses = 0;
+  /** Closes its load balancer. */
+  disconnect = (): void => {};
+  #replica: Allocate | undefined;
 
   constructor(world: World) {
     this.world = world;
@@ -66,6 +73,30 @@ export class Region {
     return !snapshotOf(objects, false, this.world.clock.now()).regions.some(isDown);
   }
 
+  /** Makes one call with `loadSeconds`, which no game answers. */
+  async allocateWithLoad(): Promise<void> {
+    let hasEnded = false;
+    const call = this.#allocate({ loadSeconds: 2 }).finally(() => {
+      hasEnded = true;
+    });
+    while (!hasEnded) await this.world.pass(500, 100);
+    expect(await call).toMatchObject({ failure: { info: { reason: "LOAD_TIMEOUT" } } });
+  }
+
+  /** Opens a world, and asks for it on another server. */
+  async joinUnavailableWorld(): Promise<void> {
+    const send = async (spec: GameServerAllocationSpec) =>
+      (await Promise.all([this.#allocate({ exclusiveKey: "hall", ...spec }), this.world.pass(1000, 50)]))[0];
+    await send({});
+    const excludeServers = inState(await this.world.servers(), "Allocated").map(({ metadata }) => metadata.name ?? "");
+    expect(await send({ excludeServers })).toMatchObject({ failure: { info: { reason: "WORLD_UNAVAILABLE" } } });
+  }
+
+  #allocate(spec: GameServerAllocationSpec): Promise<Outcome> {
+    const request = { ...requestOf(spec), metadata: { namespace: "default" } };
+    return (this.#replica as Allocate)(request, callFor(request, this.world.clock));
+  }
+
   async #start(): Promise<void> {
     const { api, clock, gates, recorder } = this.world;
     const shared = { client: api.client, gates, clock, log };
@@ -73,13 +104,22 @@ export class Region {
     const store = new TokenStore(api.client, shared);
     const gameServers = createInformer(api.client, GAMESERVERS, shared);
     const claims = createClaimController({ ...shared, informers: { gameServers }, recorder, workers: 1 });
+    const loads = createLoadController({ ...shared, informers: { gameServers }, recorder, workers: 1 });
     const allocate: Allocate = async (request, call) =>
       this.overloads-- > 0 ? refused(overloaded("requests")) : processor.allocate(request, call);
     const countCall = (result: CallResult): void => void this.counted.push(result);
     const replicas = Array.from({ length: REPLICAS }, () =>
       pipelineToProcessor({ name: "processor", run: aborted, allocate }, { ...shared, countCall }),
     );
-    this.#run([store, gameServers, claims, ...processor.runnables, ...replicas.flatMap(({ runnables }) => runnables)]);
+    this.#run([
+      store,
+      gameServers,
+      claims,
+      loads,
+      ...processor.runnables,
+      ...replicas.flatMap(({ runnables }) => runnables),
+    ]);
+    this.#replica = replicas[0]?.allocate;
     await this.world.pass(1000);
     const ports: number[] = [];
     for (const { allocate, onRejected } of replicas) {
@@ -109,7 +149,8 @@ export class Region {
       from.pipe(onward.on("error", () => to.destroy()));
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
-    onTestFinished(() => void server.close().closeAllConnections());
+    this.disconnect = () => server.close().closeAllConnections();
+    onTestFinished(this.disconnect);
     this.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   }
 }

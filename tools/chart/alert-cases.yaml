@@ -86,8 +86,14 @@ tests:
       - expr: count(ALERTS{alertname="StadionCredentialsExpiring", alertstate="firing"})
         eval_time: 2m
         exp_samples: [{ labels: "{}", value: 1 }]
-  - name: the allocators are gone, and there never was a processor
+  - name: the allocators are gone, and the processor was disabled
     input_series:
+      - { series: 'up{stadion_dev_expects_allocator="true", stadion_dev_expects_processor="true"}', values: 1 1 stale }
+      - {
+          series: 'up{stadion_dev_expects_allocator="true", stadion_dev_expects_processor="false"}',
+          values: _ _ 1+0x10,
+        }
+      - { series: 'up{agones_dev_role="processor"}', values: 1 1 stale }
       - { series: 'up{multicluster_agones_dev_role="allocator", instance="a"}', values: 1 1 stale }
       - { series: 'up{multicluster_agones_dev_role="allocator", instance="b"}', values: 1 1 0+0x10 }
     interval: 1m
@@ -100,6 +106,7 @@ tests:
         exp_samples: []
   - name: one allocator is left, and no processor
     input_series:
+      - { series: 'up{stadion_dev_expects_allocator="true", stadion_dev_expects_processor="true"}', values: 1+0x12 }
       - { series: 'up{multicluster_agones_dev_role="allocator", instance="a"}', values: 1 1 stale }
       - { series: 'up{multicluster_agones_dev_role="allocator", instance="b"}', values: 1+0x12 }
       - { series: 'up{agones_dev_role="processor"}', values: 1 1 stale }

@@ -875,6 +875,8 @@ spec:
         app: agones
         heritage: Helm
         release: agones-manual
+        stadion.dev/expects-allocator: "true"
+        stadion.dev/expects-processor: "false"
       annotations:
         prometheus.io/path: /metrics
         prometheus.io/port: "8080"

@@ -80,6 +80,8 @@ test.each<[string, string | undefined, Result, GameServerAllocationSpec?, CallOp
     { selectors: [{ ...forFleet("arena").selectors[0], gameServerState: "Allocated" }] },
   ],
   ["a full world", "NoRoom", refused(noServer("UnAllocated", { reason: "WORLD_FULL" }))],
+  ["a world that takes no players", "Failed", refused(noServer("UnAllocated", { reason: "WORLD_UNAVAILABLE" }))],
+  ["a world of another fleet", "Failed", refused(noServer("UnAllocated", { reason: "WORLD_IN_OTHER_FLEET" }))],
   ["an unknown region", "Failed", refused(noServer("UnAllocated", { reason: "UNKNOWN_REGION" }))],
   [
     "a latency limit",

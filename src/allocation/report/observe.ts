@@ -2,7 +2,7 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { FORWARDED_KEY_PREFIX } from "#api/allocation/coordination.ts";
 import { type ErrorInfo, isTooFar, type Reason } from "#api/allocation/error-info.ts";
-import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { type RequestKind, resultOf, targetOf } from "#rules/allocation/recent-requests.ts";
 import { LOCAL_SOURCE } from "#rules/allocation/response.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -45,6 +45,8 @@ export class Observer {
   readonly #metrics: AllocationMetrics | undefined;
   readonly #calls: OpenCalls | undefined;
   readonly #clock: Clock;
+  /** For a request with `loadSeconds`, the outcome of its latest allocation. */
+  readonly #loading = new WeakMap<GameServerAllocation, Outcome>();
   #latest: { readonly namespace: string; readonly spec: GameServerAllocationSpec } | undefined;
 
   constructor(options: ObserverOptions) {
@@ -61,19 +63,30 @@ export class Observer {
     this.runnables = this.#calls ? [reporter, this.#calls] : [];
   }
 
+  /** Counts the call. It must surround the wait for the load, which can allocate several times. */
   readonly observe: Step = async (request, call, next) => {
     const { namespace = "" } = request.metadata;
     const spec = request.spec ?? {};
-    // Alerts read the counts as matches that got or missed a server, which dry runs and confirmations are not.
-    if (call.dryRun || spec.confirm) return next(request, call);
-    const calls = namespace === TEST_NAMESPACE ? undefined : this.#calls;
-    if (calls) this.#latest = { namespace, spec };
+    if (!this.#calls || !isCounted(spec, call) || namespace === TEST_NAMESPACE) return next(request, call);
+    this.#latest = { namespace, spec };
     const key = spec.idempotencyKey && `${namespace}/${spec.idempotencyKey}`.slice(0, MAX_KEY_LENGTH);
-    const end = calls && this.#begin(calls, namespace, call.caller.hint, key);
-    const measure = this.#metrics?.started(spec);
+    const end = this.#begin(this.#calls, namespace, call.caller.hint, key);
     const outcome = await next(request, call);
-    measure?.(outcome);
-    end?.(this.#resultOf(namespace, spec, outcome, call));
+    // A load that was interrupted goes on, or was called off. Either way, the call did not lack a server.
+    const isInterrupted =
+      outcome.type === "unknown" || (outcome.type === "refused" && outcome.failure.info.reason === "SERVER_ENDED");
+    end(this.#resultOf(namespace, spec, (isInterrupted && this.#loading.get(request)) || outcome, call));
+    return outcome;
+  };
+
+  /** Measures one allocation. */
+  readonly measure: Step = async (request, call, next) => {
+    const spec = request.spec ?? {};
+    if (!isCounted(spec, call)) return next(request, call);
+    const end = this.#metrics?.started(spec);
+    const outcome = await next(request, call);
+    end?.(outcome);
+    if (spec.loadSeconds) this.#loading.set(request, outcome);
     return outcome;
   };
 
@@ -134,9 +147,13 @@ export class Observer {
   }
 }
 
+/** Alerts read the counts as matches that got or missed a server, which dry runs and confirmations are not. */
+const isCounted = (spec: GameServerAllocationSpec, call: Call): boolean => !call.dryRun && !spec.confirm;
+
 function kindOf(spec: GameServerAllocationSpec, failure: Failure, call: Call): RequestKind {
   const message = failure.message.slice(0, MAX_MESSAGE_LENGTH);
   if (failure.code === "Invalid") return { outcome: "Failed", message };
+  if (failure.info.reason === "LOAD_TIMEOUT") return { ...refused("Failed", spec), reason: "LOAD_TIMEOUT", message };
   if (isOverload(failure)) return refused("Overloaded", spec);
   if (failure.state || failure.code === "ResourceExhausted") return withoutServer(failure.info, spec);
   if (hasLeft(call) && spec.waitSeconds) return refused("NoServer", spec);
@@ -148,10 +165,13 @@ function kindOf(spec: GameServerAllocationSpec, failure: Failure, call: Call): R
 function withoutServer(info: ErrorInfo, spec: GameServerAllocationSpec): RequestKind {
   if (info.reason === "CONTENTION") return refused("Overloaded", spec);
   if (isTooFar(info)) return refused("TooFar", spec);
-  // A world that takes no players, or a mistyped room code, is no sign of a shortage.
-  if (info.reason.startsWith("WORLD_")) return refused("NoRoom", spec);
-  if (info.reason !== "UNKNOWN_REGION") return refused("NoServer", spec);
-  return { ...refused("Failed", spec), message: (info.metadata?.message ?? info.reason).slice(0, MAX_MESSAGE_LENGTH) };
+  const { reason, metadata } = info;
+  // A full world, or a mistyped room code, is routine.
+  if (reason === "WORLD_FULL" || reason === "WORLD_NOT_FOUND") return refused("NoRoom", spec);
+  // More servers would not help with these.
+  if (!reason.startsWith("WORLD_") && reason !== "UNKNOWN_REGION") return refused("NoServer", spec);
+  const message = (metadata?.message ?? reason).slice(0, MAX_MESSAGE_LENGTH);
+  return { ...refused("Failed", spec), ...(reason === "WORLD_UNAVAILABLE" && { reason }), message };
 }
 
 /** Only the selectors of a request that found no server are kept. They are known to be valid. */

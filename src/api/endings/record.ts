@@ -13,6 +13,11 @@ const text = (description: string) => Type.Optional(Type.String({ description })
 const time = (description: string) => Type.Unsafe<string>({ type: "string", format: "date-time", description });
 const seconds = (description: string) => Type.Optional(Type.Number({ description }));
 
+const MATCH_COUNTS = {
+  total: Int32({ description: "Those that were running or had ended." }),
+  failed: Int32({ description: "Those that failed, were disrupted or were never confirmed, including this one." }),
+};
+
 const Ending = Type.Object({
   gameServerName: Type.String({ description: "The name of the game server." }),
   gameServerUID: Type.String({ description: "Its UID, which tells servers with the same name apart." }),
@@ -55,10 +60,8 @@ const Ending = Type.Object({
   recentMatches: Type.Optional(
     Type.Object(
       {
-        total: Int32({ description: "Those that were running or had ended." }),
-        failed: Int32({
-          description: "Those that failed, were disrupted or were never confirmed, including this one.",
-        }),
+        ...MATCH_COUNTS,
+        set: Type.Optional(Type.Object(MATCH_COUNTS, { description: "Those of its GameServerSet alone." })),
       },
       { description: "Its fleet's matches in the five minutes until then, if its own match failed." },
     ),

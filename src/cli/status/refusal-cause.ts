@@ -50,10 +50,20 @@ async function localCause(
   if (!objects) return [];
   const now = clock.now();
   const multiCluster = spec.multiClusterSetting?.enabled;
-  const request = { namespace, fleet, selectors, outcome, multiCluster, count: 1, isWaiting: false, lastAt: now };
+  const request = {
+    namespace,
+    fleet,
+    selectors,
+    outcome,
+    multiCluster,
+    count: 1,
+    latest: 1,
+    isWaiting: false,
+    lastAt: now,
+  };
   const snapshot = snapshotOf(objects, !session.kubernetes, now);
   // Other requests are evidence, but their causes must not come first.
-  const others = snapshot.requests?.map((each) => ({ ...each, count: 0 })) ?? [];
+  const others = snapshot.requests?.map((each) => ({ ...each, count: 0, latest: 0 })) ?? [];
   const [cause] = decideAllocationStatus({ ...snapshot, requests: [request, ...others] }).causes;
   // The error already says that.
   if (!cause?.requests || cause.reason === "RequestsFail") return [];

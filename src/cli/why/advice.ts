@@ -2,6 +2,7 @@
 import type { StopFailure } from "#api/core/container-exit.ts";
 import type { EndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
+import { LOAD_ADVICE } from "#operations/allocation-status/decide-match-cause.ts";
 
 const READ_OUTPUT = `Read the game's output. If its last lines are missing, the game buffers them: put "stdbuf -oL" before the program, or set PYTHONUNBUFFERED=1 for Python.`;
 
@@ -15,6 +16,8 @@ const BY_REASON: Partial<Record<EndReason, string>> = {
   PodFailed: "Check the Pod's activeDeadlineSeconds and the node's events.",
   MaxStartingSeconds: "Find out what delays the start, or raise lifetime.maxStartingSeconds.",
   MaxAllocatedSeconds: "Check that the game calls Shutdown() after a match, or raise lifetime.maxAllocatedSeconds.",
+  LoadTimeout: `${LOAD_ADVICE}.`,
+  ClaimTimeout: "Check that players can reach the server, and that the matchmaker or the game confirms each match.",
   NodeLost: "Check the node's events and your provider's log for a reboot, an outage or a reclaimed instance.",
   ClusterStopped: "To let matches finish, drain the host before you stop the cluster, or stop it with --keep-servers.",
   Drained: "Set eviction.safe to Never, so that drains wait for matches.",

@@ -1,5 +1,6 @@
 /** Gathers what the cluster knows about a game server or a fleet. The results are the JSON output of `stadion why`. */
 import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
@@ -10,6 +11,7 @@ import type { Ending } from "#api/endings/record.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
+import { undoMayHelp } from "#operations/allocation-status/decide-match-cause.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { matchStart } from "#rules/gameserver/state-times.ts";
@@ -30,6 +32,8 @@ interface Explanation {
   readonly namespace: string;
   readonly summary: string;
   readonly advice?: string | undefined;
+  /** The fleet, if its current revision has failed and can be undone. */
+  readonly undoFleet?: string | undefined;
   /** The last lines of an ended server, or of a fleet's first failure. */
   readonly output?: string | undefined;
 }
@@ -95,7 +99,12 @@ export async function explainServer(
     output: ending?.output ?? (tail || undefined),
     hasLog: tail !== undefined,
   } as const;
-  if (ending) return { ...known, summary: describeCause(ending), advice: adviceFor(ending), ending };
+  if (ending) {
+    // This only adds a hint, so a user who may not get the fleet needs no warning.
+    const fleet = ending.fleetName ? await client.get(FLEETS, namespace, ending.fleetName).catch(() => undefined) : undefined;
+    const undoFleet = fleet && undoableFleet(fleet, [ending]);
+    return { ...known, summary: describeCause(ending), advice: adviceFor(ending), undoFleet, ending };
+  }
   if (!server) return { ...known, ...describeUnrecorded(events, log) };
   const fieldSelector = `metadata.name=${name}`;
   const [pod] = isBeforeReadyCall(server)
@@ -103,6 +112,9 @@ export async function explainServer(
     : [];
   return { ...known, ...describeServer(server, pod) };
 }
+
+const undoableFleet = (fleet: Fleet, endings: readonly Ending[]): string | undefined =>
+  endings.some((ending) => undoMayHelp(fleet, ending)) ? fleet.metadata.name : undefined;
 
 function timelineOf(
   server: GameServer | undefined,
@@ -189,6 +201,7 @@ export async function explainFleet(
     ...(fleet ? await explainFleetState(source, fleet) : { conditions: [], findings: [] }),
     failures,
     advice,
+    undoFleet: fleet && undoableFleet(fleet, failures),
     output,
   };
 }

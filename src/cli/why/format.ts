@@ -11,9 +11,11 @@ const MAX_ROWS = 10;
 
 /** `stadion` is the start of a suggested command. */
 export function formatExplanation(found: ServerExplanation | FleetExplanation, stadion: string): string {
-  const { kind, name, namespace, summary, advice } = found;
+  const { kind, name, namespace, summary, advice, undoFleet } = found;
   const body = found.kind === "Fleet" ? fleetLines(found) : serverLines(found);
   const hints = advice ? [`Try: ${advice}`] : [];
+  if (undoFleet)
+    hints.push(`If the last release caused this: ${stadion} rollout undo ${undoFleet}${namespaceFlag(namespace)}`);
   if (found.kind === "GameServer" && found.hasLog)
     hints.push(`Full log: ${stadion} logs ${name}${namespaceFlag(namespace)}`);
   return [`${kind} ${name}: ${oneLine(summary)}`, ...body, ...(hints.length > 0 ? ["", ...hints] : [])].join("\n");

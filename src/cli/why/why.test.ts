@@ -5,6 +5,7 @@ import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { notFound } from "#api/meta/status.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
 import { fleetManifest, gameServer, openCommandLine } from "#tests/cli-harness/command-line.ts";
+import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { adviceFor } from "./advice.ts";
 import { endingOfEvents } from "./event-ending.ts";
 
@@ -218,4 +219,15 @@ test("why and describe show a game's output with the same escapes", async () => 
   await record("crashed", { output: "a: \x1b[2J\u202eשלום" });
   for (const command of ["why crashed", "describe gsr"])
     expect((await run(command)).out).toContain("a: \\x1b[2J\\u202eשלום");
+});
+
+test("a crash on the current revision suggests an undo, and a slow load has advice", async () => {
+  const { run, client, record } = await open();
+  const fleet = await client.create(FLEETS, fleetOf("arena", 1));
+  const rollout = { revision: 2, gameServerSet: "new", stableRevision: 1 };
+  await client.updateStatus(FLEETS, { ...fleet, status: { ...fleet.status, rollout } });
+  await record("old", { gameServerSetName: "old", reason: "LoadTimeout" });
+  for (const name of ["old", "arena"]) expect((await run(`why ${name}`)).out).toMatch(/Try: .*loadSeconds\.$/);
+  await record("new", { gameServerSetName: "new" });
+  for (const name of ["new", "arena"]) expect((await run(`why ${name}`)).out).toMatch(/rollout undo arena$/);
 });

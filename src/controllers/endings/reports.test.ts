@@ -184,9 +184,9 @@ test("a failed match is reported with its fleet's running and recent matches", a
   servers.put(server("reused", "Ready"));
   servers.put(server("completed", "Shutdown"));
   expect([crash("a"), crash("b")]).toEqual([
-    { failed: 1, total: 4 },
-    { failed: 2, total: 5 },
+    { failed: 1, total: 4, set: { failed: 1, total: 4 } },
+    { failed: 2, total: 5, set: { failed: 2, total: 5 } },
   ]);
   await clock.advance(330_000);
-  expect(crash("c")).toEqual({ failed: 1, total: 2 });
+  expect(crash("c")).toEqual({ failed: 1, total: 2, set: { failed: 1, total: 2 } });
 });

@@ -1,5 +1,6 @@
 /** Builds whose matches fail, under the real controllers. The first version is `good`. */
 import { expect, test } from "vitest";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { listRevisions, undoRollout } from "#operations/rollout.ts";
 import { previousRevision } from "#rules/fleet/rollout.ts";
 import { inState } from "#tests/controller-harness/arena.ts";
@@ -48,6 +49,23 @@ test("a build that crashes in its matches is Failed across restarts, keeps servi
   expect(previousRevision(await traffic.fleet(), await history(arena))?.number).toBe(1);
   // The CRD of Stadion 0.3 allows no new outcome, and its undo skips this one.
   expect((await traffic.rollout()).earlierRevisions?.[1]?.outcome).toBe("Blocked");
+});
+
+test("undo skips a blocked build that became stable, while its only match is the one that crashed", async () => {
+  const arena = await open();
+  const { world, traffic } = arena;
+  const target = async () => previousRevision(await traffic.fleet(), await history(arena))?.number;
+  await traffic.release("bad");
+  while (!(await traffic.ready()).includes("bad")) await traffic.idle(2000);
+  const [first] = inState(await world.servers(), "Ready").filter((server) => versionOf(server) === "bad");
+  await world.nodes.setState(first as GameServer, "Allocated");
+  await traffic.idle(2000);
+  await traffic.crash(inState(await world.servers(), "Allocated")[0] as GameServer);
+  await traffic.idle(2000);
+  expect((await traffic.rollout()).phase).toBe("Blocked");
+  await traffic.idle(60_000);
+  await release(arena, "good2");
+  expect([await outcomes(arena), await target()]).toEqual([["Stable", "Stable", "Stable"], 1]);
 });
 
 test("matches that crash after the next release count against their own build", async () => {

@@ -353,3 +353,11 @@ test("a party that fits on no server is not blamed on the buffer", () => {
     { reason: "NoMatchingServer", message: expect.stringContaining("players with 3 free") },
   ]);
 });
+
+test("an empty fleet's cause says that the other regions had no server either", () => {
+  const scene = { fleets: [fleetOf("arena", 0)], servers: [], regions: [HERE, { ...DOWN, state: "Healthy" as const }] };
+  const messageFor = (more: Partial<RecentRequests>) =>
+    decide({ ...scene, ...reports(recent("NoServer", 5, more)) }).causes[0]?.message;
+  expect(messageFor({ multiCluster: true })).toMatch(/scaled to zero.*No other cluster/);
+  expect(messageFor({})).not.toMatch(/other cluster/);
+});

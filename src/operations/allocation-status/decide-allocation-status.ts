@@ -22,6 +22,7 @@ import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts"
 import { decideObstacle, type Finding, type FleetFacts, type Hosts } from "./decide-fleet-cause.ts";
 import { decideHeadline, QUIET_MS } from "./decide-headline.ts";
 import { decideFailedMatches } from "./decide-match-cause.ts";
+import { isNotable, type Share, type Shares } from "./decide-notable.ts";
 import { decideRequestCause, type Region, regionDown } from "./decide-request-cause.ts";
 import { decideFleet, type Requests } from "./decide-requests.ts";
 import { expiringCredentials, listsFull, unknownCallers } from "./decide-warnings.ts";
@@ -52,6 +53,10 @@ const NO_REQUESTS: RequestTotals = {
   waiting: 0,
   failedMatches: 0,
 };
+
+/** The ways in which a call ends without a server here. */
+const LOSSES = ["refused", "passedOn"] as const;
+type Loss = (typeof LOSSES)[number];
 
 /** One finding for one fleet, or for none. */
 interface Symptom {
@@ -93,15 +98,21 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
     rows.set(`${namespace}/${name}`, { ...row, ...sum([row, totals]) });
   };
 
-  let isRefusing = false;
+  const groupsOf = Map.groupBy(placed, ({ key }) => key);
+  const overall = sum(requests.map((group) => totalsOf(group)));
+  const lost = new Set<Loss>();
   for (const { group, regions, namespaces, fleets, own, namespace, name, key } of placed) {
     const totals = totalsOf(group);
     addTo(namespace, name, totals);
     const servers = namespaces.flatMap((each) => serversIn.get(each) ?? []);
     const finding = decideRequestCause(group, own, { ...snapshot, fleets, servers, regions, exhausted });
     const isStillEmpty = group.outcome === "NoServer" && own?.allocatable.length === 0;
-    const ongoing = (isStillEmpty && (lastServed.get(key) ?? 0) <= group.lastAt) || now - group.lastAt < QUIET_MS;
-    isRefusing ||= ongoing && totals.refused > 0;
+    const isRecent = (isStillEmpty && (lastServed.get(key) ?? 0) <= group.lastAt) || now - group.lastAt < QUIET_MS;
+    const loss = LOSSES.find((each) => totals[each] > 0);
+    // An invalid request names no fleet, so it could have been for any. A rejected caller loses all of its calls.
+    const peers = () => (name || group.rejected ? (groupsOf.get(key) ?? []).map((each) => each.group) : requests);
+    const ongoing = isRecent && (loss ? isNotable(sharesOf(loss, peers(), overall)) : group.isWaiting);
+    if (ongoing && loss) lost.add(loss);
     if (finding) symptoms.push({ finding, fleet: key, requests: totals.refused + totals.waiting, ongoing });
   }
   const activityOf = (key: string) => ({
@@ -112,7 +123,7 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
   const matches = decideFailedMatches(records, activityOf, now);
   for (const { namespace, fleet, failed, notable } of matches) {
     addTo(namespace, fleet, { ...NO_REQUESTS, failedMatches: failed });
-    if (notable) symptoms.push({ ...notable, fleet: `${namespace}/${fleet}`, requests: 0, matches: failed });
+    if (notable) symptoms.push({ ...notable, fleet: `${namespace}/${fleet}`, requests: 0, matches: notable.failed });
   }
   // These would refuse the next request. A fleet whose servers are merely all in use may be meant to be full.
   for (const each of facts) {
@@ -143,9 +154,10 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
   const totals = sum(fleets);
   const sinceLast = (name: keyof RequestTotals): number =>
     requests.reduce((least, each) => (totalsOf(each)[name] ? Math.min(least, now - each.lastAt) : least), Infinity);
-  const since = { served: sinceLast("served"), refused: sinceLast("refused"), passedOn: sinceLast("passedOn") };
+  const since = { served: sinceLast("served"), refused: sinceLast("refused") };
   const isKnown = snapshot.requests !== undefined;
-  const headline = decideHeadline({ ...totals, causes, matches, isRefusing, since, isKnown });
+  const [isRefusing, isPassingOn] = [lost.has("refused"), lost.has("passedOn")];
+  const headline = decideHeadline({ ...totals, causes, matches, isRefusing, isPassingOn, since, isKnown });
   return { ...headline, windowSeconds: RECENT_MS / 1000, ...totals, causes, fleets };
 }
 
@@ -187,11 +199,20 @@ const COLUMNS: Readonly<Record<string, keyof RequestTotals>> = {
   PassedOn: "passedOn",
 };
 
-function totalsOf(requests: Requests): RequestTotals {
-  const { outcome, isWaiting, count } = requests;
+function totalsOf(requests: Requests, count = requests.count): RequestTotals {
+  const { outcome, isWaiting } = requests;
   if (isWaiting) return { ...NO_REQUESTS, waiting: count };
   if (outcome === "Forwarded") return { ...NO_REQUESTS, served: count, forwarded: count };
   return { ...NO_REQUESTS, [COLUMNS[resultOf(requests) ?? ""] ?? "refused"]: count };
+}
+
+function sharesOf(loss: Loss, groups: readonly Requests[], overall: RequestTotals): Shares {
+  const share = (totals: RequestTotals): Share => ({ lost: totals[loss], served: totals.served });
+  return {
+    latest: share(sum(groups.map((each) => totalsOf(each, each.latest)))),
+    recent: share(sum(groups.map((each) => totalsOf(each)))),
+    cluster: share(overall),
+  };
 }
 
 function sum(all: readonly RequestTotals[]): RequestTotals {
@@ -207,10 +228,10 @@ function sum(all: readonly RequestTotals[]): RequestTotals {
   };
 }
 
-/** A cause is worded by the symptom with the most requests. */
+/** A cause is worded by its failed matches, or else by the symptom with the most requests. */
 function fold(symptoms: readonly Symptom[]): Cause[] {
   const groups = Map.groupBy(
-    symptoms.toSorted((a, b) => b.requests - a.requests),
+    symptoms.toSorted((a, b) => (b.matches ?? 0) - (a.matches ?? 0) || b.requests - a.requests),
     ({ finding }) => `${finding.reason} ${finding.subject}`,
   );
   const causes = [...groups.values()].map((group): Cause => {

@@ -9,6 +9,7 @@ import { conditionOf } from "#api/meta/conditions.ts";
 import type { Cause } from "#rules/allocation/allocation-status.ts";
 import { diagnoseFleet, lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
+import { canUndo } from "#rules/fleet/rollout.ts";
 import { isUnreachable, MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 
 export interface FleetFacts {
@@ -141,16 +142,17 @@ function failedStarts({ fleet, sets, inUse }: FleetFacts, { nodes, isLocal }: Ho
       command: `describe fleet ${argumentsOf(fleet)}`,
     };
   const isCurrent = set.metadata.name === rollout?.gameServerSet;
-  const hasWorked = rollout?.earlierRevisions?.some(({ outcome }) => outcome === "Stable");
-  const canUndo = isCurrent && (hasWorked || (rollout?.stableRevision ?? rollout?.revision) !== rollout?.revision);
+  const isUndoable = canUndo(fleet, set.metadata.name);
   const revision = isCurrent ? rollout?.revision : rollout?.stableRevision;
   const fails = problem.reason === "FailsAfterReady" ? "fail just after they become Ready" : "do not become Ready";
   return {
     reason: "BrokenBuild",
     subject,
     message: `The servers of fleet ${name}${revision ? `, revision ${revision},` : ""} ${fails}: ${gist}.`,
-    advice: canUndo ? "To go back to the last revision that worked" : "Release a build that works. To see how it fails",
-    command: `${canUndo ? "rollout undo" : "why"} ${argumentsOf(fleet)}`,
+    advice: isUndoable
+      ? "To go back to the last revision that worked"
+      : "Release a build that works. To see how it fails",
+    command: `${isUndoable ? "rollout undo" : "why"} ${argumentsOf(fleet)}`,
   };
 }
 

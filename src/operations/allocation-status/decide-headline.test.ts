@@ -36,6 +36,13 @@ const crashes = (count: number, more: Partial<Ending> = {}, agoMs = 0) => ({
 });
 const of = (failed: number, total: number) => ({ recentMatches: { failed, total } });
 
+const ofSet = (failed: number, total: number, set: [failed: number, total: number]) => ({
+  recentMatches: { failed, total, set: { failed: set[0], total: set[1] } },
+});
+const OLD = { gameServerSetName: "old", revision: 1 };
+const both = (...scenes: ReturnType<typeof crashes>[]) => ({ records: scenes.flatMap(({ records }) => records) });
+const served = (count: number, ...others: RecentRequests[]) => reports({ recent: [calls("Served", count), ...others] });
+
 const released = (revision: number, gameServerSet: string): Fleet => ({
   ...fleetOf("arena", 1),
   status: { rollout: { revision, gameServerSet, earlierRevisions: [{ revision: 1, outcome: "Stable" }] } },
@@ -56,6 +63,38 @@ test("matches that crash on a new build are the headline, with the game's last l
     summary: "Matches are failing in fleet arena: 12 of 13 crashed in the last 5 minutes, all on revision 2.",
     causes: [{ message: expect.stringContaining("fatal: no spawn point"), command: "rollout undo arena", matches: 12 }],
   });
+});
+
+test("a failing canary in a large fleet is the headline, although the stable revision had a crash too", () => {
+  const scene = both(crashes(5, ofSet(6, 2000, [5, 6])), crashes(1, { ...OLD, ...ofSet(1, 2000, [1, 1994]) }, 9000));
+  expect(decide(scene)).toMatchObject({
+    state: "Failing",
+    summary: "Some matches are failing in fleet arena: 5 of 6 on revision 2 crashed in the last 5 minutes.",
+    failedMatches: 6,
+    causes: [{ command: "rollout undo arena", matches: 5 }],
+  });
+});
+
+const withRollout = (rollout: object) => ({
+  fleets: [{ ...fleetOf("arena", 1), status: { rollout: { revision: 2, gameServerSet: "new", ...rollout } } }],
+});
+
+test.each<[string, string, Partial<ClusterObjects>]>([
+  ["one of which ran the last revision", "rollout undo", both(crashes(9), crashes(1, OLD))],
+  ["whose records name no revision", "rollout undo", crashes(9, { revision: undefined })],
+  ["that were not confirmed", "why", crashes(9, { reason: "ClaimTimeout" })],
+  ["that did not load", "rollout undo", crashes(9, { reason: "LoadTimeout" })],
+  ["after a quick release", "rollout undo", { ...crashes(9), ...withRollout({ earlierRevisions: [{ revision: 1 }] }) }],
+  ["after a release of 0.2.0", "rollout undo", { ...crashes(9), ...withRollout({ stableRevision: 2 }) }],
+  ["of the first revision", "why", { ...crashes(9), ...withRollout({ revision: 1 }) }],
+  ["of the last revision", "why", both(crashes(1), crashes(9, OLD))],
+  [
+    "with only a broken revision before",
+    "why",
+    { ...crashes(9), ...withRollout({ earlierRevisions: [{ revision: 1, outcome: "Blocked" }] }) },
+  ],
+])("for failed matches %s, the command is %s", (_, command, scene) => {
+  expect(decide(scene).causes[0]?.command).toBe(`${command} arena`);
 });
 
 const UNKNOWN = calls("Failed", 5000, { rejected: "UnknownCaller", fleet: undefined });
@@ -81,6 +120,64 @@ test.each<[string, string, string, Partial<ClusterObjects>]>([
     "Serving",
     "earlier EmptyBuffer",
     reports({ recent: [calls("Served", 999, {}, 50_000), calls("NoServer", 1, {}, 40_000)] }),
+  ],
+  ["one crash on a canary", "Serving", "", crashes(1, ofSet(1, 2000, [1, 1]))],
+  ["a lost node under a canary", "Serving", "", crashes(4, { reason: "NodeLost", ...ofSet(4, 2000, [4, 6]) })],
+  [
+    "an undone build, and one crash of the restored one",
+    "Serving",
+    "earlier MatchesFail",
+    {
+      ...both(crashes(9, ofSet(9, 60, [9, 9]), 9000), crashes(1, { ...OLD, ...ofSet(10, 60, [1, 51]) })),
+      fleets: [released(3, "old")],
+    },
+  ],
+  ["one refusal in a thousand, just now", "Serving", "earlier EmptyBuffer", served(1000, calls("NoServer", 1))],
+  [
+    "one refusal in a thousand, by a fleet that is still empty",
+    "Serving",
+    "earlier EmptyBuffer",
+    { servers: [], ...reports({ recent: [calls("Served", 1000, {}, 90_000), calls("NoServer", 1)] }) },
+  ],
+  [
+    "one call in a thousand that goes on elsewhere",
+    "Serving",
+    "earlier EmptyBuffer",
+    served(1000, calls("NoServer", 1, { passedOn: true })),
+  ],
+  [
+    "one refusal among many calls after an outage",
+    "Serving",
+    "earlier EmptyBuffer",
+    served(1000, { ...calls("NoServer", 1), counts: { [bucketOf(NOW)]: 1, [bucketOf(NOW - 200_000)]: 900 } }),
+  ],
+  [
+    "a few invalid requests among many",
+    "Serving",
+    "earlier RequestsFail",
+    served(1000, calls("Failed", 4, { fleet: undefined })),
+  ],
+  ["a quiet cluster whose only call fails", "Refusing", "EmptyBuffer", reports({ recent: [calls("NoServer", 1)] })],
+  [
+    "a small fleet whose calls all fail",
+    "Refusing",
+    "NoMatchingServer",
+    served(1000, calls("NoServer", 3, { fleet: "duel" })),
+  ],
+  [
+    "a world that takes no players",
+    "Refusing",
+    "WorldUnavailable",
+    reports({ recent: [calls("Failed", 3, { reason: "WORLD_UNAVAILABLE" })] }),
+  ],
+  [
+    "a game that never loads",
+    "Failing",
+    "LoadTimeout",
+    {
+      ...crashes(3, { reason: "LoadTimeout" }),
+      ...reports({ recent: [calls("Failed", 1, { reason: "LOAD_TIMEOUT" })] }),
+    },
   ],
   ["a scanner", "Serving", "UnknownCallers", reports({ recent: [calls("Served", 1), UNKNOWN] })],
   ["only unknown callers", "AtRisk", "UnknownCallers", reports({ recent: [UNKNOWN] })],

@@ -2,21 +2,22 @@
 import type { AllocationStatus, Cause, RequestTotals } from "#rules/allocation/allocation-status.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
 import { counted, listed } from "./decide-fleet-cause.ts";
-import type { FailedMatches } from "./decide-match-cause.ts";
+import type { FailedMatches, MatchCounts } from "./decide-match-cause.ts";
+import { NOTABLE_SHARE } from "./decide-notable.ts";
 
 /** Refusals have stopped once there was none for this long. */
 export const QUIET_MS = 30_000;
-/** A smaller share of refusals is no outage, even if the last call was one of them. */
-const NOTABLE_SHARE = 0.05;
 const WINDOW = `in the last ${RECENT_MS / 60_000} minutes`;
 
 export interface Evidence extends RequestTotals {
   readonly causes: readonly Cause[];
   readonly matches: readonly FailedMatches[];
-  /** Calls were refused just now, or by a fleet that has had no server since. */
+  /** A notable share of calls was refused just now, or by a fleet that has had no server since. */
   readonly isRefusing: boolean;
+  /** A notable share of calls went on to other clusters just now. */
+  readonly isPassingOn: boolean;
   /** Milliseconds since the last call with each result. Infinite if there was none. */
-  readonly since: Readonly<Record<"served" | "refused" | "passedOn", number>>;
+  readonly since: Readonly<Record<"served" | "refused", number>>;
   /** False if the reports cannot be read. */
   readonly isKnown: boolean;
 }
@@ -28,26 +29,29 @@ export function decideHeadline(evidence: Evidence): Headline {
   const failing = evidence.matches.filter(({ notable }) => notable?.ongoing);
   const calls = aboutCalls(evidence);
   if (failing.length === 0) {
-    const earlier = evidence.matches.reduce((total, { failed, notable }) => total + (notable ? failed : 0), 0);
+    const earlier = evidence.matches.reduce((total, { notable }) => total + (notable?.failed ?? 0), 0);
     const note = earlier > 0 ? ` ${earlier} ${earlier === 1 ? "match" : "matches"} failed earlier.` : "";
     return { ...calls, summary: calls.summary + note };
   }
-  const sum = (field: "failed" | "total"): number => failing.reduce((total, each) => total + each[field], 0);
-  const [failed, total] = [sum("failed"), sum("total")];
+  const { failed, total } = sum(failing.flatMap(({ notable }) => notable ?? []));
   const fleets = failing.flatMap(({ namespace, fleet }) => (fleet ? `${namespace}/${fleet}` : []));
   const where = fleets.length === failing.length ? ` in ${fleetNames(fleets)}` : "";
   const predicate = failing.length === 1 ? failing[0]?.notable?.predicate : `failed ${WINDOW}`;
-  const summary = `${2 * failed >= total ? "Matches" : "Some matches"} are failing${where}: ${failed} of ${total} ${predicate}.`;
+  const summary = `${2 * failed >= sum(failing).total ? "Matches" : "Some matches"} are failing${where}: ${failed} of ${total} ${predicate}.`;
   if (calls.state !== "Refusing") return { state: "Failing", summary };
   return evidence.refused > failed
     ? { state: "Refusing", summary: `${calls.summary} ${summary}` }
     : { state: "Failing", summary: `${summary} ${calls.summary}` };
 }
 
+const sum = (all: readonly MatchCounts[]): MatchCounts =>
+  all.reduce((a, b) => ({ failed: a.failed + b.failed, total: a.total + b.total }));
+
 const fleetNames = (keys: readonly string[]): string =>
   `${keys.length === 1 ? "fleet" : "fleets"} ${listed(keys.map((key) => key.replace(/^default\//, "")))}`;
 
-function aboutCalls({ served, refused, waiting, passedOn, causes, since, isRefusing, isKnown }: Evidence): Headline {
+function aboutCalls(evidence: Evidence): Headline {
+  const { served, refused, waiting, passedOn, causes, since, isRefusing, isPassingOn, isKnown } = evidence;
   const ongoing = causes.filter((cause) => cause.ongoing);
   const share = `${refused} of ${counted(served + refused, "call")} ${refused === 1 ? "was" : "were"} refused ${WINDOW}`;
   const seconds = (ms: number): string => `${Math.max(0, Math.round(ms / 1000))} s`;
@@ -61,10 +65,10 @@ function aboutCalls({ served, refused, waiting, passedOn, causes, since, isRefus
       state: "Waiting",
       summary: `Players are waiting for matches: ${counted(waiting, "call")} found no server yet.`,
     };
-  if (since.passedOn < QUIET_MS)
+  if (isPassingOn)
     return {
       state: "AtRisk",
-      summary: `Players are being sent to other clusters: ${passedOn} of ${counted(served + refused + passedOn, "call")} went on from here without a server ${WINDOW}.`,
+      summary: `Players are being sent to other clusters: ${passedOn} of ${counted(served + refused + passedOn, "call")} went on from here without a server ${WINDOW}. Only those clusters know whether they got one.`,
     };
   const atRisk = [...new Set(ongoing.flatMap(({ fleets, matches }) => (matches ? [] : fleets)))];
   if (atRisk.length > 0)
@@ -74,7 +78,8 @@ function aboutCalls({ served, refused, waiting, passedOn, causes, since, isRefus
       state: "Unknown",
       summary: "Calls are not shown, because allocationdemands.stadion.dev cannot be listed.",
     };
-  if (served > 0 && (since.served < since.refused || refused < NOTABLE_SHARE * (served + refused))) {
+  const areRare = since.refused < QUIET_MS || refused < NOTABLE_SHARE * (served + refused);
+  if (served > 0 && (since.served < since.refused || areRare)) {
     const refusals =
       refused > 0
         ? `. ${refused} ${refused === 1 ? "was" : "were"} refused, the last ${seconds(since.refused)} ago`

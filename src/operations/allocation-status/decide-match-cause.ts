@@ -1,20 +1,25 @@
 /** How many of each fleet's recent matches failed, and whether that is enough to be the headline. */
 import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { failureLine } from "#api/core/pod-failure.ts";
 import { END_REASONS, type EndReason, isFailedMatch } from "#api/endings/end-reason.ts";
 import type { Ending, GameServerRecord } from "#api/endings/record.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
+import { canUndo, isInCanary } from "#rules/fleet/rollout.ts";
 import { type Finding, type FleetFacts, inNamespace } from "./decide-fleet-cause.ts";
 
-export interface FailedMatches {
-  readonly namespace: string;
-  /** Empty for servers without a fleet. */
-  readonly fleet: string;
+export interface MatchCounts {
   readonly failed: number;
   /** Includes the failed and the running ones. */
   readonly total: number;
-  /** Absent if the failures are too few to matter. */
-  readonly notable?: {
+}
+
+export interface FailedMatches extends MatchCounts {
+  readonly namespace: string;
+  /** Empty for servers without a fleet. */
+  readonly fleet: string;
+  /** Absent if the failures are too few to matter. Its counts are those of one revision, if only that fails. */
+  readonly notable?: MatchCounts & {
     readonly finding: Finding;
     /** Such as "crashed in the last 5 minutes, all on revision 2". */
     readonly predicate: string;
@@ -40,10 +45,30 @@ const VERBS: Partial<Record<EndReason, string>> = {
   Crashed: "crashed",
   OutOfMemory: "ran out of memory",
   HealthTimeout: "hung",
+  LoadTimeout: "did not load",
   ClaimTimeout: "went unconfirmed",
 };
 
+export const LOAD_ADVICE = `Check that the game calls SetAnnotation("loaded", "true") in every match, or raise loadSeconds`;
+
+/** Some of a fleet's matches. */
+interface Sample extends MatchCounts {
+  /** Those that have a record, the newest first. */
+  readonly endings: readonly [Ending, ...Ending[]];
+  readonly isNotable: boolean;
+  readonly ongoing: boolean;
+}
+
 const endOf = ({ endedAt }: Ending): number => Date.parse(endedAt);
+
+/** A newer controller may know more reasons. */
+const outcomeOf = ({ reason }: Ending) =>
+  Object.hasOwn(END_REASONS, reason) ? END_REASONS[reason].outcome : undefined;
+
+export const undoMayHelp = (fleet: Fleet, ending: Ending): boolean =>
+  outcomeOf(ending) === "Failed" && canUndo(fleet, ending.gameServerSetName);
+
+const areMany = ({ failed, total }: MatchCounts): boolean => failed >= MIN_FAILED && failed >= total * NOTABLE_SHARE;
 
 /** `activityOf` takes `namespace/name`. */
 export function decideFailedMatches(
@@ -57,22 +82,52 @@ export function decideFailedMatches(
   const byFleet = Map.groupBy(recent, ({ metadata, spec }) => `${metadata.namespace}/${spec.fleetName ?? ""}`);
   return [...byFleet].map(([key, group]) => {
     const [namespace = "", fleet = ""] = key.split("/");
-    const endings = group.map(({ spec }) => spec) as [Ending, ...Ending[]];
-    const { facts, served, lastServedAt } = activityOf(key);
-    // Only some failures have a record, but each has the controller's counts. Those of earlier versions have none.
-    const counts = endings[0].recentMatches;
-    const failed = Math.max(endings.length, counts?.failed ?? 0);
-    const total = Math.max(counts?.total ?? served, failed + (facts?.inUse ?? 0));
-    const matches = { namespace, fleet, failed, total };
-    // The counts stop at the last failure, so the calls since then count too.
-    const isNotable = failed < MIN_FAILED ? 2 * failed >= Math.max(total, served) : failed >= total * NOTABLE_SHARE;
-    if (!isNotable) return matches;
-    const lastAt = endOf(endings[0]);
-    const hasStopped = now - lastAt >= QUIET_MS && lastServedAt > lastAt;
-    const ongoing = !hasStopped && !endings.every((ending) => isReplaced(ending, facts));
-    return { ...matches, notable: { ...describe(matches, endings, facts), ongoing } };
+    const activity = activityOf(key);
+    const whole = fleetSample(group.map(({ spec }) => spec) as [Ending, ...Ending[]], activity, now);
+    const [worst] = [...Map.groupBy(whole.endings, ({ gameServerSetName }) => gameServerSetName).values()]
+      .flatMap((endings) => setSample(endings as [Ending, ...Ending[]], activity, now) ?? [])
+      .filter(({ isNotable }) => isNotable)
+      .sort((a, b) => Number(b.ongoing) - Number(a.ongoing) || b.failed - a.failed);
+    // The other revisions must neither hide a failing one, nor keep it in the headline after it has gone.
+    const isAlone = worst && !areMany({ failed: whole.failed - worst.failed, total: whole.total - worst.total });
+    const sample = worst && (isAlone || !whole.isNotable) ? worst : whole;
+    const matches = { namespace, fleet, failed: whole.failed, total: whole.total };
+    if (!sample.isNotable) return matches;
+    const { failed, total, ongoing } = sample;
+    return { ...matches, notable: { failed, total, ongoing, ...describe(matches, sample, activity.facts) } };
   });
 }
+
+function fleetSample(endings: Sample["endings"], activity: Activity, now: number): Sample {
+  const { facts, served } = activity;
+  // Only some failures have a record, but each has the controller's counts. Those of earlier versions have none.
+  const counts = endings[0].recentMatches;
+  const failed = Math.max(endings.length, counts?.failed ?? 0);
+  const total = Math.max(counts?.total ?? served, failed + (facts?.inUse ?? 0));
+  // The counts stop at the last failure, so the calls since then count too.
+  const isNotable = areMany({ failed, total }) || 2 * failed >= Math.max(total, served);
+  const ongoing = !hasStopped(endings[0], activity, now) && !endings.every((ending) => isReplaced(ending, facts));
+  return { endings, failed, total, isNotable, ongoing };
+}
+
+/** Undefined if the set has no counts, or if its build is not to blame. */
+function setSample(endings: Sample["endings"], activity: Activity, now: number): Sample | undefined {
+  const [last] = endings;
+  const counts = last.recentMatches?.set;
+  if (!counts || outcomeOf(commonest(endings)[0]) === "Disrupted") return undefined;
+  const rollout = activity.facts?.fleet.status?.rollout ?? {};
+  // A canary may get too few matches to judge it by the last minutes alone.
+  const isFailingCanary =
+    isInCanary(rollout) &&
+    !!rollout.matches?.failing &&
+    last.gameServerSetName === rollout.gameServerSet &&
+    2 * counts.failed >= counts.total;
+  const ongoing = (isFailingCanary || !hasStopped(last, activity, now)) && !isReplaced(last, activity.facts);
+  return { endings, ...counts, isNotable: isFailingCanary || areMany(counts), ongoing };
+}
+
+const hasStopped = (last: Ending, { lastServedAt }: Activity, now: number): boolean =>
+  now - endOf(last) >= QUIET_MS && lastServedAt > endOf(last);
 
 /** True if its build has no server left, and will get no new one. */
 function isReplaced({ gameServerSetName: set }: Ending, facts: FleetFacts | undefined): boolean {
@@ -81,25 +136,32 @@ function isReplaced({ gameServerSetName: set }: Ending, facts: FleetFacts | unde
   return set !== undefined && !hasServers && (!facts || set !== current || abort !== undefined);
 }
 
-/** `endings` has the newest first. */
+/** Those with the most frequent reason. */
+const commonest = (endings: Sample["endings"]): Sample["endings"] =>
+  Map.groupBy(endings, ({ reason }) => reason)
+    .values()
+    .reduce((most, each) => (each.length > most.length ? each : most)) as [Ending, ...Ending[]];
+
 function describe(
-  { namespace, fleet, failed, total }: FailedMatches,
-  endings: readonly Ending[],
+  all: FailedMatches,
+  { endings, failed, total }: Sample,
   facts: FleetFacts | undefined,
 ): { readonly finding: Finding; readonly predicate: string } {
-  const byReason = [...Map.groupBy(endings, ({ reason }) => reason).values()];
-  const main = byReason.reduce((most, each) => (each.length > most.length ? each : most));
-  const { reason, revision, gameServerName } = main[0] as Ending;
+  const { namespace, fleet } = all;
+  const main = commonest(endings);
+  const [{ reason, revision, gameServerName }] = main;
   const { outcome, summary } = END_REASONS[reason];
-  const verb = (byReason.length === 1 && VERBS[reason]) || "failed";
+  const verb = (main.length === endings.length && VERBS[reason]) || "failed";
+  const build = revision ? `revision ${revision}` : "one revision";
+  const part = total < all.total ? `on ${build} ` : "";
   const isOneBuild = outcome === "Failed" && revision && endings.every((each) => each.revision === revision);
-  const where = isOneBuild ? `,${failed > 1 ? " all" : ""} on revision ${revision}` : "";
+  const where = isOneBuild && !part ? `,${failed > 1 ? " all" : ""} on ${build}` : "";
   const line = failureLine(main.find(({ output }) => output)?.output ?? "");
   const why = `why ${fleet || gameServerName}${inNamespace(namespace)}`;
   const owner = fleet ? `fleet ${fleet}` : `namespace ${namespace}`;
   const subject = `${namespace}/${fleet}`;
-  const message = `In ${owner}, ${failed} of ${total} ${total === 1 ? "match" : "matches"} ${verb}. ${summary}${line ? `: ${line.replace(/\.$/, "")}` : ""}.`;
-  const predicate = `${verb} in the last ${RECENT_MS / 60_000} minutes${where}`;
+  const message = `In ${owner}, ${failed} of ${total} ${total === 1 ? "match" : "matches"} ${part}${verb}. ${summary}${line ? `: ${line.replace(/\.$/, "")}` : ""}.`;
+  const predicate = `${part}${verb} in the last ${RECENT_MS / 60_000} minutes${where}`;
   const found = (reason: Finding["reason"], advice: string, command = why) => ({
     finding: { reason, subject, message, advice, command },
     predicate,
@@ -110,13 +172,12 @@ function describe(
       "Check that players can reach the servers, and that the matchmaker or the game confirms each match. To see them",
     );
   if (outcome === "Disrupted") return found("MatchesDisrupted", "The game is not at fault. To see what ended them");
-  const { revision: current, stableRevision = current, earlierRevisions, abort } = facts?.fleet.status?.rollout ?? {};
-  const hasWorked = stableRevision !== current || earlierRevisions?.some((each) => each.outcome === "Stable");
-  return isOneBuild && revision === current && hasWorked && !abort
+  const [cause, check] = reason === "LoadTimeout" ? [reason, `${LOAD_ADVICE}. `] : ["MatchesFail" as const, ""];
+  return facts && 2 * main.filter((each) => undoMayHelp(facts.fleet, each)).length >= main.length
     ? found(
-        "MatchesFail",
-        `If the release of revision ${revision} caused this, go back to the last one that worked`,
+        cause,
+        `${check}If the release of revision ${facts.fleet.status?.rollout?.revision} caused this, undo it`,
         `rollout undo ${fleet}${inNamespace(namespace)}`,
       )
-    : found("MatchesFail", "To see how they ended");
+    : found(cause, `${check}To see how they ended`);
 }

@@ -13,8 +13,9 @@ import {
   inNamespace,
   listed,
 } from "./decide-fleet-cause.ts";
+import { LOAD_ADVICE } from "./decide-match-cause.ts";
 import { matchesAny, type Requests, selectsStandalone } from "./decide-requests.ts";
-import { hasFullList, listsFull } from "./decide-warnings.ts";
+import { hasFullList, listsFull, REPLACE_TOKEN } from "./decide-warnings.ts";
 
 /** The cluster of one multi-cluster policy. */
 export interface Region {
@@ -48,22 +49,49 @@ export function decideRequestCause(
   facts: FleetFacts | undefined,
   place: Place,
 ): Finding | undefined {
+  const { outcome, multiCluster, passedOn, isWaiting } = requests;
+  const finding = causeOf(requests, facts, place);
+  const hasOthers = place.regions.some((each) => each.localNamespace === undefined && !isDown(each));
+  const triedOthers = hasOthers && multiCluster && outcome === "NoServer" && !passedOn && !isWaiting;
+  return finding && triedOthers && facts?.allocatable.length === 0
+    ? { ...finding, message: `${finding.message} No other cluster that the calls could use had a server either.` }
+    : finding;
+}
+
+/** Its messages about requests are in the past tense, because they are also shown once the cause is over. */
+function causeOf(requests: Requests, facts: FleetFacts | undefined, place: Place): Finding | undefined {
   const { outcome, multiCluster, namespace, selectors, isWaiting, count } = requests;
   if (outcome === "Served" || outcome === "Forwarded" || outcome === "NoRoom") return undefined;
   if (requests.rejected)
     return {
       reason: "CredentialsRejected",
       subject: namespace,
-      message: `The allocator turns away ${requests.message}.`,
+      message: `The allocator turned away ${requests.message}.`,
       ...(requests.message?.startsWith("token:")
-        ? { advice: "Give the matchmaker a valid token for its namespace. To see the tokens", command: "token list" }
+        ? REPLACE_TOKEN
         : { advice: "Give the matchmaker a valid client certificate" }),
+    };
+  if (requests.reason === "WORLD_UNAVAILABLE")
+    return {
+      reason: "WorldUnavailable",
+      subject: namespace,
+      message: `Players could not join their world: ${requests.message}.`,
+      advice:
+        "A world opens again once its server has gone, so send waitSeconds to wait for that. If this lasts, check the server's node",
+      command: "get nodes",
+    };
+  if (requests.reason === "LOAD_TIMEOUT")
+    return {
+      reason: "LoadTimeout",
+      subject: `${facts?.fleet.metadata.namespace ?? namespace}/${requests.fleet}`,
+      message: `Calls waited for the game in vain: ${requests.message}.`,
+      advice: LOAD_ADVICE,
     };
   if (outcome === "TooFar")
     return {
       reason: "RegionsTooFar",
       subject: namespace,
-      message: "No region is within the latency limit. More servers would not help.",
+      message: "No region was within the latency limit. More servers would not help.",
       advice: "Raise the requests' maxLatencyMs, or add a region nearer to the players",
     };
   const isEmpty = facts?.allocatable.length === 0;
@@ -77,7 +105,7 @@ export function decideRequestCause(
     return {
       reason: "RequestsFail",
       subject: namespace,
-      message: `Requests end in an error: ${requests.message}`,
+      message: `Requests ended in an error: ${requests.message}`,
       advice: "Correct the request, or look for this error in the allocator's log",
     };
   const needsSeat = selectors?.every(({ lists }) => Object.values(lists ?? {}).some((each) => each.minAvailable));
@@ -100,7 +128,7 @@ export function decideRequestCause(
 const overload = ({ isLocal }: Hosts): Finding => ({
   reason: "Overload",
   subject: "",
-  message: "Requests arrive faster than servers can be allocated. More Ready servers would not help.",
+  message: "Requests arrived faster than servers could be allocated. More Ready servers would not help.",
   advice: `Have matchmakers send fewer requests at once, with longer deadlines, and retry after a random pause. If that load is normal, ${
     isLocal
       ? "give the cluster more CPU or a faster disk"

@@ -6,13 +6,22 @@ import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts
 import { validateSelector } from "#api/allocation/validate-selector.ts";
 import { selectorMatcher } from "#rules/allocation/match.ts";
 import { forNewServer, newServer } from "#rules/allocation/new-server.ts";
-import { countOf, groupKey, type RequestKind, resultOf, targetOf } from "#rules/allocation/recent-requests.ts";
+import {
+  BUCKET_MS,
+  countOf,
+  groupKey,
+  type RequestKind,
+  resultOf,
+  targetOf,
+} from "#rules/allocation/recent-requests.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
 import type { FleetFacts } from "./decide-fleet-cause.ts";
 
 export interface Requests extends RequestKind {
   readonly namespace: string;
   readonly count: number;
+  /** How many of them ended in the last 30 to 60 seconds. */
+  readonly latest: number;
   /** They have no outcome yet. `outcome` is the one that they get if nothing changes. */
   readonly isWaiting: boolean;
   /** Milliseconds since the epoch. */
@@ -35,20 +44,22 @@ export function decideRequests(demands: readonly AllocationDemand[], now: number
   const add = (requests: Requests): void => {
     const key = `${requests.isWaiting} ${groupKey(requests)}`;
     const known = groups.get(key);
-    const latest = known && known.lastAt > requests.lastAt ? known : requests;
-    if (requests.count > 0) groups.set(key, { ...latest, count: requests.count + (known?.count ?? 0) });
+    const newest = known && known.lastAt > requests.lastAt ? known : requests;
+    const [count, latest] = [requests.count + (known?.count ?? 0), requests.latest + (known?.latest ?? 0)];
+    if (requests.count > 0) groups.set(key, { ...newest, count, latest });
   };
   for (const { metadata, spec } of demands) {
     const { namespace = "" } = metadata;
     for (const each of [...(spec.recent ?? []), ...(spec.otherRecent ?? [])]) {
       const { counts: _, lastTime, ...kind } = each;
-      add({ namespace, ...kind, count: countOf(each, now), isWaiting: false, lastAt: Date.parse(lastTime) });
+      const [count, latest] = [countOf(each, now), countOf(each, now, BUCKET_MS)];
+      add({ namespace, ...kind, count, latest, isWaiting: false, lastAt: Date.parse(lastTime) });
     }
     if (!isCurrent(metadata, now)) continue;
     for (const { count, selectors, lists } of spec.requests) {
       const target = targetOf({ selectors, lists });
       const outcome = target.selectors.length > 0 ? "NoServer" : "NoRoom";
-      add({ namespace, ...target, outcome, count, isWaiting: true, lastAt: now });
+      add({ namespace, ...target, outcome, count, latest: count, isWaiting: true, lastAt: now });
     }
   }
   return withoutRetried([...groups.values()]);
@@ -56,12 +67,17 @@ export function decideRequests(demands: readonly AllocationDemand[], now: number
 
 /** A retry may have been refused unread, so its fleet is not known, and it cancels any refusal of its namespace. */
 function withoutRetried(groups: readonly Requests[]): Requests[] {
-  const retries = new Map(groups.flatMap(({ retried, namespace, count }) => (retried ? [[namespace, count]] : [])));
+  const retries = new Map(groups.filter(({ retried }) => retried).map((each) => [each.namespace, { ...each }]));
   return groups.flatMap((group) => {
-    if (resultOf(group) !== "Overloaded") return group.retried ? [] : group;
-    const left = retries.get(group.namespace) ?? 0;
-    retries.set(group.namespace, Math.max(0, left - group.count));
-    return group.count > left ? { ...group, count: group.count - left } : [];
+    const left = retries.get(group.namespace);
+    if (!left || resultOf(group) !== "Overloaded") return group.retried ? [] : group;
+    const rest = { ...group };
+    for (const field of ["count", "latest"] as const) {
+      const canceled = Math.min(left[field], rest[field]);
+      left[field] -= canceled;
+      rest[field] -= canceled;
+    }
+    return rest.count > 0 ? { ...rest, latest: Math.min(rest.latest, rest.count) } : [];
   });
 }
 

@@ -6,6 +6,11 @@ import type { Requests } from "./decide-requests.ts";
 
 const HOUR_MS = 3_600_000;
 
+export const REPLACE_TOKEN = {
+  advice: `Run "token create" with another name, switch the matchmaker to the new token, and then "token revoke" the old one. To see each token's namespaces and permissions`,
+  command: "token list",
+};
+
 /** For requests whose credentials the cluster does not know. They may come from a scanner, so they are no refusals. */
 export function unknownCallers(requests: readonly Requests[]): Finding | undefined {
   const count = requests.reduce((sum, each) => sum + each.count, 0);
@@ -35,12 +40,7 @@ export function expiringCredentials(credentials: readonly ExpiringCredential[], 
       reason: "CredentialsExpiring",
       subject: kind,
       message: `${kind} "${name}" ${when} at ${expiresAt}.${next}`,
-      ...(kind === "Token"
-        ? {
-            advice: "Give its matchmaker a new token, and then revoke this one. To see the tokens",
-            command: "token list",
-          }
-        : { advice: "Renew it, as the guide to certificates describes" }),
+      ...(kind === "Token" ? REPLACE_TOKEN : { advice: "Renew it, as the guide to certificates describes" }),
     };
   });
 }

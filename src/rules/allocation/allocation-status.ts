@@ -5,6 +5,7 @@ export const CAUSE_NAMES = {
   MatchesFail: "Matches fail",
   MatchesUnconfirmed: "Matches not confirmed",
   MatchesDisrupted: "Matches disrupted",
+  LoadTimeout: "Matches do not load",
   CredentialsRejected: "Credentials rejected",
   Drain: "Drain",
   BrokenBuild: "Broken build",
@@ -18,6 +19,7 @@ export const CAUSE_NAMES = {
   RegionsEmpty: "No server in any region",
   RegionsTooFar: "Latency limit",
   NoMatchingServer: "Selector matches nothing",
+  WorldUnavailable: "World unavailable",
   RequestsFail: "Requests fail",
   ListsFull: "Lists still full",
   CredentialsExpiring: "Credentials expire",
@@ -39,7 +41,7 @@ export type Cause = {
   readonly requests: number;
   /** The failed matches that it accounts for, if any. */
   readonly matches?: number;
-  /** False if it affected players earlier, and no longer does. */
+  /** False if it no longer affects players, or only rarely. */
   readonly ongoing: boolean;
 };
 

@@ -12,9 +12,9 @@ export type RequestKind = Omit<RecentRequests, "counts" | "lastTime">;
 
 /** Equal for the kinds of one group, whose messages may differ. */
 export function groupKey(kind: RequestKind): string {
-  const { outcome, namespace = null, fleet = null, selectors = null, rejected = null } = kind;
+  const { outcome, namespace = null, fleet = null, selectors = null, rejected = null, reason = null } = kind;
   const flags = [kind.multiCluster, kind.passedOn, kind.retried].map((flag) => (flag ? 1 : 0));
-  return stringifyJson([outcome, namespace, fleet, flags, rejected, selectors]);
+  return stringifyJson([outcome, namespace, fleet, flags, rejected, reason, selectors]);
 }
 
 /** The result of a call. A player was left without a match unless it is `Served`, `NoRoom` or `PassedOn`. Each `Retried` cancels an `Overloaded`. */
@@ -37,11 +37,12 @@ export function reportOf(groups: readonly RecentRequests[]): Record<"recent" | "
 /** The key in `counts` for a time in milliseconds since the epoch. */
 export const bucketOf = (time: number): string => String((Math.floor(time / BUCKET_MS) * BUCKET_MS) / 1000);
 
-/** True until the end of the bucket is five minutes ago. */
-export const isRecent = (bucket: string, now: number): boolean => Number(bucket) * 1000 + BUCKET_MS > now - RECENT_MS;
+/** True until the end of the bucket is `withinMs` ago. */
+export const isRecent = (bucket: string, now: number, withinMs = RECENT_MS): boolean =>
+  Number(bucket) * 1000 + BUCKET_MS > now - withinMs;
 
-export const countOf = ({ counts }: RecentRequests, now: number): number =>
-  Object.entries(counts).reduce((sum, [bucket, count]) => (isRecent(bucket, now) ? sum + count : sum), 0);
+export const countOf = ({ counts }: RecentRequests, now: number, withinMs = RECENT_MS): number =>
+  Object.entries(counts).reduce((sum, [bucket, count]) => (isRecent(bucket, now, withinMs) ? sum + count : sum), 0);
 
 export interface RequestTarget {
   /** The fleet of the first selector that is limited to one. */

@@ -129,16 +129,33 @@ export function revisionsOf(fleet: Fleet, objects: readonly ControllerRevision[]
 export const revisionWith = (revisions: readonly Revision[], template: FleetSpec["template"]): Revision | undefined =>
   revisions.findLast((revision) => semanticEqual(revision.template, template));
 
+/** True if a revision has lost matches, and completed none. They may be too few to make it `Failed`. */
+export const hasOnlyFailed = ({ matches }: { readonly matches?: RevisionMatches | undefined }): boolean =>
+  matches?.completed === 0 && matches.failed > 0;
+
 /**
- * Where an undo goes by default: to the newest stable revision with another template. If there is none, it goes to the
- * one that is most likely to work, but never to one that was blocked, was aborted or failed.
+ * Where an undo goes by default: to the newest stable revision with another template. One whose matches have only failed
+ * comes after the other stable ones. If there is none, it goes to the one that is most likely to work, but never to one
+ * that was blocked, was aborted or failed.
  */
 export function previousRevision(fleet: Fleet, revisions: readonly Revision[]): Revision | undefined {
   const others = revisions.filter(({ template }) => !semanticEqual(template, fleet.spec.template));
-  const newest = (wanted?: RevisionOutcome) => others.findLast(({ outcome }) => outcome === wanted);
+  const sound = others.filter((each) => !hasOnlyFailed(each));
+  const newest = (wanted?: RevisionOutcome, among = sound) => among.findLast(({ outcome }) => outcome === wanted);
   const wasStable = ({ number }: Revision) =>
     fleet.status?.rollout?.earlierRevisions?.find(({ revision }) => revision === number)?.wasStable;
-  return newest("Stable") ?? others.findLast(wasStable) ?? newest(undefined) ?? newest("Undone");
+  return (
+    newest("Stable") ?? newest("Stable", others) ?? sound.findLast(wasStable) ?? newest(undefined) ?? newest("Undone")
+  );
+}
+
+/** True if an undo would replace this set with a revision that is not known to be bad. */
+export function canUndo({ status }: Fleet, set: string | undefined): boolean {
+  const { gameServerSet, revision = 0, earlierRevisions } = status?.rollout ?? {};
+  if (set === undefined || set !== gameServerSet) return false;
+  // Stadion 0.2 stored no outcomes.
+  if (!earlierRevisions) return revision > 1;
+  return earlierRevisions.some((each) => (each.outcome ? each.outcome === "Stable" : !hasOnlyFailed(each)));
 }
 
 /** A merge patch that replaces every server by starting a rollout. `now` is in milliseconds since the epoch. */

@@ -108,6 +108,17 @@ test("an exhausted fleet and a broken autoscaler raise alerts", async () => {
   await untilActive("StadionFleetExhausted", "StadionAutoscalerAtMaximum", "StadionAutoscalerFailing");
 });
 
+test("a dead allocator raises an alert, which ends when the allocator is disabled", async () => {
+  await cluster.kubectl("scale", "deployment", "agones-allocator", `--namespace=${SYSTEM}`, "--replicas=0");
+  await untilActive("StadionAllocatorDown");
+  expect(await activeAlerts()).not.toContain("StadionProcessorDown");
+  await cluster.install("agones.ping.install=false", "agones.allocator.install=false");
+  await retry(async () => {
+    expect(await query('up{stadion_dev_expects_allocator="false"} == 1')).toHaveLength(1);
+    expect(await activeAlerts()).not.toContain("StadionAllocatorDown");
+  }, 60_000);
+});
+
 test("missing components raise alerts", async () => {
   await cluster.kubectl(
     "scale",

@@ -7,6 +7,7 @@ import { expiryLabels } from "#api/allocation/coordination.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { CLUSTERHEALTHREPORTS } from "#api/multicluster/health-report.ts";
+import { matchMetadata, withHostedMatches } from "#rules/allocation/match-ids.ts";
 import { withMatchMarks, worldLabelOf } from "#rules/allocation/match-marks.ts";
 import { storedServer } from "#tests/process-harness/dashboard.ts";
 import { setUp } from "./fixture.ts";
@@ -66,4 +67,21 @@ test("finds running and ended servers by a world or match ID that is no label va
   await finds("servers", "", { name: "host" }, { name: "idle-again" });
   for (const q of [world, matchId, "guild:7"]) await finds("servers", q, { name: "host", world, matchId });
   for (const q of [world, matchId]) await finds("ended", q, { name: "crashed" });
+});
+
+test("finds a server by each of the matches that it hosts", async () => {
+  const { client, expectFrame } = await setUp();
+  const ids = ["Ticket:42/EU", "second", "third"];
+  let host = await client.create(GAMESERVERS, storedServer({ name: "host" }));
+  for (const id of ids) {
+    const spec = { metadata: matchMetadata(host.metadata.labels, host.metadata.annotations, id) };
+    const metadata = { ...host.metadata, ...spec.metadata };
+    const joined = { ...host, metadata, status: { ...host.status, state: "Allocated" as const } };
+    host = await client.update(GAMESERVERS, withHostedMatches(host, withMatchMarks(host, joined, spec), spec));
+  }
+  const finds = (q: string, ...items: object[]) =>
+    expectFrame(`view=servers&q=${encodeURIComponent(q)}`, { view: { servers: { items } } });
+  for (const q of [...ids, "match=second"]) await finds(q, { name: "host" });
+  await client.update(GAMESERVERS, { ...host, status: { ...host.status, state: "Ready" } });
+  await finds("second");
 });

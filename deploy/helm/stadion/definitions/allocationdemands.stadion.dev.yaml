@@ -438,6 +438,9 @@ spec:
                           - KnownCaller
                           - UnknownCaller
                         description: "Their credentials were rejected. KnownCaller: these are, or were, credentials of this cluster."
+                      reason:
+                        type: string
+                        description: WORLD_UNAVAILABLE or LOAD_TIMEOUT, if they failed for that reason.
                       message:
                         type: string
                         description: The error of the last one.
@@ -579,6 +582,9 @@ spec:
                           - KnownCaller
                           - UnknownCaller
                         description: "Their credentials were rejected. KnownCaller: these are, or were, credentials of this cluster."
+                      reason:
+                        type: string
+                        description: WORLD_UNAVAILABLE or LOAD_TIMEOUT, if they failed for that reason.
                       message:
                         type: string
                         description: The error of the last one.

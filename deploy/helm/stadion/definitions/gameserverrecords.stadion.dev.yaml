@@ -123,6 +123,21 @@ spec:
                       type: integer
                       format: int32
                       description: Those that failed, were disrupted or were never confirmed, including this one.
+                    set:
+                      type: object
+                      required:
+                        - total
+                        - failed
+                      properties:
+                        total:
+                          type: integer
+                          format: int32
+                          description: Those that were running or had ended.
+                        failed:
+                          type: integer
+                          format: int32
+                          description: Those that failed, were disrupted or were never confirmed, including this one.
+                      description: Those of its GameServerSet alone.
                   description: Its fleet's matches in the five minutes until then, if its own match failed.
                 output:
                   type: string

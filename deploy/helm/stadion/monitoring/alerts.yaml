@@ -16,16 +16,14 @@ groups:
         annotations:
           summary: No extensions Pod is running, so game servers cannot be created.
       - alert: StadionAllocatorDown
-        # The allocator and the processor are optional, so each is missed only if it had Pods in the last day.
-        expr: >-
-          count(last_over_time(up{multicluster_agones_dev_role="allocator"}[1d]))
-          unless count(up{multicluster_agones_dev_role="allocator"} == 1)
+        # The allocator and the processor are optional. The chart labels the controller's Pods with those that it installs.
+        expr: count(up{stadion_dev_expects_allocator="true"}) unless count(up{multicluster_agones_dev_role="allocator"} == 1)
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: No allocator Pod is running, so matchmakers cannot reach this cluster.
       - alert: StadionProcessorDown
-        expr: count(last_over_time(up{agones_dev_role="processor"}[1d])) unless count(up{agones_dev_role="processor"} == 1)
+        expr: count(up{stadion_dev_expects_processor="true"}) unless count(up{agones_dev_role="processor"} == 1)
         for: 2m
         labels: {severity: critical}
         annotations:

@@ -96,7 +96,7 @@ PROCESSOR_MAX_BATCH_SIZE: {{ .maxBatchSize }}
 {{/*
 A component's Deployment and PodDisruptionBudget. Takes root, component and values.
 The template "stadion.COMPONENT" supplies the rest as YAML: httpPort, ports, env and requests, and optionally
-serviceAccount, secrets, strategy, readinessPath and annotations.
+serviceAccount, secrets, strategy, readinessPath, labels and annotations.
 */}}
 {{- define "stadion.workload" }}
 {{- $agones := .root.Values.agones }}
@@ -129,7 +129,7 @@ spec:
     matchLabels: {{- toYaml $selector | nindent 6 }}
   template:
     metadata:
-      labels: {{- merge (dict) $selector ($values.labels | default dict) | toYaml | nindent 8 }}
+      labels: {{- merge (dict) $selector ($own.labels | default dict) ($values.labels | default dict) | toYaml | nindent 8 }}
       {{- with $annotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}

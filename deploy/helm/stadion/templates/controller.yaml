@@ -13,6 +13,10 @@ strategy: {type: Recreate}
 annotations:
   cluster-autoscaler.kubernetes.io/safe-to-evict: {{ $values.safeToEvict | quote }}
 {{- end }}
+# The alerts miss an optional component only while it is installed.
+labels:
+  stadion.dev/expects-allocator: {{ empty $agones.allocator.install | ternary "false" "true" | quote }}
+  stadion.dev/expects-processor: {{ include "stadion.gate" (list . "ProcessorAllocator") | empty | ternary "false" "true" | quote }}
 env:
   {{- include "stadion.clientEnv" (list . $values) | nindent 2 }}
   HTTP_PORT: {{ $values.http.port }}
