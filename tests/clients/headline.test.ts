@@ -312,28 +312,27 @@ test("a failing canary among many good matches is the headline", { tags: ["slow"
   const it = new Incident(await openRegions("one cluster"), "one cluster", seededRandom(SEED));
   const { world } = it.entry;
   await it.signIn();
-  const good = await it.play(it.between(85, 95));
+  const good = await it.play(it.between(65, 75));
   const canary = { steps: [{ weight: 100 }], maxFailurePercent: 100 };
   await world.changeFleet("arena", (fleet) => ({
     ...fleet,
-    spec: { ...fleet.spec, replicas: good + 8, strategy: { ...fleet.spec.strategy, canary }, template: templateOf("2") },
+    spec: {
+      ...fleet.spec,
+      replicas: good + 8,
+      strategy: { ...fleet.spec.strategy, canary },
+      template: templateOf("2"),
+    },
   }));
   await it.pass(60_000, 2000);
-  const bad = it.between(3, 4);
-  await it.call(bad, {
-    selectors: [
-      {
-        matchLabels: {
-          "agones.dev/gameserverset":
-            (await world.sets()).find(({ spec }) => versionOf(spec.template) === "2")?.metadata.name ?? "",
-        },
-      },
-    ],
-  });
-  for (const server of inState(await world.servers(), "Allocated"))
-    if (versionOf(server) === "2")
-      await world.nodes.endGame(await world.api.client.get(PODS, namespace, server.metadata.name ?? ""), "Failed");
-  await it.pass(20_000, 4000);
+  // These are fewer than 5% of the fleet's matches.
+  const bad = 3;
+  for (let each = 0; each < bad; each++) {
+    await it.call(1);
+    for (const server of inState(await world.servers(), "Allocated"))
+      if (versionOf(server) === "2")
+        await world.nodes.endGame(await world.api.client.get(PODS, namespace, server.metadata.name ?? ""), "Failed");
+    await it.pass(15_000, 1000);
+  }
   expect(await it.entry.status()).toMatchObject({
     state: "Failing",
     summary: expect.stringContaining(`${bad} of ${bad} on revision 2`),

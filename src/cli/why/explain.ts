@@ -101,7 +101,9 @@ export async function explainServer(
   } as const;
   if (ending) {
     // This only adds a hint, so a user who may not get the fleet needs no warning.
-    const fleet = ending.fleetName ? await client.get(FLEETS, namespace, ending.fleetName).catch(() => undefined) : undefined;
+    const fleet = ending.fleetName
+      ? await client.get(FLEETS, namespace, ending.fleetName).catch(() => undefined)
+      : undefined;
     const undoFleet = fleet && undoableFleet(fleet, [ending]);
     return { ...known, summary: describeCause(ending), advice: adviceFor(ending), undoFleet, ending };
   }

@@ -77,7 +77,7 @@ test("finds a server by each of the matches that it hosts", async () => {
     const spec = { metadata: matchMetadata(host.metadata.labels, host.metadata.annotations, id) };
     const metadata = { ...host.metadata, ...spec.metadata };
     const joined = { ...host, metadata, status: { ...host.status, state: "Allocated" as const } };
-    host = await client.update(GAMESERVERS, withHostedMatches(host, withMatchMarks(host, joined, spec), spec));
+    host = await client.update(GAMESERVERS, withHostedMatches(host, withMatchMarks(host, joined, spec, true), spec));
   }
   const finds = (q: string, ...items: object[]) =>
     expectFrame(`view=servers&q=${encodeURIComponent(q)}`, { view: { servers: { items } } });
