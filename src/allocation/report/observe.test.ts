@@ -8,6 +8,7 @@ import { silentLogger as log } from "#runtime/logger.ts";
 import { openAllocationWorld, requestOf } from "#tests/controller-harness/allocation.ts";
 import { type CallOptions, callFor } from "#tests/controller-harness/calls.ts";
 import { failure, noServer, overloaded, SHUTTING_DOWN } from "../failure.ts";
+import { refusal } from "../matches/service.ts";
 import { allocated, type Failed, outcomeOfError, refused } from "../outcome.ts";
 import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
 import { Observer } from "./observe.ts";
@@ -56,7 +57,7 @@ async function open() {
       );
     };
     const { refusedUnread: onOverload, rejected: onRejected } = observer;
-    return { send, onOverload, onRejected, stop: () => Promise.all([stopping.abort(), running]) };
+    return { observer, send, onOverload, onRejected, stop: () => Promise.all([stopping.abort(), running]) };
   };
   const groups = async () => decideRequests((await api.client.list(ALLOCATIONDEMANDS)).items, clock.now());
   const reported = async () =>
@@ -130,6 +131,22 @@ test.each<[string, Result, GameServerAllocationSpec, string]>([
   await replica().send(result, spec, "default", hint("wait"));
   await clock.advance(30_000);
   expect(await reported()).toEqual([`default/arena ${outcome} 1`]);
+});
+
+test.each<[string, Failed, string]>([
+  ["times out", refused(refusal("Gone", "LOAD_TIMEOUT", "none loaded").failure), "Failed 1"],
+  ["is interrupted", LOST, "Served 1"],
+])("a call whose load %s counts once, however many servers it tried", async (_, outcome, counted) => {
+  const { clock, replica, reported } = await open();
+  const { observer } = replica();
+  const request = { ...requestOf({ loadSeconds: 5 }), metadata: { namespace: "default" } };
+  const taken = allocated({ ...request, status: SERVED as GameServerAllocationStatus });
+  await observer.observe(request, callFor(request, clock), async (_, call) => {
+    for (let tries = 0; tries < 3; tries++) await observer.measure(request, call, async () => taken);
+    return outcome;
+  });
+  await clock.advance(1000);
+  expect(await reported()).toEqual([`default/arena ${counted}`]);
 });
 
 test("a caller that never stops repeating its key is counted while it does", async () => {

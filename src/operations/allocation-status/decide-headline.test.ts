@@ -122,6 +122,15 @@ test.each<[string, string, string, Partial<ClusterObjects>]>([
     reports({ recent: [calls("Served", 999, {}, 50_000), calls("NoServer", 1, {}, 40_000)] }),
   ],
   ["one crash on a canary", "Serving", "", crashes(1, ofSet(1, 2000, [1, 1]))],
+  [
+    "a canary whose few matches all crash, minutes apart",
+    "Failing",
+    "MatchesFail",
+    {
+      ...crashes(1, ofSet(1, 2000, [1, 1]), 150_000),
+      ...withRollout({ canary: { step: 0 }, matches: { completed: 0, failed: 3, failing: true } }),
+    },
+  ],
   ["a lost node under a canary", "Serving", "", crashes(4, { reason: "NodeLost", ...ofSet(4, 2000, [4, 6]) })],
   [
     "an undone build, and one crash of the restored one",
