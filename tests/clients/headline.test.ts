@@ -203,7 +203,12 @@ const INCIDENTS: Record<string, (incident: Incident) => Promise<string | undefin
     return undefined;
   },
   "one refusal in many": async (it) => {
-    await it.play(it.between(45, 50));
+    // Each cluster judges its own calls, and the last one counts the refusal.
+    const { world } = it.regions.at(-1) ?? it.entry;
+    const calls = it.between(25, 30);
+    await it.stock(0);
+    await world.scale("arena", calls).then(() => settled(world));
+    await it.call(calls);
     await it.call(1);
     return undefined;
   },
