@@ -18,8 +18,8 @@ import { FALLBACK, type ReporterOptions, RequestReporter } from "./request-repor
 
 const MAX_NAME_LENGTH = 63;
 const MAX_MESSAGE_LENGTH = 200;
-/** A caller that found no server repeats at once, if at all. After other failures it pauses, or tries other clusters first. */
-const REPEATS_WITHIN_MS = { atOnce: 2000, later: 12_000 };
+/** A caller that found no server repeats only if the response did not reach it in time. After other failures it pauses, or tries other clusters first. */
+const REPEATS_WITHIN_MS = { soon: 5000, later: 12_000 };
 /** After any other reason, such as an unknown fleet, a caller that announced a wait does not make it. */
 const WORTH_A_WAIT: readonly Reason[] = ["NO_SERVER", "WORLD_FULL", "WORLD_UNAVAILABLE", "WORLD_NOT_FOUND"];
 const MAX_KEY_LENGTH = 256;
@@ -143,7 +143,7 @@ export class Observer {
     const hasWaited = this.#clock.monotonic() - call.arrived >= (spec.waitSeconds ?? 0) * 500;
     if (next === "wait" && hasWaited && WORTH_A_WAIT.includes(failure.info.reason)) return undefined;
     const isSettled = failure.code === "ResourceExhausted" || failure.code === "Invalid";
-    return { namespace, kind, repeatsWithinMs: isSettled ? REPEATS_WITHIN_MS.atOnce : REPEATS_WITHIN_MS.later };
+    return { namespace, kind, repeatsWithinMs: isSettled ? REPEATS_WITHIN_MS.soon : REPEATS_WITHIN_MS.later };
   }
 }
 
