@@ -4,6 +4,8 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeforePod, isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { CLAIMED_ANNOTATION, pendingClaim } from "#rules/allocation/claim.ts";
+import { resetForNextRun } from "#rules/gameserver/reset.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
 import {
   ALLOCATION_WRITES_ANNOTATION,
   allocationIdOf,
@@ -50,7 +52,8 @@ export function isRolledBack(stored: GameServer, memory: Memory): boolean {
   const id = allocationIdOf(stored.metadata.annotations);
   const isSameAllocation = id === allocationIdOf(seen.metadata.annotations);
   if (stored.status?.state === "Allocated" && !isSameAllocation) return isEarlierAllocation(stored, memory, order);
-  if (order < 0) return true;
+  // A reset by an allocator leaves the SDK server's mark as it is. An earlier release's CRD hides `reuse`.
+  if (order < 0 || (stored.spec.reuse && runOf(stored) < runOf(seen))) return true;
   if (seen.status?.state !== "Allocated") return false;
   if (!isSameAllocation) return id === (memory.idleId ?? id) || isEarlierAllocation(stored, memory, order);
   return pendingClaim(stored) !== undefined && seen.metadata.annotations?.[CLAIMED_ANNOTATION] !== undefined;
@@ -81,8 +84,10 @@ function isEarlierAllocation(stored: GameServer, { seen, allocators }: Memory, s
 
 /** `stored` with the labels, annotations and status of `seen`. Entries that other tools may have added since the restore are kept. */
 export function recovered(stored: GameServer, seen: GameServer): GameServer {
+  // An earlier run's allocations may have set entries with any key.
+  const { metadata } = runOf(stored) < runOf(seen) ? resetForNextRun(stored, 0) : stored;
   const merged = (field: "labels" | "annotations"): Record<string, string> => {
-    const entries = isNewerVersion(stored, seen) ? Object.entries(stored.metadata[field] ?? {}) : [];
+    const entries = isNewerVersion(stored, seen) ? Object.entries(metadata[field] ?? {}) : [];
     const foreign = entries.filter(([key]) => !/^([^/]+\.)?(agones|stadion)\.dev\//.test(key));
     return { ...Object.fromEntries(foreign), ...seen.metadata[field] };
   };

@@ -13,6 +13,7 @@ import { isHealthPaused } from "#api/core/health-pause.ts";
 import type { Writer } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
+import { LAST_RUN_ANNOTATION } from "#rules/gameserver/reuse.ts";
 import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -21,7 +22,6 @@ import { applyCounts, type CountsChange } from "./counts/decide-counts.ts";
 import type { GameServerSource } from "./game-server-source.ts";
 import { HealthCheck } from "./health-check.ts";
 import { LatestValues } from "./latest-values.ts";
-import { RecoveringGameServer } from "./lost-writes.ts";
 import { annotationChange, labelChange } from "./metadata-entries.ts";
 import { NewestGameServer } from "./newest-game-server.ts";
 import { ReserveTimer } from "./reserve-timer.ts";
@@ -29,7 +29,7 @@ import { Departures } from "./seats/departures.ts";
 import { ListAppender } from "./seats/list-appender.ts";
 import { SeatTimers } from "./seats/seat-timers.ts";
 import { ChangeWriter } from "./writes/change-writer.ts";
-import { isClosedToPlayers } from "./writes/decide-state.ts";
+import { freesServer, isClosedToPlayers } from "./writes/decide-state.ts";
 import type { Change, StateChange } from "./writes/decide-types.ts";
 import type { StoredChanges } from "./writes/stored-changes.ts";
 
@@ -40,7 +40,7 @@ export interface SessionOptions {
   readonly uid?: string;
   readonly source: GameServerSource;
   readonly writer: Pick<Writer, "patch">;
-  readonly recorder: EventRecorder;
+  readonly recorder: Pick<EventRecorder, "event">;
   readonly clock: Clock;
   readonly log: Logger;
   /** Minimum time between two writes. */
@@ -54,6 +54,8 @@ export interface SessionOptions {
   readonly random: () => number;
   /** Allows leaving Shutdown and Unhealthy, as local mode does. */
   readonly endless?: boolean;
+  /** True if the game has only just been started, so that its first Ready() or Reserve() cannot mean the end of a match. */
+  readonly isNewProcess?: boolean;
   /** Called for each state that the game requests. */
   readonly onAsked?: (state: StateChange["state"]) => void;
 }
@@ -80,7 +82,7 @@ const stopped = () => new RpcError("Unavailable", "the SDK server is stopping");
 
 export class GameServerSession {
   readonly #options: SessionOptions;
-  readonly #newest: NewestGameServer;
+  readonly #newest = new NewestGameServer();
   readonly #changes: ChangeWriter;
   readonly #health: HealthCheck;
   readonly #reserve: ReserveTimer;
@@ -91,21 +93,13 @@ export class GameServerSession {
   readonly #countsEvents: TokenBucket;
   #unhealthy: boolean;
   #stopping = false;
+  #hasAsked = false;
   #lastCheck: string | undefined;
   #unsubscribe = (): void => {};
 
   constructor(options: SessionOptions) {
     const { clock, log, resumed } = options;
     this.#options = options;
-    // In local mode, an edit of the file may take the server back on purpose.
-    this.#newest = options.endless
-      ? new NewestGameServer()
-      : new RecoveringGameServer({
-          ...options,
-          writerId: options.kept.id,
-          lastSerial: () => this.#changes.lastSerial,
-          signal: this.#closed.signal,
-        });
     this.#countsEvents = new TokenBucket(COUNTS_EVENTS, clock);
     this.#changes = new ChangeWriter({
       ...options,
@@ -165,7 +159,7 @@ export class GameServerSession {
       this.#seats.observe(gameServer);
       this.#replyToCheck(gameServer);
     });
-    this.#unsubscribe = source.subscribe(namespace, name, (gameServer, isListed) => this.#see(gameServer, isListed));
+    this.#unsubscribe = source.subscribe(namespace, name, (gameServer) => this.#see(gameServer));
     const present = source.get(namespace, name);
     if (present) this.#see(present);
   }
@@ -210,6 +204,11 @@ export class GameServerSession {
     await this.#note(annotationChange(key, value));
   }
 
+  /** Keeps the server from being reused after this run. */
+  markLastRun(reason: string): Promise<void> {
+    return this.#note({ type: "annotation", key: LAST_RUN_ANNOTATION, value: reason });
+  }
+
   /**
    * Changes counters, lists or players, and returns the resulting object. `decide` sees the stored object with pending
    * changes applied, so concurrent calls build on each other. If it returns an error, rejects with `Unknown` and
@@ -242,6 +241,16 @@ export class GameServerSession {
   /** Milliseconds that pending changes have waited since the last successful write; 0 if there are none. */
   get writeDelayMs(): number {
     return this.#changes.delayMs;
+  }
+
+  get lastSerial(): number {
+    return this.#changes.lastSerial;
+  }
+
+  /** Waits up to `ms` for the changes so far to be written, and resolves with true if none is pending. */
+  async settle(ms: number): Promise<boolean> {
+    await this.#changes.whenSettled(ms);
+    return this.#changes.pending.length === 0;
   }
 
   ping(): void {
@@ -310,6 +319,10 @@ export class GameServerSession {
   async #ask(change: StateChange): Promise<void> {
     this.#changes.checkState(change);
     this.#options.onAsked?.(change.state);
+    const isFirst = this.#options.isNewProcess && !this.#hasAsked;
+    this.#hasAsked = true;
+    // After an etcd restore, a server can be allocated while its game still loads.
+    if (isFirst && freesServer(change) && this.#newest.current?.status?.state === "Allocated") return;
     this.#reserve.cancel();
     // Unhealthy is final.
     if (!this.#unhealthy) await this.#note(change);
@@ -350,10 +363,10 @@ export class GameServerSession {
     this.#submitInBackground(this.#stateNow("Unhealthy"));
   }
 
-  #see(gameServer: GameServer | undefined, isListed?: boolean): void {
+  #see(gameServer: GameServer | undefined): void {
     const first = this.#newest.current === undefined;
     const { uid = gameServer?.metadata.uid } = this.#options;
-    if (gameServer?.metadata.uid === uid) this.#newest.offer(gameServer, isListed);
+    if (gameServer?.metadata.uid === uid) this.#newest.offer(gameServer);
     else if (!first) this.#newest.lose();
     if (first && gameServer?.metadata.annotations?.[SDK_WRITE_ANNOTATION]) this.#health.suspend();
     if (first && !this.#changes.waitingState) this.#resumeReservation();

@@ -56,7 +56,7 @@ export class ClusterOracle {
       if (!hostPort) continue;
       const port = `${spec.nodeName} ${protocol} ${hostPort}`;
       const holder = this.#ports.get(port) ?? name;
-      if (deleted || status?.phase === "Failed") {
+      if (deleted || status?.phase === "Failed" || status?.phase === "Succeeded") {
         if (holder === name) this.#ports.delete(port);
       } else if (holder === name) this.#ports.set(port, name);
       else this.#records.violation("invariant 1: no port is held twice", `${holder} and ${name} hold ${port}`);
@@ -94,9 +94,13 @@ export class ClusterOracle {
   observeNewServer(server: GameServer): void {
     const set = ownerOf(server);
     if (!set) return;
+    const { cordonedNode = "none" } = this.#records;
     const running = this.#serversOf(set).filter(({ stored }) => !isEnding(stored));
     const replicas = this.#recentReplicas(set);
-    if (running.length > replicas)
+    // A server that has to move runs beside its replacement, within the surge.
+    const moving = running.filter(({ stored }) => stored?.status?.nodeName === cordonedNode).length;
+    const surge = Math.ceil(this.#recentReplicas(ownerOf(this.#sets.get(set))) * SURGE);
+    if (running.length > replicas + Math.min(moving, Math.max(1, surge)))
       this.#records.violation(
         "invariant 6: a set creates no more servers than its replicas",
         `a set of ${replicas} has ${running.length} servers`,

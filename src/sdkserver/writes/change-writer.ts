@@ -94,6 +94,7 @@ export class ChangeWriter {
   /** A lower bound on the bytes that the game may still add. */
   #freeBytes = 0;
   #seenAllocation: string | undefined;
+  #hasSavedRun: boolean;
   /** When changes were last settled, or became pending. */
   #waitingSince: number;
   /** Callbacks that wait for a serial to settle. */
@@ -108,6 +109,7 @@ export class ChangeWriter {
     this.#lastSerial = restored.serial;
     this.#waitingSince = options.clock.monotonic();
     this.#seenAllocation = restored.seenAllocation;
+    this.#hasSavedRun = restored.run !== undefined;
     if (restored.changes.length > 0) this.#state = { phase: "in-doubt", serial: restored.serial };
     this.#queue = new WriteQueue(() => this.#attempt(), options);
     this.#journal = new ChangeJournal({
@@ -218,6 +220,9 @@ export class ChangeWriter {
       this.#freeBytes = 0;
       this.#confirmFromMark(gameServer);
       this.#noteAllocation(currentAllocation(gameServer));
+      // An allocator can end a run while the SDK server is down. Only the journal then tells which process is running.
+      if (gameServer.spec.reuse && !this.#hasSavedRun) this.#journal.onContentChanged();
+      this.#hasSavedRun = true;
       this.#queue.refresh();
     } else {
       this.#queue.abandon();
@@ -240,7 +245,9 @@ export class ChangeWriter {
     if (!base) return this.#stall("stale");
     const state = this.#state;
     const inDoubt = state.phase === "in-doubt";
-    const serial = inDoubt && this.#pending.hasSealed ? state.serial : this.#lastSerial;
+    const due = inDoubt && this.#pending.hasSealed ? state.serial : this.#lastSerial;
+    // A reset in the same write would hide the match's last changes, such as its result, from every watcher.
+    const serial = Math.min(due, (base.spec.reuse && this.#pending.lastBeforeShutdown) || due);
     const changes = this.#changesUpTo(serial, base);
     const later = this.#pending.all.filter((change) => change.serial > serial);
     const force = inDoubt || this.#replayWouldChange(base);
@@ -251,10 +258,10 @@ export class ChangeWriter {
       const { event } = decideState(base, changes, later, endless);
       if (event?.reason === "SDKChangeDropped") this.#options.onDropped(event);
       this.#settle(serial);
-      return "done";
+      return this.#pending.isEmpty ? "done" : "again";
     }
     this.#sent.set(serial, write);
-    if (!this.#pending.hasSealed) this.#pending.seal();
+    if (!this.#pending.hasSealed) this.#pending.seal(serial);
     this.#state = { phase: inDoubt ? "in-doubt" : "sending", serial };
     return this.#send(base, write, serial, changes);
   }
