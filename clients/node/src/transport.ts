@@ -8,12 +8,17 @@ import type { Body, Response } from "./response.ts";
 
 /** Below the 60 seconds after which common load balancers drop a connection. */
 const IDLE_MS = 50_000;
+/** Deno sends a request again by itself if a reused connection breaks. */
+const CAN_REUSE = !("Deno" in globalThis);
 const MAX_RESPONSE_BYTES = 16 * 2 ** 20;
+
+export const ALLOCATION_PATH = "/gameserverallocation";
 
 export interface Exchange {
   /** Without a body, the request is a GET, which allocates nothing. */
   readonly body?: string;
-  readonly query?: string;
+  /** With its query. Default: that of allocations. */
+  readonly path?: string;
   /** The header Stadion-Call. */
   readonly call?: string;
   readonly limitMs: number;
@@ -31,6 +36,10 @@ export class TransportError extends Error {
     this.kind = kind;
     this.wasConnected = wasConnected;
   }
+
+  get isCut(): boolean {
+    return this.wasConnected && this.kind === "broken";
+  }
 }
 
 export class Transport {
@@ -43,18 +52,22 @@ export class Transport {
   #isClosed = false;
 
   constructor(url: string, credentials: Credentials) {
-    this.#url = `${url.replace(/\/(gameserverallocation)?$/, "")}/gameserverallocation`;
+    this.#url = url.replace(/\/(gameserverallocation)?$/, "");
     this.isTls = new URL(url).protocol === "https:";
     this.#credentials = credentials;
   }
 
   /** An aborted request also gives a `TransportError`. */
-  send({ body, query = "", call, limitMs, signal }: Exchange): Promise<Response | TransportError> {
+  send({ body, path = ALLOCATION_PATH, call, limitMs, signal }: Exchange): Promise<Response | TransportError> {
     const { token, context } = this.#credentials.current();
     if (context !== this.#context) this.#retire();
     this.#context = context;
     const protocol = this.isTls ? https : http;
-    this.#agent ??= new protocol.Agent({ keepAlive: !this.#isClosed, timeout: IDLE_MS, secureContext: context });
+    this.#agent ??= new protocol.Agent({
+      keepAlive: CAN_REUSE && !this.#isClosed,
+      timeout: IDLE_MS,
+      secureContext: context,
+    });
     const headers = {
       "content-type": "application/json",
       // A little less than the limit, so that the allocator's own error still arrives.
@@ -62,11 +75,12 @@ export class Transport {
       ...(call && { "stadion-call": call }),
       ...(token && { authorization: `Bearer ${token}` }),
     };
-    const request = protocol.request(this.#url + query, { method: body ? "POST" : "GET", headers, agent: this.#agent });
+    const request = protocol.request(this.#url + path, { method: body ? "POST" : "GET", headers, agent: this.#agent });
 
     return new Promise((resolve) => {
       const started = performance.now();
-      let isConnected = false;
+      // Cloudflare Workers show no socket, so a request counts as sent until one is seen that has not connected.
+      let isConnected = true;
       let isSettled = false;
       const settle = (): void => {
         isSettled = true;
@@ -85,7 +99,8 @@ export class Transport {
       };
       const abort = (): void => fail("cancelled", "broken");
       const broken = ({ message, code = "" }: NodeJS.ErrnoException): void => {
-        const isTls = code.startsWith("ERR_SSL_") || (request.socket as TLSSocket | null)?.authorizationError;
+        const isTls =
+          /^ERR_(SSL|TLS)_|CERT|VERIFY/.test(code) || (request.socket as TLSSocket | null)?.authorizationError;
         fail(message.trim() || code, isTls ? "tls" : "broken");
       };
       const timer = setTimeout(() => fail(`no response within ${Math.round(limitMs)} ms`, "timeout"), limitMs);

@@ -24,8 +24,6 @@ const MAX_BODY_BYTES = 64 * 1024;
 const ROUTES = new Router([MatchService]);
 const READS = /^\/(?:matches\/(?:get|list)|stadion\.matches\.v1\.MatchService\/(?:GetMatch|ListMatches))(?:\?|$)/;
 
-export const isMatchRoute = ({ url = "" }: HttpRequest): boolean =>
-  /^\/(?:matches|stadion\.matches\.v1\.MatchService)\//.test(url);
 export const isMatchRead = ({ url = "" }: HttpRequest): boolean => READS.test(url);
 
 export interface MatchRoutes {
@@ -88,6 +86,7 @@ export function matchRoutes(serve: ServeMatches, access: Access, waitsEnd: Abort
         confirmMatch: overGrpc("confirmMatch"),
         endMatch: overGrpc("endMatch"),
         awaitLoad: overGrpc("awaitLoad"),
+        abandonLoad: overGrpc("abandonLoad"),
       }),
     rest: (request, response, arrival) =>
       void overRest(request, response, arrival).catch((error: unknown) => sendFailure(response, failureOf(error))),

@@ -1,11 +1,12 @@
 """Gets game servers from Stadion's or Agones' allocator service."""
 
 from .cancellation import Cancellation
-from .client import Allocation, AllocatorClient
+from .client import AllocatorClient
 from .errors import (
     AllocatorError,
     CancelledError,
     InvalidRequestError,
+    MatchNotFoundError,
     NoServerError,
     NotAuthorizedError,
     OutcomeUnknownError,
@@ -24,11 +25,14 @@ from .model import (
     List,
     ListAction,
     ListSelector,
+    MatchFilter,
+    MatchName,
     Priority,
     Request,
     Seats,
     Selector,
 )
+from .results import Allocation, EndResult, Match, MatchList
 
 __all__ = [
     "Address",
@@ -40,6 +44,7 @@ __all__ = [
     "Counter",
     "CounterAction",
     "CounterSelector",
+    "EndResult",
     "Expression",
     "InvalidRequestError",
     "LabelSelector",
@@ -47,6 +52,11 @@ __all__ = [
     "List",
     "ListAction",
     "ListSelector",
+    "Match",
+    "MatchFilter",
+    "MatchList",
+    "MatchName",
+    "MatchNotFoundError",
     "NoServerError",
     "NotAuthorizedError",
     "OutcomeUnknownError",
