@@ -1,7 +1,14 @@
 /** How each client is packaged, installed for its driver, and checked. */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { checkCsharpFormat, DOTNET, msbuild } from "#tests/conformance/toolchains/dotnet.ts";
+import {
+  buildConsumer,
+  checkCsharpFormat,
+  DOTNET,
+  DOTNET_ENV,
+  msbuild,
+  packNuget,
+} from "#tests/conformance/toolchains/dotnet.ts";
 import { type Command, ROOT, type Workspace } from "#tests/conformance/workspace.ts";
 
 export interface ClientPackage {
@@ -25,6 +32,16 @@ function go(w: Workspace, ...args: readonly string[]): Promise<string> {
 const python = async (w: Workspace, ...args: readonly string[]): Promise<string> =>
   w.run([await w.python("sdks/python/requirements-dev.txt"), "-m", ...args], { cwd: ROOT });
 
+/** Installs the Python client, and returns the command for a script of its driver. */
+export async function withPythonClient(w: Workspace, script: string): Promise<Command> {
+  const [site, source] = [w.path("site"), w.copy("clients/python", "package")];
+  rmSync(site, { recursive: true, force: true });
+  await python(w, "pip", "install", "--no-index", "--no-build-isolation", "--target", site, source);
+  // -S hides every other installed package. The client's own warning is the only one that is allowed.
+  const warnings = ["-W", "error", "-W", "always:a world without a region"];
+  return ["env", `PYTHONPATH=${site}`, "python3", "-S", ...warnings, join(ROOT, DRIVERS, "python", script)];
+}
+
 export const PACKAGES: Readonly<Record<string, ClientPackage>> = {
   // `npm run check` covers its types and lint.
   "client-node": {
@@ -46,6 +63,7 @@ export const PACKAGES: Readonly<Record<string, ClientPackage>> = {
     },
     checks: {
       "go vet": (w) => go(w, "vet", ".", "stadion.dev/allocator"),
+      "go test": (w) => w.run(["go", "test", "-race", "."], { cwd: w.copy("clients/go", "package") }),
       async gofmt(w) {
         const files = await w.run(["gofmt", "-s", "-l", "clients/go", `${DRIVERS}/go`], { cwd: ROOT });
         if (files) throw new Error(`Not formatted:\n${files}`);
@@ -53,14 +71,7 @@ export const PACKAGES: Readonly<Record<string, ClientPackage>> = {
     },
   },
   "client-python": {
-    async build(w) {
-      const [site, source] = [w.path("site"), w.copy("clients/python", "package")];
-      rmSync(site, { recursive: true, force: true });
-      await python(w, "pip", "install", "--no-index", "--no-build-isolation", "--target", site, source);
-      // -S hides every other installed package. The client's own warning is the only one that is allowed.
-      const warnings = ["-W", "error", "-W", "always:a world without a region"];
-      return ["env", `PYTHONPATH=${site}`, "python3", "-S", ...warnings, join(ROOT, DRIVERS, "python/driver.py")];
-    },
+    build: (w) => withPythonClient(w, "driver.py"),
     checks: {
       "ruff format": (w) =>
         python(w, "ruff", "format", "--diff", "--no-cache", "--config", PYTHON_CONFIG, ...PYTHON_SOURCES),
@@ -68,21 +79,30 @@ export const PACKAGES: Readonly<Record<string, ClientPackage>> = {
       mypy: (w) => python(w, "mypy", "--cache-dir", w.path("mypy"), "--config-file", PYTHON_CONFIG, ...PYTHON_SOURCES),
     },
   },
+  // Compiler and analyzer warnings fail the build.
+  "client-csharp": {
+    async build(w) {
+      await packNuget(w, "clients/csharp");
+      const variables = Object.entries(DOTNET_ENV).map(([name, value]) => `${name}=${value}`);
+      return ["env", ...variables, DOTNET, await buildConsumer(w, `${DRIVERS}/csharp`, "Driver")];
+    },
+    checks: { format: (w) => checkCsharpFormat(w, "clients/csharp", `${DRIVERS}/csharp`) },
+  },
 };
 
 /** Their drivers make one call for each run. Compiler warnings fail the build. */
 export const SNIPPETS: Readonly<Record<string, ClientPackage>> = {
-  "client-java": {
+  "snippet-java": {
     async build(w) {
       const sources = ["clients/snippets/Allocator.java", `${DRIVERS}/java/Main.java`];
       await w.run(["javac", "-Xlint:all", "-Werror", "-d", w.path("classes"), ...sources], { cwd: ROOT });
       return ["java", "-XX:TieredStopAtLevel=1", "-cp", w.path("classes"), "Main"];
     },
   },
-  "client-csharp": {
+  "snippet-csharp": {
     async build(w) {
       w.copy("clients/snippets", "snippets");
-      await msbuild(w, "build", w.copy(`${DRIVERS}/csharp`, "consumer"), "--output", w.path("bin"));
+      await msbuild(w, "build", w.copy(`${DRIVERS}/csharp-snippet`, "consumer"), "--output", w.path("bin"));
       return [DOTNET, w.path("bin/Driver.dll")];
     },
     checks: { format: (w) => checkCsharpFormat(w, "clients/snippets") },

@@ -26,7 +26,7 @@ const COPIES: readonly Copy[] = [
   { files: ["{deploy/manifests,docs,examples}/**/*.{md,yaml}"], prefix: /localhost\/stadion-[a-z-]+:(?=\d)/ },
   { files: ["docker-bake.hcl"], prefix: /variable "TAG" \{\s+default = "/ },
   { files: ["sdks/cpp/CMakeLists.txt"], prefix: /^project\(agones VERSION / },
-  { files: ["sdks/csharp/AgonesSDK.csproj"], prefix: /<Version>/ },
+  { files: ["sdks/csharp/AgonesSDK.csproj", "clients/csharp/Stadion.Client.csproj"], prefix: /<Version>/ },
   { files: ["{sdks,tests/conformance/drivers}/csharp/**/*.csproj"], prefix: /"Stadion\.Sdk" Version="/ },
   { files: ["sdks/unity/package.json"], prefix: /"dev\.stadion\.sdk\.core": "/ },
   { files: ["sdks/godot/addons/stadion/plugin.cfg"], prefix: /^version="/ },

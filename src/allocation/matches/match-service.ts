@@ -6,13 +6,14 @@ import type { Informer } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TIMED_OUT } from "#runtime/deadline.ts";
 import type { RestorePause } from "../admit/restore-pause.ts";
+import type { EngineMetrics } from "../write/engine.ts";
 import { AcrossClusters } from "./across-clusters.ts";
 import { checkRequest } from "./check-request.ts";
 import { type FindPlaces, findPlaces, type Policies } from "./clusters.ts";
 import { ListBudget } from "./list-budget.ts";
 import { LocalMatches } from "./local-matches.ts";
 import { MatchIndex } from "./match-index.ts";
-import { refusal, type ServeMatches, serving } from "./service.ts";
+import { DEFAULT_PAGE_SIZE, refusal, type ServeMatches, serving } from "./service.ts";
 
 /** Also for a caller that would wait longer. */
 const MAX_CALL_MS = 10_000;
@@ -23,6 +24,7 @@ export interface MatchServiceOptions {
   readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready">;
   readonly policies: Policies;
   readonly restores?: RestorePause | undefined;
+  readonly metrics?: Pick<EngineMetrics, "abandoned"> | undefined;
   readonly clock: Clock;
 }
 
@@ -31,10 +33,11 @@ export interface Matches {
   readonly placesOf: FindPlaces;
 }
 
-export function matchService({ client, gameServers, policies, restores, clock }: MatchServiceOptions): Matches {
+export function matchService(options: MatchServiceOptions): Matches {
+  const { client, gameServers, policies, restores, metrics, clock } = options;
   const index = new MatchIndex(clock);
   gameServers.addHandler(index);
-  const inCluster = serving(new LocalMatches(index, client, clock));
+  const inCluster = serving(new LocalMatches(index, client, clock, () => metrics?.abandoned()));
   const local: ServeMatches = async (method, request, call) => {
     if (!gameServers.synced) await gameServers.ready();
     restores?.throwIfPaused();
@@ -53,7 +56,11 @@ export function matchService({ client, gameServers, policies, restores, clock }:
     const run = (signal: AbortSignal) =>
       (forwarded ? local : across)(method, request, { ...call, deadline, signal, callerName });
     return deadline
-      .run(call.signal, (signal) => (method === "listMatches" ? budget.spend(call, () => run(signal)) : run(signal)))
+      .run(call.signal, (signal) =>
+        "pageSize" in request
+          ? budget.spend(call, request.pageSize || DEFAULT_PAGE_SIZE, () => run(signal))
+          : run(signal),
+      )
       .catch((error: unknown) => {
         throw error === TIMED_OUT
           ? refusal("ServiceUnavailable", "UNAVAILABLE", "the call did not finish in time")

@@ -1,10 +1,118 @@
-// Arguments: URL, token, match ID, request and timeout in seconds. Prints the response or the reason.
-var allocator = new Allocator(new HttpClient(new SocketsHttpHandler { UseProxy = false }), new Uri(args[0]), args[1]);
-try
+// Runs the commands of ../../driver.ts.
+using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Stadion.Client;
+
+var json = new JsonSerializerOptions(JsonSerializerDefaults.Web)
 {
-    Console.Write(await allocator.AllocateAsync(args[2], args[3], TimeSpan.FromSeconds(int.Parse(args[4]))));
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
+    Converters = { new JsonStringEnumConverter(), new Int64AsString() },
+};
+var clients = new ConcurrentDictionary<int, (AllocatorClient Client, ClientOptions Options)>();
+var results = new ConcurrentDictionary<int, MatchServer>();
+var cancellations = new ConcurrentDictionary<int, CancellationTokenSource>();
+
+while (Console.ReadLine() is { } line)
+{
+    var command = JsonNode.Parse(line)!;
+    cancellations[(int)command["id"]!] = new();
+    _ = Task.Run(() => Serve(command));
 }
-catch (AllocatorException failure)
+
+async Task Serve(JsonNode command)
 {
-    Console.Write(failure.Reason);
+    var (id, of) = ((int)command["id"]!, (int?)command["of"] ?? 0);
+    try
+    {
+        Console.WriteLine(JsonSerializer.Serialize(new { id, result = await Run(command, id, of) }, json));
+    }
+    catch (Exception failure)
+    {
+        Console.WriteLine(JsonSerializer.Serialize(new { id, error = Describe(failure, of) }, json));
+    }
+}
+
+async Task<object?> Run(JsonNode command, int id, int of)
+{
+    var cancellation = cancellations[id].Token;
+    var timeout = (double?)command["request"]?["timeoutMs"] is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
+    MatchName Match() => (int?)command["stored"] is { } stored ? StoreAndLoad(results[stored]) : Read<MatchName>(command["match"]);
+    switch ((string?)command["op"])
+    {
+        case "open":
+            var options = Read<ClientOptions>(command["options"]);
+            clients[id] = (new AllocatorClient(options), options);
+            return null;
+        case "close":
+            clients[of].Client.Dispose();
+            return null;
+        case "cancel":
+            await cancellations[of].CancelAsync();
+            return null;
+        case "allocate":
+            return results[id] = await clients[of].Client.AllocateAsync(Read<AllocateRequest>(command["request"]), cancellation);
+        case "confirm":
+            await ((Allocation)results[of]).ConfirmAsync(timeout, cancellation);
+            return null;
+        case "confirmMatch":
+            await clients[of].Client.ConfirmAsync(Match(), timeout, cancellation);
+            return null;
+        case "getMatch":
+            return results[id] = await clients[of].Client.GetMatchAsync(Match(), timeout, cancellation);
+        case "endMatch":
+            return await clients[of].Client.EndMatchAsync(Match(), timeout, cancellation);
+        case "listMatches":
+            var matches = new List<MatchInfo>();
+            try
+            {
+                await foreach (var match in clients[of].Client.ListMatchesAsync(Read<ListMatchesRequest>(command["request"]), cancellation))
+                    matches.Add(match);
+                return new { matches };
+            }
+            catch (Exception failure)
+            {
+                return new { matches, error = Describe(failure, of) };
+            }
+        default:
+            throw new NotSupportedException(command.ToJsonString());
+    }
+}
+
+object Describe(Exception failure, int of) => new
+{
+    kind = failure is OperationCanceledException ? "Cancelled" : failure.GetType().Name.Replace("Exception", ""),
+    reason = (failure as AllocatorException)?.Reason ?? "",
+    failure.Message,
+    text = $"{failure} {clients.GetValueOrDefault(of)}",
+};
+
+static MatchServer StoreAndLoad(MatchServer result) =>
+    (MatchServer)JsonSerializer.Deserialize(JsonSerializer.Serialize(result, result.GetType()), result.GetType())!;
+
+T Read<T>(JsonNode? node) => Respell(node).Deserialize<T>(json)!;
+
+static JsonNode? Respell(JsonNode? node) => node switch
+{
+    JsonArray items => new JsonArray(items.Select(Respell).ToArray()),
+    JsonObject fields => new JsonObject(fields.Select(field => field.Key switch
+    {
+        "url" => KeyValuePair.Create("urls", Respell(field.Value)),
+        "replaces" when field.Value is JsonValue => new(field.Key, new JsonArray(Respell(field.Value))),
+        "gameServerState" => new(field.Key, new JsonObject { ["name"] = Respell(field.Value) }),
+        "timeoutMs" => new("timeout", TimeSpan.FromMilliseconds((double)field.Value!).ToString()),
+        _ when field.Key.EndsWith("Seconds") => new(field.Key[..^"Seconds".Length], TimeSpan.FromSeconds((double)field.Value!).ToString()),
+        _ => new(field.Key, Respell(field.Value)),
+    })),
+    _ => node?.DeepClone(),
+};
+
+sealed class Int64AsString : JsonConverter<long>
+{
+    public override long Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
+        reader.TokenType == JsonTokenType.String ? long.Parse(reader.GetString()!) : reader.GetInt64();
+
+    public override void Write(Utf8JsonWriter writer, long value, JsonSerializerOptions options) => writer.WriteStringValue($"{value}");
 }
