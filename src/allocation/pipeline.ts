@@ -70,6 +70,8 @@ export function pipelineToEngine(
     clusters.route,
     // Refuses a request for a while after an etcd restore.
     ...(restores ? [restores.refuse] : []),
+    // Refuses launch parameters that no server's template takes.
+    names.checkParameters,
     // If no server matched, looks for a misspelled fleet or namespace.
     names.explainRefusal,
   ];

@@ -113,6 +113,7 @@ export async function allocate(
     waitSeconds: SECONDS,
     claimTimeoutSeconds: SECONDS,
     loadSeconds: SECONDS,
+    parameters: OBJECT,
     confirm: BOOLEAN,
     world: NAME,
     region: NAME,

@@ -50,6 +50,8 @@ export interface AllocateOptions {
   readonly claimTimeoutSeconds?: number;
   /** Resolves once the game has set the annotation `loaded`, and tries another server if it takes longer. Up to 50 with `waitSeconds`. */
   readonly loadSeconds?: number;
+  /** Values for the launch parameters that the fleet's template declares. */
+  readonly parameters?: Readonly<Record<string, string>>;
   /** Confirms the match of the earlier request with the same `fleet` and `matchId`, or `idempotencyKey`, instead of allocating. */
   readonly confirm?: boolean;
   /** Names a world. The first request takes a server, and the others join it. Sets `spec.exclusiveKey`. */

@@ -2,7 +2,6 @@
 import { join } from "node:path";
 import { expect } from "vitest";
 import { LOADED_ANNOTATION } from "#rules/allocation/load.ts";
-import { PARAMETERS_ANNOTATION } from "#rules/gameserver/launch.ts";
 import { askUdp } from "./ask.ts";
 import { type Cluster, ROOT } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -48,19 +47,12 @@ export function applyLaunchFleet(cluster: Cluster, name: string, options: Launch
 
 /** Resolves once the match has a server, whose game may still be loading. */
 export async function allocateWith(cluster: Cluster, fleet: string, parameters: Readonly<Record<string, string>>) {
-  const ready = await eventually(async () => {
-    const found = (await cluster.gameServers(fleet)).filter(({ status }) => status?.state === "Ready");
-    expect(found).not.toEqual([]);
-    return found;
+  const input = JSON.stringify({
+    apiVersion: "allocation.agones.dev/v1",
+    kind: "GameServerAllocation",
+    spec: { selectors: [{ matchLabels: { "agones.dev/fleet": fleet } }], parameters },
   });
-  for (const { metadata } of ready)
-    await cluster.ask({
-      method: "PATCH",
-      path: `/apis/agones.dev/v1/namespaces/default/gameservers/${metadata.name}`,
-      headers: { "content-type": "application/merge-patch+json" },
-      body: { metadata: { annotations: { [PARAMETERS_ANNOTATION]: JSON.stringify(parameters) } } },
-    });
-  const { status } = JSON.parse(await cluster.stadion(`allocate ${fleet} --wait 30s -o json`));
+  const { status } = JSON.parse(await cluster.stadion("allocate -f - --wait 30s -o json", { input }));
   return { name: status.gameServerName as string, address: { address: status.address, port: status.ports[0].port } };
 }
 

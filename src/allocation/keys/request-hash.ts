@@ -78,6 +78,7 @@ export function requestHash(spec: GameServerAllocationSpec): string {
       ]),
       spec.claimTimeoutSeconds ?? 0,
       ...(spec.exclusiveKey ? [spec.exclusiveKey] : []),
+      ...sorted(spec.parameters),
     ]),
   );
 }

@@ -3,6 +3,7 @@ import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import {
   type GameServerAllocation,
+  type GameServerAllocationSpec,
   type GameServerSelector,
   GROUP,
   VERSION,
@@ -21,6 +22,7 @@ import {
   type GameServerSelector as SelectorMessage,
   GameServerSelector_GameServerState as State,
 } from "#proto/gen/allocation/allocation_pb.ts";
+import { hasParameters } from "#rules/allocation/parameters.ts";
 import { fieldsOf, mapValues, withoutEmpty } from "./fields.ts";
 
 /**
@@ -28,6 +30,8 @@ import { fieldsOf, mapValues, withoutEmpty } from "./fields.ts";
  * Other allocators remove it.
  */
 const EXCLUSION_GUARD = "stadion.dev/forwarded-exclusion";
+/** Likewise, an allocator that ignores `parameters` finds no server, so it starts no game with other settings. */
+const PARAMETERS_GUARD = "stadion.dev/forwarded-parameters";
 
 /** Fields whose feature gate is off are dropped, as in Agones. */
 export function fromRequest(request: AllocationRequest, gates: FeatureGates): GameServerAllocation {
@@ -35,8 +39,8 @@ export function fromRequest(request: AllocationRequest, gates: FeatureGates): Ga
   const { explain, idempotencyKey, waitSeconds, claimTimeoutSeconds, exclusiveKey, excludeServers, confirm } = request;
   const metadata = request.metadata ?? request.metaPatch;
   const selector = (message: SelectorMessage): GameServerSelector => {
-    if (excludeServers.length === 0) return fromSelector(message, gates);
-    const { [EXCLUSION_GUARD]: _guard, ...matchLabels } = message.matchLabels;
+    if (excludeServers.length === 0 && !hasParameters(request)) return fromSelector(message, gates);
+    const { [EXCLUSION_GUARD]: _exclusion, [PARAMETERS_GUARD]: _parameters, ...matchLabels } = message.matchLabels;
     return fromSelector({ ...message, matchLabels }, gates);
   };
   return {
@@ -77,6 +81,7 @@ export function fromRequest(request: AllocationRequest, gates: FeatureGates): Ga
       confirm,
       matchId: request.matchId,
       loadSeconds: request.loadSeconds,
+      parameters: request.parameters,
     }),
   };
 }
@@ -123,7 +128,7 @@ export function toRequest({ metadata, spec = {} }: GameServerAllocation): Alloca
       latencies: multiCluster?.latencies?.slice(),
       maxLatencyMs: multiCluster?.maxLatencyMs,
     },
-    gameServerSelectors: spec.selectors?.map((each) => toSelector(spec.excludeServers?.length ? guarded(each) : each)),
+    gameServerSelectors: spec.selectors?.map((each) => toSelector(guarded(each, spec))),
     scheduling: Scheduling[spec.scheduling ?? "Packed"],
     metadata: spec.metadata,
     priorities: spec.priorities?.map(({ type = "Counter", key, order = "Ascending" }) => ({
@@ -146,13 +151,19 @@ export function toRequest({ metadata, spec = {} }: GameServerAllocation): Alloca
     excludeServers: spec.excludeServers?.slice(),
     confirm: spec.confirm,
     loadSeconds: spec.loadSeconds,
+    parameters: spec.parameters,
   });
 }
 
-const guarded = (selector: GameServerSelector): GameServerSelector =>
-  selector.gameServerState === "Allocated"
-    ? { ...selector, matchLabels: { ...selector.matchLabels, [EXCLUSION_GUARD]: "true" } }
-    : selector;
+function guarded(selector: GameServerSelector, spec: GameServerAllocationSpec): GameServerSelector {
+  const excludes = Boolean(spec.excludeServers?.length) && selector.gameServerState === "Allocated";
+  if (!excludes && !hasParameters(spec)) return selector;
+  const guards = {
+    ...(excludes && { [EXCLUSION_GUARD]: "true" }),
+    ...(hasParameters(spec) && { [PARAMETERS_GUARD]: "true" }),
+  };
+  return { ...selector, matchLabels: { ...selector.matchLabels, ...guards } };
+}
 
 function toSelector(selector: GameServerSelector): MessageInitShape<typeof GameServerSelectorSchema> {
   const { gameServerState, players, counters, lists } = selector;

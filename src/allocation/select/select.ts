@@ -8,6 +8,7 @@ import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
 import { selectorMatcher } from "#rules/allocation/match.ts";
 import { avoidsWorlds, worldOf } from "#rules/allocation/match-marks.ts";
 import { nameTest } from "#rules/allocation/named-match.ts";
+import { parametersMatcher } from "#rules/allocation/parameters.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import type { Bucket, Query } from "./bucket.ts";
 import { type CandidateIndex, type CompiledSelector, labelTerms, scopeName } from "./candidate-index.ts";
@@ -52,7 +53,10 @@ export function compileSelectors(
   const excluded = new Set(spec.excludeServers);
   const isAllowed: Matcher | undefined =
     excluded.size > 0 ? ({ metadata }) => !excluded.has(metadata.name ?? "") : undefined;
-  const requestKey = (need ? keyOf(need) : "") + (isAllowed ? keyOf([...excluded]) : "");
+  const takesParameters = parametersMatcher(spec);
+  const requestKey = [need, isAllowed && [...excluded], takesParameters && spec.parameters]
+    .map((each) => (each ? keyOf(each) : ""))
+    .join("");
   return selectors.map(({ selector, state, matches }) => {
     const scope = scopeName(namespace, state);
     return {
@@ -62,7 +66,7 @@ export function compileSelectors(
       source: selector,
       namesMatch: nameTest(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
-      matches: both(both(matches, hasSeats), isAllowed),
+      matches: [hasSeats, isAllowed, takesParameters].reduce<Matcher>(both, matches),
       selectorKey: keyOf(selector) + requestKey,
       preference,
       preferenceKey,

@@ -1,14 +1,16 @@
-/** Tells a request that found no server if its namespace or fleet does not exist, or if its seats fit on no server. */
+/** Tells a request that found no server if its namespace or fleet does not exist, or if its seats or parameters fit no server. */
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { ErrorInfo, Reason } from "#api/allocation/error-info.ts";
-import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
+import { type GameServerAllocation, GROUP } from "#api/allocation/gameserverallocation.ts";
 import { NAMESPACES } from "#api/core/resources.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import { shown } from "#api/meta/quote.ts";
+import { invalidObject } from "#api/meta/status.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { fleetsNamedBy } from "#rules/allocation/match.ts";
+import { hasParameters, parameterErrors, templateMatcher } from "#rules/allocation/parameters.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import type { Step } from "../outcome.ts";
@@ -46,6 +48,36 @@ export class UnknownNames {
       },
       delete: (server) => this.#delete(server),
     });
+  }
+
+  /** Parameters that no template takes are refused at once, so that they neither wait nor make an autoscaler add servers. */
+  readonly checkParameters: Step = async (request, call, next) => {
+    if (request.spec?.confirm || !hasParameters(request.spec ?? {})) return next(request, call);
+    this.#refuseParameters(request);
+    const outcome = await next(request, call);
+    // A fleet that had no server may have one now.
+    if (outcome.type === "refused" && outcome.failure.state === "UnAllocated") this.#refuseParameters(request);
+    return outcome;
+  };
+
+  #refuseParameters({
+    metadata: { name = "", namespace = "" },
+    spec: { selectors = [], parameters = {} } = {},
+  }: GameServerAllocation): void {
+    const byFleet = this.#servers.get(namespace);
+    const groups = fleetsNamedBy(selectors)?.map((fleet) => byFleet?.get(fleet)) ?? [...(byFleet?.values() ?? [])];
+    const isTaken = templateMatcher(parameters);
+    let newest: GameServer | undefined;
+    for (const servers of groups) {
+      // A fleet without servers may start one that takes them.
+      if (!servers) return;
+      for (const server of servers.values()) {
+        if (isTaken(server)) return;
+        if (server.spec.launch || !newest?.spec.launch) newest = server;
+      }
+    }
+    if (newest)
+      throw invalidObject(GROUP, "GameServerAllocation", name, parameterErrors(newest.spec.launch, parameters));
   }
 
   /** A request waits first if it asks to, because its fleet may be about to be created. */

@@ -15,7 +15,7 @@ const ADDED = [
 
 /** Whether a request, as a spec or as a protobuf message, has any field that Agones lacks. */
 export function usesAdditions(
-  request: Pick<GameServerAllocationSpec, (typeof ADDED)[number] | "lists"> & {
+  request: Pick<GameServerAllocationSpec, (typeof ADDED)[number] | "lists" | "parameters"> & {
     readonly excludeServers?: readonly string[];
     readonly multiClusterSetting?: { readonly latencies?: readonly unknown[]; readonly maxLatencyMs?: number };
   },
@@ -24,6 +24,7 @@ export function usesAdditions(
   return (
     ADDED.some((name) => request[name]) ||
     Boolean(latencies?.length || maxLatencyMs || request.excludeServers?.length) ||
+    Object.keys(request.parameters ?? {}).length > 0 ||
     Object.values(request.lists ?? {}).some((list) => list?.holdSeconds)
   );
 }

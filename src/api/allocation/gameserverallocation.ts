@@ -210,6 +210,12 @@ export const GameServerAllocationSpec = Type.Object({
         "Names the match, so that any process can find, confirm or end it. It sets the label and the annotation match, and by default the idempotency key. Stadion only.",
     }),
   ),
+  parameters: Type.Optional(
+    MapOf(Type.String(), {
+      description:
+        "Values for the launch parameters that the server's template declares, by name. A running match is selected only if it has the same values. Stadion only.",
+    }),
+  ),
   loadSeconds: Type.Optional(
     Int32({
       description:

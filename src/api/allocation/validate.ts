@@ -2,6 +2,12 @@
 
 import type { Priority } from "../agones/common.ts";
 import type { FeatureGates } from "../agones/feature-gates.ts";
+import {
+  MAX_PARAMETER_BYTES,
+  MAX_PARAMETER_NAME_LENGTH,
+  MAX_PARAMETERS,
+  PARAMETER_NAME,
+} from "../agones/gameserver/launch.ts";
 import { validateMetadata } from "../agones/gameserver/validate-metadata.ts";
 import {
   child,
@@ -67,7 +73,25 @@ export function validateAllocation({ spec = {} }: GameServerAllocation, gates: F
     ...validateSeconds(spec.claimTimeoutSeconds, MAX_CLAIM_TIMEOUT_SECONDS, "spec.claimTimeoutSeconds"),
     ...validateSeconds(spec.loadSeconds, MAX_LOAD_SECONDS, "spec.loadSeconds"),
     ...validateMatchId(spec),
+    ...validateParameters(spec.parameters ?? {}),
   ];
+}
+
+/** The limits that hold for every template. */
+function validateParameters(parameters: Readonly<Record<string, string>>): FieldError[] {
+  const entries = Object.entries(parameters);
+  if (entries.length > MAX_PARAMETERS) return [tooMany("spec.parameters", entries.length, MAX_PARAMETERS)];
+  return entries.flatMap(([name, value]) => {
+    if (name.length > MAX_PARAMETER_NAME_LENGTH || !new RegExp(PARAMETER_NAME).test(name))
+      return invalid(
+        "spec.parameters",
+        name,
+        `must be a variable name of at most ${MAX_PARAMETER_NAME_LENGTH} characters`,
+      );
+    return Buffer.byteLength(value) > MAX_PARAMETER_BYTES
+      ? tooLong(key("spec.parameters", name), MAX_PARAMETER_BYTES)
+      : [];
+  });
 }
 
 function validateSize(spec: GameServerAllocationSpec): readonly FieldError[] {

@@ -33,6 +33,7 @@ interface AllocateOptions extends ClusterFlags, SeatFlags {
   readonly output: OutputFormat;
   readonly selector?: Requirements;
   readonly label?: Labels;
+  readonly parameter?: Readonly<Record<string, string>>;
   readonly matchId?: string;
   readonly key?: string;
   /** In seconds. */
@@ -60,6 +61,7 @@ export function addAllocate(program: Command, session: Session): void {
       addRequirements,
     )
     .option("--label <key=value>", "set this label on the allocated server; can be repeated", addLabel)
+    .option("--parameter <name=value>", "start the game with this launch parameter; can be repeated", addParameter)
     .option("--seat <value>", "hold a seat for this player or ticket; can be repeated, and all must fit", addSeat)
     .option("--seat-list <name>", `the list that has the seats; ${DEFAULT_SEAT_LIST} by default`, nonEmpty)
     .option(
@@ -153,6 +155,12 @@ const seconds =
     return value;
   };
 
+function addParameter(text: string, before: Readonly<Record<string, string>> = {}): Record<string, string> {
+  const at = text.indexOf("=");
+  if (at < 1) throw new InvalidArgumentError("It must be NAME=VALUE.");
+  return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
+}
+
 /** Flags override the fields of a manifest. */
 function withFlags(
   request: GameServerAllocation,
@@ -165,6 +173,7 @@ function withFlags(
     waitSeconds: wait,
     claimTimeoutSeconds: claimTimeout,
     loadSeconds: options.load,
+    parameters: options.parameter && { ...request.spec?.parameters, ...options.parameter },
     confirm: options.confirm,
     exclusiveKey: options.world ?? options.exclusiveKey,
     excludeServers: options.exclude,

@@ -19,6 +19,7 @@ import { withRequestedHolds } from "./hold-seats.ts";
 import { withLoadLimit } from "./load.ts";
 import { hasStaleMatchId, matchIdIn, withHostedMatches, withoutMatchIds } from "./match-ids.ts";
 import { withMatchMarks } from "./match-marks.ts";
+import { withParameters } from "./parameters.ts";
 
 /** Messages of the actions that failed. The allocation still succeeds. */
 export interface ActionErrors {
@@ -62,7 +63,7 @@ export function applyAllocation(
   };
   const marked = withMatchMarks(
     base,
-    withReplacedMetadata(base, changed, spec),
+    withParameters(base, withReplacedMetadata(base, changed, spec), spec),
     spec,
     matchIdIn(spec.metadata) !== undefined,
   );

@@ -14,6 +14,7 @@ import { seatClauses } from "./hold-seats.ts";
 import { type Clause, selectorMatcher } from "./match.ts";
 import { avoidsWorlds, worldOf } from "./match-marks.ts";
 import { mayOpenWorld, type Peers } from "./named-match.ts";
+import { parametersMatcher } from "./parameters.ts";
 
 /** The conditions of one way to get a server, in the order in which they are reported. */
 export interface Clauses {
@@ -38,7 +39,9 @@ export interface ClauseContext {
 export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContext): IteratorObject<Clauses> {
   const { gates, maxListItems, peers, eligibilityOf, chosen, extra = [] } = context;
   const excluded = new Set(spec.excludeServers);
+  const takesParameters = parametersMatcher(spec);
   const ofRequest: Clause[] = [
+    ...(takesParameters ? [{ clause: "takes the parameters", matches: takesParameters }] : []),
     ...seatClauses(spec, maxListItems),
     ...when(excluded.size > 0, "is not in excludeServers", ({ metadata }) => !excluded.has(metadata.name ?? "")),
     ...eligibilityClauses(eligibilityOf, chosen),

@@ -1,0 +1,101 @@
+import { expect, test } from "vitest";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { LaunchParameter } from "#api/agones/gameserver/launch.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { PARAMETERS_ANNOTATION, parametersOf } from "#rules/gameserver/launch.ts";
+import { silentLogger as log } from "#runtime/logger.ts";
+import { openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
+import { sender } from "#tests/controller-harness/calls.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
+import { fromRequest } from "../protocol/request.ts";
+import { forwardedRequest } from "../route/forwarded-request.ts";
+import { wireAllocator } from "../wire-allocator.ts";
+
+const MAP = { name: "MAP", default: "harbor", pattern: "[a-z]+" };
+const fleet = { matchLabels: { "agones.dev/fleet": "arena" } };
+const BACKFILL = { selectors: [{ ...fleet, gameServerState: "Allocated" as const }, fleet] };
+
+function launching(name: string, ...parameters: LaunchParameter[]): GameServer {
+  const server = serverOf(name);
+  return { ...server, spec: { ...server.spec, launch: { when: "Allocated", parameters } } };
+}
+
+async function open(...servers: GameServer[]) {
+  const world = await openAllocationWorld();
+  const { api, clock, random } = world;
+  await world.make(...servers);
+  const { allocate, runnables } = wireAllocator({ client: api.client, gates, clock, random, log });
+  runDuringTest(...runnables);
+  /** The server's name with its settings, or else the state or the error. */
+  const ask = async (spec: GameServerAllocationSpec): Promise<string> => {
+    const sent = sender(allocate, clock)({ ...requestOf(spec), metadata: { namespace: "default" } });
+    const { status } = await world.until(sent).catch((error: Error) => ({ status: { state: error.message } }));
+    if (!status || !("gameServerName" in status) || !status.gameServerName) return `${status?.state}`;
+    const server = await api.client.get(GAMESERVERS, "default", status.gameServerName);
+    return [status.gameServerName, ...Object.values(parametersOf(server))].join(" ");
+  };
+  return { world, ask };
+}
+
+test.for<[Record<string, string>, RegExp]>([
+  [{ MPA: "dunes" }, /parameters\[MPA\].*declared.*MAP/],
+  [{ MAP: "dunes;secret" }, /parameters\[MAP\].*\[a-z\]\+/],
+  [{ MAP: "" }, /parameters\[MAP\].*pattern/],
+  [{ MOTD: "secret\n" }, /parameters\[MOTD\].*control/],
+  [{ MOTD: "é".repeat(513) }, /parameters\[MOTD\].*1024/],
+  [{ SLOW: `${"a".repeat(1000)}!` }, /parameters\[SLOW\].*pattern/],
+  [{ "A B": "secret" }, /parameters.*variable name/],
+])("parameters %# are refused at once, and take no server", async ([parameters, message]) => {
+  const { world, ask } = await open(
+    launching("a", MAP, { name: "MOTD", pattern: "(?s).*" }, { name: "SLOW", pattern: "(a+)+" }),
+  );
+  const started = world.clock.now();
+  const result = await ask({ parameters, waitSeconds: 30 });
+  expect(result).toMatch(message);
+  expect(result).not.toContain("secret");
+  expect(world.clock.now() - started).toBeLessThan(5000);
+  expect(await ask({})).toBe("a harbor  ");
+});
+
+test("during a release, a request gets a server of the revision that takes its parameters", async () => {
+  const { ask } = await open(serverOf("a"), launching("b", MAP), launching("c", MAP, { name: "MODE" }));
+  expect(await ask({ parameters: { MODE: "duel" } })).toBe("c harbor duel");
+  expect(await ask({ parameters: { MODE: "duel" } })).toBe("UnAllocated");
+  expect(await ask({ parameters: { MAP: "dunes" } })).toBe("b dunes");
+});
+
+test("a request joins only a match with its settings, and never changes them", async () => {
+  const { ask } = await open(launching("a", MAP), launching("b", MAP));
+  const maps = ["dunes", "harbor", "dunes", "harbor"];
+  const results = await Promise.all(maps.map((MAP) => ask({ ...BACKFILL, parameters: { MAP } })));
+  expect(results.map((each) => each.split(" ")[1])).toEqual(maps);
+  expect(new Set(results).size).toBe(2);
+  expect(await ask({ ...BACKFILL, parameters: { MAP: "forest" } })).toBe("UnAllocated");
+});
+
+test("a request's own metadata sets no parameter", async () => {
+  const { ask } = await open(launching("a", MAP));
+  const metadata = { annotations: { [PARAMETERS_ANNOTATION]: '{"MAP":"; reboot"}' } };
+  expect([await ask({ metadata }), await ask({ ...BACKFILL, metadata })]).toEqual(["a harbor", "a harbor"]);
+});
+
+test("a world keeps the settings that opened it, and a key those of its first request", async () => {
+  const { ask } = await open(launching("a", MAP), launching("b", MAP));
+  const opened = await ask({ exclusiveKey: "island", parameters: { MAP: "dunes" } });
+  expect(await ask({ exclusiveKey: "island", parameters: { MAP: "forest" } })).toBe(opened);
+  const first = await ask({ matchId: "m", parameters: { MAP: "dunes" } });
+  expect(await ask({ matchId: "m", parameters: { MAP: "dunes" } })).toBe(first);
+  expect(await ask({ matchId: "m", parameters: { MAP: "forest" } })).toMatch(/idempotencyKey/);
+});
+
+test.for([{}, { exclusiveKey: "island" }])(
+  "a forwarded request %j gets no server where its parameters are ignored",
+  async (more) => {
+    const { ask } = await open(launching("a", MAP));
+    const message = forwardedRequest(requestOf({ ...more, parameters: { MAP: "dunes" } }), "default");
+    expect(await ask(fromRequest({ ...message, parameters: {} }, gates).spec ?? {})).toBe("UnAllocated");
+    expect(await ask(fromRequest(message, gates).spec ?? {})).toBe("a dunes");
+  },
+);

@@ -1,0 +1,57 @@
+/** Which servers take a request's launch parameters, and how an allocation records them. */
+import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { type FieldError, forbidden, key } from "#api/meta/field.ts";
+import { PARAMETERS_ANNOTATION, parametersOf } from "../gameserver/launch.ts";
+import { valueProblem } from "../gameserver/parameter-values.ts";
+
+type Parameters = Readonly<Record<string, string>>;
+type Launch = GameServerSpec["launch"];
+
+export const hasParameters = <Spec extends Pick<GameServerAllocationSpec, "parameters">>(
+  spec: Spec,
+): spec is Spec & { readonly parameters: Parameters } => Object.keys(spec.parameters ?? {}).length > 0;
+
+/** No error repeats a value, which may be a password. */
+export function parameterErrors(launch: Launch, given: Parameters): FieldError[] {
+  const declared = launch?.parameters ?? [];
+  const names = declared.map(({ name }) => name).join(", ") || "none";
+  return Object.entries(given).flatMap(([name, value]) => {
+    const parameter = declared.find((each) => each.name === name);
+    const problem = parameter
+      ? valueProblem(parameter, value)
+      : `must be declared in the template's launch.parameters, which has ${names}`;
+    return problem ? forbidden(key("spec.parameters", name), problem) : [];
+  });
+}
+
+/** Tests whether a template takes the parameters. The servers of a revision share their `launch` in a cache, so each is checked once. */
+export function templateMatcher(given: Parameters): (server: GameServer) => boolean {
+  const results = new WeakMap<object, boolean>();
+  return ({ spec: { launch } }) =>
+    launch !== undefined && results.getOrInsertComputed(launch, () => parameterErrors(launch, given).length === 0);
+}
+
+/** A running match cannot change its settings, so it must have the same values. Undefined without parameters. */
+export function parametersMatcher(spec: GameServerAllocationSpec): ((server: GameServer) => boolean) | undefined {
+  if (!hasParameters(spec)) return undefined;
+  const isDeclared = templateMatcher(spec.parameters);
+  const given = Object.entries(spec.parameters);
+  return (server) => {
+    if (server.status?.state !== "Allocated") return isDeclared(server);
+    const running = new Map(Object.entries(parametersOf(server)));
+    return given.every(([name, value]) => running.get(name) === value);
+  };
+}
+
+/** Only the request that starts the game sets its parameters. No request's own metadata can. */
+export function withParameters(base: GameServer, allocated: GameServer, spec: GameServerAllocationSpec): GameServer {
+  if (!base.spec.launch) return allocated;
+  const { [PARAMETERS_ANNOTATION]: _, ...annotations } = allocated.metadata.annotations ?? {};
+  const value =
+    base.status?.state === "Allocated"
+      ? base.metadata.annotations?.[PARAMETERS_ANNOTATION]
+      : hasParameters(spec) && JSON.stringify(spec.parameters);
+  const recorded = { ...annotations, ...(value && { [PARAMETERS_ANNOTATION]: value }) };
+  return { ...allocated, metadata: { ...allocated.metadata, annotations: recorded } };
+}
