@@ -141,6 +141,7 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 	need("world-region", p.isWorld && p.isMultiCluster)
 	need("exclude", p.isWorld && len(p.replaces) > 0)
 	need("load", r.Load > 0)
+	need("parameters", len(r.Parameters) > 0)
 	need("claim", r.ClaimTimeout > 0)
 	need("latencies", len(r.Latencies) > 0)
 	need("dry-run", r.DryRun)
@@ -193,6 +194,7 @@ func (r Request) selection() map[string]json.RawMessage {
 		"priorities":          r.Priorities,
 		"claimTimeoutSeconds": seconds(r.ClaimTimeout),
 		"loadSeconds":         seconds(r.Load),
+		"parameters":          r.Parameters,
 		"exclusiveKey":        r.World,
 	} {
 		switch text := encode(value); string(text) {

@@ -23,6 +23,8 @@ type Request struct {
 	Backfill bool
 	// Load makes the call return once the game has set the annotation "loaded". A server that takes longer is ended, and another is tried.
 	Load time.Duration
+	// Parameters has the values for the launch parameters that the fleet's template declares.
+	Parameters map[string]string
 	// World sends every request with this name to the same server, for as long as it runs.
 	World string
 	Seats *Seats

@@ -22,7 +22,7 @@ interface Post {
 
 const STADION_HEADERS = ["stadion-features", "stadion-reason", "retry-after"];
 const STADION_FIELDS = ["idempotencyKey", "waitSeconds", "claimTimeoutSeconds", "exclusiveKey", "confirm"];
-const FEATURES_AFTER_030 = ["exclude", "world-region", "matches", "load"];
+const FEATURES_AFTER_030 = ["exclude", "world-region", "matches", "load", "parameters"];
 
 export class FaultProxy {
   /** For the next POST requests, one each. */

@@ -34,6 +34,9 @@ public sealed record AllocateRequest
     /// <summary>Returns once the game has set the annotation <c>loaded</c>. A server that takes longer than this is ended, and another is tried.</summary>
     public TimeSpan Load { get; init; }
 
+    /// <summary>Values for the launch parameters that the fleet's template declares.</summary>
+    public IReadOnlyDictionary<string, string>? Parameters { get; init; }
+
     /// <summary>How long to wait if no server is available. It is shortened to fit the deadline.</summary>
     public TimeSpan Wait { get; init; }
 

@@ -53,6 +53,7 @@ internal sealed record Plan
             request.Priorities,
             ClaimTimeoutSeconds = Seconds(request.ClaimTimeout),
             LoadSeconds = request.Load > TimeSpan.Zero ? Seconds(request.Load) : null,
+            Parameters = request.Parameters?.Count > 0 ? request.Parameters : null,
             ExclusiveKey = world,
             MultiClusterSetting = IsMultiCluster ? new { Enabled = true, PolicySelector = policies, Latencies = latencies, request.MaxLatencyMs } : null,
         });
@@ -75,6 +76,7 @@ internal sealed record Plan
             ("world-region", IsWorld && IsMultiCluster),
             ("exclude", IsWorld && Replaces.Count > 0),
             ("load", request.Load > TimeSpan.Zero),
+            ("parameters", request.Parameters?.Count > 0),
             ("claim", request.ClaimTimeout > TimeSpan.Zero),
             ("latencies", request.Latencies?.Count > 0),
             ("dry-run", IsDryRun),

@@ -56,7 +56,8 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
   const { fleet, selectors, namespace = defaultNamespace, matchId, world, region, seats, ...rest1 } = request;
   const { multiCluster, policySelector, latencies, maxLatencyMs, waitSeconds = 0, dryRun = false, ...rest2 } = rest1;
   const { labels, annotations, counters, lists, scheduling, priorities, claimTimeoutSeconds, ...rest3 } = rest2;
-  const { replaces: lost, backfill, loadSeconds = 0, timeoutMs: _timeoutMs, signal: _signal, ...unknown } = rest3;
+  const { replaces: lost, backfill, loadSeconds = 0, parameters, ...rest4 } = rest3;
+  const { timeoutMs: _timeoutMs, signal: _signal, ...unknown } = rest4;
   refuseUnknown(unknown, "the request");
   checkNames({ fleet, namespace, matchId, world, region });
   const replaces = [...new Set(lost === undefined ? [] : [lost].flat())].sort();
@@ -92,6 +93,7 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     priorities,
     claimTimeoutSeconds,
     loadSeconds: loadSeconds || undefined,
+    parameters: Object.keys(parameters ?? {}).length > 0 ? parameters : undefined,
     exclusiveKey: world,
     multiClusterSetting: isMultiCluster
       ? { enabled: true, policySelector: policies, latencies: rounded, maxLatencyMs }
@@ -106,6 +108,7 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     "world-region": world && isMultiCluster,
     exclude: world && replaces.length,
     load: loadSeconds,
+    parameters: body.parameters,
     claim: claimTimeoutSeconds,
     latencies: latencies?.length,
     "dry-run": dryRun,

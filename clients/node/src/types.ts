@@ -68,6 +68,8 @@ export interface AllocateRequest extends CallOptions {
   readonly backfill?: boolean;
   /** Returns once the game has set the annotation `loaded`. A server that takes longer is ended, and another is tried. */
   readonly loadSeconds?: number;
+  /** Values for the launch parameters that the fleet's template declares. */
+  readonly parameters?: Readonly<Record<string, string>>;
   /** How long to wait if no server is available. It is shortened to fit the deadline. */
   readonly waitSeconds?: number;
   /** Shuts the server down unless the game or `confirm()` confirms the match within this time. */

@@ -28,6 +28,7 @@ async function open(...servers: GameServer[]) {
   await world.make(...servers);
   const { allocate, runnables } = wireAllocator({ client: api.client, gates, clock, random, log });
   runDuringTest(...runnables);
+  await world.settle();
   /** The server's name with its settings, or else the state or the error. */
   const ask = async (spec: GameServerAllocationSpec): Promise<string> => {
     const sent = sender(allocate, clock)({ ...requestOf(spec), metadata: { namespace: "default" } });

@@ -1,7 +1,7 @@
 /** Calls that wait for the game to load. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { Cluster, POLL } from "../clusters.ts";
+import { arenaServer, Cluster, POLL } from "../clusters.ts";
 import type { Scenarios } from "../scenarios.ts";
 
 export const LOADS: Scenarios = {
@@ -19,6 +19,18 @@ export const LOADS: Scenarios = {
       timeoutMs: expect.toSatisfy((ms) => ms > 90_000),
     });
     await (await call).confirm();
+  },
+
+  async "parameters reach the server unchanged, and never an allocator that would ignore them"(open) {
+    const server = arenaServer("a");
+    const launch = { when: "Allocated" as const, parameters: [{ name: "Map_name", pattern: "[a-z é]+" }] };
+    const cluster = await Cluster.open({ ...server, spec: { ...server.spec, launch } });
+    const [agones, older] = [await cluster.endpoint({ isAgones: true }), await cluster.endpoint({ is030: true })];
+    const client = await open({ url: [agones.url, older.url, await cluster.serve()] });
+    await expect(client.allocate({ parameters: { Map_name: "1" } })).rejects.toMatchObject({ kind: "InvalidRequest" });
+    const { annotations } = await client.allocate({ parameters: { Map_name: "les dunes é" } });
+    expect(annotations).toMatchObject({ "stadion.dev/launch-parameters": '{"Map_name":"les dunes é"}' });
+    expect([agones.posts, older.posts]).toEqual([[], []]);
   },
 
   async "if no server loads, the call tries the next cluster, and does not wait for more of the same"(open) {

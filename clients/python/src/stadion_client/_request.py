@@ -81,6 +81,7 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
             "priorities": request.get("priorities"),
             "claimTimeoutSeconds": request.get("claim_timeout_seconds"),
             "loadSeconds": request.get("load_seconds") or None,
+            "parameters": request.get("parameters") or None,
             "exclusiveKey": world,
         }
     )
@@ -106,6 +107,7 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
         "world-region": world and is_multi_cluster,
         "exclude": world and replaces,
         "load": request.get("load_seconds"),
+        "parameters": request.get("parameters"),
         "claim": request.get("claim_timeout_seconds"),
         "latencies": latencies,
         "dry-run": is_dry_run,

@@ -106,6 +106,8 @@ class Request(TypedDict, total=False):
     """Prefers a running server that has room for the seats."""
     load_seconds: int
     """Returns once the game has set the annotation `loaded`. A slower server is ended, and another is tried."""
+    parameters: Mapping[str, str]
+    """Values for the launch parameters that the fleet's template declares."""
     wait_seconds: float
     """How long to wait if no server is available. It is shortened to fit the deadline."""
     claim_timeout_seconds: int
