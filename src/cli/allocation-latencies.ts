@@ -17,7 +17,7 @@ export interface ClusterFlags {
 /** Parses `PLAYER:REGION=MS`, separated by commas. A player's name may contain colons. */
 export function addLatencies(text: string, earlier: readonly PlayerLatency[] = []): PlayerLatency[] {
   const added = text.split(",").map((each) => {
-    const [, player, region, ms] = /^(.+):([^:=]+)=(\d+)$/.exec(each) ?? [];
+    const [, player, region, ms] = /^(.+):([^:=]+)=(-?\d+)$/.exec(each) ?? [];
     if (!ms) throw new InvalidArgumentError("It must be PLAYER:REGION=MILLISECONDS, such as ana:eu=18.");
     return { player, region, ms: Number(ms) };
   });

@@ -1,10 +1,11 @@
 /** Real allocators on in-process API servers, for the clients to call. Each ends with its test. */
-import { onTestFinished } from "vitest";
+import { expect, onTestFinished } from "vitest";
 import { outcomeOfError } from "#allocation/outcome.ts";
 import type { AllocatorServiceOptions } from "#allocation/serve/allocator-service.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { parseClientPermissions } from "#api/allocation/permissions.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { listAll } from "#kube/list-all.ts";
@@ -16,6 +17,7 @@ import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
+import { editServer, LOADED } from "#tests/controller-harness/matches.ts";
 import {
   openTestCluster,
   openTestService,
@@ -39,7 +41,7 @@ export const MTLS = {
 export const arenaServer = (name: string, status: Partial<GameServerStatus> = {}): GameServer =>
   serverOf(name, { lists: { players: { capacity: 4n, values: [] } }, ...status });
 
-export const latencies = (eu: number, us: number) => [
+export const latencies = (eu: number | null, us: number | null) => [
   { player: "p", region: "eu", ms: eu },
   { player: "p", region: "us", ms: us },
 ];
@@ -67,15 +69,18 @@ export class Cluster {
 
   /** Starts an allocator service, and returns its URL. */
   async serve(options: Partial<AllocatorServiceOptions> = {}): Promise<string> {
-    const { port } = await openTestService(async (request, call) => {
-      if (this.isHanging) return aborted(call.signal).then(() => outcomeOfError(call.signal.reason));
-      const count = (change: number): void => {
-        this.running += change;
-        if (request.spec?.waitSeconds) this.waiting += change;
-      };
-      count(1);
-      return this.api.allocate(request, call).finally(() => count(-1));
-    }, options);
+    const { port } = await openTestService(
+      async (request, call) => {
+        if (this.isHanging) return aborted(call.signal).then(() => outcomeOfError(call.signal.reason));
+        const count = (change: number): void => {
+          this.running += change;
+          if (request.spec?.waitSeconds) this.waiting += change;
+        };
+        count(1);
+        return this.api.allocate(request, call).finally(() => count(-1));
+      },
+      { matches: this.api.matches, clientPermissions: parseClientPermissions("*=read+end"), ...options },
+    );
     return `${options.tls ? "https" : "http"}://127.0.0.1:${port}`;
   }
 
@@ -128,6 +133,12 @@ export class Cluster {
 
   get(name: string): Promise<GameServer> {
     return this.api.client.get(GAMESERVERS, namespace, name);
+  }
+
+  /** Waits for a server to be allocated, and then says what its game says once it has loaded. */
+  async load(): Promise<void> {
+    await expect.poll(() => this.allocated(), POLL).not.toEqual([]);
+    for (const name of await this.allocated()) await editServer(this.api.client, name, {}, LOADED);
   }
 
   async end(name: string): Promise<void> {

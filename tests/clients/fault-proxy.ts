@@ -22,12 +22,12 @@ interface Post {
 
 const STADION_HEADERS = ["stadion-features", "stadion-reason", "retry-after"];
 const STADION_FIELDS = ["idempotencyKey", "waitSeconds", "claimTimeoutSeconds", "exclusiveKey", "confirm"];
-const FEATURES_AFTER_030 = ["exclude", "world-region"];
+const FEATURES_AFTER_030 = ["exclude", "world-region", "matches", "load"];
 
 export class FaultProxy {
-  /** For the next allocation requests, one each. */
+  /** For the next POST requests, one each. */
   readonly faults: Fault[] = [];
-  /** For every allocation request after those. */
+  /** For every POST request after those. */
   always: Fault | undefined;
   /** Accepts connections, and neither forwards nor responds. */
   isSilent = false;
@@ -35,7 +35,7 @@ export class FaultProxy {
   isAgones = false;
   /** Hides the later features and refuses `excludeServers` as an unknown field, as Stadion 0.3.0 does. */
   is030 = false;
-  /** Allocation requests are held until this resolves. */
+  /** POST requests are held until this resolves. */
   gate: Promise<void> | undefined;
   readonly posts: Post[] = [];
   connections = 0;

@@ -6,6 +6,8 @@ import { type Client, Driver } from "./driver.ts";
 import { CALLS } from "./scenarios/calls.ts";
 import { CREDENTIALS } from "./scenarios/credentials.ts";
 import { FAILURES, SLOW_FAILURES } from "./scenarios/failures.ts";
+import { LOADS, SLOW_LOADS } from "./scenarios/loads.ts";
+import { MATCH_CALLS } from "./scenarios/match-calls.ts";
 import { MATCHES } from "./scenarios/matches.ts";
 import { REPLACEMENTS } from "./scenarios/replacements.ts";
 import { REQUESTS, SLOW_REQUESTS } from "./scenarios/requests.ts";
@@ -25,8 +27,18 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     onTestFinished(async () => void (await client.close()));
     return client;
   };
-  const fast = { ...REQUESTS, ...MATCHES, ...REPLACEMENTS, ...WORLDS, ...FAILURES, ...CREDENTIALS, ...CALLS };
+  const fast = {
+    ...REQUESTS,
+    ...MATCHES,
+    ...MATCH_CALLS,
+    ...LOADS,
+    ...REPLACEMENTS,
+    ...WORLDS,
+    ...FAILURES,
+    ...CREDENTIALS,
+    ...CALLS,
+  };
   for (const [name, scenario] of Object.entries(fast)) test(name, () => scenario(open));
-  for (const [name, scenario] of Object.entries({ ...SLOW_REQUESTS, ...SLOW_FAILURES }))
+  for (const [name, scenario] of Object.entries({ ...SLOW_REQUESTS, ...SLOW_LOADS, ...SLOW_FAILURES }))
     test(name, { tags: [...slowTags] }, () => scenario(open));
 }

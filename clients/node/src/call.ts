@@ -1,5 +1,4 @@
 /** One call: which endpoint gets the next attempt, for how long, and when to give up. */
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Endpoint } from "./endpoint.ts";
 import {
   AllocatorError,
@@ -13,16 +12,18 @@ import {
 } from "./errors.ts";
 import { digest, type Plan } from "./request.ts";
 import { type Body, toError } from "./response.ts";
-import type { RetryBudget } from "./retry-budget.ts";
-import { TransportError } from "./transport.ts";
+import { MIN_RETRY_MS, type RetryBudget } from "./retry-budget.ts";
+import { ALLOCATION_PATH, TransportError } from "./transport.ts";
 
-const FIRST_ATTEMPT_MS = 2000;
-/** With less time, a retry would probably end with an unknown outcome. */
-const MIN_RETRY_MS = 250;
+export const FIRST_ATTEMPT_MS = 2000;
 /** A call with less time may fail at a healthy endpoint, so it does not make other calls avoid one. */
-const FAIR_TIMEOUT_MS = 500;
+export const FAIR_TIMEOUT_MS = 500;
 /** Left for the allocation after a wait. */
 const AFTER_WAIT_MS = 500;
+/** The allocator tries this many servers for a request with `loadSeconds`. */
+export const MAX_LOADS = 3;
+/** With less time, another cluster's server would only be left loading. */
+const MIN_LOAD_MS = 1000;
 const MAX_WAIT_SECONDS = 50;
 const MAX_TURN_SECONDS = 8;
 /** Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request. */
@@ -39,16 +40,23 @@ export interface CallContext {
   readonly signal: AbortSignal | undefined;
 }
 
+/** Where a match has a server, or may have one, and under which key. */
+export interface Trail {
+  readonly endpoints: readonly Endpoint[];
+  readonly key: string;
+  readonly isUnknown: boolean;
+}
+
 export interface Result {
   readonly body: Body;
   readonly endpoint: Endpoint;
   readonly key: string;
 }
 
-const isOneOf = (error: Error, ...kinds: (typeof AllocatorError)[]): boolean =>
+export const isOneOf = (error: Error, ...kinds: (typeof AllocatorError)[]): boolean =>
   kinds.some((kind) => error instanceof kind);
 
-const unsupported = (endpoint: Endpoint, feature: string | undefined, effect: string): AllocatorError =>
+export const unsupported = (endpoint: Endpoint, feature: string | undefined, effect: string): AllocatorError =>
   new InvalidRequestError(`the allocator lacks the feature "${feature}", and ${effect}`, {
     reason: "UNSUPPORTED",
     endpoint: endpoint.url,
@@ -63,7 +71,9 @@ export class Call {
   readonly #open: Set<Endpoint>;
   readonly #errors = new Map<Endpoint, AllocatorError>();
   /** Where a server may have been allocated: at an endpoint, or in a cluster behind one. */
-  readonly #unknown = new Map<Endpoint | string, OutcomeUnknownError>();
+  readonly #unknown = new Map<Endpoint | string, { error: OutcomeUnknownError; endpoint: Endpoint; key: string }>();
+  /** These come first even while they are down, because another cluster would give the match a second server. */
+  readonly #earlier: readonly Endpoint[];
   /** The servers and clusters that earlier keys led to. */
   readonly #passed: string[] = [];
   #key: string;
@@ -71,14 +81,26 @@ export class Call {
   #hasNextCluster = false;
   #wasOverloaded = false;
 
-  constructor(plan: Plan, context: CallContext) {
+  constructor(plan: Plan, context: CallContext, trail?: Trail) {
     this.#plan = plan;
     this.#context = context;
     this.#deadline = performance.now() + context.timeoutMs;
     this.#waitEnd = performance.now() + plan.waitSeconds * 1000;
-    this.#open = new Set(context.endpoints);
-    this.#key = plan.key;
-    if (plan.replaces) this.#changeKey(plan.replaces);
+    this.#open = new Set([...(trail?.endpoints ?? []), ...context.endpoints]);
+    // The players have lost the server that an earlier call returned, so its cluster may well be dark.
+    const isLost = plan.replaces.length > 0 && !trail?.isUnknown;
+    this.#earlier = context.sameCluster || isLost ? [] : (trail?.endpoints ?? []);
+    this.#key = trail?.key ?? plan.key;
+    if (plan.replaces.length > 0) this.#changeKey(plan.replaces.join(","));
+  }
+
+  /** After a failure or a cancellation: where a repeat must look first. */
+  get trail(): Trail | undefined {
+    const attempts = [...this.#unknown.values()];
+    const key = attempts.at(-1)?.key;
+    return key === undefined
+      ? undefined
+      : { endpoints: attempts.map(({ endpoint }) => endpoint), key, isUnknown: true };
   }
 
   async run(): Promise<Result> {
@@ -91,20 +113,26 @@ export class Call {
     }
     const errors = [...this.#errors.values()];
     const ranked = PRECEDENCE.flatMap((kind) => errors.filter((error) => error instanceof kind));
-    throw [...this.#unknown.values(), ...ranked][0] ?? new UnavailableError("the deadline passed before any attempt");
+    const [unknown] = this.#unknown.values();
+    throw unknown?.error ?? ranked[0] ?? new UnavailableError("the deadline passed before any attempt");
   }
 
   get #remainingMs(): number {
     return this.#deadline - performance.now();
   }
 
+  get #afterWaitMs(): number {
+    return AFTER_WAIT_MS + this.#plan.loadSeconds * 1000;
+  }
+
   async #tryEndpoints(): Promise<Result | undefined> {
     const { endpoints, sameCluster } = this.#context;
     if (endpoints.length > 1) for (const endpoint of endpoints) endpoint.recheck();
-    const queue = [...this.#open].sort((a, b) => Number(a.isDown) - Number(b.isDown));
+    const isAvoided = (each: Endpoint) => each.isDown && !(this.#round === 0 && this.#earlier.includes(each));
+    const queue = [...this.#open].sort((a, b) => Number(isAvoided(a)) - Number(isAvoided(b)));
     let hasResponse = false;
     for (const endpoint of queue) {
-      if (this.#remainingMs <= 0 || (hasResponse && endpoint.failedRecently)) continue;
+      if (this.#remainingMs <= 0 || (hasResponse && isAvoided(endpoint) && endpoint.failedRecently)) continue;
       const isLast = endpoint === queue.at(-1);
       const started = performance.now();
       this.#hasNextCluster = !sameCluster && queue[queue.indexOf(endpoint) + 1]?.isDown === false;
@@ -118,6 +146,8 @@ export class Call {
       this.#errors.set(endpoint, outcome);
       if (!this.#hasNextCluster) this.#wasOverloaded = outcome instanceof OverloadedError;
       if (isOneOf(outcome, InvalidRequestError, NotAuthorizedError)) this.#open.delete(endpoint);
+      // Waiting would only use up more servers of a build that does not load.
+      if (outcome.reason === "LOAD_TIMEOUT") this.#endWait(endpoint);
       hasResponse ||= isOneOf(outcome, NoServerError, OverloadedError);
       // The allocator has asked the other clusters, and asking them again would only delay the wait.
       const waitsHere = this.#round === 0 && this.#plan.isMultiCluster && this.#canWaitAt(endpoint);
@@ -136,7 +166,8 @@ export class Call {
   async #prepare(endpoint: Endpoint, isLast: boolean): Promise<AllocatorError | undefined> {
     const { signal } = this.#context;
     const missing = () => this.#plan.needs.find((feature) => !endpoint.features.includes(feature));
-    if (endpoint.isDown || !endpoint.hasKeys || missing()) {
+    // During a load, a silent endpoint looks like one that works.
+    if (endpoint.isDown || !endpoint.hasKeys || missing() || this.#plan.loadSeconds > 0) {
       signal?.throwIfAborted();
       const error = await endpoint.probe(this.#limitMs(this.#remainingMs, isLast), signal);
       signal?.throwIfAborted();
@@ -146,13 +177,14 @@ export class Call {
   }
 
   async #attempt(endpoint: Endpoint, isLast: boolean): Promise<Body | AllocatorError> {
-    const { isDryRun, isWorld, confirms, replaces, readySelectors } = this.#plan;
+    const { isDryRun, isWorld, confirms, replaces, readySelectors, loadSeconds } = this.#plan;
     const details = { endpoint: endpoint.url };
     for (let hasRepeated = false; ; ) {
       const { hasKeys, canExclude } = endpoint;
       const waitSeconds = this.#waitSeconds(endpoint);
       const waitMs = waitSeconds * 1000;
-      const limitMs = hasKeys ? waitMs + this.#limitMs(this.#remainingMs - waitMs, isLast) : this.#remainingMs;
+      const heldMs = Math.min(waitMs + MAX_LOADS * loadSeconds * 1000, this.#remainingMs);
+      const limitMs = hasKeys ? heldMs + this.#limitMs(this.#remainingMs - heldMs, isLast) : this.#remainingMs;
       const started = performance.now();
       const outcome = await this.#post(endpoint, waitSeconds, Math.max(1, limitMs));
       const elapsedMs = performance.now() - started;
@@ -160,7 +192,7 @@ export class Call {
         // After a claim has timed out, its key can get another server.
         if (confirms && confirms !== outcome.gameServerName)
           return new ServerEndedError("the server has ended", details);
-        const isLost = outcome.gameServerName === replaces;
+        const isLost = replaces.includes(outcome.gameServerName ?? "");
         if (!outcome.ended && !isLost) return outcome;
         this.#resolve(endpoint);
         if (!isLost) this.#changeKey(outcome.gameServerName ?? "");
@@ -169,7 +201,12 @@ export class Call {
         if (this.#remainingMs <= 0) return new NoServerError("the match's server has ended", details);
       } else if (outcome instanceof NoServerError) {
         // A lost attempt leaves the key stuck in an empty cluster. Otherwise, another call for the match holds it there.
-        if (this.#resolve(endpoint) && outcome.cluster && this.#remainingMs >= MIN_RETRY_MS) {
+        if (
+          this.#resolve(endpoint) &&
+          outcome.cluster &&
+          outcome.reason !== "LOAD_TIMEOUT" &&
+          this.#remainingMs >= MIN_RETRY_MS
+        ) {
           this.#changeKey(outcome.cluster);
           continue;
         }
@@ -178,19 +215,23 @@ export class Call {
         return outcome;
       } else if (!(outcome instanceof OutcomeUnknownError)) {
         // During an upgrade, an older replica behind the same URL refuses `excludeServers`.
-        const isOlder = outcome instanceof InvalidRequestError && replaces && canExclude && !endpoint.canExclude;
+        const isOlder =
+          outcome instanceof InvalidRequestError && replaces.length > 0 && canExclude && !endpoint.canExclude;
         if (!isOlder || this.#remainingMs <= 0) return outcome;
       } else if (!hasKeys) {
         this.#markDown(endpoint, started);
         throw outcome;
+      } else if (loadSeconds > 0 && this.#remainingMs < MIN_LOAD_MS) {
+        this.#markUnknown(endpoint, outcome);
+        throw outcome;
       } else if (outcome.cluster && !isWorld) {
         // The key is stuck in a cluster that does not respond. Another key can go elsewhere, except for a world.
-        this.#unknown.set(outcome.cluster, outcome);
+        this.#markUnknown(endpoint, outcome, outcome.cluster);
         const isNew = !this.#passed.includes(outcome.cluster);
         this.#changeKey(outcome.cluster);
         if (!isNew || this.#remainingMs < MIN_RETRY_MS) return outcome;
       } else {
-        if (!isDryRun) this.#unknown.set(endpoint, outcome);
+        if (!isDryRun) this.#markUnknown(endpoint, outcome);
         // Only this cluster knows the key, so it gets a second chance unless it was slow.
         if (hasRepeated || elapsedMs > waitMs + (limitMs - waitMs) / 2 || this.#remainingMs <= 0)
           return isDryRun ? new UnavailableError(outcome.message) : outcome;
@@ -204,34 +245,35 @@ export class Call {
     const { body, isDryRun, confirms, replaces, readySelectors } = this.#plan;
     const additions = {
       ...(this.#key.endsWith(READY_ONLY) && readySelectors.length > 0 && { gameServerSelectors: readySelectors }),
-      excludeServers: replaces && endpoint.canExclude ? [replaces] : undefined,
+      excludeServers: replaces.length > 0 && endpoint.canExclude ? replaces : undefined,
       idempotencyKey: endpoint.hasKeys && !isDryRun ? this.#key : undefined,
       waitSeconds: waitSeconds || undefined,
       confirm: confirms ? true : undefined,
     };
-    const query = `?fieldValidation=Strict${isDryRun ? "&dryRun=All" : ""}`;
+    const path = `${ALLOCATION_PATH}?fieldValidation=Strict${isDryRun ? "&dryRun=All" : ""}`;
     signal?.throwIfAborted();
     const call = this.#callHeader(waitSeconds);
     const outcome = await endpoint.send({
       body: JSON.stringify({ ...body, ...additions }),
-      query,
+      path,
       call,
       limitMs,
       signal,
     });
     if (!(outcome instanceof TransportError))
       return outcome.status === 200 && outcome.body?.gameServerName ? outcome.body : toError(outcome, endpoint.url);
+    const kind = outcome.wasConnected ? OutcomeUnknownError : UnavailableError;
+    const error = new kind(outcome.message, { endpoint: endpoint.url });
+    if (signal?.aborted && error instanceof OutcomeUnknownError) this.#markUnknown(endpoint, error);
     signal?.throwIfAborted();
-    return new (outcome.wasConnected ? OutcomeUnknownError : UnavailableError)(outcome.message, {
-      endpoint: endpoint.url,
-    });
+    return error;
   }
 
   /** Lets the allocator count the call once, and only when it has ended. */
   #callHeader(waitSeconds: number): string {
     const id = digest(this.#plan.identity);
     if (this.#hasNextCluster) return `${id};next=url`;
-    const lastWait = Math.min(this.#waitEnd, this.#deadline - AFTER_WAIT_MS - 1000);
+    const lastWait = Math.min(this.#waitEnd, this.#deadline - this.#afterWaitMs - 1000);
     const waitsLater = performance.now() + waitSeconds * 1000 < lastWait;
     return id + (waitsLater ? ";next=wait" : "") + (this.#wasOverloaded ? ";after=overload" : "");
   }
@@ -250,7 +292,7 @@ export class Call {
     const hasOthers = this.#open.size > 1;
     if (!this.#isEmpty(endpoint) && (hasOthers || this.#plan.isMultiCluster)) return 0;
     const wanted = Math.ceil((this.#waitEnd - performance.now()) / 1000);
-    const fits = Math.floor((this.#remainingMs - AFTER_WAIT_MS) / 1000);
+    const fits = Math.floor((this.#remainingMs - this.#afterWaitMs) / 1000);
     // The allocator divides a multi-cluster wait into turns of its own.
     const longest = this.#plan.isMultiCluster ? MAX_TURN_SECONDS : Math.min(2 ** this.#round, MAX_TURN_SECONDS);
     const turn = hasOthers ? Math.min(longest, Math.ceil(fits / 2)) : MAX_WAIT_SECONDS;
@@ -263,6 +305,10 @@ export class Call {
 
   #markDown(endpoint: Endpoint, attemptStarted: number): void {
     if (this.#context.timeoutMs >= FAIR_TIMEOUT_MS) endpoint.markDown(attemptStarted);
+  }
+
+  #markUnknown(endpoint: Endpoint, error: OutcomeUnknownError, place: Endpoint | string = endpoint): void {
+    this.#unknown.set(place, { error, endpoint, key: this.#key });
   }
 
   #canWaitAt(endpoint: Endpoint): boolean {
@@ -292,15 +338,11 @@ export class Call {
     const { budget, signal } = this.#context;
     const open = [...this.#open];
     if (open.some((each) => this.#canWaitAt(each))) return true;
-    const asked = open.flatMap((each) => this.#errors.get(each)?.retryAfterMs ?? []);
-    let askedMs = asked.length > 0 ? Math.min(...asked) : 0;
-    for (let pauses = this.#round; ; pauses++) {
-      const pauseMs = askedMs + Math.min(1000, 100 * 2 ** pauses) * Math.random();
-      const spareMs = this.#remainingMs - MIN_RETRY_MS;
-      if (askedMs >= spareMs) return false;
-      await sleep(Math.min(pauseMs, spareMs), undefined, { signal }).catch(() => signal?.throwIfAborted());
-      if (budget.take()) return true;
-      askedMs = 0;
-    }
+    return budget.pause(
+      this.#round,
+      open.map((each) => this.#errors.get(each)),
+      this.#deadline,
+      signal,
+    );
   }
 }

@@ -1,11 +1,22 @@
 import { isIPv4 } from "node:net";
-import { Call, type Result } from "./call.ts";
+import { Call, type CallContext, MAX_LOADS, type Trail } from "./call.ts";
 import { type CredentialOptions, Credentials } from "./credentials.ts";
 import { Endpoint } from "./endpoint.ts";
+import { AllocatorError, UnavailableError } from "./errors.ts";
+import { type Answer, askClusters, type Question } from "./match-call.ts";
+import { toListRequest, toMatch, toMatchRequest } from "./matches.ts";
 import { check, type Plan, refuseUnknown, toPlan } from "./request.ts";
 import { toAllocation } from "./response.ts";
 import { RetryBudget } from "./retry-budget.ts";
-import type { AllocateRequest, Allocation, CallOptions } from "./types.ts";
+import type {
+  AllocateRequest,
+  Allocation,
+  CallOptions,
+  EndResult,
+  ListMatchesRequest,
+  Match,
+  MatchName,
+} from "./types.ts";
 
 const MAX_TIMEOUT_MS = 86_400_000;
 const MAX_MATCHES = 10_000;
@@ -17,7 +28,7 @@ export interface ClientOptions extends CredentialOptions {
   readonly sameCluster?: boolean;
   /** Default: `default`. */
   readonly namespace?: string;
-  /** The time for a call, not counting its `waitSeconds`. Default: 10,000. */
+  /** The time for a call, not counting its `waitSeconds` and `loadSeconds`. Default: 10,000. */
   readonly timeoutMs?: number;
 }
 
@@ -28,8 +39,8 @@ export class AllocatorClient {
   readonly #namespace: string;
   readonly #timeoutMs: number;
   readonly #budget = new RetryBudget();
-  /** Where recent matches got their servers, oldest first. Starting elsewhere, a repeat could take a second one. */
-  readonly #matches = new Map<string, Omit<Result, "body">>();
+  /** Where recent matches got their servers, or may have, oldest first. Starting elsewhere, a repeat could take a second one. */
+  readonly #matches = new Map<string, Trail>();
   #hasWarned = false;
 
   /** Throws `InvalidRequestError` for bad options. It does not connect yet. */
@@ -53,19 +64,88 @@ export class AllocatorClient {
     const plan = toPlan(request, this.#namespace);
     // Every URL forwards a world to the one cluster of its region.
     const sameCluster = this.#sameCluster || Boolean(request.world && request.region);
-    const allowed = request.world && !sameCluster ? this.#firstEndpoint() : this.#endpoints;
-    const last = this.#matches.get(plan.identity);
-    const endpoints = last ? [...new Set([last.endpoint, ...allowed])] : allowed;
-    const resumed = { ...plan, key: last?.key ?? plan.key };
-    const { body, endpoint, key } = await this.#call(resumed, endpoints, sameCluster, request);
-    if (plan.isMatch && this.#matches.set(plan.identity, { endpoint, key }).size > MAX_MATCHES)
-      this.#matches.delete(this.#matches.keys().next().value ?? "");
-    return toAllocation(body, endpoint.url, async (options = {}) => {
-      if (!plan.needs.includes("claim") || plan.isDryRun) return;
-      const confirms = body.gameServerName;
-      const confirmation = { ...plan, key, confirms, needs: ["confirm"], replaces: undefined, waitSeconds: 0 };
-      await this.#call(confirmation, this.#sameCluster ? this.#endpoints : [endpoint], sameCluster, options);
+    const endpoints = request.world && !sameCluster ? this.#firstEndpoint() : this.#endpoints;
+    const extraMs = (plan.waitSeconds + MAX_LOADS * plan.loadSeconds) * 1000;
+    const call = new Call(
+      plan,
+      this.#context(endpoints, sameCluster, request, extraMs),
+      this.#matches.get(plan.identity),
+    );
+    const { body, endpoint, key } = await call.run().catch((error: unknown) => {
+      this.#remember(plan, call.trail);
+      throw error;
     });
+    this.#remember(plan, { endpoints: [endpoint], key, isUnknown: false });
+    return toAllocation(body, endpoint.url, plan, async (options = {}) => {
+      if (!plan.needs.includes("claim") || plan.isDryRun) return;
+      const changes = {
+        key,
+        confirms: body.gameServerName,
+        needs: ["confirm"],
+        replaces: [],
+        waitSeconds: 0,
+        loadSeconds: 0,
+      };
+      const context = this.#context(this.#sameCluster ? this.#endpoints : [endpoint], sameCluster, options);
+      await new Call({ ...plan, ...changes }, context).run();
+    });
+  }
+
+  /** Stops a match's claim timeout, from any process. Rejects with `ServerEndedError` or `MatchNotFoundError` if it is too late. */
+  async confirm(match: MatchName, options: CallOptions = {}): Promise<void> {
+    await this.#ask("confirm", match, options);
+  }
+
+  /** Where a match runs, or how it ended. Rejects with `MatchNotFoundError`. Needs the permission `read`. */
+  async getMatch(match: MatchName, options: CallOptions = {}): Promise<Match> {
+    const { body, endpoint } = await this.#ask("get", match, options);
+    return toMatch(body, match.namespace || this.#namespace, endpoint.url);
+  }
+
+  /** Shuts a match's server down, unless it hosts other matches too. Needs the permission `end`. */
+  async endMatch(match: MatchName, options: CallOptions = {}): Promise<EndResult> {
+    return (await this.#ask("end", match, options)).body.result ?? "NotFound";
+  }
+
+  /** The matches that have not ended. If a cluster fails, it throws after the matches of the others. Needs the permission `read`. */
+  async *listMatches(request: ListMatchesRequest = {}): AsyncGenerator<Match, void, undefined> {
+    const filter = toListRequest(request, this.#namespace);
+    const clusters = this.#sameCluster ? [this.#endpoints] : this.#endpoints.map((each) => [each]);
+    // Clusters with policies also list each other's matches.
+    const seen = new Set<string>();
+    let failure: AllocatorError | undefined;
+    for (const endpoints of clusters) {
+      const context = this.#context(endpoints, true, request);
+      let pageToken: string | undefined;
+      do {
+        const question = {
+          method: "list",
+          body: { ...filter, pageToken },
+          retriesUnavailable: clusters.length === 1,
+        } as const;
+        const page = await askClusters(question, context).catch((error: unknown) => {
+          if (!(error instanceof AllocatorError)) throw error;
+          failure ??= error;
+        });
+        if (!page) break;
+        const { body, endpoint } = page;
+        const [cluster] = body.unreachable ?? [];
+        if (cluster)
+          failure ??= new UnavailableError(`the list lacks the matches of cluster ${cluster}`, {
+            reason: "UNAVAILABLE",
+            endpoint: endpoint.url,
+            cluster,
+          });
+        for (const each of body.matches ?? []) {
+          const match = toMatch(each, request.namespace ?? this.#namespace, endpoint.url);
+          if (seen.has(match.matchUid)) continue;
+          seen.add(match.matchUid);
+          yield match;
+        }
+        pageToken = body.nextPageToken;
+      } while (pageToken);
+    }
+    if (failure) throw failure;
   }
 
   /** Closes the connections. Calls in progress finish first. */
@@ -86,15 +166,26 @@ export class AllocatorClient {
     return this.#endpoints.slice(0, 1);
   }
 
-  #call(
-    plan: Plan,
-    endpoints: readonly Endpoint[],
-    sameCluster: boolean,
-    { timeoutMs, signal }: CallOptions,
-  ): Promise<Result> {
-    timeoutMs ??= this.#timeoutMs + plan.waitSeconds * 1000;
+  #remember({ isMatch, identity }: Plan, trail: Trail | undefined): void {
+    if (isMatch && trail && this.#matches.set(identity, trail).size > MAX_MATCHES)
+      this.#matches.delete(this.#matches.keys().next().value ?? "");
+  }
+
+  #ask(method: Question["method"], match: MatchName, options: CallOptions): Promise<Answer> {
+    const body = toMatchRequest(match, this.#namespace);
+    const isExact = Boolean(match.matchUid);
+    const sameCluster = this.#sameCluster || Boolean(match.world && match.region);
+    const allowed = match.world && !sameCluster && !isExact ? this.#firstEndpoint() : this.#endpoints;
+    const isAmbiguous = !sameCluster && allowed.length > 1 && !isExact && match.matchId && !match.fleet;
+    check(method !== "end" || !isAmbiguous, "with several clusters, ending a match by its ID needs its fleet");
+    const endpoints = [...new Set([...allowed.filter(({ url }) => url === match.endpoint), ...allowed])];
+    return askClusters({ method, body, isExact }, this.#context(endpoints, sameCluster, options));
+  }
+
+  #context(endpoints: readonly Endpoint[], sameCluster: boolean, options: CallOptions, extraMs = 0): CallContext {
+    const timeoutMs = options.timeoutMs ?? this.#timeoutMs + extraMs;
     checkTimeout(timeoutMs);
-    return new Call(plan, { endpoints, sameCluster, budget: this.#budget, timeoutMs, signal }).run();
+    return { endpoints, sameCluster, budget: this.#budget, timeoutMs, signal: options.signal };
   }
 }
 

@@ -63,7 +63,7 @@ export class Credentials {
     // createSecureContext() accepts empty files, and any text as a CA.
     check(cert !== "" && key !== "", "certFile or keyFile is empty");
     if (ca !== undefined) new X509Certificate(ca);
-    this.#context = createSecureContext({ ca, cert, key });
+    this.#context = createSecureContext({ ca, cert, key, allowPartialTrustChain: true });
     this.#tlsFiles = files;
   }
 }

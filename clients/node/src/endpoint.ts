@@ -3,7 +3,7 @@ import { Activity } from "./activity.ts";
 import type { Credentials } from "./credentials.ts";
 import { type AllocatorError, NotAuthorizedError, OutcomeUnknownError, UnavailableError } from "./errors.ts";
 import { type Response, toError } from "./response.ts";
-import { type Exchange, Transport, TransportError } from "./transport.ts";
+import { ALLOCATION_PATH, type Exchange, Transport, TransportError } from "./transport.ts";
 
 const FIRST_AVOID_MS = 2000;
 const MAX_AVOID_MS = 30_000;
@@ -52,7 +52,8 @@ export class Endpoint {
     const outcome = await this.#transport.send(exchange);
     if (outcome instanceof TransportError) return outcome;
     const { features, status } = outcome;
-    if (status === 200 && outcome.body?.gameServerName) this.#allocations.record();
+    if (status === 200 && exchange.path?.startsWith(ALLOCATION_PATH) && outcome.body?.gameServerName)
+      this.#allocations.record();
     // A proxy's own error says nothing about the allocator behind it.
     if (features !== undefined || status === 200 || status === 501)
       this.features = features?.split(",").map((feature) => feature.trim()) ?? [];
@@ -63,8 +64,7 @@ export class Endpoint {
   async probe(limitMs: number, signal: AbortSignal | undefined): Promise<AllocatorError | undefined> {
     const end = performance.now() + limitMs;
     const details = { endpoint: this.url };
-    const isCut = (outcome: unknown) =>
-      outcome instanceof TransportError && outcome.wasConnected && outcome.kind === "broken";
+    const isCut = (outcome: unknown) => outcome instanceof TransportError && outcome.isCut;
     let outcome = await this.send({ limitMs, signal });
     // The connection may have been stale.
     if (isCut(outcome) && !signal?.aborted)

@@ -25,7 +25,7 @@ export class AllocatorError extends Error {
   }
 }
 
-/** No server matches, or the world does not exist or cannot take the players. */
+/** No server matches or loads in time, or the world does not exist or cannot take the players. */
 export class NoServerError extends AllocatorError {
   override readonly name = "NoServerError";
 }
@@ -55,7 +55,12 @@ export class OutcomeUnknownError extends AllocatorError {
   override readonly name = "OutcomeUnknownError";
 }
 
-/** A confirmation came too late: the claim has expired or the server has ended. */
+/** A confirmation came too late, or the match was ended while it loaded. */
 export class ServerEndedError extends AllocatorError {
   override readonly name = "ServerEndedError";
+}
+
+/** No cluster has the match, or remembers its end. */
+export class MatchNotFoundError extends AllocatorError {
+  override readonly name = "MatchNotFoundError";
 }

@@ -2,6 +2,7 @@ export { AllocatorClient, type ClientOptions } from "./client.ts";
 export {
   AllocatorError,
   InvalidRequestError,
+  MatchNotFoundError,
   NoServerError,
   NotAuthorizedError,
   OutcomeUnknownError,
@@ -9,4 +10,15 @@ export {
   ServerEndedError,
   UnavailableError,
 } from "./errors.ts";
-export type { AllocateRequest, Allocation, CallOptions, Latency, Seats, Selector } from "./types.ts";
+export type {
+  AllocateRequest,
+  Allocation,
+  CallOptions,
+  EndResult,
+  Latency,
+  ListMatchesRequest,
+  Match,
+  MatchName,
+  Seats,
+  Selector,
+} from "./types.ts";

@@ -10,12 +10,16 @@ export interface Plan {
   readonly identity: string;
   /** The key to start with. */
   readonly key: string;
-  readonly replaces: string | undefined;
+  /** For the result. */
+  readonly names: { readonly namespace: string; readonly matchId: string; readonly world: string };
+  /** Sorted, and without repeats. */
+  readonly replaces: readonly string[];
   /** The selectors that cannot match a running server. A world has none, because a join ignores them. */
   readonly readySelectors: readonly object[];
   /** Features that an endpoint must have, because it would otherwise ignore a part of the request. */
   readonly needs: readonly string[];
   readonly waitSeconds: number;
+  readonly loadSeconds: number;
   /** Later calls have the same identity. */
   readonly isMatch: boolean;
   readonly isWorld: boolean;
@@ -25,8 +29,10 @@ export interface Plan {
   readonly confirms?: string;
 }
 
-const FLEET_LABEL = "agones.dev/fleet";
+export const FLEET_LABEL = "agones.dev/fleet";
 const REGION_LABEL = "topology.kubernetes.io/region";
+/** The allocator reads this as a failed ping, and Stadion 0.3.0 accepts no more. */
+const UNREACHABLE_MS = 60_000;
 const MATCH = "match";
 const LABEL_VALUE = /^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/;
 
@@ -41,14 +47,22 @@ export function refuseUnknown(rest: object, of: string): void {
   check(name === undefined, `${of} has no field ${JSON.stringify(name)}`);
 }
 
+export function checkNames(names: Readonly<Record<string, unknown>>): void {
+  for (const [name, value] of Object.entries(names))
+    check(value === undefined || (typeof value === "string" && value), `${name} must be a non-empty string: ${value}`);
+}
+
 export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan {
-  const { fleet, selectors, namespace = defaultNamespace, matchId, replaces, world, region, seats, ...rest1 } = request;
+  const { fleet, selectors, namespace = defaultNamespace, matchId, world, region, seats, ...rest1 } = request;
   const { multiCluster, policySelector, latencies, maxLatencyMs, waitSeconds = 0, dryRun = false, ...rest2 } = rest1;
   const { labels, annotations, counters, lists, scheduling, priorities, claimTimeoutSeconds, ...rest3 } = rest2;
-  const { timeoutMs: _timeoutMs, signal: _signal, ...unknown } = rest3;
+  const { replaces: lost, backfill, loadSeconds = 0, timeoutMs: _timeoutMs, signal: _signal, ...unknown } = rest3;
   refuseUnknown(unknown, "the request");
-  for (const [name, value] of Object.entries({ fleet, namespace, matchId, replaces, world, region }))
-    check(value === undefined || (typeof value === "string" && value), `${name} must be a non-empty string: ${value}`);
+  checkNames({ fleet, namespace, matchId, world, region });
+  const replaces = [...new Set(lost === undefined ? [] : [lost].flat())].sort();
+  for (const name of replaces) checkNames({ replaces: name ?? null });
+  check(!backfill || (seats && !world), "backfill needs seats, and cannot be used with a world");
+  check(Number.isInteger(loadSeconds) && loadSeconds >= 0, `loadSeconds must be a whole number: ${loadSeconds}`);
   check(fleet || selectors?.length, "the request needs a fleet or selectors");
   check(Number.isFinite(waitSeconds) && waitSeconds >= 0, `waitSeconds must be 0 or more: ${waitSeconds}`);
 
@@ -58,10 +72,15 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     ? { ...policySelector, matchLabels: { ...policySelector?.matchLabels, [REGION_LABEL]: region } }
     : policySelector;
   const isMultiCluster = Boolean(multiCluster || policies || latencies?.length);
-  const rounded = latencies?.map((latency) => ({ ...latency, ms: Math.round(latency.ms) }));
+  const rounded = latencies?.map((latency) => ({ ...latency, ms: wholeMs(latency.ms) }));
+  const tried = (selectors?.length ? selectors : [{}]).flatMap((selector: Selector): Selector[] =>
+    backfill && selector.gameServerState !== "Allocated"
+      ? [{ ...selector, gameServerState: "Allocated" }, selector]
+      : [selector],
+  );
   const body = {
     namespace,
-    gameServerSelectors: (selectors?.length ? selectors : [{}]).map((selector: Selector) => ({
+    gameServerSelectors: tried.map((selector) => ({
       ...selector,
       matchLabels: { ...selector.matchLabels, ...(fleet && { [FLEET_LABEL]: fleet }) },
       gameServerState: selector.gameServerState?.toUpperCase(),
@@ -72,6 +91,7 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     scheduling,
     priorities,
     claimTimeoutSeconds,
+    loadSeconds: loadSeconds || undefined,
     exclusiveKey: world,
     multiClusterSetting: isMultiCluster
       ? { enabled: true, policySelector: policies, latencies: rounded, maxLatencyMs }
@@ -84,7 +104,8 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     holds: Object.values(body.lists ?? {}).some((list) => "holdSeconds" in list),
     "exclusive-key": world,
     "world-region": world && isMultiCluster,
-    exclude: world && replaces,
+    exclude: world && replaces.length,
+    load: loadSeconds,
     claim: claimTimeoutSeconds,
     latencies: latencies?.length,
     "dry-run": dryRun,
@@ -95,10 +116,12 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     body: copy,
     identity,
     key: digest(identity),
+    names: { namespace, matchId: matchId ?? "", world: world ?? "" },
     replaces,
     readySelectors: world ? [] : copy.gameServerSelectors.filter((each) => each.gameServerState !== "ALLOCATED"),
     needs: Object.entries(uses).flatMap(([feature, isUsed]) => (isUsed ? [feature] : [])),
     waitSeconds: dryRun ? 0 : waitSeconds,
+    loadSeconds: dryRun ? 0 : loadSeconds,
     isMatch,
     isWorld: Boolean(world),
     isMultiCluster,
@@ -106,11 +129,18 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
   };
 }
 
+const wholeMs = (ms: unknown): number => {
+  // A program in JavaScript may pass a measurement on as the text that it received.
+  const value = typeof ms === "string" ? Number.parseFloat(ms) : ms;
+  return typeof value === "number" && value >= 0 && value < UNREACHABLE_MS ? Math.round(value) : UNREACHABLE_MS;
+};
+
 function withSeats({ lists, seats }: AllocateRequest): Readonly<Record<string, object>> | undefined {
   if (!seats) return lists;
   const { players, list = "players", holdSeconds = 30, ...unknown } = seats;
   refuseUnknown(unknown, "seats");
-  check(Array.isArray(players) && players.length > 0, "seats.players must list at least one player");
+  check(Array.isArray(players), "seats.players must be an array");
+  check(players.length > 0, "seats.players must list at least one player");
   check(holdSeconds > 0, `seats.holdSeconds must be positive: ${holdSeconds}`);
   check(!lists?.[list]?.addValues, `seats adds to the list "${list}", so lists must not`);
   return { ...lists, [list]: { ...lists?.[list], addValues: players, holdSeconds } };

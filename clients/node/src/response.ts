@@ -2,6 +2,7 @@
 import {
   type AllocatorError,
   InvalidRequestError,
+  MatchNotFoundError,
   NoServerError,
   NotAuthorizedError,
   OutcomeUnknownError,
@@ -9,7 +10,8 @@ import {
   ServerEndedError,
   UnavailableError,
 } from "./errors.ts";
-import type { Allocation } from "./types.ts";
+import { FLEET_LABEL, type Plan } from "./request.ts";
+import type { Allocation, EndResult, Match, Server } from "./types.ts";
 
 export interface Response {
   readonly status: number;
@@ -19,19 +21,22 @@ export interface Response {
   readonly body: Body | undefined;
 }
 
-/** An allocation, or an error's status. */
-export interface Body {
+type MatchFields = Omit<Match, "ports" | "counters" | "lists">;
+
+/** An allocation, a response of the match service, or an error's status. */
+export interface Body extends Partial<MatchFields> {
   readonly gameServerName?: string;
-  readonly address?: string;
   readonly ports?: readonly { readonly name?: string; readonly port?: number }[];
-  readonly addresses?: Allocation["addresses"];
-  readonly nodeName?: string;
-  readonly region?: string;
   readonly metadata?: Partial<Pick<Allocation, "labels" | "annotations">>;
   readonly counters?: Record<string, { readonly count?: string; readonly capacity?: string }>;
-  readonly lists?: Record<string, { readonly values?: string[]; readonly capacity?: string }>;
+  readonly lists?: Record<string, { readonly values?: string[]; readonly count?: number; readonly capacity?: string }>;
   readonly replayed?: boolean;
   readonly ended?: boolean;
+  readonly loaded?: boolean;
+  readonly matches?: readonly Body[];
+  readonly nextPageToken?: string;
+  readonly unreachable?: readonly string[];
+  readonly result?: EndResult;
   readonly code?: number;
   readonly message?: string;
   readonly details?: readonly { domain?: string; reason?: string; metadata?: Record<string, string> }[];
@@ -46,6 +51,7 @@ const BY_REASON = new Map<string | undefined, typeof AllocatorError>([
   ["WORLD_FULL", NoServerError],
   ["WORLD_UNAVAILABLE", NoServerError],
   ["WORLD_NOT_FOUND", NoServerError],
+  ["LOAD_TIMEOUT", NoServerError],
   ["OVERLOADED", OverloadedError],
   ["CONTENTION", OverloadedError],
   ["UNAVAILABLE", UnavailableError],
@@ -59,6 +65,8 @@ const BY_REASON = new Map<string | undefined, typeof AllocatorError>([
   ["KEYS_UNAVAILABLE", InvalidRequestError],
   ["OUTCOME_UNKNOWN", OutcomeUnknownError],
   ["SERVER_ENDED", ServerEndedError],
+  ["SERVER_SHARED", InvalidRequestError],
+  ["MATCH_NOT_FOUND", MatchNotFoundError],
 ]);
 const CODES = { alreadyExists: 6, resourceExhausted: 8, aborted: 10, unimplemented: 12, invalid: 422 };
 
@@ -89,29 +97,53 @@ function errorClass(status: number, code: number | undefined, message: string): 
   return status >= 300 && status < 500 && status !== 408 && status !== 499 ? InvalidRequestError : OutcomeUnknownError;
 }
 
-export function toAllocation(body: Body, endpoint: string, confirm: Allocation["confirm"]): Allocation {
+/** The fields that an allocation and a match share. */
+export function toServer(body: Body, endpoint: string): Omit<Server, keyof Names | "labels" | "annotations"> {
   const address = body.address ?? "";
   const port = body.ports?.[0]?.port ?? 0;
   return {
     name: body.gameServerName ?? "",
     address,
     port,
-    hostPort: `${address.includes(":") ? `[${address}]` : address}:${port}`,
+    hostPort: address && `${address.includes(":") ? `[${address}]` : address}:${port}`,
     ports: Object.fromEntries((body.ports ?? []).map(({ name = "", port = 0 }) => [name, port])),
     addresses: body.addresses ?? [],
     nodeName: body.nodeName ?? "",
     region: body.region ?? "",
     endpoint,
-    labels: body.metadata?.labels ?? {},
-    annotations: body.metadata?.annotations ?? {},
-    counters: mapValues(body.counters, (each) => ({ count: int64(each.count), capacity: int64(each.capacity) })),
-    lists: mapValues(body.lists, (each) => ({ values: each.values ?? [], capacity: int64(each.capacity) })),
+    counters: mapValues(body.counters, (each) =>
+      storable({ count: int64(each.count), capacity: int64(each.capacity) }),
+    ),
+  };
+}
+
+type Names = Pick<Server, "namespace" | "fleet" | "matchId" | "world" | "matchUid">;
+
+export function toAllocation(body: Body, endpoint: string, plan: Plan, confirm: Allocation["confirm"]): Allocation {
+  const { labels = {}, annotations = {} } = body.metadata ?? {};
+  return {
+    ...toServer(body, endpoint),
+    ...plan.names,
+    fleet: labels[FLEET_LABEL] ?? "",
+    matchUid: annotations["stadion.dev/match-id"] ?? "",
+    labels,
+    annotations,
+    lists: mapValues(body.lists, (each) => storable({ values: each.values ?? [], capacity: int64(each.capacity) })),
     replayed: body.replayed ?? false,
+    loaded: body.loaded ?? false,
     confirm,
   };
 }
 
 const int64 = (text: string | undefined): bigint => BigInt(text ?? 0);
 
-const mapValues = <From, To>(map: Record<string, From> | undefined, convert: (value: From) => To): Record<string, To> =>
-  Object.fromEntries(Object.entries(map ?? {}).map(([name, value]) => [name, convert(value)]));
+/** `JSON.stringify` refuses a `bigint`. The method is on the innermost object, so copies and parts of a result work too. */
+const storable = <T extends Record<string, unknown>>(fields: T): T =>
+  Object.defineProperty(fields, "toJSON", {
+    value: () => mapValues(fields, (value) => (typeof value === "bigint" ? String(value) : value)),
+  });
+
+export const mapValues = <From, To>(
+  map: Record<string, From> | undefined,
+  convert: (value: From) => To,
+): Record<string, To> => Object.fromEntries(Object.entries(map ?? {}).map(([name, value]) => [name, convert(value)]));

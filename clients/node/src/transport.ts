@@ -10,10 +10,13 @@ import type { Body, Response } from "./response.ts";
 const IDLE_MS = 50_000;
 const MAX_RESPONSE_BYTES = 16 * 2 ** 20;
 
+export const ALLOCATION_PATH = "/gameserverallocation";
+
 export interface Exchange {
   /** Without a body, the request is a GET, which allocates nothing. */
   readonly body?: string;
-  readonly query?: string;
+  /** With its query. Default: that of allocations. */
+  readonly path?: string;
   /** The header Stadion-Call. */
   readonly call?: string;
   readonly limitMs: number;
@@ -31,6 +34,10 @@ export class TransportError extends Error {
     this.kind = kind;
     this.wasConnected = wasConnected;
   }
+
+  get isCut(): boolean {
+    return this.wasConnected && this.kind === "broken";
+  }
 }
 
 export class Transport {
@@ -43,13 +50,13 @@ export class Transport {
   #isClosed = false;
 
   constructor(url: string, credentials: Credentials) {
-    this.#url = `${url.replace(/\/(gameserverallocation)?$/, "")}/gameserverallocation`;
+    this.#url = url.replace(/\/(gameserverallocation)?$/, "");
     this.isTls = new URL(url).protocol === "https:";
     this.#credentials = credentials;
   }
 
   /** An aborted request also gives a `TransportError`. */
-  send({ body, query = "", call, limitMs, signal }: Exchange): Promise<Response | TransportError> {
+  send({ body, path = ALLOCATION_PATH, call, limitMs, signal }: Exchange): Promise<Response | TransportError> {
     const { token, context } = this.#credentials.current();
     if (context !== this.#context) this.#retire();
     this.#context = context;
@@ -62,7 +69,7 @@ export class Transport {
       ...(call && { "stadion-call": call }),
       ...(token && { authorization: `Bearer ${token}` }),
     };
-    const request = protocol.request(this.#url + query, { method: body ? "POST" : "GET", headers, agent: this.#agent });
+    const request = protocol.request(this.#url + path, { method: body ? "POST" : "GET", headers, agent: this.#agent });
 
     return new Promise((resolve) => {
       const started = performance.now();

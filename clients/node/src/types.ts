@@ -36,12 +36,12 @@ export interface Seats {
 export interface Latency {
   readonly player: string;
   readonly region: string;
-  /** The round-trip time. It is rounded to a whole number. */
-  readonly ms: number;
+  /** The round-trip time. `null`, or anything outside 0 to 60,000, means that the player cannot reach the region. */
+  readonly ms: number | null;
 }
 
 export interface CallOptions {
-  /** For the whole call, with its retries. Default: the client's `timeoutMs`, plus `waitSeconds`. */
+  /** For the whole call, with its retries. Default: the client's `timeoutMs`, plus `waitSeconds` and three times `loadSeconds`. */
   readonly timeoutMs?: number;
   /** Rejects the call with the signal's reason. A request that was already sent may still take effect. */
   readonly signal?: AbortSignal;
@@ -57,13 +57,17 @@ export interface AllocateRequest extends CallOptions {
   readonly namespace?: string;
   /** Any text, unique to the match. For 10 minutes, a repeat of the call gets the same server, and a different request is refused. */
   readonly matchId?: string;
-  /** The name of a server that the players have lost. It is never the result, even if Stadion has not noticed its crash yet. */
-  readonly replaces?: string;
+  /** The names of all servers that the players have lost. None is the result, even if Stadion has not noticed its crash yet. */
+  readonly replaces?: string | readonly string[];
   /** Every request with this name goes to the same server, for as long as it runs. */
   readonly world?: string;
   /** Uses only this region's multi-cluster policies. With it, a world has the same server through any URL. */
   readonly region?: string;
   readonly seats?: Seats;
+  /** Prefers a running server that has room for the seats. */
+  readonly backfill?: boolean;
+  /** Returns once the game has set the annotation `loaded`. A server that takes longer is ended, and another is tried. */
+  readonly loadSeconds?: number;
   /** How long to wait if no server is available. It is shortened to fit the deadline. */
   readonly waitSeconds?: number;
   /** Shuts the server down unless the game or `confirm()` confirms the match within this time. */
@@ -95,7 +99,47 @@ export interface AllocateRequest extends CallOptions {
   readonly dryRun?: boolean;
 }
 
-export interface Allocation {
+/** Needs `matchId`, `world`, or `name` with `matchUid`. A result is one too, also after it was stored as JSON. */
+export interface MatchName {
+  readonly matchId?: string;
+  /** Required if several fleets use the ID. */
+  readonly fleet?: string;
+  readonly world?: string;
+  /** Asks only the clusters of this region. */
+  readonly region?: string;
+  /** Default: the client's. */
+  readonly namespace?: string;
+  /** Only on this server. */
+  readonly name?: string;
+  /** Only this match, even if its ID or world is used again. */
+  readonly matchUid?: string;
+  /** The URL to ask first. It is ignored unless it is one of the client's. */
+  readonly endpoint?: string;
+}
+
+/** `timeoutMs` is for each page. */
+export interface ListMatchesRequest extends CallOptions {
+  readonly fleet?: string;
+  readonly region?: string;
+  readonly namespace?: string;
+  /** A match must have all of these. */
+  readonly labels?: ByName<string>;
+  /** The values of lists are left out by default, because seats are join tickets. */
+  readonly includeValues?: boolean;
+  /** Default: 100. At most 500. */
+  readonly pageSize?: number;
+}
+
+export type EndResult = "Ended" | "AlreadyEnded" | "NotFound";
+
+/** Text that does not apply is empty. In JSON, a `bigint` becomes a string. */
+export interface Server {
+  readonly namespace: string;
+  readonly fleet: string;
+  readonly matchId: string;
+  readonly world: string;
+  /** Never the same for two matches. */
+  readonly matchUid: string;
   /** The GameServer's name. */
   readonly name: string;
   readonly address: string;
@@ -113,9 +157,34 @@ export interface Allocation {
   readonly labels: ByName<string>;
   readonly annotations: ByName<string>;
   readonly counters: ByName<{ readonly count: bigint; readonly capacity: bigint }>;
+}
+
+/** Only a running match has an address and ports. */
+export interface Match extends Server {
+  readonly state: "Loading" | "Running" | "Ended";
+  readonly lists: ByName<{ readonly values: readonly string[]; readonly count: number; readonly capacity: number }>;
+  /** The server hosts several matches. */
+  readonly shared: boolean;
+  /** The game has been asked to finish. */
+  readonly draining: boolean;
+  /** In RFC 3339. */
+  readonly startedAt: string;
+  readonly endedAt: string;
+  /** Such as `Completed`, `MatchEnded`, `ClaimTimeout` or `Unhealthy`. */
+  readonly endReason: string;
+  /** The caller of `endMatch`. */
+  readonly endedBy: string;
+}
+
+type Added = "namespace" | "fleet" | "matchId" | "world" | "matchUid";
+
+/** The client sets every field. Some are optional so that a test's stand-in for a result need not have them. */
+export interface Allocation extends Omit<Server, Added>, Partial<Pick<Server, Added>> {
   readonly lists: ByName<{ readonly values: readonly string[]; readonly capacity: bigint }>;
+  /** With `loadSeconds`: true if the game has loaded. */
+  readonly loaded?: boolean;
   /** True if an earlier request made the allocation. */
   readonly replayed: boolean;
-  /** Confirms the claim, or rejects with `ServerEndedError`. Does nothing without `claimTimeoutSeconds`. */
+  /** Like the client's `confirm`, but also works with Stadion 0.3.0. Without `claimTimeoutSeconds`, there is nothing to confirm. */
   confirm(options?: CallOptions): Promise<void>;
 }

@@ -35,7 +35,7 @@ test("a cluster comes first in proportion to the average weight of its policies"
 /** Regions are `[name, priority, weight]`, and each player has its latencies by region. */
 function place(
   regions: readonly (readonly [string, number, bigint?])[],
-  players: readonly Readonly<Record<string, number>>[],
+  players: readonly Readonly<Record<string, number | undefined>>[],
   maxLatencyMs = 0,
 ): string {
   const policies = regions.map(([clusterName, priority, weight = 1n]) => ({
@@ -100,3 +100,27 @@ test("weight divides the requests within a band and priority", () => {
   const first = Array.from({ length: 2000 }, () => place(regions, [{ a: 40, b: 25 }])).filter((each) => each === "a b");
   expect(first.length / 2000).toBeCloseTo(0.75, 1);
 });
+
+test.each([undefined, -1, 60_000, 2 ** 31 - 1])(
+  "a ping of %s means that the player cannot reach the region",
+  (failed) => {
+    const regions = [
+      ["eu", 1],
+      ["us", 2],
+    ] as const;
+    const near = { eu: 10, us: 90 };
+    for (const limit of [0, 100, 60_000]) {
+      expect(place(regions, [near, { eu: failed, us: 80 }], limit)).toBe("us eu:TooFar");
+      expect(place(regions, [near, { eu: failed, us: failed }], limit), "nothing is known of this player").toBe(
+        "eu us",
+      );
+    }
+    const split = [
+      { eu: 10, us: failed },
+      { eu: failed, us: 10 },
+      { eu: failed, us: 10 },
+    ];
+    expect(place(regions, split)).toBe("us eu");
+    expect(place(regions, split, 100)).toBe("eu:TooFar us:TooFar");
+  },
+);

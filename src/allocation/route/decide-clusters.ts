@@ -1,4 +1,5 @@
 /** The order in which a request tries clusters. */
+import { MAX_LATENCY_MS } from "#api/allocation/limits.ts";
 import type { ClusterExplanation, LatencySetting, PlayerLatency } from "#api/allocation/placement.ts";
 import { byName } from "#api/meta/object-order.ts";
 import {
@@ -23,6 +24,8 @@ interface Region {
   readonly worstMs: number;
   /** The number of players who did not measure it. */
   readonly missing: number;
+  /** The number of players whose ping failed. */
+  readonly failed: number;
 }
 
 /** One choice for each cluster name: those to try in order of preference, and then those that are left out. */
@@ -32,13 +35,18 @@ export function decideClusters(
   random: () => number,
 ): Choice[] {
   const regions = measuredRegions(latencies ?? []);
-  const isTooFar = ({ worstMs }: Region): boolean => worstMs > (maxLatencyMs || Number.POSITIVE_INFINITY);
+  // A key is pinned to a cluster's name, so every replica must take the same policy for it, whatever the latencies.
+  const sorted = policies.toSorted((a, b) => priorityOf(a) - priorityOf(b) || byName(a, b));
+  const drawn = [...Map.groupBy(byWeight(sorted, random), clusterNameOf).values()].map(([first]) => first as Policy);
+  const hasCommonRegion = drawn.some((policy) => regions.get(regionOf(policy))?.failed === 0);
   const whyLeftOut = (policy: Policy): Pick<ClusterExplanation, "result" | "message"> | undefined => {
     if (regions.size === 0) return undefined;
     const region = regions.get(regionOf(policy));
     if (!regionOf(policy)) return { result: "NotMeasured", message: `the policy has no label ${REGION_LABEL}` };
     if (!region) return { result: "NotMeasured", message: "no player measured the region" };
-    if (!isTooFar(region)) return undefined;
+    if (region.failed > 0 && (maxLatencyMs || hasCommonRegion))
+      return { result: "TooFar", message: `player ${region.worstPlayer} cannot reach the region` };
+    if (!maxLatencyMs || region.worstMs <= maxLatencyMs) return undefined;
     return { result: "TooFar", message: `player ${region.worstPlayer} exceeds maxLatencyMs ${maxLatencyMs}` };
   };
 
@@ -49,9 +57,6 @@ export function decideClusters(
     const place = { ...(region && { region }), ...(latencyMs !== undefined && { latencyMs }) };
     if (!chosen.has(cluster)) chosen.set(cluster, { policy, explanation: { cluster, ...place, ...outcome } });
   };
-  // A key is pinned to a cluster's name, so every replica must take the same policy for it, whatever the latencies.
-  const sorted = policies.toSorted((a, b) => priorityOf(a) - priorityOf(b) || byName(a, b));
-  const drawn = [...Map.groupBy(byWeight(sorted, random), clusterNameOf).values()].map(([first]) => first as Policy);
   const eligible = drawn.filter((policy) => !whyLeftOut(policy));
   const offered = new Set(eligible.map(regionOf));
   const bands = bandsOf([...regions.values()].filter(({ name }) => offered.has(name)));
@@ -66,12 +71,24 @@ export function decideClusters(
   return [...chosen.values()];
 }
 
-function measuredRegions(latencies: readonly PlayerLatency[]): Map<string, Region> {
-  const players = new Set(latencies.map(({ player }) => player)).size;
+const hasFailed = ({ ms }: PlayerLatency): boolean => ms == null || ms < 0 || ms >= MAX_LATENCY_MS;
+
+function measuredRegions(given: readonly PlayerLatency[]): Map<string, Region> {
+  // A player whose pings all failed says nothing about the regions. Their network may block only the pings.
+  const players = new Set(given.filter((each) => !hasFailed(each)).map(({ player }) => player));
+  const latencies = given
+    .filter(({ player }) => players.has(player))
+    .map((each) => (hasFailed(each) ? { ...each, ms: MAX_LATENCY_MS } : each));
   const regions = new Map<string, Region>();
   for (const [name, measured] of Map.groupBy(latencies, ({ region = "" }) => region)) {
     const { player = "", ms = 0 } = measured.reduce((worst, each) => ((each.ms ?? 0) > (worst.ms ?? 0) ? each : worst));
-    regions.set(name, { name, worstPlayer: player, worstMs: ms, missing: players - measured.length });
+    regions.set(name, {
+      name,
+      worstPlayer: player,
+      worstMs: ms,
+      missing: players.size - measured.length,
+      failed: measured.filter(hasFailed).length,
+    });
   }
   return regions;
 }
@@ -79,9 +96,15 @@ function measuredRegions(latencies: readonly PlayerLatency[]): Map<string, Regio
 /** Groups of regions that count as equal, the best first. A player may be unable to reach a region that they did not measure. */
 function bandsOf(regions: readonly Region[]): Set<string>[] {
   const bands: { readonly best: Region; readonly names: Set<string> }[] = [];
-  for (const region of regions.toSorted((a, b) => a.missing - b.missing || a.worstMs - b.worstMs)) {
+  for (const region of regions.toSorted(
+    (a, b) => a.failed - b.failed || a.missing - b.missing || a.worstMs - b.worstMs,
+  )) {
     const band = bands.at(-1);
-    if (band?.best.missing === region.missing && region.worstMs <= band.best.worstMs + BAND_MS)
+    if (
+      band?.best.failed === region.failed &&
+      band.best.missing === region.missing &&
+      region.worstMs <= band.best.worstMs + BAND_MS
+    )
       band.names.add(region.name);
     else bands.push({ best: region, names: new Set([region.name]) });
   }

@@ -134,10 +134,9 @@ test("invalid latencies are refused with field, rule and value", async () => {
   const one = { player: "a", region: "eu", ms: 1 };
   const cases: [object, string][] = [
     [
-      { latencies: [{ ...one, ms: -1 }] },
-      "latencies[0].ms: Invalid value: -1: must be a whole number of milliseconds from 0 to 60000",
+      { latencies: [one], maxLatencyMs: -1 },
+      "maxLatencyMs: Invalid value: -1: must be a whole number of milliseconds from 0 to 60000",
     ],
-    [{ latencies: [{ player: "a", region: "eu" }] }, "latencies[0].ms: Required value"],
     [{ latencies: [{ ...one, player: "" }] }, "latencies[0].player: Required value"],
     [
       { latencies: [{ ...one, player: "x".repeat(256) }] },

@@ -23,7 +23,11 @@ const PlayerLatency = Type.Object({
   region: Type.Optional(
     Type.String({ description: "A value of the policies' label topology.kubernetes.io/region. Required." }),
   ),
-  ms: Type.Optional(Int32({ description: `The round-trip time in milliseconds, up to ${MAX_LATENCY_MS}. Required.` })),
+  ms: Type.Optional(
+    Int32({
+      description: `The round-trip time in milliseconds. If it is absent, negative, or ${MAX_LATENCY_MS} or more, the player cannot reach the region.`,
+    }),
+  ),
 });
 export type PlayerLatency = Readonly<Static<typeof PlayerLatency>>;
 
@@ -92,7 +96,7 @@ export function validateLatencies(
     errors.push(
       ...validatePlayer(player, child(at, "player")),
       ...validateRegion(region, child(at, "region")),
-      ...validateMs(ms, child(at, "ms")),
+      ...(ms == null || Number.isInteger(ms) ? [] : [invalid(child(at, "ms"), ms, "must be a whole number")]),
     );
     const pair = `${region}/${player}`;
     if (player && region && seen.has(pair)) errors.push(duplicate(at, { player, region }));
@@ -115,8 +119,7 @@ function validateRegion(region: string | undefined, path: string): readonly Fiel
   return isLabelValue(region).map((rule) => invalid(path, region, rule));
 }
 
-function validateMs(ms: number | undefined, path: string): readonly FieldError[] {
+function validateMs(ms: number, path: string): readonly FieldError[] {
   const rule = `must be a whole number of milliseconds from 0 to ${MAX_LATENCY_MS}`;
-  if (ms == null) return [required(path, rule)];
   return Number.isInteger(ms) && ms >= 0 && ms <= MAX_LATENCY_MS ? [] : [invalid(path, ms, rule)];
 }

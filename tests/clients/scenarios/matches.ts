@@ -74,6 +74,23 @@ export const MATCHES: Scenarios = {
     expect(await client.allocate({ matchId: "other" })).toMatchObject({ name: "near" });
   },
 
+  async "a repeat after an unknown outcome or a cancellation starts at the cluster that may have the server"(open) {
+    for (const fault of ["lost", "unanswered"] as const) {
+      const [near, far] = [await Cluster.open(BUSY), await Cluster.open("far-1", "far-2")];
+      const endpoint = await far.endpoint();
+      const client = await open({ url: [await near.serve(), endpoint.url] });
+      endpoint.always = fault;
+      const call = client.allocate({ matchId: "m", timeoutMs: fault === "lost" ? 900 : 60_000 });
+      const failed = expect(call).rejects.toMatchObject({ kind: fault === "lost" ? "OutcomeUnknown" : "Cancelled" });
+      await expect.poll(() => far.allocated(), POLL).toHaveLength(1);
+      if (fault === "unanswered") await call.cancel();
+      await failed;
+      endpoint.always = undefined;
+      await near.add("near");
+      expect([(await client.allocate({ matchId: "m" })).name]).toEqual(await far.allocated());
+    }
+  },
+
   async "a repeat with other latencies gets the same server"(open) {
     const [front, eu, us] = [await Cluster.open(), await Cluster.open("eu-1"), await Cluster.open("us-1")];
     await front.forwardTo({ eu, us });

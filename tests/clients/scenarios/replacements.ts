@@ -36,6 +36,22 @@ export const REPLACEMENTS: Scenarios = {
     for (const each of ["a", "b"]) expect((await cluster.get(each)).status?.counters?.rooms?.count).toBe(2n);
   },
 
+  async "a party that loses a second server names both, in any order"(open) {
+    const url = await (await Cluster.open("a", "b", "c", "d")).serve();
+    const client = await open({ url });
+    const request = { ...LOBBY, matchId: "m", seats: { players: ["p"] } };
+    const first = (await client.allocate({ ...request, replaces: [] })).name;
+    const second = (await client.allocate({ ...request, replaces: [first] })).name;
+    expect(await client.allocate({ ...request, replaces: first })).toMatchObject({ name: second, replayed: true });
+    const { name } = await client.allocate({ ...request, replaces: [first, second] });
+    expect(new Set([first, second, name]).size).toBe(3);
+    const other = await open({ url });
+    expect(await other.allocate({ ...request, replaces: [second, first, second] })).toMatchObject({
+      name,
+      replayed: true,
+    });
+  },
+
   async "a world that lost its server opens again once that is gone, and no sooner"(open) {
     const cluster = await Cluster.open("a", "b");
     const client = await open({ url: await cluster.serve() });

@@ -110,6 +110,27 @@ export const REQUESTS: Scenarios = {
     expect(await client.allocate({ policySelector })).toMatchObject({ name: "eu-1" });
   },
 
+  async "a failed ping rules its region out, and is sent as 0.3.0 accepts it"(open) {
+    const [front, eu, us] = [await Cluster.open(), await Cluster.open("eu-1"), await Cluster.open(...names(12))];
+    await front.forwardTo({ eu, us });
+    const endpoint = await front.endpoint();
+    const client = await open({ url: endpoint.url });
+    for (const failed of [null, Number.POSITIVE_INFINITY, Number.NaN, -1, 99_999, 2 ** 31 - 1])
+      for (const maxLatencyMs of [0, 100]) {
+        const request = { latencies: latencies(failed, 80), maxLatencyMs };
+        expect(await client.allocate(request), String(failed)).toMatchObject({ region: "us" });
+        expect(endpoint.posts.at(-1)?.body.multiClusterSetting).toMatchObject({ latencies: latencies(60_000, 80) });
+      }
+  },
+
+  async "backfill prefers a running server with room for the party"(open) {
+    const client = await open({ url: await (await Cluster.open("a", "b")).serve() });
+    const join = async (...players: string[]) => (await client.allocate({ backfill: true, seats: { players } })).name;
+    const first = await join("p", "q");
+    expect(await join("r")).toBe(first);
+    expect(await join("s", "t")).not.toBe(first);
+  },
+
   async "an empty cluster is skipped, and the confirmation goes to the one that allocated"(open) {
     const [empty, other] = [await (await Cluster.open()).endpoint(), await Cluster.open("a", "b")];
     const client = await open({ url: [empty.url, await other.serve()] });
@@ -161,6 +182,10 @@ export const REQUESTS: Scenarios = {
       { seats: { players: ["p"] }, lists: { players: { addValues: ["q"] } } },
       { matchId: "m", labels: { match: "other" } },
       { waitSeconds: -1 },
+      { loadSeconds: -1 },
+      { replaces: ["a", ""] },
+      { backfill: true },
+      { backfill: true, world: "w", seats: { players: ["p"] } },
     ];
     for (const request of refusedUnsent)
       await expect(client.allocate(request)).rejects.toMatchObject({ kind: "InvalidRequest" });
@@ -225,6 +250,7 @@ export const REQUESTS: Scenarios = {
       { world: "w" },
       { dryRun: true },
       { claimTimeoutSeconds: 9 },
+      { loadSeconds: 9 },
       { latencies: latencies(1, 1) },
     ])
       await expect(client.allocate(request)).rejects.toMatchObject({ kind: "InvalidRequest", reason: "UNSUPPORTED" });

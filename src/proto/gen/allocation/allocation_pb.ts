@@ -543,7 +543,7 @@ export type PlayerLatency = Message<"allocation.PlayerLatency"> & {
   region: string;
 
   /**
-   * The round-trip time in milliseconds.
+   * The round-trip time in milliseconds. If it is absent, negative, or 60000 or more, the player cannot reach the region.
    *
    * @generated from field: optional int32 ms = 3;
    */

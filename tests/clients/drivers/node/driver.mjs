@@ -4,31 +4,52 @@ import { inspect } from "node:util";
 
 const { AllocatorClient } = await import(process.argv[2]);
 const clients = new Map();
-const allocations = new Map();
+const results = new Map();
 const cancellations = new Map();
 
-async function run({ id, op, of, options, request }) {
-  if (op === "open") return void clients.set(id, new AllocatorClient(options));
-  if (op === "close") return clients.get(of).close();
-  if (op === "cancel") return cancellations.get(of).abort();
-  if (op === "confirm") return allocations.get(of).confirm(request);
-  const cancellation = new AbortController();
-  cancellations.set(id, cancellation);
-  allocations.set(id, await clients.get(of).allocate({ ...request, signal: cancellation.signal }));
-  return allocations.get(id);
+function describe(error, client) {
+  const kind = error.name === "AbortError" ? "Cancelled" : error.name.replace(/Error$/, "");
+  const text = inspect([error, client], { depth: 9, showHidden: true });
+  return { kind, reason: error.reason ?? "", message: error.message, text };
 }
 
-const reply = (message) =>
-  console.log(JSON.stringify(message, (_, value) => (typeof value === "bigint" ? String(value) : value)));
+async function list(client, request) {
+  const matches = [];
+  try {
+    for await (const match of client.listMatches(request)) matches.push(match);
+    return { matches };
+  } catch (error) {
+    return { matches, error: describe(error, client) };
+  }
+}
+
+async function run({ id, op, of, options, request, match, stored }) {
+  const client = clients.get(of);
+  if (op === "open") return void clients.set(id, new AllocatorClient(options));
+  if (op === "close") return client.close();
+  if (op === "cancel") return cancellations.get(of).abort();
+  if (op === "confirm") return results.get(of).confirm(request);
+  cancellations.set(id, new AbortController());
+  const call = { ...request, signal: cancellations.get(id).signal };
+  if (op === "listMatches") return list(client, call);
+  const named = stored ? JSON.parse(JSON.stringify(results.get(stored))) : match;
+  results.set(
+    id,
+    await (op === "allocate" ? client.allocate(call) : client[op === "confirmMatch" ? "confirm" : op](named, call)),
+  );
+  return results.get(id);
+}
+
+function revive(name, value) {
+  if (name === "amount") return BigInt(value);
+  return name === "ms" && typeof value === "string" ? Number(value) : value;
+}
 
 for await (const line of createInterface(process.stdin)) {
-  const command = JSON.parse(line, (name, value) => (name === "amount" ? BigInt(value) : value));
+  const command = JSON.parse(line, revive);
+  const reply = (fields) => console.log(JSON.stringify({ id: command.id, ...fields }));
   run(command).then(
-    (result) => reply({ id: command.id, result }),
-    (error) => {
-      const kind = error.name === "AbortError" ? "Cancelled" : error.name.replace(/Error$/, "");
-      const text = inspect([error, clients.get(command.of)], { depth: 9, showHidden: true });
-      reply({ id: command.id, error: { kind, reason: error.reason ?? "", message: error.message, text } });
-    },
+    (result) => reply({ result }),
+    (error) => reply({ error: describe(error, clients.get(command.of)) }),
   );
 }

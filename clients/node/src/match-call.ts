@@ -1,0 +1,138 @@
+/** One call of the match service. Every request is safe to repeat, so a call only has to combine what its clusters say. */
+import { type CallContext, FAIR_TIMEOUT_MS, FIRST_ATTEMPT_MS, isOneOf, unsupported } from "./call.ts";
+import type { Endpoint } from "./endpoint.ts";
+import {
+  AllocatorError,
+  InvalidRequestError,
+  MatchNotFoundError,
+  NotAuthorizedError,
+  OutcomeUnknownError,
+  OverloadedError,
+  ServerEndedError,
+  UnavailableError,
+} from "./errors.ts";
+import { type Body, toError } from "./response.ts";
+import { TransportError } from "./transport.ts";
+
+export interface Question {
+  readonly method: "get" | "list" | "confirm" | "end";
+  readonly body: object;
+  /** Only one cluster can have the match. */
+  readonly isExact?: boolean;
+  /** False if the caller has other clusters to go on with. */
+  readonly retriesUnavailable?: boolean;
+}
+
+export interface Answer {
+  readonly body: Body;
+  readonly endpoint: Endpoint;
+}
+
+/** A match is not called ended or unknown while a cluster that may have it has not said so. */
+const PRECEDENCE = [
+  OutcomeUnknownError,
+  OverloadedError,
+  UnavailableError,
+  NotAuthorizedError,
+  ServerEndedError,
+  InvalidRequestError,
+];
+/** Without this field, a response with the status 200 is not the allocator's. */
+const PROOF = { get: "state", list: "matches", confirm: "gameServerName", end: "result" } as const;
+
+const RANK = { unknown: 0, ended: 1, running: 2 };
+
+function rankOf({ state, result }: Body): number {
+  if (result === "NotFound") return RANK.unknown;
+  return state === "Ended" || result === "AlreadyEnded" ? RANK.ended : RANK.running;
+}
+
+/** A replacement may run beside a lost server in another cluster, so the newest wins. */
+const isBetter = (a: Body, b: Body): boolean =>
+  (rankOf(a) - rankOf(b) || Date.parse(a.startedAt ?? "") - Date.parse(b.startedAt ?? "")) > 0;
+
+const isElsewhere = (error: AllocatorError): boolean =>
+  error instanceof MatchNotFoundError || error.reason === "UNKNOWN_REGION";
+
+export async function askClusters(question: Question, context: CallContext): Promise<Answer> {
+  const { isExact, retriesUnavailable = true } = question;
+  const { endpoints, sameCluster, budget, timeoutMs, signal } = context;
+  const deadline = performance.now() + timeoutMs;
+  const open = new Set(endpoints);
+  const errors = new Map<Endpoint, AllocatorError>();
+  let best: Answer | undefined;
+  const isFound = () => best !== undefined && rankOf(best.body) === RANK.running;
+  for (let round = 0; open.size > 0 && !isFound(); round++) {
+    const lastErrors = [...open].map((each) => errors.get(each));
+    if (round > 0 && !(await budget.pause(round, lastErrors, deadline, signal))) break;
+    for (const endpoint of endpoints) endpoint.recheck();
+    const queue = [...open].sort((a, b) => Number(a.isDown) - Number(b.isDown));
+    for (const endpoint of queue) {
+      if (isFound() && endpoint.isDown) continue;
+      const started = performance.now();
+      const remainingMs = Math.max(1, deadline - started);
+      const isLastChance = endpoint === queue.at(-1) && round > 0;
+      const limitMs = isLastChance ? remainingMs : Math.min(remainingMs / 2, FIRST_ATTEMPT_MS * 2 ** round);
+      const outcome = await ask(endpoint, question, limitMs, signal);
+      if (!(outcome instanceof AllocatorError)) {
+        budget.earn();
+        if (sameCluster || (isExact && rankOf(outcome) > RANK.unknown)) return { body: outcome, endpoint };
+        if (!best || isBetter(outcome, best.body)) best = { body: outcome, endpoint };
+        errors.delete(endpoint);
+        open.delete(endpoint);
+        continue;
+      }
+      if (
+        outcome instanceof ServerEndedError
+          ? sameCluster || isExact
+          : sameCluster && outcome instanceof MatchNotFoundError
+      )
+        throw outcome;
+      const hasFailed = isOneOf(outcome, UnavailableError, OutcomeUnknownError);
+      // With a reason, the allocator has responded, and the failure is behind it.
+      if (hasFailed && !outcome.reason && timeoutMs >= FAIR_TIMEOUT_MS) endpoint.markDown(started);
+      if (hasFailed ? !retriesUnavailable : !(outcome instanceof OverloadedError)) open.delete(endpoint);
+      if (!open.has(endpoint) || !(errors.get(endpoint) instanceof OutcomeUnknownError)) errors.set(endpoint, outcome);
+    }
+  }
+  const all = [...errors.values()];
+  const [doubt] = PRECEDENCE.flatMap((kind) => all.filter((each) => each instanceof kind && !isElsewhere(each)));
+  if (best && (isFound() || !doubt)) return best;
+  throw doubt ?? all.find((each) => each instanceof MatchNotFoundError) ?? all[0];
+}
+
+async function ask(
+  endpoint: Endpoint,
+  { method, body }: Question,
+  limitMs: number,
+  signal: AbortSignal | undefined,
+): Promise<Body | AllocatorError> {
+  const end = performance.now() + limitMs;
+  const lacksService = () => !endpoint.features.includes("matches");
+  const refusal = () => unsupported(endpoint, "matches", "cannot find matches");
+  signal?.throwIfAborted();
+  if (endpoint.isDown || lacksService()) {
+    const error = await endpoint.probe(limitMs, signal);
+    signal?.throwIfAborted();
+    if (error || lacksService()) return error ?? refusal();
+  }
+  const exchange = { path: `/matches/${method}`, body: JSON.stringify(body), signal };
+  const send = () => endpoint.send({ ...exchange, limitMs: Math.max(1, end - performance.now()) });
+  let outcome = await send();
+  const wasSent = !(outcome instanceof TransportError) || outcome.wasConnected;
+  // The connection may have been stale.
+  if (outcome instanceof TransportError && outcome.isCut && !signal?.aborted) outcome = await send();
+  const failure = wasSent && (method === "confirm" || method === "end") ? OutcomeUnknownError : UnavailableError;
+  const details = { endpoint: endpoint.url };
+  if (outcome instanceof TransportError) {
+    signal?.throwIfAborted();
+    return new failure(outcome.message, details);
+  }
+  if (outcome.status === 200)
+    return outcome.body?.[PROOF[method]] ? outcome.body : new failure("unexpected response: HTTP 200", details);
+  if (lacksService()) return refusal();
+  const error = toError(outcome, endpoint.url);
+  return error instanceof OutcomeUnknownError && failure === UnavailableError
+    ? new UnavailableError(`unexpected response: HTTP ${outcome.status}`, details)
+    : error;
+}

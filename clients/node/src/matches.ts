@@ -1,0 +1,49 @@
+/** The requests and results of the calls that find, confirm and end matches. */
+import { check, checkNames, refuseUnknown } from "./request.ts";
+import { type Body, mapValues, toServer } from "./response.ts";
+import type { ListMatchesRequest, Match, MatchName } from "./types.ts";
+
+/** The allocator checks that the fields name one match. */
+export function toMatchRequest(match: MatchName, defaultNamespace: string): object {
+  check(typeof match === "object" && match, `the match must be an object, such as { fleet, matchId }: ${match}`);
+  const { namespace, fleet, matchId, world, region, name, matchUid, endpoint, ...unknown } = match;
+  // A result has other fields, and empty ones. Elsewhere they are mistakes that would widen the request.
+  if (!(name && endpoint)) {
+    refuseUnknown(unknown, "the match");
+    checkNames({ namespace, fleet, matchId, world, region, name, matchUid });
+  }
+  return { namespace: namespace || defaultNamespace, fleet, matchId, world, region, gameServerName: name, matchUid };
+}
+
+export function toListRequest(request: ListMatchesRequest, defaultNamespace: string): object {
+  const { namespace = defaultNamespace, fleet, region, labels, includeValues, pageSize, ...rest } = request;
+  const { timeoutMs: _timeoutMs, signal: _signal, ...unknown } = rest;
+  refuseUnknown(unknown, "the request");
+  checkNames({ namespace, fleet, region });
+  return { namespace, fleet, region, labels: { ...labels }, includeValues, pageSize };
+}
+
+export function toMatch(body: Body, namespace: string, endpoint: string): Match {
+  return {
+    ...toServer(body, endpoint),
+    state: body.state ?? "Ended",
+    namespace,
+    fleet: body.fleet ?? "",
+    matchId: body.matchId ?? "",
+    world: body.world ?? "",
+    matchUid: body.matchUid ?? "",
+    labels: body.labels ?? {},
+    annotations: body.annotations ?? {},
+    lists: mapValues(body.lists, ({ values = [], count = 0, capacity }) => ({
+      values,
+      count,
+      capacity: Number(capacity ?? 0),
+    })),
+    shared: body.shared ?? false,
+    draining: body.draining ?? false,
+    startedAt: body.startedAt ?? "",
+    endedAt: body.endedAt ?? "",
+    endReason: body.endReason ?? "",
+    endedBy: body.endedBy ?? "",
+  };
+}
