@@ -1,6 +1,8 @@
 package allocator
 
 import (
+	"context"
+	"math/rand/v2"
 	"sync"
 	"time"
 )
@@ -35,4 +37,29 @@ func (b *retryBudget) earn() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.retries++
+}
+
+// pause waits before a round. It returns false if there is no time for one.
+func (b *retryBudget) pause(ctx context.Context, round int, open []*endpoint, errors map[*endpoint]*Error, deadline time.Time) bool {
+	var asked time.Duration
+	for _, e := range open {
+		if err := errors[e]; err != nil && err.RetryAfter > 0 && (asked == 0 || err.RetryAfter < asked) {
+			asked = err.RetryAfter
+		}
+	}
+	for pauses := round; ; pauses++ {
+		spare := time.Until(deadline) - minRetry
+		if asked >= spare {
+			return false
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(min(spare, asked+rand.N(min(time.Second, 100*time.Millisecond<<min(pauses, 4))))):
+		}
+		if b.take() {
+			return true
+		}
+		asked = 0
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -18,8 +17,12 @@ const (
 	fairTimeout = 500 * time.Millisecond
 	// afterWait is left for the allocation after a wait.
 	afterWait = 500 * time.Millisecond
-	maxWait   = 50 * time.Second
-	maxTurn   = 8 * time.Second
+	// maxLoads is the number of servers that the allocator tries for a request with Load.
+	maxLoads = 3
+	// minLoad is the time below which another cluster's server would only be left loading.
+	minLoad = time.Second
+	maxWait = 50 * time.Second
+	maxTurn = 8 * time.Second
 	// readyOnly ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.
 	readyOnly = "-ready"
 )
@@ -41,6 +44,10 @@ type call struct {
 	errors map[*endpoint]*Error
 	// unknown has the endpoints at which a server may have been allocated, and under nil, a cluster behind one.
 	unknown map[*endpoint]*Error
+	// trail is where a repeat must look first, if the call ends with an unknown outcome.
+	trail placement
+	// earlier lists the endpoints that come first even while they are down, because they may have the match.
+	earlier []*endpoint
 	// passed counts the servers and clusters that earlier keys led to.
 	passed map[string]int
 	round  int
@@ -58,23 +65,23 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 			return body, e, nil
 		}
 		if c.isOver {
-			return nil, nil, c.errors[e]
+			return nil, nil, withContext(ctx, c.errors[e])
 		}
 	}
 	if isCanceled(ctx) {
 		return nil, nil, context.Canceled
 	}
 	for _, err := range c.unknown {
-		return nil, nil, err
+		return nil, nil, withContext(ctx, err)
 	}
 	for _, kind := range precedence {
 		for _, e := range c.endpoints {
 			if c.errors[e].is(kind) {
-				return nil, nil, c.errors[e]
+				return nil, nil, withContext(ctx, c.errors[e])
 			}
 		}
 	}
-	return nil, nil, &Error{Kind: ErrUnavailable, Message: "the deadline passed before any attempt"}
+	return nil, nil, withContext(ctx, &Error{Kind: ErrUnavailable, Message: "the deadline passed before any attempt"})
 }
 
 // isCanceled ignores the context's deadline, because the call ends by then with an error that says more.
@@ -89,7 +96,7 @@ func (c *call) giveUpOn(e *endpoint) {
 func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 	var queue, down []*endpoint
 	for _, e := range c.open {
-		if !e.isDown() {
+		if !e.isDown() || (c.round == 0 && slices.Contains(c.earlier, e)) {
 			queue = append(queue, e)
 			continue
 		}
@@ -101,7 +108,7 @@ func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 	queue = append(queue, down...)
 	hasResponse := false
 	for i, e := range queue {
-		if isCanceled(ctx) || c.remaining() <= 0 || (hasResponse && e.failedRecently()) {
+		if isCanceled(ctx) || c.remaining() <= 0 || (hasResponse && slices.Contains(down, e) && e.failedRecently()) {
 			continue
 		}
 		c.hasNextCluster = !c.sameCluster && i+1 < len(queue) && !queue[i+1].isDown()
@@ -117,6 +124,10 @@ func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 		}
 		if err.is(ErrInvalidRequest, ErrNotAuthorized) {
 			c.giveUpOn(e)
+		}
+		// Waiting would only use up more servers of a build that does not load.
+		if err.Reason == "LOAD_TIMEOUT" {
+			c.endWait(e)
 		}
 		hasResponse = hasResponse || err.is(ErrNoServer, ErrOverloaded)
 		// The allocator has asked the other clusters, and asking them again would only delay the wait.
@@ -143,7 +154,7 @@ func (c *call) tryEndpoint(ctx context.Context, e *endpoint, isLast bool) (body 
 	}
 	if body != nil || err.is(ErrNoServer) {
 		e.markUp()
-	} else if err.is(ErrUnavailable, ErrOutcomeUnknown) && err.Cluster == "" && !isCanceled(ctx) && c.timeout >= fairTimeout {
+	} else if err.is(ErrUnavailable, ErrOutcomeUnknown) && err.Cluster == "" && !(c.isOver && c.load > 0) && !isCanceled(ctx) && c.timeout >= fairTimeout {
 		e.markDown(started)
 	}
 	return body, err
@@ -152,7 +163,8 @@ func (c *call) tryEndpoint(ctx context.Context, e *endpoint, isLast bool) (body 
 // prepare makes sure that the endpoint responds, if that is in doubt, and that it supports the request.
 func (c *call) prepare(ctx context.Context, e *endpoint, isLast bool) *Error {
 	lacks := func(feature string) bool { return !e.has(feature) }
-	if e.isDown() || !e.hasKeys() || slices.ContainsFunc(c.needs, lacks) {
+	// During a load, a silent endpoint looks like one that works.
+	if e.isDown() || c.load > 0 || !e.hasKeys() || slices.ContainsFunc(c.needs, lacks) {
 		if err := e.probe(ctx, c.limit(c.remaining(), isLast)); err != nil {
 			return err
 		}
@@ -172,21 +184,25 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 	for hasRepeated := false; ; {
 		hasKeys, wait, limit := e.hasKeys(), c.waitAt(e), c.remaining()
 		if hasKeys {
-			limit = wait + c.limit(limit-wait, isLast)
+			held := min(wait+maxLoads*c.load, limit)
+			limit = held + c.limit(limit-held, isLast)
 		}
-		started, excludes := time.Now(), c.replaces != "" && e.has("exclude")
+		started, excludes := time.Now(), len(c.replaces) > 0 && e.has("exclude")
 		body, err := c.post(ctx, e, hasKeys, excludes, wait, limit)
 		elapsed := time.Since(started)
+		if err.is(ErrOutcomeUnknown) {
+			c.trail = placement{append(c.trail.endpoints, e), c.key, true}
+		}
 		switch {
 		case body != nil && c.confirms != "" && c.confirms != body.GameServerName:
 			// After a claim has timed out, its key can get another server.
 			return nil, e.error(ErrServerEnded, "the server has ended")
-		case body != nil && !body.Ended && body.GameServerName != c.replaces:
+		case body != nil && !body.Ended && !slices.Contains(c.replaces, body.GameServerName):
 			return body, nil
 		case body != nil:
 			c.resolve(e)
 			switch {
-			case body.GameServerName != c.replaces:
+			case !slices.Contains(c.replaces, body.GameServerName):
 				c.changeKey(body.GameServerName)
 			case c.readySelectors != nil && !strings.HasSuffix(c.key, readyOnly):
 				c.key += readyOnly
@@ -198,7 +214,7 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 			}
 		case err.is(ErrNoServer):
 			// A lost attempt leaves the key stuck in an empty cluster. Otherwise, another call for the match holds it there.
-			if c.resolve(e) && err.Cluster != "" && c.remaining() >= minRetry {
+			if c.resolve(e) && err.Cluster != "" && err.Reason != "LOAD_TIMEOUT" && c.remaining() >= minRetry {
 				c.changeKey(err.Cluster)
 				continue
 			}
@@ -212,7 +228,7 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 			continue
 		case !err.is(ErrOutcomeUnknown) || isCanceled(ctx):
 			return nil, err
-		case !hasKeys:
+		case !hasKeys || (c.load > 0 && c.remaining() < minLoad):
 			c.isOver = true
 			return nil, err
 		case err.Cluster != "" && !c.isWorld:
@@ -238,14 +254,14 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 }
 
 func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wait, limit time.Duration) (*responseBody, *Error) {
-	body, query := maps.Clone(c.body), "?fieldValidation=Strict"
+	body, path := maps.Clone(c.body), allocationPath+"?fieldValidation=Strict"
 	if c.isDryRun {
-		query += "&dryRun=All"
+		path += "&dryRun=All"
 	} else if hasKeys {
 		body["idempotencyKey"] = encode(c.key)
 	}
 	if excludes {
-		body["excludeServers"] = encode([]string{c.replaces})
+		body["excludeServers"] = encode(c.replaces)
 	}
 	if c.readySelectors != nil && strings.HasSuffix(c.key, readyOnly) {
 		body["gameServerSelectors"] = c.readySelectors
@@ -256,7 +272,7 @@ func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wa
 	if c.confirms != "" {
 		body["confirm"] = encode(true)
 	}
-	switch r, failure := e.send(ctx, encode(body), query, c.header(wait), limit); {
+	switch r, failure := e.send(ctx, encode(body), path, c.header(wait), limit); {
 	case failure != nil && failure.wasConnected:
 		return nil, e.error(ErrOutcomeUnknown, failure.message)
 	case failure != nil:
@@ -274,7 +290,7 @@ func (c *call) header(wait time.Duration) string {
 	if c.hasNextCluster {
 		return header + ";next=url"
 	}
-	if wait < min(time.Until(c.waitEnd), c.remaining()-afterWait-time.Second) {
+	if wait < min(time.Until(c.waitEnd), c.remaining()-afterWait-c.load-time.Second) {
 		header += ";next=wait"
 	}
 	if c.wasOverloaded {
@@ -301,7 +317,7 @@ func (c *call) waitAt(e *endpoint) time.Duration {
 	if !c.isEmpty(e) && (hasOthers || c.isMultiCluster) {
 		return 0
 	}
-	fits, turn := int64((c.remaining()-afterWait)/time.Second), seconds(maxWait)
+	fits, turn := int64((c.remaining()-afterWait-c.load)/time.Second), seconds(maxWait)
 	if hasOthers {
 		turn = min(seconds(maxTurn), (fits+1)/2)
 		if !c.isMultiCluster { // The allocator divides a multi-cluster wait into turns of its own.
@@ -326,6 +342,9 @@ func (c *call) endWait(e *endpoint) {
 // It reports whether there were any.
 func (c *call) resolve(e *endpoint) bool {
 	before := len(c.unknown)
+	c.trail.endpoints = slices.DeleteFunc(c.trail.endpoints, func(each *endpoint) bool {
+		return c.unknown[nil] == nil && (each == e || c.sameCluster)
+	})
 	maps.DeleteFunc(c.unknown, func(each *endpoint, _ *Error) bool {
 		return each == e || (each != nil && c.sameCluster)
 	})
@@ -340,29 +359,8 @@ func (c *call) changeKey(avoided string) {
 
 // pause waits before the next round. It returns false if there is no time for one.
 func (c *call) pause(ctx context.Context) bool {
-	var asked time.Duration
-	for _, e := range c.open {
-		err := c.errors[e]
-		if c.canWaitAt(e) {
-			return ctx.Err() == nil
-		}
-		if err != nil && err.RetryAfter > 0 && (asked == 0 || err.RetryAfter < asked) {
-			asked = err.RetryAfter
-		}
+	if slices.ContainsFunc(c.open, c.canWaitAt) {
+		return ctx.Err() == nil
 	}
-	for pauses := c.round; ; pauses++ {
-		spare := c.remaining() - minRetry
-		if asked >= spare {
-			return false
-		}
-		select {
-		case <-ctx.Done():
-			return false
-		case <-time.After(min(spare, asked+rand.N(min(time.Second, 100*time.Millisecond<<min(pauses, 4))))):
-		}
-		if c.client.budget.take() {
-			return true
-		}
-		asked = 0
-	}
+	return c.client.budget.pause(ctx, c.round, c.open, c.errors, c.deadline)
 }

@@ -55,8 +55,8 @@ func NewClient(options Options) (*Client, error) {
 	if len(options.URLs) == 0 {
 		return nil, invalid("URLs is required")
 	}
-	if options.Timeout < 0 || options.Timeout > maxTimeout {
-		return nil, invalid("Timeout must be above 0, up to a day: %v", options.Timeout)
+	if isBareNumber(options.Timeout) || options.Timeout < 0 || options.Timeout > maxTimeout {
+		return nil, invalid("Timeout must have a unit, such as 10 * time.Second, and be at most a day: %v", options.Timeout)
 	}
 	credentials, err := newCredentials(options)
 	if err != nil {
@@ -89,25 +89,30 @@ func (c *Client) Allocate(ctx context.Context, request Request) (*Allocation, er
 	// Every URL forwards a world to the one cluster of its region.
 	endpoints, sameCluster := c.endpoints, c.sameCluster || (p.isWorld && request.Region != "")
 	if p.isWorld && !sameCluster && len(endpoints) > 1 {
-		// Another cluster would start a second server for the world.
-		endpoints = endpoints[:1]
-		c.warning.Do(func() { slog.Warn(worldWithoutRegion, "url", endpoints[0].url) })
+		endpoints = c.firstEndpoint()
 	}
-	if last := c.matches.get(p.identity); last != nil {
-		i := slices.Index(endpoints, last.endpoint)
-		p.key, endpoints = last.key, slices.Concat(endpoints[i:i+1], endpoints[:i], endpoints[i+1:])
-	}
+	last := cmp.Or(c.matches.get(p.identity), &placement{key: p.key})
+	p.key, endpoints = last.key, preferring(endpoints, func(e *endpoint) bool { return slices.Contains(last.endpoints, e) })
 	call := c.newCall(ctx, p, endpoints, sameCluster)
+	// The cluster of a server that the players have lost may well be dark.
+	if !sameCluster && (last.isUnknown || len(p.replaces) == 0) {
+		call.earlier = last.endpoints
+	}
 	body, source, err := call.run(ctx)
 	if err != nil {
+		if trail := call.trail; p.isMatch && len(trail.endpoints) > 0 {
+			c.matches.set(p.identity, &trail)
+		}
 		return nil, err
 	}
 	if p.isMatch {
-		c.matches.set(p.identity, &placement{source, call.key})
+		c.matches.set(p.identity, &placement{[]*endpoint{source}, call.key, false})
 	}
 	allocation := body.toAllocation(source.url)
+	allocation.Namespace, allocation.MatchID, allocation.World = cmp.Or(request.Namespace, c.namespace), request.MatchID, request.World
+	allocation.confirm = func(context.Context) error { return nil }
 	if request.ClaimTimeout > 0 && !request.DryRun {
-		p.key, p.confirms, p.needs, p.replaces, p.wait = call.key, allocation.Name, []string{"confirm"}, "", 0
+		p.key, p.confirms, p.needs, p.replaces, p.wait, p.load = call.key, allocation.Name, []string{"confirm"}, nil, 0, 0
 		if !c.sameCluster {
 			endpoints = []*endpoint{source}
 		}
@@ -128,19 +133,43 @@ func (c *Client) Close() {
 
 func (c *Client) newCall(ctx context.Context, p plan, endpoints []*endpoint, sameCluster bool) *call {
 	now, wait := time.Now(), min(p.wait, maxTimeout)
-	deadline := now.Add(min(c.timeout+wait, maxTimeout))
-	if given, ok := ctx.Deadline(); ok && given.Before(deadline) {
-		deadline = given
-	}
+	deadline := c.deadline(ctx, wait+maxLoads*min(p.load, maxTimeout))
 	call := &call{
 		plan: p, client: c, endpoints: endpoints, sameCluster: sameCluster, open: slices.Clone(endpoints),
 		timeout: deadline.Sub(now), deadline: deadline, waitEnd: now.Add(wait),
 		errors: map[*endpoint]*Error{}, unknown: map[*endpoint]*Error{}, passed: map[string]int{},
 	}
-	if p.replaces != "" {
-		call.changeKey(p.replaces)
+	if len(p.replaces) > 0 {
+		call.changeKey(strings.Join(p.replaces, ","))
 	}
 	return call
+}
+
+func (c *Client) deadline(ctx context.Context, extra time.Duration) time.Time {
+	deadline := time.Now().Add(min(c.timeout+extra, maxTimeout))
+	if given, ok := ctx.Deadline(); ok && given.Before(deadline) {
+		return given
+	}
+	return deadline
+}
+
+// firstEndpoint is for a world without a region, to which another cluster would give a second server.
+func (c *Client) firstEndpoint() []*endpoint {
+	c.warning.Do(func() { slog.Warn(worldWithoutRegion, "url", c.endpoints[0].url) })
+	return c.endpoints[:1]
+}
+
+// preferring returns a copy with the preferred endpoints first.
+func preferring(endpoints []*endpoint, isPreferred func(*endpoint) bool) []*endpoint {
+	var first, rest []*endpoint
+	for _, e := range endpoints {
+		if isPreferred(e) {
+			first = append(first, e)
+		} else {
+			rest = append(rest, e)
+		}
+	}
+	return append(first, rest...)
 }
 
 // checkURL quotes no more of a URL than its host, because the rest may hold a secret.

@@ -62,9 +62,9 @@ func (e *endpoint) error(kind error, message string) *Error {
 	return &Error{Kind: kind, Message: message, Endpoint: e.url}
 }
 
-func (e *endpoint) send(ctx context.Context, body []byte, query, call string, limit time.Duration) (*response, *transportError) {
-	r, failure := e.transport.send(ctx, body, query, call, limit)
-	if failure == nil && r.status == 200 && r.body.GameServerName != "" {
+func (e *endpoint) send(ctx context.Context, body []byte, path, call string, limit time.Duration) (*response, *transportError) {
+	r, failure := e.transport.send(ctx, body, path, call, limit)
+	if failure == nil && strings.HasPrefix(path, allocationPath) && r.status == 200 && r.body.GameServerName != "" {
 		e.allocations.record()
 	}
 	// A proxy's own error says nothing about the allocator behind it.
@@ -79,9 +79,9 @@ func (e *endpoint) send(ctx context.Context, body []byte, query, call string, li
 // probe learns the features, and leaves a connection that is known to work.
 func (e *endpoint) probe(ctx context.Context, limit time.Duration) *Error {
 	end := time.Now().Add(limit)
-	r, failure := e.send(ctx, nil, "", "", limit)
+	r, failure := e.send(ctx, nil, allocationPath, "", limit)
 	if mayBeStale := failure != nil && failure.wasConnected && !failure.isTimeout; mayBeStale {
-		r, failure = e.send(ctx, nil, "", "", time.Until(end))
+		r, failure = e.send(ctx, nil, allocationPath, "", time.Until(end))
 	}
 	switch token, _ := e.transport.credentials.current(); {
 	case failure == nil:

@@ -1,6 +1,7 @@
 package allocator
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -22,6 +23,8 @@ var (
 	ErrOutcomeUnknown = errors.New("outcome unknown")
 	// ErrServerEnded means that a confirmation came too late: the claim has expired or the server has ended.
 	ErrServerEnded = errors.New("server ended")
+	// ErrMatchNotFound means that no cluster has the match, or remembers its end.
+	ErrMatchNotFound = errors.New("match not found")
 )
 
 // Error is the type of every error of this package, except context.Canceled.
@@ -37,6 +40,9 @@ type Error struct {
 	Cluster string
 	// RetryAfter is how long the allocator asked callers to pause.
 	RetryAfter time.Duration
+
+	// cause is the error of a context whose deadline ended the call.
+	cause error
 }
 
 func (e *Error) Error() string {
@@ -47,6 +53,21 @@ func (e *Error) Error() string {
 }
 
 func (e *Error) Unwrap() error { return e.Kind }
+
+// Is also matches context.DeadlineExceeded, if the context's deadline ended the call.
+func (e *Error) Is(target error) bool { return e.cause != nil && target == e.cause }
+
+// withContext adds the context's error. A call gives up shortly before a deadline that leaves no time for a retry.
+func withContext(ctx context.Context, e *Error) error {
+	if isCanceled(ctx) {
+		return context.Canceled
+	}
+	deadline, ok := ctx.Deadline()
+	if ok && time.Until(deadline) <= minRetry && e.is(ErrUnavailable, ErrOverloaded, ErrOutcomeUnknown) {
+		e.cause = context.DeadlineExceeded
+	}
+	return e
+}
 
 // is reports whether e has one of the kinds. It accepts nil.
 func (e *Error) is(kinds ...error) bool {

@@ -2,33 +2,170 @@ package allocator
 
 import (
 	"cmp"
-	"sync"
+	"context"
+	"time"
 )
 
-const maxMatches = 10_000
-
-type placement struct {
-	endpoint *endpoint
-	key      string
+// MatchName needs MatchID, World, or Name with MatchUID. Fleet is required if several fleets use the ID.
+type MatchName struct {
+	MatchID, Fleet, World, Region, Namespace, Name, MatchUID string
+	// Endpoint is the URL to ask first, if it is one of the client's.
+	Endpoint string
 }
 
-// recentMatches knows where matches got their servers. Starting elsewhere, a repeat could take a second one.
-type recentMatches struct {
-	mu           sync.Mutex
-	newer, older map[string]*placement
+// MatchName names this match and no other, also after the Allocation was stored.
+func (a *Allocation) MatchName() MatchName {
+	return MatchName{a.MatchID, a.Fleet, a.World, a.Region, a.Namespace, a.Name, a.MatchUID, a.Endpoint}
 }
 
-func (m *recentMatches) get(identity string) *placement {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return cmp.Or(m.newer[identity], m.older[identity])
+// MatchName names this match and no other.
+func (m *Match) MatchName() MatchName {
+	return MatchName{m.MatchID, m.Fleet, m.World, m.Region, m.Namespace, m.Name, m.MatchUID, m.Endpoint}
 }
 
-func (m *recentMatches) set(identity string, p *placement) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.newer == nil || len(m.newer) >= maxMatches {
-		m.newer, m.older = map[string]*placement{}, m.newer
+// Match has the fields of an Allocation, but an address and ports only while it runs.
+type Match struct {
+	// State is "Loading", "Running" or "Ended".
+	State                                                              string
+	MatchID, Fleet, World, Region, Namespace, Name, MatchUID, Endpoint string
+	Address, HostPort, NodeName                                        string
+	Port                                                               int
+	Ports                                                              map[string]int
+	Addresses                                                          []Address
+	Labels, Annotations                                                map[string]string
+	Counters                                                           map[string]Counter
+	Lists                                                              map[string]MatchList
+	// Shared says that the server hosts several matches, and Draining that the game was asked to finish.
+	Shared, Draining   bool
+	StartedAt, EndedAt time.Time
+	EndReason, EndedBy string
+}
+
+// MatchList is a list of a match's server.
+type MatchList struct {
+	Values   []string `json:"values"`
+	Count    int      `json:"count"`
+	Capacity int64    `json:"capacity"`
+}
+
+// MatchFilter selects matches. A match must have all the Labels.
+type MatchFilter struct {
+	Namespace string            `json:"namespace"`
+	Fleet     string            `json:"fleet"`
+	Region    string            `json:"region"`
+	Labels    map[string]string `json:"labels,omitempty"`
+	// IncludeValues adds the values of lists. They are left out by default, because seats are join tickets.
+	IncludeValues bool `json:"includeValues"`
+	PageSize      int  `json:"pageSize"`
+}
+
+// EndResult says what EndMatch found.
+type EndResult string
+
+// The results of EndMatch.
+const (
+	Ended        EndResult = "Ended"
+	AlreadyEnded EndResult = "AlreadyEnded"
+	NotFound     EndResult = "NotFound"
+)
+
+// Confirm stops a match's claim timeout, from any process. It fails with ErrServerEnded or ErrMatchNotFound if it is too late.
+func (c *Client) Confirm(ctx context.Context, match MatchName) error {
+	_, err := c.askAbout(ctx, "confirm", match)
+	return err
+}
+
+// GetMatch says where a match runs, or how it ended. It fails with ErrMatchNotFound, and needs the permission "read".
+func (c *Client) GetMatch(ctx context.Context, match MatchName) (*Match, error) {
+	a, err := c.askAbout(ctx, "get", match)
+	if err != nil {
+		return nil, err
 	}
-	m.newer[identity] = p
+	return a.toMatch(cmp.Or(match.Namespace, c.namespace), a.url), nil
+}
+
+// EndMatch shuts a match's server down, unless it hosts other matches too. It needs the permission "end".
+func (c *Client) EndMatch(ctx context.Context, match MatchName) (EndResult, error) {
+	a, err := c.askAbout(ctx, "end", match)
+	if err != nil {
+		return "", err
+	}
+	return a.Result, nil
+}
+
+// ListMatches returns the matches that have not ended. If a cluster fails, it returns those of the others with the error.
+// It needs the permission "read".
+func (c *Client) ListMatches(ctx context.Context, filter MatchFilter) (matches []*Match, failure error) {
+	filter.Namespace = cmp.Or(filter.Namespace, c.namespace)
+	clusters := [][]*endpoint{c.endpoints}
+	if !c.sameCluster {
+		clusters = nil
+		for _, e := range c.endpoints {
+			clusters = append(clusters, []*endpoint{e})
+		}
+	}
+	// Clusters with policies also list each other's matches.
+	seen := map[string]bool{}
+	for _, endpoints := range clusters {
+		request := struct {
+			MatchFilter
+			PageToken string `json:"pageToken"`
+		}{MatchFilter: filter}
+		for hasMore := true; hasMore; hasMore = request.PageToken != "" {
+			page, err := c.ask(ctx, question{method: "list", body: encode(request), endpoints: endpoints, sameCluster: true, hasOthers: len(clusters) > 1})
+			if err != nil {
+				failure = cmp.Or(failure, err)
+				break
+			}
+			if missing := page.Unreachable; len(missing) > 0 && failure == nil {
+				message := "the list lacks the matches of cluster " + missing[0]
+				failure = &Error{Kind: ErrUnavailable, Reason: "UNAVAILABLE", Message: message, Endpoint: page.url, Cluster: missing[0]}
+			}
+			for _, each := range page.Matches {
+				if !seen[each.MatchUID] {
+					seen[each.MatchUID] = true
+					matches = append(matches, each.toMatch(filter.Namespace, page.url))
+				}
+			}
+			request.PageToken = page.NextPageToken
+		}
+	}
+	return matches, failure
+}
+
+func (c *Client) askAbout(ctx context.Context, method string, m MatchName) (*answer, error) {
+	q := question{method: method, endpoints: c.endpoints, isExact: m.MatchUID != ""}
+	q.sameCluster = c.sameCluster || (m.World != "" && m.Region != "")
+	if asksAll := !q.sameCluster && !q.isExact && len(c.endpoints) > 1; asksAll && m.World != "" {
+		q.endpoints = c.firstEndpoint()
+	} else if asksAll && method == "end" && m.MatchID != "" && m.Fleet == "" {
+		return nil, invalid("with several clusters, ending a match by its ID needs its Fleet")
+	}
+	q.endpoints = preferring(q.endpoints, func(e *endpoint) bool { return e.url == m.Endpoint })
+	q.body = encode(map[string]string{
+		"namespace": cmp.Or(m.Namespace, c.namespace), "fleet": m.Fleet, "matchId": m.MatchID, "world": m.World,
+		"region": m.Region, "gameServerName": m.Name, "matchUid": m.MatchUID,
+	})
+	return c.ask(ctx, q)
+}
+
+// parseTime returns the zero time for empty text.
+func parseTime(text string) time.Time {
+	parsed, _ := time.Parse(time.RFC3339, text)
+	return parsed
+}
+
+func (b *responseBody) toMatch(namespace, endpoint string) *Match {
+	a := b.toAllocation(endpoint)
+	m := &Match{
+		State: b.State, MatchID: b.MatchID, Fleet: b.Fleet, World: b.World, Region: b.Region, Namespace: namespace,
+		Name: a.Name, MatchUID: b.MatchUID, Endpoint: endpoint, Address: a.Address, HostPort: a.HostPort, NodeName: a.NodeName,
+		Port: a.Port, Ports: a.Ports, Addresses: a.Addresses, Labels: b.Labels, Annotations: b.Annotations, Counters: b.Counters,
+		Lists: map[string]MatchList{}, Shared: b.Shared, Draining: b.Draining,
+		StartedAt: parseTime(b.StartedAt), EndedAt: parseTime(b.EndedAt), EndReason: b.EndReason, EndedBy: b.EndedBy,
+	}
+	for name, list := range b.Lists {
+		m.Lists[name] = MatchList{list.Values, list.Count, a.Lists[name].Capacity}
+	}
+	return m
 }

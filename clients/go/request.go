@@ -17,6 +17,8 @@ const (
 	fleetLabel  = "agones.dev/fleet"
 	regionLabel = "topology.kubernetes.io/region"
 	matchLabel  = "match"
+	// The allocator reads unreachable as a failed ping, and Stadion 0.3.0 accepts no more.
+	unreachable = time.Minute
 )
 
 var labelValue = regexp.MustCompile(`^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$`)
@@ -29,12 +31,12 @@ type plan struct {
 	identity string
 	// key is the one to start with.
 	key      string
-	replaces string
+	replaces []string
 	// readySelectors cannot match a running server. It is nil if there are none, and for a world, because a join ignores them.
 	readySelectors json.RawMessage
 	// needs lists the features without which an endpoint would ignore a part of the request.
-	needs []string
-	wait  time.Duration
+	needs      []string
+	wait, load time.Duration
 	// isMatch says that later calls have the same identity.
 	isMatch, isWorld, isMultiCluster, isDryRun bool
 	// confirms is set for a confirmation: the name of the server.
@@ -69,12 +71,21 @@ func with(labels map[string]string, key, value string) map[string]string {
 	return all
 }
 
+// isBareNumber reports whether d was written without a unit, such as 60, which is nanoseconds.
+func isBareNumber(d time.Duration) bool { return d > 0 && d < 100*time.Microsecond }
+
 func (r Request) validate() error {
 	switch _, hasLabel := r.Labels[matchLabel]; {
 	case r.Fleet == "" && len(r.Selectors) == 0:
 		return invalid("the request needs a Fleet or Selectors")
-	case r.Wait < 0 || r.ClaimTimeout < 0:
-		return invalid("Wait and ClaimTimeout must be 0 or more: %v, %v", r.Wait, r.ClaimTimeout)
+	case r.Wait < 0 || r.ClaimTimeout < 0 || r.Load < 0:
+		return invalid("Wait, ClaimTimeout and Load must be 0 or more: %v, %v, %v", r.Wait, r.ClaimTimeout, r.Load)
+	case slices.ContainsFunc([]time.Duration{r.Wait, r.ClaimTimeout, r.Load, r.MaxLatency, cmp.Or(r.Seats, &Seats{}).Hold}, isBareNumber):
+		return invalid("Wait, ClaimTimeout, Load, MaxLatency and Seats.Hold need a unit, such as 30 * time.Second")
+	case slices.Contains(r.AlsoReplaces, ""):
+		return invalid("AlsoReplaces must not have an empty name")
+	case r.Backfill && (r.Seats == nil || r.World != ""):
+		return invalid("Backfill needs Seats, and cannot be used with a World")
 	case r.MatchID != "" && hasLabel:
 		return invalid("MatchID sets the label %q, so Labels must not", matchLabel)
 	case r.Seats == nil:
@@ -96,7 +107,10 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 		return plan{}, err
 	}
 	r.Namespace = cmp.Or(r.Namespace, defaultNamespace)
-	p := plan{body: r.selection(), identity: r.Namespace + "\n" + r.Fleet + "\n" + r.MatchID, replaces: r.Replaces, isDryRun: r.DryRun}
+	p := plan{body: r.selection(), identity: r.Namespace + "\n" + r.Fleet + "\n" + r.MatchID, isDryRun: r.DryRun}
+	lost := append([]string{r.Replaces}, r.AlsoReplaces...)
+	slices.Sort(lost)
+	p.replaces = slices.DeleteFunc(slices.Compact(lost), func(name string) bool { return name == "" })
 	p.isWorld = r.World != ""
 	if ready := slices.DeleteFunc(r.selectors(), func(s Selector) bool { return s.State == "ALLOCATED" }); len(ready) > 0 && !p.isWorld {
 		p.readySelectors = encode(ready)
@@ -111,7 +125,7 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 	}
 	p.key = digest(p.identity)
 	if !r.DryRun {
-		p.wait = r.Wait
+		p.wait, p.load = r.Wait, r.Load
 	}
 	p.isMultiCluster = r.MultiCluster || r.Region != "" || r.PolicySelector != nil || len(r.Latencies) > 0
 	if p.isMultiCluster {
@@ -125,7 +139,8 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 	need("holds", r.Seats != nil)
 	need("exclusive-key", p.isWorld)
 	need("world-region", p.isWorld && p.isMultiCluster)
-	need("exclude", p.isWorld && r.Replaces != "")
+	need("exclude", p.isWorld && len(p.replaces) > 0)
+	need("load", r.Load > 0)
 	need("claim", r.ClaimTimeout > 0)
 	need("latencies", len(r.Latencies) > 0)
 	need("dry-run", r.DryRun)
@@ -139,7 +154,15 @@ func (r Request) selectors() []Selector {
 		selectors[i].MatchLabels = with(selector.MatchLabels, fleetLabel, r.Fleet)
 		selectors[i].State = State(strings.ToUpper(string(selector.State)))
 	}
-	return selectors
+	var tried []Selector
+	for _, selector := range selectors {
+		if running := selector; r.Backfill && selector.State != "ALLOCATED" {
+			running.State = "ALLOCATED"
+			tried = append(tried, running)
+		}
+		tried = append(tried, selector)
+	}
+	return tried
 }
 
 func (r Request) selection() map[string]json.RawMessage {
@@ -169,6 +192,7 @@ func (r Request) selection() map[string]json.RawMessage {
 		"scheduling":          r.Scheduling,
 		"priorities":          r.Priorities,
 		"claimTimeoutSeconds": seconds(r.ClaimTimeout),
+		"loadSeconds":         seconds(r.Load),
 		"exclusiveKey":        r.World,
 	} {
 		switch text := encode(value); string(text) {
@@ -184,6 +208,9 @@ func (r Request) multiClusterSetting() map[string]any {
 	milliseconds := func(d time.Duration) int64 { return d.Round(time.Millisecond).Milliseconds() }
 	latencies := []map[string]any{}
 	for _, each := range r.Latencies {
+		if each.RTT < 0 || each.RTT > unreachable {
+			each.RTT = unreachable
+		}
 		latencies = append(latencies, map[string]any{"player": each.Player, "region": each.Region, "ms": milliseconds(each.RTT)})
 	}
 	setting := map[string]any{"enabled": true, "latencies": latencies, "maxLatencyMs": milliseconds(r.MaxLatency)}

@@ -2,6 +2,7 @@ package allocator
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"net"
 	"strconv"
@@ -26,6 +27,9 @@ var kindByReason = map[string]error{
 	"WORLD_FULL":           ErrNoServer,
 	"WORLD_UNAVAILABLE":    ErrNoServer,
 	"WORLD_NOT_FOUND":      ErrNoServer,
+	"LOAD_TIMEOUT":         ErrNoServer,
+	"SERVER_SHARED":        ErrInvalidRequest,
+	"MATCH_NOT_FOUND":      ErrMatchNotFound,
 	"OVERLOADED":           ErrOverloaded,
 	"CONTENTION":           ErrOverloaded,
 	"UNAVAILABLE":          ErrUnavailable,
@@ -57,11 +61,25 @@ type responseBody struct {
 		Name string
 		Port int
 	}
-	Addresses       []Address
-	Metadata        struct{ Labels, Annotations map[string]string }
-	Counters        map[string]Counter
-	Lists           map[string]List
-	Replayed, Ended bool
+	Addresses []Address
+	Metadata  struct{ Labels, Annotations map[string]string }
+	Counters  map[string]Counter
+	Lists     map[string]struct {
+		Values   []string
+		Count    int
+		Capacity json.Number
+	}
+	Replayed, Ended, Loaded bool
+
+	// These are from the match service.
+	State, Fleet, MatchID, World, MatchUID string
+	StartedAt, EndedAt, EndReason, EndedBy string
+	Labels, Annotations                    map[string]string
+	Shared, Draining                       bool
+	Result                                 EndResult
+	Matches                                []responseBody
+	NextPageToken                          string
+	Unreachable                            []string
 
 	Code    int
 	Message string
@@ -122,7 +140,12 @@ func (b *responseBody) toAllocation(endpoint string) *Allocation {
 	a := &Allocation{
 		Name: b.GameServerName, Address: b.Address, Ports: map[string]int{}, Addresses: b.Addresses,
 		NodeName: b.NodeName, Region: b.Region, Endpoint: endpoint, Replayed: b.Replayed,
-		Labels: b.Metadata.Labels, Annotations: b.Metadata.Annotations, Counters: b.Counters, Lists: b.Lists,
+		Labels: b.Metadata.Labels, Annotations: b.Metadata.Annotations, Counters: b.Counters,
+		Lists: map[string]List{}, Loaded: b.Loaded, Fleet: b.Metadata.Labels[fleetLabel], MatchUID: b.Metadata.Annotations["stadion.dev/match-id"],
+	}
+	for name, list := range b.Lists {
+		capacity, _ := list.Capacity.Int64()
+		a.Lists[name] = List{list.Values, capacity}
 	}
 	for _, port := range b.Ports {
 		a.Ports[port.Name] = port.Port
@@ -130,6 +153,8 @@ func (b *responseBody) toAllocation(endpoint string) *Allocation {
 	if len(b.Ports) > 0 {
 		a.Port = b.Ports[0].Port
 	}
-	a.HostPort = net.JoinHostPort(a.Address, strconv.Itoa(a.Port))
+	if a.Address != "" {
+		a.HostPort = net.JoinHostPort(a.Address, strconv.Itoa(a.Port))
+	}
 	return a
 }

@@ -64,7 +64,7 @@ func (t *transport) current() (string, *http.Transport) {
 }
 
 // send makes a GET, which allocates nothing, if body is nil. call is the header Stadion-Call.
-func (t *transport) send(parent context.Context, body []byte, query, call string, limit time.Duration) (*response, *transportError) {
+func (t *transport) send(parent context.Context, body []byte, path, call string, limit time.Duration) (*response, *transportError) {
 	token, pool := t.current()
 	started := time.Now()
 	ctx, cancel := context.WithTimeout(parent, limit)
@@ -91,7 +91,7 @@ func (t *transport) send(parent context.Context, body []byte, query, call string
 		method = http.MethodGet
 	}
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { isConnected.Store(true) }}
-	request, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), method, t.url+query, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, trace), method, t.url+path, bytes.NewReader(body))
 	if err != nil {
 		return fail(err)
 	}

@@ -17,6 +17,12 @@ type Request struct {
 	MatchID string
 	// Replaces names a server that the players have lost. It is never the result, even if Stadion has not noticed its crash yet.
 	Replaces string
+	// AlsoReplaces names the servers that they lost before that one.
+	AlsoReplaces []string
+	// Backfill prefers a running server that has room for the Seats.
+	Backfill bool
+	// Load makes the call return once the game has set the annotation "loaded". A server that takes longer is ended, and another is tried.
+	Load time.Duration
 	// World sends every request with this name to the same server, for as long as it runs.
 	World string
 	Seats *Seats
@@ -51,7 +57,7 @@ type Seats struct {
 	Hold time.Duration
 }
 
-// Latency is a player's round-trip time to a region.
+// Latency is a player's round-trip time to a region. A negative RTT, or a minute or more, is a failed ping.
 type Latency struct {
 	Player string
 	Region string
@@ -148,14 +154,19 @@ type Allocation struct {
 	Lists       map[string]List
 	// Replayed is true if an earlier request made the allocation.
 	Replayed bool
+	// Loaded is true if the request had Load, and the game has loaded.
+	Loaded bool
+	// These name the match. MatchUID is never the same for two matches.
+	Namespace, Fleet, MatchID, World, MatchUID string
 
 	confirm func(context.Context) error
 }
 
-// Confirm confirms the claim, or fails with ErrServerEnded. It does nothing without a ClaimTimeout.
+// Confirm confirms the claim, or fails with ErrServerEnded. Without a ClaimTimeout, there is nothing to confirm.
+// For an Allocation that was stored, use Client.Confirm.
 func (a *Allocation) Confirm(ctx context.Context) error {
 	if a.confirm == nil {
-		return nil
+		return invalid("a stored Allocation has no client: pass its MatchName() to Client.Confirm")
 	}
 	return a.confirm(ctx)
 }

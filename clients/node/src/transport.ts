@@ -8,6 +8,8 @@ import type { Body, Response } from "./response.ts";
 
 /** Below the 60 seconds after which common load balancers drop a connection. */
 const IDLE_MS = 50_000;
+/** Deno sends a request again by itself if a reused connection breaks. */
+const CAN_REUSE = !("Deno" in globalThis);
 const MAX_RESPONSE_BYTES = 16 * 2 ** 20;
 
 export const ALLOCATION_PATH = "/gameserverallocation";
@@ -61,7 +63,7 @@ export class Transport {
     if (context !== this.#context) this.#retire();
     this.#context = context;
     const protocol = this.isTls ? https : http;
-    this.#agent ??= new protocol.Agent({ keepAlive: !this.#isClosed, timeout: IDLE_MS, secureContext: context });
+    this.#agent ??= new protocol.Agent({ keepAlive: CAN_REUSE && !this.#isClosed, timeout: IDLE_MS, secureContext: context });
     const headers = {
       "content-type": "application/json",
       // A little less than the limit, so that the allocator's own error still arrives.
@@ -73,7 +75,8 @@ export class Transport {
 
     return new Promise((resolve) => {
       const started = performance.now();
-      let isConnected = false;
+      // Cloudflare Workers show no socket, so a request counts as sent until one is seen that has not connected.
+      let isConnected = true;
       let isSettled = false;
       const settle = (): void => {
         isSettled = true;

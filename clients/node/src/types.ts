@@ -36,8 +36,8 @@ export interface Seats {
 export interface Latency {
   readonly player: string;
   readonly region: string;
-  /** The round-trip time. `null`, or anything outside 0 to 60,000, means that the player cannot reach the region. */
-  readonly ms: number | null;
+  /** The round-trip time. Anything outside 0 to 60,000, and in a request also `null`, means that the player cannot reach the region. */
+  readonly ms: number;
 }
 
 export interface CallOptions {
@@ -75,7 +75,7 @@ export interface AllocateRequest extends CallOptions {
   /** Uses the namespace's multi-cluster policies. `region`, `latencies` and `policySelector` imply it. */
   readonly multiCluster?: boolean;
   readonly policySelector?: LabelSelector;
-  readonly latencies?: readonly Latency[];
+  readonly latencies?: readonly (Omit<Latency, "ms"> & { readonly ms: number | null })[];
   readonly maxLatencyMs?: number;
   readonly labels?: ByName<string>;
   readonly annotations?: ByName<string>;

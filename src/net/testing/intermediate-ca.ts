@@ -1,11 +1,11 @@
 import "reflect-metadata";
 import { KeyObject } from "node:crypto";
-import { BasicConstraintsExtension, X509CertificateGenerator } from "@peculiar/x509";
+import { BasicConstraintsExtension, SubjectAlternativeNameExtension, X509CertificateGenerator } from "@peculiar/x509";
 import type { KeyAndCertificate } from "../tls/self-signed.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 
-/** An intermediate CA whose root is not available, and a client certificate that it issued. */
+/** An intermediate CA whose root is not available, and a certificate for 127.0.0.1 that it issued. */
 export async function intermediateCa(): Promise<{ authority: string; client: KeyAndCertificate }> {
   const generate = () => crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
   const keys = { root: await generate(), intermediate: await generate(), client: await generate() };
@@ -17,7 +17,7 @@ export async function intermediateCa(): Promise<{ authority: string; client: Key
       signingKey: keys[issuer].privateKey,
       signingAlgorithm: ALGORITHM,
       notBefore: new Date(Date.now() - 60_000),
-      extensions: [new BasicConstraintsExtension(subject !== "client")],
+      extensions: [new BasicConstraintsExtension(subject !== "client"), new SubjectAlternativeNameExtension([{ type: "ip", value: "127.0.0.1" }])],
     });
     return certificate.toString("pem");
   };

@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createServer } from "node:tls";
 import { expect, inject, onTestFinished } from "vitest";
+import { intermediateCa } from "#net/testing/intermediate-ca.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { authority, Cluster, identity, MTLS, TLS } from "../clusters.ts";
@@ -59,6 +60,12 @@ export const CREDENTIALS: Scenarios = {
     const url = await (await Cluster.open("a")).serve({ tls: { certificate: { ...TLS.certificate, current } } });
     const client = await open({ url, ca: authority.certificate });
     await expect(client.allocate()).rejects.toMatchObject({ kind: "NotAuthorized" });
+  },
+
+  async "an intermediate CA is enough, without its root"(open) {
+    const { authority: ca, client: current } = await intermediateCa();
+    const url = await (await Cluster.open("a", "b")).serve({ tls: { certificate: { ...TLS.certificate, current } } });
+    expect(await (await open({ url, ca })).allocate()).toMatchObject({ endpoint: url });
   },
 
   async "a token is not blamed when a load balancer has no allocator behind it"(open) {

@@ -1,11 +1,13 @@
 """Gets game servers from Stadion's or Agones' allocator service."""
 
 from .cancellation import Cancellation
-from .client import Allocation, AllocatorClient
+from .client import AllocatorClient
+from .results import Allocation, EndResult, Match, MatchList
 from .errors import (
     AllocatorError,
     CancelledError,
     InvalidRequestError,
+    MatchNotFoundError,
     NoServerError,
     NotAuthorizedError,
     OutcomeUnknownError,
@@ -24,6 +26,8 @@ from .model import (
     List,
     ListAction,
     ListSelector,
+    MatchFilter,
+    MatchName,
     Priority,
     Request,
     Seats,
@@ -40,6 +44,7 @@ __all__ = [
     "Counter",
     "CounterAction",
     "CounterSelector",
+    "EndResult",
     "Expression",
     "InvalidRequestError",
     "LabelSelector",
@@ -47,6 +52,11 @@ __all__ = [
     "List",
     "ListAction",
     "ListSelector",
+    "Match",
+    "MatchFilter",
+    "MatchList",
+    "MatchName",
+    "MatchNotFoundError",
     "NoServerError",
     "NotAuthorizedError",
     "OutcomeUnknownError",

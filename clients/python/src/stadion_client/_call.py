@@ -1,20 +1,21 @@
 """One call: which endpoint gets the next attempt, for how long, and when to give up."""
 
+import asyncio
 import json
 import math
-import random
-import threading
 import time
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Any
 
-from ._budget import RetryBudget
+from ._budget import MIN_RETRY, RetryBudget
 from ._endpoint import Endpoint
 from ._request import Plan, digest
-from ._transport import TransportError
+from ._transport import PATH, TransportError
 from .cancellation import Cancellation
 from .errors import (
     AllocatorError,
+    CancelledError,
     InvalidRequestError,
     NoServerError,
     NotAuthorizedError,
@@ -26,8 +27,10 @@ from .errors import (
 
 # Times are in seconds.
 FIRST_ATTEMPT = 2.0
-# With less time, a retry would probably end with an unknown outcome.
-MIN_RETRY = 0.25
+# The allocator tries this many servers for a request with `load_seconds`.
+MAX_LOADS = 3
+# With less time, another cluster's server would only be left loading.
+MIN_LOAD = 1.0
 # A call with less time may fail at a healthy endpoint, so it does not make other calls avoid one.
 FAIR_TIMEOUT = 0.5
 # Left for the allocation after a wait.
@@ -42,46 +45,68 @@ PRECEDENCE = (NoServerError, OverloadedError, UnavailableError, InvalidRequestEr
 Body = dict[str, Any]
 
 
-def _unsupported(endpoint: Endpoint, feature: str, effect: str) -> AllocatorError:
+def unsupported(endpoint: Endpoint, feature: str, effect: str) -> AllocatorError:
     message = f'the allocator lacks the feature "{feature}", and {effect}'
     return InvalidRequestError(message, endpoint.url, reason="UNSUPPORTED")
 
 
+@dataclass(frozen=True)
+class Context:
+    endpoints: Sequence[Endpoint]
+    same_cluster: bool
+    budget: RetryBudget
+    timeout: float
+    cancel: Cancellation | None
+    """None for a call on asyncio."""
+
+
+@dataclass(frozen=True)
+class Trail:
+    """Where a match has a server, or may have one, and under which key."""
+
+    endpoints: Sequence[Endpoint]
+    key: str
+    is_unknown: bool
+
+
 class Call:
-    def __init__(
-        self,
-        plan: Plan,
-        endpoints: Sequence[Endpoint],
-        same_cluster: bool,
-        budget: RetryBudget,
-        timeout: float,
-        cancel: Cancellation,
-    ) -> None:
-        self._plan, self._endpoints, self._same_cluster = plan, endpoints, same_cluster
-        self._budget, self._timeout, self._cancel = budget, timeout, cancel
+    def __init__(self, plan: Plan, context: Context, trail: Trail | None = None) -> None:
+        endpoints, timeout = context.endpoints, context.timeout
+        self._plan, self._endpoints, self._same_cluster = plan, endpoints, context.same_cluster
+        self._budget, self._timeout, self._cancel = context.budget, timeout, context.cancel
+        trail = trail or Trail((), plan.key, False)
+        # These come first even while they are down, unless the players have lost the server that they returned.
+        self._earlier = () if self._same_cluster or (plan.replaces and not trail.is_unknown) else trail.endpoints
+        self._after_wait = AFTER_WAIT + plan.load_seconds
         self._deadline = time.monotonic() + timeout
         self._wait_end = time.monotonic() + plan.wait_seconds
         # The endpoints that are worth another attempt.
-        self._open = list(endpoints)
+        self._open = list(dict.fromkeys([*trail.endpoints, *endpoints]))
         self._errors: dict[Endpoint, AllocatorError] = {}
         # Where a server may have been allocated: at an endpoint, or in a cluster behind one.
-        self._unknown: dict[Endpoint | str, AllocatorError] = {}
+        self._unknown: dict[Endpoint | str, tuple[AllocatorError, Endpoint, str]] = {}
         # The servers and clusters that earlier keys led to.
         self._passed: list[str] = []
         self._round = 0
         self._has_next_cluster = self._was_overloaded = False
-        self.key = plan.key
+        self.key = trail.key
         if plan.replaces:
-            self._change_key(plan.replaces)
+            self._change_key(",".join(plan.replaces))
 
-    def run(self) -> tuple[Body, Endpoint]:
-        while self._open and (self._round == 0 or self._pause()):
-            if result := self._try_endpoints():
+    @property
+    def trail(self) -> Trail | None:
+        """After a failure or a cancellation: where a repeat must look first."""
+        attempts = list(self._unknown.values())
+        return Trail([endpoint for _, endpoint, _ in attempts], attempts[-1][2], True) if attempts else None
+
+    async def run(self) -> tuple[Body, Endpoint]:
+        while self._open and (self._round == 0 or await self._pause()):
+            if result := await self._try_endpoints():
                 self._budget.earn()
                 return result
             self._round += 1
         ranked = [error for kind in PRECEDENCE for error in self._errors.values() if isinstance(error, kind)]
-        errors = [*self._unknown.values(), *ranked, UnavailableError("the deadline passed before any attempt")]
+        errors = [*(error for error, _, _ in self._unknown.values()), *ranked, UnavailableError("the deadline passed before any attempt")]
         raise errors[0]
 
     @property
@@ -91,19 +116,23 @@ class Call:
     def _give_up_on(self, endpoint: Endpoint) -> None:
         self._open = [each for each in self._open if each is not endpoint]
 
-    def _try_endpoints(self) -> tuple[Body, Endpoint] | None:
+    async def _try_endpoints(self) -> tuple[Body, Endpoint] | None:
         if len(self._endpoints) > 1:
             for endpoint in self._endpoints:
-                endpoint.recheck()
-        queue = sorted(self._open, key=lambda each: each.is_down)
+                endpoint.recheck(self._cancel)
+
+        def is_avoided(each: Endpoint) -> bool:
+            return each.is_down and not (self._round == 0 and each in self._earlier)
+
+        queue = sorted(self._open, key=is_avoided)
         has_response = False
         for endpoint in queue:
-            if self._remaining <= 0 or (has_response and endpoint.failed_recently):
+            if self._remaining <= 0 or (has_response and is_avoided(endpoint) and endpoint.failed_recently):
                 continue
             is_last = endpoint is queue[-1]
             self._has_next_cluster = not (self._same_cluster or is_last or queue[queue.index(endpoint) + 1].is_down)
             started = time.monotonic()
-            outcome = self._prepare(endpoint, is_last) or self._attempt(endpoint, is_last)
+            outcome = await self._prepare(endpoint, is_last) or await self._attempt(endpoint, is_last)
             if isinstance(outcome, dict | NoServerError):
                 endpoint.mark_up()
             elif isinstance(outcome, UnavailableError | OutcomeUnknownError) and not outcome.cluster:
@@ -118,6 +147,9 @@ class Call:
                 self._was_overloaded = isinstance(outcome, OverloadedError)
             if isinstance(outcome, InvalidRequestError | NotAuthorizedError):
                 self._give_up_on(endpoint)
+            # Waiting would only use up more servers of a build that does not load.
+            if outcome.reason == "LOAD_TIMEOUT":
+                self._end_wait(endpoint)
             has_response |= isinstance(outcome, NoServerError | OverloadedError)
             # The allocator has asked the other clusters, and asking them again would only delay the wait.
             waits_here = self._round == 0 and self._plan.is_multi_cluster and self._can_wait_at(endpoint)
@@ -131,32 +163,34 @@ class Call:
                     self._give_up_on(endpoint)
         return None
 
-    def _prepare(self, endpoint: Endpoint, is_last: bool) -> AllocatorError | None:
+    async def _prepare(self, endpoint: Endpoint, is_last: bool) -> AllocatorError | None:
         """Makes sure that the endpoint responds, if that is in doubt, and that it supports the request."""
 
         def missing() -> str | None:
             return next((feature for feature in self._plan.needs if feature not in endpoint.features), None)
 
-        is_in_doubt = endpoint.is_down or not endpoint.has_keys or missing()
-        if is_in_doubt and (error := endpoint.probe(self._limit(self._remaining, is_last), self._cancel)):
+        # During a load, a silent endpoint looks like one that works.
+        is_in_doubt = endpoint.is_down or not endpoint.has_keys or missing() or self._plan.load_seconds
+        if is_in_doubt and (error := await endpoint.probe(self._limit(self._remaining, is_last), self._cancel)):
             return error
         if feature := missing():
-            return _unsupported(endpoint, feature, "would ignore that part of the request")
+            return unsupported(endpoint, feature, "would ignore that part of the request")
         return None
 
-    def _attempt(self, endpoint: Endpoint, is_last: bool) -> Body | AllocatorError:
+    async def _attempt(self, endpoint: Endpoint, is_last: bool) -> Body | AllocatorError:
         plan, has_repeated = self._plan, False
         while True:
             has_keys, wait = endpoint.has_keys, self._wait_at(endpoint)
-            limit = wait + self._limit(self._remaining - wait, is_last) if has_keys else self._remaining
+            held = min(wait + MAX_LOADS * plan.load_seconds, self._remaining)
+            limit = held + self._limit(self._remaining - held, is_last) if has_keys else self._remaining
             started, excludes = time.monotonic(), bool(plan.replaces) and endpoint.can_exclude
-            outcome = self._post(endpoint, has_keys, excludes, wait, max(0, limit))
+            outcome = await self._post(endpoint, has_keys, excludes, wait, max(0, limit))
             elapsed = time.monotonic() - started
             if isinstance(outcome, dict):
                 # After a claim has timed out, its key can get another server.
                 if plan.confirms not in (None, outcome["gameServerName"]):
                     return ServerEndedError("the server has ended", endpoint.url)
-                is_lost = outcome["gameServerName"] == plan.replaces
+                is_lost = outcome["gameServerName"] in plan.replaces
                 if not outcome.get("ended") and not is_lost:
                     return outcome
                 self._resolve(endpoint)
@@ -165,12 +199,13 @@ class Call:
                 elif plan.ready_selectors and not self.key.endswith(READY_ONLY):
                     self.key += READY_ONLY
                 else:
-                    return _unsupported(endpoint, "exclude", "chose the server that the request replaces")
+                    return unsupported(endpoint, "exclude", "chose the server that the request replaces")
                 if self._remaining <= 0:
                     return NoServerError("the match's server has ended", endpoint.url)
             elif isinstance(outcome, NoServerError):
                 # A lost attempt leaves the key stuck in an empty cluster. Otherwise, another call holds it there.
-                if self._resolve(endpoint) and outcome.cluster and self._remaining >= MIN_RETRY:
+                is_stuck = self._resolve(endpoint) and outcome.cluster and outcome.reason != "LOAD_TIMEOUT"
+                if is_stuck and self._remaining >= MIN_RETRY:
                     self._change_key(outcome.cluster)
                     continue
                 # The allocator ends a wait early only if waiting cannot help.
@@ -185,30 +220,31 @@ class Call:
             elif not has_keys:
                 self._mark_down(endpoint, started)
                 raise outcome
+            elif plan.load_seconds and self._remaining < MIN_LOAD:
+                self._unknown[endpoint] = outcome, endpoint, self.key
+                raise outcome
             elif outcome.cluster and not plan.is_world:
                 # The key is stuck in a cluster that does not respond. Another key can go elsewhere, except for a world.
-                self._unknown[outcome.cluster] = outcome
+                self._unknown[outcome.cluster] = outcome, endpoint, self.key
                 self._change_key(outcome.cluster)
                 if self._passed.count(outcome.cluster) > 1 or self._remaining < MIN_RETRY:
                     return outcome
             else:
                 if not plan.is_dry_run:
-                    self._unknown[endpoint] = outcome
+                    self._unknown[endpoint] = outcome, endpoint, self.key
                 # Only this cluster knows the key, so it gets a second chance unless it was slow.
                 if has_repeated or elapsed > wait + (limit - wait) / 2 or self._remaining <= 0:
                     return UnavailableError(str(outcome)) if plan.is_dry_run else outcome
                 has_repeated = True
 
-    def _post(
-        self, endpoint: Endpoint, has_keys: bool, excludes: bool, wait: int, limit: float
-    ) -> Body | AllocatorError:
-        body, query = dict(self._plan.body), "?fieldValidation=Strict"
+    async def _post(self, endpoint: Endpoint, has_keys: bool, excludes: bool, wait: int, limit: float) -> Body | AllocatorError:
+        body, path = dict(self._plan.body), f"{PATH}?fieldValidation=Strict"
         if self._plan.is_dry_run:
-            query += "&dryRun=All"
+            path += "&dryRun=All"
         elif has_keys:
             body["idempotencyKey"] = self.key
         if excludes:
-            body["excludeServers"] = [self._plan.replaces]
+            body["excludeServers"] = self._plan.replaces
         if self._plan.ready_selectors and self.key.endswith(READY_ONLY):
             body["gameServerSelectors"] = self._plan.ready_selectors
         if wait:
@@ -216,7 +252,10 @@ class Call:
         if self._plan.confirms:
             body["confirm"] = True
         try:
-            response = endpoint.send(json.dumps(body).encode(), query, limit, self._cancel, self._header(wait))
+            response = await endpoint.send(json.dumps(body).encode(), path, limit, self._cancel, self._header(wait))
+        except (CancelledError, asyncio.CancelledError):
+            self._unknown[endpoint] = OutcomeUnknownError("the call was cancelled"), endpoint, self.key
+            raise
         except TransportError as failure:
             return (OutcomeUnknownError if failure.was_connected else UnavailableError)(str(failure), endpoint.url)
         if response.status == 200 and response.body and response.body.get("gameServerName"):
@@ -228,7 +267,7 @@ class Call:
         call = digest(self._plan.identity)
         if self._has_next_cluster:
             return f"{call};next=url"
-        waits_later = time.monotonic() + wait < min(self._wait_end, self._deadline - AFTER_WAIT - 1)
+        waits_later = time.monotonic() + wait < min(self._wait_end, self._deadline - self._after_wait - 1)
         return call + (";next=wait" if waits_later else "") + (";after=overload" if self._was_overloaded else "")
 
     def _limit(self, available: float, is_last: bool) -> float:
@@ -246,7 +285,7 @@ class Call:
         has_others = len(self._open) > 1
         if not self._is_empty(endpoint) and (has_others or self._plan.is_multi_cluster):
             return 0
-        wanted, fits = math.ceil(self._wait_end - time.monotonic()), math.floor(self._remaining - AFTER_WAIT)
+        wanted, fits = math.ceil(self._wait_end - time.monotonic()), math.floor(self._remaining - self._after_wait)
         # The allocator divides a multi-cluster wait into turns of its own.
         longest = MAX_TURN if self._plan.is_multi_cluster else min(1 << self._round, MAX_TURN)
         turn = min(longest, math.ceil(fits / 2)) if has_others else MAX_WAIT
@@ -278,17 +317,8 @@ class Call:
         self.key = digest(f"{self._plan.identity}\n{avoided}\n{self._passed.count(avoided)}")
         self._passed.append(avoided)
 
-    def _pause(self) -> bool:
+    async def _pause(self) -> bool:
         """Waits before the next round. Returns False if there is no time for one."""
         if any(self._can_wait_at(each) for each in self._open):
             return True
-        errors = [self._errors[each] for each in self._open if each in self._errors]
-        asked = min((error.retry_after for error in errors if error.retry_after), default=0)
-        pauses = self._round
-        while asked < (spare := self._remaining - MIN_RETRY):
-            jitter = random.uniform(0, min(1, 0.1 * (1 << min(pauses, 4))))
-            self._cancel._wait(threading.Event(), min(spare, asked + jitter))
-            if self._budget.take():
-                return True
-            asked, pauses = 0, pauses + 1
-        return False
+        return await self._budget.pause(self._round, map(self._errors.get, self._open), self._deadline, self._cancel)

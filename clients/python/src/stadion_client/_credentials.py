@@ -49,6 +49,7 @@ class Credentials:
         if files == self._tls_files:
             return
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         if ca is None:
             context.load_default_certs()
         else:

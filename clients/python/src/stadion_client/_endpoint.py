@@ -1,13 +1,14 @@
 """One URL of the client: what it supports, and whether it works."""
 
+import asyncio
 import threading
 import time
 
 from ._activity import Activity
 from ._credentials import Credentials
 from ._response import Response
-from ._transport import Transport, TransportError
-from .cancellation import Cancellation, start_thread
+from ._transport import PATH, Transport, TransportError
+from .cancellation import Cancellation, run_blocking, start_thread
 from .errors import AllocatorError, NotAuthorizedError, OutcomeUnknownError, UnavailableError
 
 # In seconds.
@@ -50,26 +51,26 @@ class Endpoint:
     def failed_recently(self) -> bool:
         return self.is_down and time.monotonic() - self._failed_at < RECENT
 
-    def send(self, body: bytes | None, query: str, limit: float, cancel: Cancellation, call: str = "") -> Response:
-        response = self.transport.send(body, query, limit, cancel, call)
-        if response.status == 200 and response.body and response.body.get("gameServerName"):
+    async def send(self, body: bytes | None, path: str, limit: float, cancel: Cancellation | None, call: str = "") -> Response:
+        response = await self.transport.send(body, path, limit, cancel, call)
+        if path.startswith(PATH) and response.status == 200 and response.body and response.body.get("gameServerName"):
             self._allocations.record()
         # A proxy's own error says nothing about the allocator behind it.
         if response.features is not None or response.status in (200, 501):
             self.features = (response.features or "").replace(",", " ").split()
         return response
 
-    def probe(self, limit: float, cancel: Cancellation) -> AllocatorError | None:
+    async def probe(self, limit: float, cancel: Cancellation | None) -> AllocatorError | None:
         """Learns the features, and leaves a connection that is known to work."""
         end = time.monotonic() + limit
         try:
             try:
-                response = self.send(None, "", limit, cancel)
+                response = await self.send(None, PATH, limit, cancel)
             except TransportError as failure:
                 may_be_stale = failure.was_connected and not failure.is_timeout
                 if not may_be_stale:
                     raise
-                response = self.send(None, "", max(0, end - time.monotonic()), cancel)
+                response = await self.send(None, PATH, max(0, end - time.monotonic()), cancel)
         except TransportError as failure:
             if failure.is_tls:
                 return NotAuthorizedError(f"TLS failed: {failure}", self.url)
@@ -102,15 +103,20 @@ class Endpoint:
                 self.is_down, self._recheck_at = True, self._failed_at + self._avoid
                 self._avoid = min(2 * self._avoid, MAX_AVOID)
 
-    def recheck(self) -> None:
+    def recheck(self, cancel: Cancellation | None) -> None:
         """Probes an endpoint that is down in the background, so that no player waits for the result."""
         with self._lock:
             if self.is_down and not self._is_rechecking and time.monotonic() >= self._recheck_at:
                 self._is_rechecking = True
-                start_thread(self._recheck)
+                if cancel:
+                    start_thread(lambda: run_blocking(self._recheck(Cancellation())))
+                else:
+                    self._task = asyncio.create_task(self._recheck(None))
+                    # It is cancelled if its loop ends first.
+                    self._task.add_done_callback(lambda _: setattr(self, "_is_rechecking", False))
 
-    def _recheck(self) -> None:
-        error = self.probe(RECHECK_LIMIT, Cancellation())
+    async def _recheck(self, cancel: Cancellation | None) -> None:
+        error = await self.probe(RECHECK_LIMIT, cancel)
         with self._lock:
             self._is_rechecking = False
             if error is None:

@@ -5,14 +5,16 @@ import math
 import re
 import uuid
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, is_dataclass
+from dataclasses import dataclass, is_dataclass, replace
 from typing import Any
 
 from .errors import check
-from .model import Request, Seats, Selector
+from .model import Latency, MatchFilter, MatchName, Request, Seats, Selector
 
 FLEET_LABEL = "agones.dev/fleet"
 REGION_LABEL = "topology.kubernetes.io/region"
+# The allocator reads this as a failed ping, and Stadion 0.3.0 accepts no more.
+UNREACHABLE_MS = 60_000
 MATCH = "match"
 LABEL_VALUE = re.compile(r"[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?", re.ASCII)
 
@@ -26,12 +28,14 @@ class Plan:
     """Every key of the call is derived from this."""
     key: str
     """The key to start with."""
-    replaces: str | None
+    replaces: Sequence[str]
+    """Sorted, and without repeats."""
     ready_selectors: Sequence[Mapping[str, Any]]
     """The selectors that cannot match a running server. A world has none, because a join ignores them."""
     needs: Sequence[str]
     """Features that an endpoint must have, because it would otherwise ignore a part of the request."""
     wait_seconds: float
+    load_seconds: int
     is_match: bool
     """Later calls have the same identity."""
     is_world: bool
@@ -47,7 +51,7 @@ def digest(text: str) -> str:
 
 def to_plan(request: Request, default_namespace: str) -> Plan:
     _validate(request)
-    match_id, replaces, world = request.get("match_id"), request.get("replaces"), request.get("world")
+    match_id, replaces, world = request.get("match_id"), sorted(set(_lost(request))), request.get("world")
     seats, latencies, is_dry_run = request.get("seats"), request.get("latencies"), bool(request.get("dry_run"))
     label = match_id if match_id is None or LABEL_VALUE.fullmatch(match_id) else digest(match_id)
     namespace, fleet = request.get("namespace") or default_namespace, request.get("fleet") or ""
@@ -65,7 +69,7 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
                     "matchLabels": _with(selector.match_labels, FLEET_LABEL, fleet),
                     "gameServerState": selector.game_server_state.upper(),
                 }
-                for selector in request.get("selectors") or [Selector()]
+                for selector in _selectors(request)
             ],
             "metadata": {
                 "labels": _with(request.get("labels"), MATCH, label),
@@ -76,6 +80,7 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
             "scheduling": request.get("scheduling"),
             "priorities": request.get("priorities"),
             "claimTimeoutSeconds": request.get("claim_timeout_seconds"),
+            "loadSeconds": request.get("load_seconds") or None,
             "exclusiveKey": world,
         }
     )
@@ -91,7 +96,7 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
         setting = {
             "enabled": True,
             "policySelector": policies,
-            "latencies": [{**_to_json(each), "ms": round(each.ms)} for each in latencies or ()],
+            "latencies": [{**_to_json(each), "ms": _whole_ms(each.ms)} for each in latencies or ()],
             "maxLatencyMs": request.get("max_latency_ms"),
         }
         body["multiClusterSetting"] = _to_json(setting)
@@ -100,6 +105,7 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
         "exclusive-key": world,
         "world-region": world and is_multi_cluster,
         "exclude": world and replaces,
+        "load": request.get("load_seconds"),
         "claim": request.get("claim_timeout_seconds"),
         "latencies": latencies,
         "dry-run": is_dry_run,
@@ -113,6 +119,7 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
         ready_selectors=[] if world else ready_selectors,
         needs=[feature for feature, is_used in uses.items() if is_used],
         wait_seconds=0 if is_dry_run else request.get("wait_seconds") or 0,
+        load_seconds=0 if is_dry_run else request.get("load_seconds") or 0,
         is_match=is_match,
         is_world=bool(world),
         is_multi_cluster=is_multi_cluster,
@@ -120,13 +127,57 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
     )
 
 
+def to_match_request(match: Mapping[str, Any], given: MatchName, namespace: str) -> dict[str, Any]:
+    """`match` may be a result, which has other fields and empty ones. Elsewhere they would widen the request."""
+    _check_fields(given if match.get("name") and match.get("endpoint") else {**match, **given}, MatchName)
+    named = {**match, **given}
+    fields = {"fleet": "fleet", "matchId": "match_id", "world": "world", "region": "region", "gameServerName": "name", "matchUid": "match_uid"}
+    return {"namespace": named.get("namespace") or namespace, **{k: named.get(v) or "" for k, v in fields.items()}}
+
+
+def to_list_request(given: MatchFilter, namespace: str) -> dict[str, Any]:
+    _check_fields(given, MatchFilter)
+    return {"namespace": namespace, **{_camel(name): value for name, value in _to_json(given).items()}}
+
+
+def _check_fields(given: Mapping[str, object], kind: type) -> None:
+    for name, value in given.items():
+        if name not in kind.__annotations__:
+            raise TypeError(f"unexpected keyword argument {name!r}")
+        if value is not None and name in ("fleet", "namespace", "match_id", "world", "region", "name", "match_uid"):
+            check(isinstance(value, str) and value, f"{name} must be a non-empty string: {value!r}")
+
+
+def _lost(request: Request) -> Sequence[str]:
+    lost = request.get("replaces")
+    return [] if lost is None else [lost] if isinstance(lost, str) or not isinstance(lost, Sequence) else lost
+
+
+def _selectors(request: Request) -> list[Selector]:
+    selectors = []
+    for each in request.get("selectors") or [Selector()]:
+        if request.get("backfill") and each.game_server_state != "Allocated":
+            selectors.append(replace(each, game_server_state="Allocated"))
+        selectors.append(each)
+    return selectors
+
+
+def _whole_ms(ms: float | None) -> int:
+    return round(ms) if ms is not None and 0 <= ms < UNREACHABLE_MS else UNREACHABLE_MS
+
+
+def _camel(name: str) -> str:
+    return re.sub(r"_(.)", lambda found: found[1].upper(), name)
+
+
 def _validate(request: Request) -> None:
-    for name in request:
-        if name not in Request.__annotations__:
-            raise TypeError(f"allocate() got an unexpected keyword argument {name!r}")
-    for name in ("fleet", "namespace", "match_id", "replaces", "world", "region"):
-        value = request.get(name)
-        check(value is None or (isinstance(value, str) and value), f"{name} must be a non-empty string: {value!r}")
+    _check_fields(request, Request)
+    for name in _lost(request):
+        check(isinstance(name, str) and name, f"replaces must be a non-empty string: {name!r}")
+    load, has_seats = request.get("load_seconds") or 0, request.get("seats") and not request.get("world")
+    check(isinstance(load, int) and load >= 0, f"load_seconds must be a whole number: {load}")
+    check(has_seats or not request.get("backfill"), "backfill needs seats, and cannot be used with a world")
+    check(all(isinstance(it, Latency) for it in request.get("latencies") or ()), "latencies must be Latency objects")
     match_id, seats, wait = request.get("match_id"), request.get("seats"), request.get("wait_seconds") or 0
     check(request.get("fleet") or request.get("selectors"), "the request needs a fleet or selectors")
     check(
@@ -137,6 +188,7 @@ def _validate(request: Request) -> None:
         check(MATCH not in (request.get("labels") or {}), f'match_id sets the label "{MATCH}", so labels must not')
     if seats is not None:
         check(isinstance(seats, Seats), "seats must be a Seats object")
+        check(isinstance(seats.players, Sequence), "seats.players must be a list")
         check(seats.players and not isinstance(seats.players, str), "seats.players must list at least one player")
         check(seats.hold_seconds > 0, f"seats.hold_seconds must be positive: {seats.hold_seconds}")
         action = (request.get("lists") or {}).get(seats.list)
@@ -150,7 +202,7 @@ def _with(labels: Mapping[str, str] | None, key: str, value: str | None) -> Mapp
 def _to_json(value: object) -> Any:
     """A deep copy in the allocator's spelling, without the fields that are None."""
     if is_dataclass(value):
-        value = {re.sub(r"_(.)", lambda found: found[1].upper(), name): field for name, field in vars(value).items()}
+        value = {_camel(name): field for name, field in vars(value).items()}
     if isinstance(value, Mapping):
         return {name: _to_json(field) for name, field in value.items() if field is not None}
     return [_to_json(each) for each in value] if isinstance(value, Sequence) and not isinstance(value, str) else value

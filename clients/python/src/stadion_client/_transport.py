@@ -1,5 +1,6 @@
 """HTTP requests to one URL, on connections that are kept open."""
 
+import asyncio
 import http.client
 import json
 import math
@@ -15,12 +16,9 @@ from urllib.parse import urlsplit
 from ._activity import Activity
 from ._credentials import Credentials
 from ._response import Response
+from ._streams import IDLE_SECONDS, MAX_IDLE, MAX_RESPONSE_BYTES, TOO_LARGE, Progress, Reply, Streams
 from .cancellation import Cancellation, start_thread
 
-# Below the 60 seconds after which common load balancers drop a connection.
-IDLE_SECONDS = 50
-MAX_IDLE = 256
-MAX_RESPONSE_BYTES = 16 << 20
 PATH = "/gameserverallocation"
 
 
@@ -35,7 +33,8 @@ class TransportError(Exception):
 class Transport:
     def __init__(self, url: str, credentials: Credentials) -> None:
         self._url = urlsplit(url)
-        self._path = self._url.path.removesuffix("/").removesuffix(PATH) + PATH
+        self._path = self._url.path.removesuffix("/").removesuffix(PATH)
+        self._streams = Streams(self._url)
         self._credentials = credentials
         self.is_tls = self._url.scheme == "https"
         self._lock = threading.Lock()
@@ -43,9 +42,10 @@ class Transport:
         self._responses = Activity()
         self._is_closed = False
 
-    def send(self, body: bytes | None, query: str, limit: float, cancel: Cancellation, call: str) -> Response:
-        """Without a body, the request is a GET, which allocates nothing. `call` is the header Stadion-Call."""
-        cancel._check()
+    async def send(self, body: bytes | None, path: str, limit: float, cancel: Cancellation | None, call: str) -> Response:
+        """Without a body, the request is a GET, which allocates nothing. Without `cancel`, it runs on asyncio."""
+        if cancel:
+            cancel._check()
         token, context = self._credentials.current()
         # A little less than the limit, so that the allocator's own error still arrives.
         milliseconds = max(1, math.ceil((limit - min(limit / 10, 0.25)) * 1000))
@@ -54,40 +54,48 @@ class Transport:
             headers["Stadion-Call"] = call
         if token:
             headers["Authorization"] = f"Bearer {token}"
-        started = time.monotonic()
+        started, progress, path = time.monotonic(), Progress(), self._path + path
+        try:
+            if cancel:
+                status, fields, text = self._send_blocking(path, body, headers, context, progress, limit, cancel)
+            else:
+                status, fields, text = await asyncio.wait_for(self._streams.send(path, body, headers, context, progress), limit)
+        except _FAILURES as error:
+            is_timeout = isinstance(error, TimeoutError | asyncio.TimeoutError)
+            # A cut connection, or silence on all of them, suggests that the idle ones are dead too.
+            # An allocator that is only slow keeps them, because new handshakes would slow it further.
+            if (progress.is_connected and not is_timeout) or self._responses.has_stopped(started):
+                self._close_idle()
+            message = f"no response within {round(limit * 1000)} ms" if is_timeout else str(error)
+            raise TransportError(
+                _redact(message or type(error).__name__, token),
+                was_connected=progress.is_connected,
+                is_timeout=is_timeout,
+                is_tls=isinstance(error, ssl.SSLError) and not isinstance(error, _DISCONNECTS),
+            ) from None
+        self._responses.record()
+        return Response(status, fields.get("Retry-After", ""), fields.get("Stadion-Features"), _parse(text, token))
+
+    def _send_blocking(self, path: str, body: bytes | None, headers: dict[str, str], context: ssl.SSLContext, progress: Progress, limit: float, cancel: Cancellation) -> Reply:
         exchange = _Exchange(self._take(context))
         # A socket's timeout covers neither name lookups nor a trickling response, and cannot be cancelled.
-        future = start_thread(lambda: exchange.run(self._path + query, body, headers, limit + 1))
+        future = start_thread(lambda: exchange.run(path, body, headers, limit + 1))
         done = threading.Event()
         future.add_done_callback(lambda _: done.set())
         try:
             if not cancel._wait(done, limit):
-                raise TimeoutError(f"no response within {round(limit * 1000)} ms")
+                raise TimeoutError
             reply, text = future.result()
-        except BaseException as error:
+        except BaseException:
             exchange.abandon()
+            progress.is_connected = exchange.is_connected
             future.add_done_callback(lambda _: exchange.connection.close())
-            if not isinstance(error, OSError | ValueError | http.client.HTTPException):
-                raise
-            # A cut connection, or silence on all of them, suggests that the idle ones are dead too.
-            # An allocator that is only slow keeps them, because new handshakes would slow it further.
-            is_cut = exchange.is_connected and not isinstance(error, TimeoutError)
-            if is_cut or self._responses.has_stopped(started):
-                self._close_idle()
-            is_tls = isinstance(error, ssl.SSLError) and not isinstance(error, _DISCONNECTS)
-            raise TransportError(
-                _redact(str(error) or type(error).__name__, token),
-                was_connected=exchange.is_connected,
-                is_timeout=isinstance(error, TimeoutError),
-                is_tls=is_tls,
-            ) from None
-        self._responses.record()
+            raise
         self._keep(exchange.connection, context)
-        features = reply.getheader("Stadion-Features")
-        return Response(reply.status, reply.getheader("Retry-After", ""), features, _parse(text, token))
+        return reply.status, reply.headers, text
 
     def close(self) -> None:
-        self._is_closed = True
+        self._is_closed = self._streams.is_closed = True
         self._close_idle()
 
     def _take(self, context: ssl.SSLContext) -> http.client.HTTPConnection:
@@ -109,11 +117,13 @@ class Transport:
                 self._idle.append((connection, context, time.monotonic()))
 
     def _close_idle(self) -> None:
+        self._streams.close_idle()
         with self._lock:
             while self._idle:
                 self._idle.pop()[0].close()
 
 
+_FAILURES = (OSError, ValueError, EOFError, http.client.HTTPException, asyncio.TimeoutError, asyncio.LimitOverrunError)
 _DISCONNECTS = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError)
 
 
@@ -146,7 +156,7 @@ class _Exchange:
         with connection.getresponse() as reply:
             text = reply.read(MAX_RESPONSE_BYTES + 1)
             if reply.length or len(text) > MAX_RESPONSE_BYTES:
-                raise http.client.HTTPException("the response is incomplete, or larger than 16 MiB")
+                raise http.client.HTTPException(TOO_LARGE)
         return reply, text
 
     def abandon(self) -> None:

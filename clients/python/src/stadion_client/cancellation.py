@@ -1,10 +1,9 @@
-"""Ends calls from another thread, or from asyncio."""
+"""Ends calls from another thread."""
 
-import asyncio
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
-from typing import TypeVar
+from typing import Any, TypeVar, cast
 
 from .errors import CancelledError
 
@@ -58,10 +57,10 @@ def start_thread(work: Callable[[], T]) -> "Future[T]":
     return future
 
 
-async def in_thread(call: Callable[[Cancellation], T]) -> T:
-    """Runs a blocking call, and cancels it together with the task."""
-    cancellation = Cancellation()
+def run_blocking(call: Coroutine[Any, Any, T]) -> T:
+    """The client's rules are coroutines. Given a Cancellation they block and never suspend, so they need no loop."""
     try:
-        return await asyncio.wrap_future(start_thread(lambda: call(cancellation)))
-    finally:
-        cancellation.cancel()
+        call.send(None)
+    except StopIteration as stop:
+        return cast(T, stop.value)
+    raise AssertionError("a blocking call was suspended")

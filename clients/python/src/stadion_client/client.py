@@ -1,63 +1,38 @@
-"""The client, and the result of an allocation."""
+"""The client."""
 
 from __future__ import annotations
 
 import ipaddress
+import sys
 import threading
 import warnings
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, cast
 from urllib.parse import urlsplit
 
 from ._budget import RetryBudget
-from ._call import Body, Call
+from ._call import MAX_LOADS, Body, Call, Context, Trail
 from ._credentials import Credentials, File
 from ._endpoint import Endpoint
-from ._request import Plan, to_plan
-from .cancellation import Cancellation, in_thread
-from .errors import check
-from .model import Address, Counter, List, Request
+from ._match_call import Question, ask_clusters
+from ._request import Plan, to_list_request, to_match_request, to_plan
+from .cancellation import Cancellation, run_blocking
+from .errors import AllocatorError, CancelledError, UnavailableError, check
+from .model import MatchFilter, MatchName, Request
+from .results import Allocation, EndResult, Match, Server, to_allocation, to_match
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
+elif sys.version_info >= (3, 11):
+    from typing import Self, Unpack
 
 MAX_TIMEOUT = 86_400
 MAX_MATCHES = 10_000
 
-_Confirm = Callable[[float | None, Cancellation | None], None]
-
-
-@dataclass(frozen=True, kw_only=True)
-class Allocation:
-    name: str
-    """The GameServer's name."""
-    address: str
-    port: int
-    """The first port, or 0 if the server has none."""
-    host_port: str
-    """`address:port`, with brackets around an IPv6 address."""
-    ports: Mapping[str, int]
-    addresses: Sequence[Address]
-    node_name: str
-    region: str
-    """The region that a multi-cluster request chose. Otherwise empty."""
-    endpoint: str
-    """The URL that returned this result."""
-    labels: Mapping[str, str]
-    annotations: Mapping[str, str]
-    counters: Mapping[str, Counter]
-    lists: Mapping[str, List]
-    replayed: bool
-    """True if an earlier request made the allocation."""
-    _confirm: _Confirm = field(repr=False, compare=False)
-
-    def confirm(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:
-        """Confirms the claim, or raises ServerEndedError. Does nothing without `claim_timeout_seconds`."""
-        self._confirm(timeout, cancel)
-
-    async def confirm_async(self, *, timeout: float | None = None) -> None:
-        await in_thread(lambda cancel: self._confirm(timeout, cancel))
+Named = Server | Mapping[str, Any] | None
+"""A result, also as the dictionary from `dataclasses.asdict()`, or the fields of MatchName."""
 
 
 class AllocatorClient:
@@ -98,7 +73,7 @@ class AllocatorClient:
         self._same_cluster, self._namespace, self._timeout = same_cluster, namespace, timeout
         self._budget = RetryBudget()
         # Where recent matches got their servers, oldest first. Starting elsewhere, a repeat could take a second one.
-        self._matches: dict[str, tuple[Endpoint, str]] = {}
+        self._matches: dict[str, Trail] = {}
         self._has_warned = False
         self._lock = threading.Lock()
 
@@ -107,40 +82,46 @@ class AllocatorClient:
     ) -> Allocation:
         """Gets a game server, or raises an AllocatorError.
 
-        `timeout` is the seconds for the whole call. Default: the client's, plus `wait_seconds`.
+        `timeout` is the seconds for the whole call. Default: the client's, plus `wait_seconds` and three loads.
         """
-        plan = to_plan(request, self._namespace)
-        # Every URL forwards a world to the one cluster of its region.
-        same_cluster = self._same_cluster or bool(plan.is_world and request.get("region"))
-        endpoints = self._first_endpoint() if plan.is_world and not same_cluster else self._endpoints
-        first, key = self._matches.get(plan.identity, (None, plan.key))
-        endpoints = sorted(endpoints, key=lambda each: each is not first)
-        call = self._call(replace(plan, key=key), endpoints, same_cluster, timeout, cancel)
-        body, source = call.run()
-        if plan.is_match:
-            with self._lock:
-                self._matches[plan.identity] = source, call.key
-                if len(self._matches) > MAX_MATCHES:
-                    del self._matches[next(iter(self._matches))]
-
-        def confirm(timeout: float | None, cancel: Cancellation | None) -> None:
-            if "claim" in plan.needs and not plan.is_dry_run:
-                confirmation = replace(
-                    plan,
-                    key=call.key,
-                    confirms=body["gameServerName"],
-                    needs=["confirm"],
-                    replaces=None,
-                    wait_seconds=0,
-                )
-                allowed = endpoints if self._same_cluster else [source]
-                self._call(confirmation, allowed, same_cluster, timeout, cancel).run()
-
-        return _to_allocation(body, source.url, confirm)
+        return run_blocking(self._allocate(request, timeout, cancel or Cancellation()))
 
     async def allocate_async(self, *, timeout: float | None = None, **request: Unpack[Request]) -> Allocation:
-        """`allocate()` for asyncio. It runs in a thread of its own, and ends when its task is cancelled."""
-        return await in_thread(lambda cancel: self.allocate(timeout=timeout, cancel=cancel, **request))
+        """`allocate()` for asyncio. Like every call whose name ends in `_async`, it ends when its task is cancelled."""
+        return await self._allocate(request, timeout, None)
+
+    def confirm(self, match: Named = None, *, timeout: float | None = None, cancel: Cancellation | None = None, **name: Unpack[MatchName]) -> None:
+        """Stops a match's claim timeout. Raises ServerEndedError or MatchNotFoundError if it is too late."""
+        run_blocking(self._ask("confirm", match, name, timeout, cancel or Cancellation()))
+
+    async def confirm_async(self, match: Named = None, *, timeout: float | None = None, **name: Unpack[MatchName]) -> None:
+        await self._ask("confirm", match, name, timeout, None)
+
+    def get_match(self, match: Named = None, *, timeout: float | None = None, cancel: Cancellation | None = None, **name: Unpack[MatchName]) -> Match:
+        """Where a match runs, or how it ended. Raises MatchNotFoundError. Needs the permission `read`."""
+        return to_match(*(run_blocking(self._ask("get", match, name, timeout, cancel or Cancellation()))))
+
+    async def get_match_async(self, match: Named = None, *, timeout: float | None = None, **name: Unpack[MatchName]) -> Match:
+        return to_match(*(await self._ask("get", match, name, timeout, None)))
+
+    def end_match(self, match: Named = None, *, timeout: float | None = None, cancel: Cancellation | None = None, **name: Unpack[MatchName]) -> EndResult:
+        """Shuts a match's server down, unless it hosts other matches too. Needs the permission `end`."""
+        body, _, _ = run_blocking(self._ask("end", match, name, timeout, cancel or Cancellation()))
+        return cast(EndResult, body["result"])
+
+    async def end_match_async(self, match: Named = None, *, timeout: float | None = None, **name: Unpack[MatchName]) -> EndResult:
+        body, _, _ = await self._ask("end", match, name, timeout, None)
+        return cast(EndResult, body["result"])
+
+    def list_matches(self, *, timeout: float | None = None, cancel: Cancellation | None = None, **where: Unpack[MatchFilter]) -> Iterator[Match]:
+        """The matches that have not ended. If a cluster fails, it raises after the matches of the others."""
+        matches = self._list(where, timeout, cancel or Cancellation())
+        with suppress(StopAsyncIteration):
+            while True:
+                yield run_blocking(matches.__anext__())
+
+    def list_matches_async(self, *, timeout: float | None = None, **where: Unpack[MatchFilter]) -> AsyncIterator[Match]:
+        return self._list(where, timeout, None)
 
     def close(self) -> None:
         """Closes the connections. Calls in progress finish first."""
@@ -153,6 +134,12 @@ class AllocatorClient:
     def __exit__(self, *_: object) -> None:
         self.close()
 
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
     def _first_endpoint(self) -> list[Endpoint]:
         """For a world without a region, to which another cluster would give a second server."""
         with self._lock:
@@ -162,44 +149,87 @@ class AllocatorClient:
                 f"a world without a region uses only the first URL, {self._endpoints[0].url}, so a client with another "
                 "order would split it: set region in the request, or same_cluster if the URLs are replicas of one "
                 "cluster",
-                stacklevel=3,
+                stacklevel=5,
             )
         return self._endpoints[:1]
 
-    def _call(
-        self,
-        plan: Plan,
-        endpoints: Sequence[Endpoint],
-        same_cluster: bool,
-        timeout: float | None,
-        cancel: Cancellation | None,
-    ) -> Call:
-        timeout = self._timeout + plan.wait_seconds if timeout is None else timeout
+    async def _allocate(self, request: Request, timeout: float | None, cancel: Cancellation | None) -> Allocation:
+        plan = to_plan(request, self._namespace)
+        # Every URL forwards a world to the one cluster of its region.
+        same_cluster = self._same_cluster or bool(plan.is_world and request.get("region"))
+        endpoints = self._first_endpoint() if plan.is_world and not same_cluster else self._endpoints
+        context = self._context(endpoints, same_cluster, timeout, cancel, plan.wait_seconds + MAX_LOADS * plan.load_seconds)
+        call = Call(plan, context, self._matches.get(plan.identity))
+        try:
+            body, source = await call.run()
+        except BaseException:
+            self._remember(plan, call.trail)
+            raise
+        self._remember(plan, Trail([source], call.key, False))
+
+        async def confirm(timeout: float | None, cancel: Cancellation | None) -> None:
+            if "claim" in plan.needs and not plan.is_dry_run:
+                confirmation = replace(plan, key=call.key, confirms=body["gameServerName"], needs=["confirm"], replaces=(), wait_seconds=0, load_seconds=0)
+                allowed = endpoints if self._same_cluster else [source]
+                await Call(confirmation, self._context(allowed, same_cluster, timeout, cancel)).run()
+
+        match_id, world = request.get("match_id") or "", request.get("world") or ""
+        return to_allocation(body, source.url, confirm, namespace=plan.body["namespace"], match_id=match_id, world=world)
+
+    def _remember(self, plan: Plan, trail: Trail | None) -> None:
+        if plan.is_match and trail:
+            with self._lock:
+                self._matches[plan.identity] = trail
+                if len(self._matches) > MAX_MATCHES:
+                    del self._matches[next(iter(self._matches))]
+
+    async def _ask(self, method: str, match: Named, name: MatchName, timeout: float | None, cancel: Cancellation | None) -> tuple[Body, str, str]:
+        fields = vars(match) if isinstance(match, Server) else match or {}
+        check(isinstance(fields, Mapping), "the match must be a result or a dictionary, or be named by keywords")
+        body = to_match_request(fields, name, self._namespace)
+        is_exact, same_cluster = bool(body["matchUid"]), self._same_cluster or bool(body["world"] and body["region"])
+        asks_all = not same_cluster and not is_exact
+        allowed = self._first_endpoint() if body["world"] and asks_all else self._endpoints
+        is_ambiguous = asks_all and len(allowed) > 1 and body["matchId"] and not body["fleet"]
+        check(method != "end" or not is_ambiguous, "with several clusters, ending a match by its ID needs its fleet")
+        endpoints = sorted(allowed, key=lambda each: each.url != name.get("endpoint", fields.get("endpoint")))
+        context = self._context(endpoints, same_cluster, timeout, cancel)
+        answer, source = await ask_clusters(Question(method, body, is_exact), context)
+        return answer, body["namespace"], source.url
+
+    async def _list(self, where: MatchFilter, timeout: float | None, cancel: Cancellation | None) -> AsyncGenerator[Match, None]:
+        request = to_list_request(where, self._namespace)
+        clusters = [self._endpoints] if self._same_cluster else [[each] for each in self._endpoints]
+        # Clusters with policies also list each other's matches.
+        seen: set[str] = set()
+        failures: list[AllocatorError] = []
+        for endpoints in clusters:
+            context, token = self._context(endpoints, True, timeout, cancel), ""
+            while True:
+                question = Question("list", {**request, "pageToken": token}, retries_unavailable=len(clusters) == 1)
+                try:
+                    page, source = await ask_clusters(question, context)
+                except CancelledError:
+                    raise
+                except AllocatorError as error:
+                    failures.append(error)
+                    break
+                for cluster in page.get("unreachable", ()):
+                    message = f"the list lacks the matches of cluster {cluster}"
+                    failures.append(UnavailableError(message, source.url, reason="UNAVAILABLE", cluster=cluster))
+                for each in page["matches"]:
+                    if each["matchUid"] not in seen:
+                        seen.add(each["matchUid"])
+                        yield to_match(each, request["namespace"], source.url)
+                if not (token := page.get("nextPageToken", "")):
+                    break
+        if failures:
+            raise failures[0]
+
+    def _context(self, endpoints: Sequence[Endpoint], same_cluster: bool, timeout: float | None, cancel: Cancellation | None, extra: float = 0) -> Context:
+        timeout = self._timeout + extra if timeout is None else timeout
         _check_timeout(timeout)
-        return Call(plan, endpoints, same_cluster, self._budget, timeout, cancel or Cancellation())
-
-
-def _to_allocation(body: Body, endpoint: str, confirm: _Confirm) -> Allocation:
-    address, ports, metadata = body.get("address", ""), body.get("ports") or [], body.get("metadata") or {}
-    port = ports[0].get("port", 0) if ports else 0
-    counters, lists = (body.get("counters") or {}).items(), (body.get("lists") or {}).items()
-    return Allocation(
-        name=body["gameServerName"],
-        address=address,
-        port=port,
-        host_port=f"[{address}]:{port}" if ":" in address else f"{address}:{port}",
-        ports={each.get("name", ""): each.get("port", 0) for each in ports},
-        addresses=[Address(each.get("type", ""), each.get("address", "")) for each in body.get("addresses") or ()],
-        node_name=body.get("nodeName", ""),
-        region=body.get("region", ""),
-        endpoint=endpoint,
-        labels=metadata.get("labels") or {},
-        annotations=metadata.get("annotations") or {},
-        counters={name: Counter(int(it.get("count") or 0), int(it.get("capacity") or 0)) for name, it in counters},
-        lists={name: List(it.get("values") or [], int(it.get("capacity") or 0)) for name, it in lists},
-        replayed=body.get("replayed", False),
-        _confirm=confirm,
-    )
+        return Context(endpoints, same_cluster, self._budget, timeout, cancel)
 
 
 def _check_timeout(seconds: float) -> None:

@@ -19,7 +19,7 @@ class AllocatorError(Exception):
 
 
 class NoServerError(AllocatorError):
-    """No server matches, or the world does not exist or cannot take the players."""
+    """No server matches or loads in time, or the world does not exist or cannot take the players."""
 
 
 class OverloadedError(AllocatorError):
@@ -43,7 +43,11 @@ class OutcomeUnknownError(AllocatorError):
 
 
 class ServerEndedError(AllocatorError):
-    """A confirmation came too late: the claim has expired or the server has ended."""
+    """A confirmation came too late, or the match was ended while it loaded."""
+
+
+class MatchNotFoundError(AllocatorError):
+    """No cluster has the match, or remembers its end."""
 
 
 class CancelledError(AllocatorError):

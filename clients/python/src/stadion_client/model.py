@@ -57,11 +57,11 @@ class Seats:
 
 @dataclass(frozen=True)
 class Latency:
-    """A player's round-trip time to a region."""
+    """A player's round-trip time to a region. None, or anything outside 0 to 60,000, is a failed ping."""
 
     player: str
     region: str
-    ms: float
+    ms: float | None
 
 
 @dataclass(frozen=True)
@@ -95,13 +95,17 @@ class Request(TypedDict, total=False):
     namespace: str
     match_id: str
     """Any text, unique to the match. For 10 minutes, a repeat gets the same server, and a different request fails."""
-    replaces: str | None
-    """The name of a server that the players have lost. It is never the result, even if it still looks healthy."""
+    replaces: str | Sequence[str] | None
+    """The names of all servers that the players have lost. None is the result, even if it still looks healthy."""
     world: str
     """Every request with this name goes to the same server, for as long as it runs."""
     region: str
     """Uses only this region's multi-cluster policies. With it, a world has the same server through any URL."""
     seats: Seats
+    backfill: bool
+    """Prefers a running server that has room for the seats."""
+    load_seconds: int
+    """Returns once the game has set the annotation `loaded`. A slower server is ended, and another is tried."""
     wait_seconds: float
     """How long to wait if no server is available. It is shortened to fit the deadline."""
     claim_timeout_seconds: int
@@ -119,6 +123,31 @@ class Request(TypedDict, total=False):
     priorities: Sequence[Priority]
     dry_run: bool
     """Returns the server that would be chosen, and allocates nothing."""
+
+
+class MatchName(TypedDict, total=False):
+    """Needs `match_id`, `world`, or `name` with `match_uid`. `fleet` is required if several fleets use the ID."""
+
+    match_id: str
+    fleet: str
+    world: str
+    region: str
+    namespace: str
+    name: str
+    match_uid: str
+    endpoint: str
+
+
+class MatchFilter(TypedDict, total=False):
+    """The keyword arguments of `list_matches()`."""
+
+    fleet: str
+    region: str
+    namespace: str
+    labels: Mapping[str, str]
+    include_values: bool
+    """The values of lists are left out by default, because seats are join tickets."""
+    page_size: int
 
 
 @dataclass(frozen=True)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,16 +16,21 @@ import (
 )
 
 type command struct {
-	ID, Of  int
-	Op      string
-	Options struct {
+	ID, Of, Stored int
+	Match          allocator.MatchName
+	Op             string
+	Options        struct {
 		allocator.Options
 		URL       []string
 		TimeoutMs time.Duration
 	}
 	Request struct {
 		allocator.Request
-		TimeoutMs, WaitSeconds, ClaimTimeoutSeconds, MaxLatencyMs time.Duration
+		TimeoutMs, WaitSeconds, ClaimTimeoutSeconds, MaxLatencyMs, LoadSeconds time.Duration
+
+		Replaces      any
+		IncludeValues bool
+		PageSize      int
 
 		Seats *struct {
 			allocator.Seats
@@ -32,7 +38,7 @@ type command struct {
 		}
 		Latencies []struct {
 			Player, Region string
-			Ms             time.Duration
+			Ms             any
 		}
 	}
 }
@@ -41,6 +47,7 @@ var kinds = map[string]error{
 	"NoServer": allocator.ErrNoServer, "Overloaded": allocator.ErrOverloaded, "Unavailable": allocator.ErrUnavailable,
 	"InvalidRequest": allocator.ErrInvalidRequest, "NotAuthorized": allocator.ErrNotAuthorized,
 	"OutcomeUnknown": allocator.ErrOutcomeUnknown, "ServerEnded": allocator.ErrServerEnded, "Cancelled": context.Canceled,
+	"MatchNotFound": allocator.ErrMatchNotFound,
 }
 
 var objects, cancellations sync.Map
@@ -62,27 +69,83 @@ func run(ctx context.Context, c command, object any) (any, error) {
 		return nil, nil
 	case "confirm":
 		return nil, object.(*allocator.Allocation).Confirm(ctx)
+	case "confirmMatch", "getMatch", "endMatch", "listMatches":
+		return ask(ctx, c, object.(*allocator.Client))
 	}
 	given, request := c.Request, c.Request.Request
 	request.Wait, request.ClaimTimeout = given.WaitSeconds*time.Second, given.ClaimTimeoutSeconds*time.Second
-	request.MaxLatency = given.MaxLatencyMs * time.Millisecond
+	request.MaxLatency, request.Load = given.MaxLatencyMs*time.Millisecond, given.LoadSeconds*time.Second
+	if name, ok := given.Replaces.(string); ok {
+		request.Replaces = name
+	} else {
+		request.AlsoReplaces = convert[[]string](given.Replaces)
+	}
 	if given.Seats != nil {
 		request.Seats = &given.Seats.Seats
 		request.Seats.Hold = given.Seats.HoldSeconds * time.Second
 	}
 	for _, each := range given.Latencies {
-		request.Latencies = append(request.Latencies, allocator.Latency{Player: each.Player, Region: each.Region, RTT: each.Ms * time.Millisecond})
+		ms, isNumber := each.Ms.(float64)
+		if !isNumber {
+			ms = -1
+		}
+		request.Latencies = append(request.Latencies, allocator.Latency{Player: each.Player, Region: each.Region, RTT: time.Duration(ms) * time.Millisecond})
 	}
 	a, err := object.(*allocator.Client).Allocate(ctx, request)
 	if err != nil {
 		return nil, err
 	}
 	objects.Store(c.ID, a)
-	return map[string]any{
-		"name": a.Name, "address": a.Address, "port": a.Port, "hostPort": a.HostPort, "ports": a.Ports,
-		"addresses": a.Addresses, "nodeName": a.NodeName, "region": a.Region, "endpoint": a.Endpoint, "labels": a.Labels,
-		"annotations": a.Annotations, "counters": a.Counters, "lists": a.Lists, "replayed": a.Replayed,
-	}, nil
+	return describe(a), nil
+}
+
+func convert[T any](value any) (converted T) {
+	if text, err := json.Marshal(value); err != nil || json.Unmarshal(text, &converted) != nil {
+		panic(value)
+	}
+	return converted
+}
+
+// describe spells the names of fields as the Node.js client does.
+func describe(result any) map[string]any {
+	fields := map[string]any{}
+	for name, value := range convert[map[string]any](result) {
+		fields[strings.ToLower(name[:1])+strings.NewReplacer("UID", "Uid", "ID", "Id").Replace(name[1:])] = value
+	}
+	return fields
+}
+
+func ask(ctx context.Context, c command, client *allocator.Client) (any, error) {
+	if stored, ok := objects.Load(c.Stored); ok {
+		if _, isMatch := stored.(*allocator.Match); isMatch {
+			match := convert[allocator.Match](stored)
+			c.Match = match.MatchName()
+		} else if loaded := convert[allocator.Allocation](stored); loaded.Confirm(ctx) == nil {
+			panic("a stored result confirmed without a client")
+		} else {
+			c.Match = loaded.MatchName()
+		}
+	}
+	switch c.Op {
+	case "confirmMatch":
+		return nil, client.Confirm(ctx, c.Match)
+	case "endMatch":
+		return client.EndMatch(ctx, c.Match)
+	case "getMatch":
+		match, err := client.GetMatch(ctx, c.Match)
+		objects.Store(c.ID, match)
+		return describe(match), err
+	}
+	r := c.Request
+	matches, err := client.ListMatches(ctx, allocator.MatchFilter{Fleet: r.Fleet, Region: r.Region, Labels: r.Labels, IncludeValues: r.IncludeValues, PageSize: r.PageSize})
+	described := []any{}
+	for _, each := range matches {
+		described = append(described, describe(each))
+	}
+	if err != nil {
+		return map[string]any{"matches": described, "error": describeError(err, client)}, nil
+	}
+	return map[string]any{"matches": described}, nil
 }
 
 func serve(c command) map[string]any {
@@ -98,6 +161,10 @@ func serve(c command) map[string]any {
 	if err == nil {
 		return map[string]any{"id": c.ID, "result": result}
 	}
+	return map[string]any{"id": c.ID, "error": describeError(err, object)}
+}
+
+func describeError(err error, object any) map[string]string {
 	described := map[string]string{"message": err.Error(), "text": fmt.Sprintf("%#v %+v", err, object)}
 	for name, kind := range kinds {
 		if errors.Is(err, kind) {
@@ -107,7 +174,7 @@ func serve(c command) map[string]any {
 	if typed := (*allocator.Error)(nil); errors.As(err, &typed) {
 		described["reason"] = typed.Reason
 	}
-	return map[string]any{"id": c.ID, "error": described}
+	return described
 }
 
 func main() {

@@ -1,8 +1,9 @@
-"""Runs the commands of ../../driver.ts. Every other call uses threads directly, and the rest asyncio."""
+"""Runs the commands of ../../driver.ts. Every other client uses threads directly, and the rest asyncio."""
 
 import asyncio
 import dataclasses
 import json
+import pickle
 import re
 import sys
 import traceback
@@ -14,6 +15,7 @@ import stadion_client as stadion
 
 objects: dict[int, Any] = {}
 cancellations: dict[int, Callable[[], object]] = {}
+is_blocking: dict[int, bool] = {}
 tasks: set["asyncio.Task[None]"] = set()
 
 
@@ -45,54 +47,74 @@ CONVERTERS = {
     ),
     "seats": one(stadion.Seats),
     "policy_selector": one(stadion.LabelSelector),
-    "latencies": many(stadion.Latency),
+    "latencies": many(stadion.Latency, ms=lambda ms: ms and float(ms)),
     "counters": by_name(stadion.CounterAction, amount=int),
     "lists": by_name(stadion.ListAction),
     "priorities": many(stadion.Priority),
 }
 
 
-def describe(result: stadion.Allocation) -> dict[str, Any]:
-    return {
-        **{name: value for name, value in dataclasses.asdict(result).items() if name != "_confirm"},
-        "hostPort": result.host_port,
-        "nodeName": result.node_name,
-        "counters": {
-            name: {"count": str(it.count), "capacity": str(it.capacity)} for name, it in result.counters.items()
-        },
-        "lists": {name: {"values": it.values, "capacity": str(it.capacity)} for name, it in result.lists.items()},
-    }
+def describe(result: Any) -> Any:
+    if not isinstance(result, stadion.Allocation | stadion.Match):
+        return result
+    fields = dataclasses.asdict(pickle.loads(pickle.dumps(result)))
+    for group in ["counters", "lists"] if isinstance(result, stadion.Allocation) else ["counters"]:
+        for each in fields[group].values():
+            each.update({name: str(value) for name, value in each.items() if name != "values"})
+    return {re.sub(r"_(.)", lambda found: found[1].upper(), name): value for name, value in fields.items()}
+
+
+def describe_error(error: BaseException, client: object) -> dict[str, str]:
+    kind, reason = type(error).__name__.removesuffix("Error"), getattr(error, "reason", "")
+    text = traceback.format_exc() + repr([error, vars(error), client])
+    return {"kind": kind, "reason": reason, "message": str(error), "text": text}
+
+
+async def list_matches(client: Any, blocks: bool, request: dict[str, Any]) -> object:
+    matches: list[object] = []
+    try:
+        if blocks:
+            await asyncio.to_thread(matches.extend, map(describe, client.list_matches(**request)))
+        else:
+            async for match in client.list_matches_async(**request):
+                matches.append(describe(match))
+    except stadion.AllocatorError as error:
+        return {"matches": matches, "error": describe_error(error, client)}
+    return {"matches": matches}
 
 
 async def run(number: int, op: str, command: dict[str, Any]) -> object:
     if op == "open":
         objects[number] = stadion.AllocatorClient(**arguments(command["options"]))
+        is_blocking[number] = sum(isinstance(it, stadion.AllocatorClient) for it in objects.values()) % 2 == 0
         return None
     if op == "cancel":
         return cancellations[command["of"]]()
-    target = objects[command["of"]]
+    target, is_blocking[number] = objects[command["of"]], is_blocking[command["of"]]
     if op == "close":
         return target.close()
-    request = arguments(command["request"], **CONVERTERS)
-    if len(cancellations) % 2:
+    request = arguments({**command["request"], **command.get("match", {})}, **CONVERTERS)
+    if op == "listMatches":
+        return await list_matches(target, is_blocking[number], request)
+    if "stored" in command:
+        request["match"] = json.loads(json.dumps(dataclasses.asdict(objects[command["stored"]])))
+    method = {"confirmMatch": "confirm", "getMatch": "get_match", "endMatch": "end_match"}.get(op, op)
+    if is_blocking[number]:
         cancellation = stadion.Cancellation()
         cancellations[number] = cancellation.cancel
-        result = await asyncio.to_thread(getattr(target, op), cancel=cancellation, **request)
+        objects[number] = await asyncio.to_thread(getattr(target, method), cancel=cancellation, **request)
     else:
-        call = asyncio.create_task(getattr(target, f"{op}_async")(**request))
+        call = asyncio.create_task(getattr(target, f"{method}_async")(**request))
         cancellations[number] = call.cancel
-        result = await call
-    objects[number] = result
-    return result and describe(result)
+        objects[number] = await call
+    return describe(objects[number])
 
 
 async def serve(command: dict[str, Any]) -> None:
     try:
         reply = {"result": await run(command["id"], command["op"], command)}
     except BaseException as error:
-        kind, reason = type(error).__name__.removesuffix("Error"), getattr(error, "reason", "")
-        text = traceback.format_exc() + repr([error, vars(error), objects.get(command.get("of", 0))])
-        reply = {"error": {"kind": kind, "reason": reason, "message": str(error), "text": text}}
+        reply = {"error": describe_error(error, objects.get(command.get("of", 0)))}
     print(json.dumps({"id": command["id"], **reply}), flush=True)
 
 

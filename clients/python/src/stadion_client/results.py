@@ -1,0 +1,153 @@
+"""What calls return. `pickle` and `dataclasses.asdict()` work on all of it."""
+
+from collections.abc import Callable, Coroutine, Mapping, Sequence
+from copy import deepcopy
+from dataclasses import InitVar, dataclass
+from typing import Any, Literal
+
+from ._request import FLEET_LABEL
+from .cancellation import Cancellation, run_blocking
+from .errors import InvalidRequestError
+from .model import Address, Counter, List
+
+EndResult = Literal["Ended", "AlreadyEnded", "NotFound"]
+Confirm = Callable[[float | None, Cancellation | None], Coroutine[Any, Any, None]]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Server:
+    """Text that does not apply is empty."""
+
+    name: str
+    """The GameServer's name."""
+    address: str
+    port: int
+    """The first port, or 0 if the server has none."""
+    host_port: str
+    """`address:port`, with brackets around an IPv6 address."""
+    ports: Mapping[str, int]
+    addresses: Sequence[Address]
+    node_name: str
+    region: str
+    """The region that a multi-cluster request chose. Otherwise empty."""
+    endpoint: str
+    """The URL that returned this result."""
+    labels: Mapping[str, str]
+    annotations: Mapping[str, str]
+    counters: Mapping[str, Counter]
+    namespace: str = ""
+    fleet: str = ""
+    match_id: str = ""
+    world: str = ""
+    match_uid: str = ""
+    """Never the same for two matches."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Allocation(Server):
+    lists: Mapping[str, List]
+    replayed: bool
+    """True if an earlier request made the allocation."""
+    loaded: bool = False
+    """With `load_seconds`: true if the game has loaded."""
+    _confirm: InitVar[Confirm | None] = None
+
+    def __post_init__(self, _confirm: Confirm | None) -> None:
+        object.__setattr__(self, "_confirm", _confirm)
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {**vars(self), "_confirm": None}
+
+    def __copy__(self) -> "Allocation":
+        return self
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> "Allocation":
+        return Allocation(**deepcopy(vars(self), memo))
+
+    def confirm(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:
+        """Confirms the claim, if the request had one. For a stored result, use the client's `confirm()`."""
+        run_blocking(self._confirmation(timeout, cancel or Cancellation()))
+
+    async def confirm_async(self, *, timeout: float | None = None) -> None:
+        await self._confirmation(timeout, None)
+
+    async def _confirmation(self, timeout: float | None, cancel: Cancellation | None) -> None:
+        if not (confirm := vars(self)["_confirm"]):
+            raise InvalidRequestError("a stored result has no client: pass it to the client's confirm()")
+        await confirm(timeout, cancel)
+
+
+@dataclass(frozen=True)
+class MatchList:
+    values: Sequence[str]
+    count: int
+    capacity: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Match(Server):
+    """Only a running match has an address and ports."""
+
+    state: Literal["Loading", "Running", "Ended"]
+    lists: Mapping[str, MatchList]
+    shared: bool
+    """The server hosts several matches."""
+    draining: bool
+    """The game has been asked to finish."""
+    started_at: str
+    ended_at: str
+    end_reason: str
+    ended_by: str
+
+
+def _server(body: Mapping[str, Any], metadata: Mapping[str, Any], endpoint: str) -> dict[str, Any]:
+    address, ports, counters = body.get("address", ""), body.get("ports") or [], (body.get("counters") or {}).items()
+    port = ports[0].get("port", 0) if ports else 0
+    return dict(
+        name=body.get("gameServerName", ""),
+        address=address,
+        port=port,
+        host_port=f"[{address}]:{port}" if ":" in address else address and f"{address}:{port}",
+        ports={each.get("name", ""): each.get("port", 0) for each in ports},
+        addresses=[Address(each.get("type", ""), each.get("address", "")) for each in body.get("addresses") or ()],
+        node_name=body.get("nodeName", ""),
+        region=body.get("region", ""),
+        endpoint=endpoint,
+        labels=metadata.get("labels") or {},
+        annotations=metadata.get("annotations") or {},
+        counters={name: Counter(int(it.get("count") or 0), int(it.get("capacity") or 0)) for name, it in counters},
+    )
+
+
+def to_allocation(body: Mapping[str, Any], endpoint: str, confirm: Confirm, **names: Any) -> Allocation:
+    server, lists = _server(body, body.get("metadata") or {}, endpoint), (body.get("lists") or {}).items()
+    return Allocation(
+        **server,
+        **names,
+        fleet=server["labels"].get(FLEET_LABEL, ""),
+        match_uid=server["annotations"].get("stadion.dev/match-id", ""),
+        lists={name: List(it.get("values") or [], int(it.get("capacity") or 0)) for name, it in lists},
+        replayed=body.get("replayed", False),
+        loaded=body.get("loaded", False),
+        _confirm=confirm,
+    )
+
+
+def to_match(body: Mapping[str, Any], namespace: str, endpoint: str) -> Match:
+    lists = (body.get("lists") or {}).items()
+    return Match(
+        **_server(body, body, endpoint),
+        state=body["state"],
+        namespace=namespace,
+        lists={name: MatchList(it.get("values", []), it.get("count", 0), it.get("capacity", 0)) for name, it in lists},
+        shared=body.get("shared", False),
+        draining=body.get("draining", False),
+        fleet=body.get("fleet", ""),
+        match_id=body.get("matchId", ""),
+        world=body.get("world", ""),
+        match_uid=body.get("matchUid", ""),
+        started_at=body.get("startedAt", ""),
+        ended_at=body.get("endedAt", ""),
+        end_reason=body.get("endReason", ""),
+        ended_by=body.get("endedBy", ""),
+    )
