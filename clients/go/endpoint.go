@@ -32,10 +32,11 @@ type endpoint struct {
 	failedAt, recheckAt time.Time
 }
 
+const allocationPath = "/gameserverallocation"
+
 func newEndpoint(url string, c *credentials) *endpoint {
-	const path = "/gameserverallocation"
-	base := strings.TrimSuffix(strings.TrimSuffix(url, "/"), path)
-	return &endpoint{url: url, transport: &transport{url: base + path, credentials: c}, avoid: firstAvoid}
+	base := strings.TrimSuffix(strings.TrimSuffix(url, "/"), allocationPath)
+	return &endpoint{url: url, transport: &transport{url: base, credentials: c}, avoid: firstAvoid}
 }
 
 func (e *endpoint) has(feature string) bool {

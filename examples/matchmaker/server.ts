@@ -1,53 +1,47 @@
 /**
  * A matchmaker that pairs players in arrival order. docs/guides/matchmaking.md walks through it.
+ * Run any number of replicas. They share nothing, because Stadion finds a match by its ID.
  *
- *   POST /join?player=NAME     responds when the match has a game server
- *   POST /confirm?server=NAME  a player has reached that server
- *   POST /replace?server=NAME  that server has crashed; responds with another for the same match
+ *   POST /join?player=NAME              responds when the match has a game server
+ *   POST /confirm?match=ID              a player has reached the server
+ *   POST /rejoin?match=ID               responds with the server of a running match
+ *   POST /replace?match=ID&server=NAME  responds with another server; name every one that has crashed
+ *   POST /end?match=ID                  ends the match
+ *   GET  /matches                       a server browser
  */
 import { randomUUID } from "node:crypto";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 // In your own project, import from "@stadion/client".
-import { type Allocation, AllocatorClient, NoServerError, ServerEndedError } from "../../clients/node/src/index.ts";
+import { AllocatorClient, MatchNotFoundError, NoServerError, ServerEndedError } from "../../clients/node/src/index.ts";
 
 const { ALLOCATOR_URL = "http://127.0.0.1:8743", TOKEN_FILE, CA_FILE, FLEET = "duel", PORT = "8001" } = process.env;
 const PLAYERS_PER_MATCH = 2;
-const MAX_MATCH_MS = 3_600_000;
-
-interface Match {
-  readonly id: string;
-  readonly players: readonly string[];
-}
 
 type Reply = readonly [status: number, body: object];
 
 const stadion = new AllocatorClient({ url: ALLOCATOR_URL, tokenFile: TOKEN_FILE, caFile: CA_FILE });
-/** By the name of the game server. */
-const running = new Map<string, { readonly match: Match; readonly server: Allocation }>();
 let lobby = new Map<ServerResponse, string>();
 
-async function findServer(match: Match, replaces?: string): Promise<Reply> {
+async function findServer(matchId: string, replaces: string[], players?: string[]): Promise<Reply> {
   const server = await stadion.allocate({
     fleet: FLEET,
-    matchId: match.id,
+    matchId,
     replaces,
-    annotations: { players: match.players.join() },
     // If the fleet is empty, the autoscaler starts a server for this request.
     waitSeconds: 20,
     // If no player arrives, nobody confirms the match and the server is replaced.
     claimTimeoutSeconds: 60,
   });
   const { name, address, port } = server;
-  running.set(name, { match, server });
-  setTimeout(() => running.delete(name), MAX_MATCH_MS);
-  return [200, { match: match.id, players: match.players, server: name, address, port }];
+  return [200, { match: matchId, players, server: name, address, port }];
 }
 
 /** The client has already retried whatever was worth it. */
 function explain(error: unknown): Reply {
   if (error instanceof NoServerError) return [503, { error: "all game servers are busy" }];
   if (error instanceof ServerEndedError) return [410, { error: "the game server has ended" }];
+  if (error instanceof MatchNotFoundError) return [404, { error: "no match has that ID" }];
   console.error(error);
   return [502, { error: "matchmaking is unavailable" }];
 }
@@ -61,14 +55,26 @@ function join(response: ServerResponse, player: string): void {
   lobby.set(response, player);
   response.once("close", () => lobby.delete(response));
   if (lobby.size < PLAYERS_PER_MATCH) return;
-  const reply = findServer({ id: randomUUID(), players: [...lobby.values()] }).catch(explain);
+  const reply = findServer(randomUUID(), [], [...lobby.values()]).catch(explain);
   for (const member of lobby.keys()) void respond(member, reply);
   lobby = new Map();
 }
 
-async function confirm(server: Allocation): Promise<Reply> {
-  await server.confirm();
-  return [200, {}];
+/** A match's ID lets its holder end it, so the browser does not show it. */
+async function browse(): Promise<Reply> {
+  const matches = [];
+  for await (const { name, region, startedAt } of stadion.listMatches({ fleet: FLEET })) matches.push({ server: name, region, startedAt });
+  return [200, { matches }];
+}
+
+async function serveMatch(route: string, matchId: string, lost: string[]): Promise<Reply> {
+  const match = { fleet: FLEET, matchId };
+  if (route === "POST /confirm") return stadion.confirm(match).then(() => [200, {}]);
+  if (route === "POST /end") return [200, { result: await stadion.endMatch(match) }];
+  const { state, name, address, port, endReason } = await stadion.getMatch(match);
+  if (route === "POST /replace") return findServer(matchId, lost);
+  if (state === "Ended") return [410, { error: `the match has ended: ${endReason}` }];
+  return [200, { match: matchId, server: name, address, port }];
 }
 
 const listener = createServer((request, response) => {
@@ -79,12 +85,12 @@ const listener = createServer((request, response) => {
     if (/^[\w-]{1,32}$/.test(player)) return join(response, player);
     return respond(response, [400, { error: "player must be 1 to 32 letters, digits, _ or -" }]);
   }
-  if (route !== "POST /confirm" && route !== "POST /replace")
-    return respond(response, [404, { error: "use POST /join, /confirm or /replace" }]);
-  const known = running.get(url?.searchParams.get("server") ?? "");
-  if (!known) return respond(response, [404, { error: "no match has that server" }]);
-  const { match, server } = known;
-  return respond(response, route === "POST /confirm" ? confirm(server) : findServer(match, server.name));
+  if (route === "GET /matches") return respond(response, browse());
+  if (!/^POST \/(confirm|rejoin|replace|end)$/.test(route))
+    return respond(response, [404, { error: "use POST /join, /confirm, /rejoin, /replace or /end, or GET /matches" }]);
+  const [matchId, lost = []] = [url?.searchParams.get("match"), url?.searchParams.getAll("server")];
+  if (!matchId) return respond(response, [400, { error: "match is required" }]);
+  return respond(response, serveMatch(route, matchId, lost));
 });
 
 listener.listen(Number(PORT), "127.0.0.1", () => {

@@ -95,7 +95,7 @@ export class Transport {
       };
       const abort = (): void => fail("cancelled", "broken");
       const broken = ({ message, code = "" }: NodeJS.ErrnoException): void => {
-        const isTls = code.startsWith("ERR_SSL_") || (request.socket as TLSSocket | null)?.authorizationError;
+        const isTls = /^ERR_(SSL|TLS)_|CERT|VERIFY/.test(code) || (request.socket as TLSSocket | null)?.authorizationError;
         fail(message.trim() || code, isTls ? "tls" : "broken");
       };
       const timer = setTimeout(() => fail(`no response within ${Math.round(limitMs)} ms`, "timeout"), limitMs);

@@ -1,0 +1,80 @@
+/** Two replicas of the example matchmaker, which are killed at random while players use them. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { pendingClaim } from "#rules/allocation/claim.ts";
+import { names } from "#tests/controller-harness/allocation.ts";
+import { seededRandom } from "#tests/controller-harness/random.ts";
+import { Cluster, POLL } from "./clusters.ts";
+
+const PROGRAM = join(import.meta.dirname, "../../examples/matchmaker/server.ts");
+const ROUNDS = 5;
+const MATCHES_PER_ROUND = 12;
+
+interface Reply {
+  readonly status: number;
+  readonly match: string;
+  readonly server: string;
+  readonly matches: readonly { readonly server: string }[];
+}
+
+test("no match is lost, doubled or ended by mistake when a matchmaker is killed", { tags: "slow" }, async () => {
+  const random = seededRandom(1);
+  const cluster = await Cluster.open(...names(3 * ROUNDS * MATCHES_PER_ROUND));
+  const env = { ALLOCATOR_URL: await cluster.serve(), FLEET: "arena", PORT: "0" };
+  const start = async () => {
+    const child = spawn(process.execPath, [PROGRAM], { env, stdio: ["ignore", "pipe", "inherit"] });
+    onTestFinished(() => void child.kill());
+    return { child, url: /http\S+/.exec(String(await once(child.stdout, "data")))?.[0] };
+  };
+  let replicas = [await start(), await start()];
+  let [untilKill, cut] = [0, 0];
+  const kill = (): void => {
+    const victim = replicas[Math.floor(random() * 2)];
+    victim?.child.kill("SIGKILL");
+    replicas = replicas.filter((each) => each !== victim);
+  };
+  /** Sends the requests to one replica, and again to another if it dies. */
+  const send = async (method: string, ...paths: string[]): Promise<Reply> => {
+    const url = replicas[Math.floor(random() * replicas.length)]?.url;
+    const replies = await Promise.allSettled(
+      paths.map(async (path) => {
+        const response = await fetch(url + path, { method });
+        return { status: response.status, ...((await response.json()) as object) } as Reply;
+      }),
+    );
+    if (--untilKill === 0) kill();
+    const reply = replies.find((each) => each.status === "fulfilled");
+    if (reply) return reply.value;
+    cut++;
+    return send(method, ...paths);
+  };
+
+  const running = new Map<string, string>();
+  const ended = new Set<string>();
+  const play = async ({ match, server }: Reply): Promise<void> => {
+    expect(await send("POST", `/confirm?match=${match}`)).toMatchObject({ status: 200 });
+    expect(await send("POST", `/rejoin?match=${match}`)).toMatchObject({ status: 200, server });
+    if (random() < 0.5) return void running.set(match, server);
+    expect(await send("POST", `/end?match=${match}`)).toMatchObject({ status: 200 });
+    ended.add(match);
+  };
+  for (let round = 0; round < ROUNDS; round++) {
+    untilKill = 1 + Math.floor(random() * 2 * MATCHES_PER_ROUND);
+    // The lobby pairs in arrival order, so parties join one after another while earlier ones play.
+    const games: Promise<void>[] = [];
+    for (const _ of names(MATCHES_PER_ROUND)) games.push(play(await send("POST", "/join?player=a", "/join?player=b")));
+    await Promise.all(games);
+    replicas.push(await start());
+  }
+
+  expect([running.size + ended.size, cut > 0]).toEqual([ROUNDS * MATCHES_PER_ROUND, true]);
+  const servers = await Promise.all((await cluster.allocated()).map((name) => cluster.get(name)));
+  const ids = servers.map(({ metadata }) => metadata.annotations?.match ?? "");
+  expect([new Set(ids).size, ids.filter((id) => ended.has(id))]).toEqual([ids.length, []]);
+  // A replica that dies during an allocation leaves a claim, which times out.
+  const confirmed = servers.filter((server) => !pendingClaim(server));
+  expect(new Map(confirmed.map(({ metadata }) => [metadata.annotations?.match, metadata.name]))).toEqual(running);
+  await expect.poll(async () => (await send("GET", "/matches")).matches, POLL).toHaveLength(servers.length);
+});
