@@ -3,7 +3,7 @@
  * Run any number of replicas. They share nothing, because Stadion finds a match by its ID.
  *
  *   POST /join?player=NAME              responds when the match has a game server
- *   POST /confirm?match=ID              a player has reached the server
+ *   POST /confirm?match=ID&server=NAME  a player has reached that server
  *   POST /rejoin?match=ID               responds with the server of a running match
  *   POST /replace?match=ID&server=NAME  responds with another server; name every one that has crashed
  *   POST /end?match=ID                  ends the match
@@ -67,12 +67,12 @@ async function browse(): Promise<Reply> {
   return [200, { matches }];
 }
 
-async function serveMatch(route: string, matchId: string, lost: string[]): Promise<Reply> {
+async function serveMatch(route: string, matchId: string, servers: string[]): Promise<Reply> {
   const match = { fleet: FLEET, matchId };
-  if (route === "POST /confirm") return stadion.confirm(match).then(() => [200, {}]);
+  if (route === "POST /confirm") return stadion.confirm({ ...match, name: servers[0] }).then(() => [200, {}]);
   if (route === "POST /end") return [200, { result: await stadion.endMatch(match) }];
   const { state, name, address, port, endReason } = await stadion.getMatch(match);
-  if (route === "POST /replace") return findServer(matchId, lost);
+  if (route === "POST /replace") return findServer(matchId, servers);
   if (state === "Ended") return [410, { error: `the match has ended: ${endReason}` }];
   return [200, { match: matchId, server: name, address, port }];
 }
@@ -88,9 +88,9 @@ const listener = createServer((request, response) => {
   if (route === "GET /matches") return respond(response, browse());
   if (!/^POST \/(confirm|rejoin|replace|end)$/.test(route))
     return respond(response, [404, { error: "use POST /join, /confirm, /rejoin, /replace or /end, or GET /matches" }]);
-  const [matchId, lost = []] = [url?.searchParams.get("match"), url?.searchParams.getAll("server")];
+  const [matchId, servers = []] = [url?.searchParams.get("match"), url?.searchParams.getAll("server")];
   if (!matchId) return respond(response, [400, { error: "match is required" }]);
-  return respond(response, serveMatch(route, matchId, lost));
+  return respond(response, serveMatch(route, matchId, servers));
 });
 
 listener.listen(Number(PORT), "127.0.0.1", () => {

@@ -42,22 +42,22 @@ test("two players get the same running server from a fleet at zero", async () =>
   const [first, second] = await matchmaker.postAll("/join?player=p1", "/join?player=p2");
   expect(first).toEqual(second);
   expect(await askUdp(first!, "hello")).toBe("ACK: hello\n");
-  expect((await matchmaker.post(`/confirm?server=${first!.server}`)).status).toBe(200);
+  expect((await matchmaker.post(`/confirm?match=${first!.match}&server=${first!.server}`)).status).toBe(200);
 });
 
 test("the players of a match that lost its server get the same new one", async () => {
   await using matchmaker = await startExample();
   const [lost] = await matchmaker.postAll("/join?player=p1", "/join?player=p2");
   await askUdp(lost!, "EXIT");
-  const path = `/replace?server=${lost!.server}`;
+  const path = `/replace?match=${lost!.match}&server=${lost!.server}`;
   const [first, second] = await matchmaker.postAll(path, path);
   expect(first).toEqual(second);
   expect(first!.match).toBe(lost!.match);
   expect(first!.server).not.toBe(lost!.server);
   expect(await askUdp(first!, "hello")).toBe("ACK: hello\n");
-  expect((await matchmaker.post(`/confirm?server=${first!.server}`)).status).toBe(200);
-  await eventually(async () => expect((await matchmaker.post(`/confirm?server=${lost!.server}`)).status).toBe(410));
-  expect((await matchmaker.post("/replace?server=unknown")).status).toBe(404);
+  expect((await matchmaker.post(`/confirm?match=${first!.match}&server=${first!.server}`)).status).toBe(200);
+  await eventually(async () => expect((await matchmaker.post(`/confirm?match=${lost!.match}&server=${lost!.server}`)).status).toBe(410));
+  expect((await matchmaker.post("/replace?match=unknown&server=unknown")).status).toBe(404);
 });
 
 test("an idempotency key returns the same server through the library, gRPC and REST", async () => {

@@ -2,7 +2,6 @@
 
 from .cancellation import Cancellation
 from .client import AllocatorClient
-from .results import Allocation, EndResult, Match, MatchList
 from .errors import (
     AllocatorError,
     CancelledError,
@@ -33,6 +32,7 @@ from .model import (
     Seats,
     Selector,
 )
+from .results import Allocation, EndResult, Match, MatchList
 
 __all__ = [
     "Address",

@@ -36,7 +36,9 @@ class RetryBudget:
         with self._lock:
             self._retries += 1
 
-    async def pause(self, number: int, errors: Iterable[AllocatorError | None], deadline: float, cancel: Cancellation | None) -> bool:
+    async def pause(
+        self, number: int, errors: Iterable[AllocatorError | None], deadline: float, cancel: Cancellation | None
+    ) -> bool:
         """Waits before the round with this number. Returns False if there is no time for it."""
         asked = min((error.retry_after for error in errors if error and error.retry_after), default=0)
         while asked < (spare := deadline - time.monotonic() - MIN_RETRY):

@@ -106,7 +106,11 @@ class Call:
                 return result
             self._round += 1
         ranked = [error for kind in PRECEDENCE for error in self._errors.values() if isinstance(error, kind)]
-        errors = [*(error for error, _, _ in self._unknown.values()), *ranked, UnavailableError("the deadline passed before any attempt")]
+        errors = [
+            *(error for error, _, _ in self._unknown.values()),
+            *ranked,
+            UnavailableError("the deadline passed before any attempt"),
+        ]
         raise errors[0]
 
     @property
@@ -237,7 +241,9 @@ class Call:
                     return UnavailableError(str(outcome)) if plan.is_dry_run else outcome
                 has_repeated = True
 
-    async def _post(self, endpoint: Endpoint, has_keys: bool, excludes: bool, wait: int, limit: float) -> Body | AllocatorError:
+    async def _post(
+        self, endpoint: Endpoint, has_keys: bool, excludes: bool, wait: int, limit: float
+    ) -> Body | AllocatorError:
         body, path = dict(self._plan.body), f"{PATH}?fieldValidation=Strict"
         if self._plan.is_dry_run:
             path += "&dryRun=All"

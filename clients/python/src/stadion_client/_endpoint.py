@@ -51,7 +51,9 @@ class Endpoint:
     def failed_recently(self) -> bool:
         return self.is_down and time.monotonic() - self._failed_at < RECENT
 
-    async def send(self, body: bytes | None, path: str, limit: float, cancel: Cancellation | None, call: str = "") -> Response:
+    async def send(
+        self, body: bytes | None, path: str, limit: float, cancel: Cancellation | None, call: str = ""
+    ) -> Response:
         response = await self.transport.send(body, path, limit, cancel, call)
         if path.startswith(PATH) and response.status == 200 and response.body and response.body.get("gameServerName"):
             self._allocations.record()

@@ -9,10 +9,26 @@ from ._call import FAIR_TIMEOUT, FIRST_ATTEMPT, Body, Context, unsupported
 from ._endpoint import Endpoint
 from ._transport import TransportError
 from .cancellation import Cancellation
-from .errors import AllocatorError, InvalidRequestError, MatchNotFoundError, NotAuthorizedError, OutcomeUnknownError, OverloadedError, ServerEndedError, UnavailableError
+from .errors import (
+    AllocatorError,
+    InvalidRequestError,
+    MatchNotFoundError,
+    NotAuthorizedError,
+    OutcomeUnknownError,
+    OverloadedError,
+    ServerEndedError,
+    UnavailableError,
+)
 
 # A match is not called ended or unknown while a cluster that may have it has not said so.
-PRECEDENCE = (OutcomeUnknownError, OverloadedError, UnavailableError, NotAuthorizedError, ServerEndedError, InvalidRequestError)
+PRECEDENCE = (
+    OutcomeUnknownError,
+    OverloadedError,
+    UnavailableError,
+    NotAuthorizedError,
+    ServerEndedError,
+    InvalidRequestError,
+)
 # Without this field, a response with the status 200 is not the allocator's.
 PROOF = {"get": "state", "list": "matches", "confirm": "gameServerName", "end": "result"}
 UNKNOWN, ENDED, RUNNING = range(3)
@@ -83,7 +99,9 @@ async def ask_clusters(question: Question, context: Context) -> tuple[Body, Endp
     raise [*doubts, *(it for it in failures if isinstance(it, MatchNotFoundError)), *failures][0]
 
 
-async def _ask(endpoint: Endpoint, question: Question, limit: float, cancel: Cancellation | None) -> Body | AllocatorError:
+async def _ask(
+    endpoint: Endpoint, question: Question, limit: float, cancel: Cancellation | None
+) -> Body | AllocatorError:
     end, refusal = time.monotonic() + limit, unsupported(endpoint, "matches", "cannot find matches")
     if (endpoint.is_down or "matches" not in endpoint.features) and (error := await endpoint.probe(limit, cancel)):
         return error
@@ -101,7 +119,11 @@ async def _ask(endpoint: Endpoint, question: Question, limit: float, cancel: Can
                 return (kind if is_repeat or failure.was_connected else UnavailableError)(str(failure), endpoint.url)
     unexpected = kind(f"unexpected response: HTTP {response.status}", endpoint.url)
     if response.status == 200:
-        return response.body if response.body and response.body.get(PROOF[question.method]) not in (None, "") else unexpected
+        return (
+            response.body
+            if response.body and response.body.get(PROOF[question.method]) not in (None, "")
+            else unexpected
+        )
     if "matches" not in endpoint.features:
         return refusal
     error = response.to_error(endpoint.url)

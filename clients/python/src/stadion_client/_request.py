@@ -131,7 +131,14 @@ def to_match_request(match: Mapping[str, Any], given: MatchName, namespace: str)
     """`match` may be a result, which has other fields and empty ones. Elsewhere they would widen the request."""
     _check_fields(given if match.get("name") and match.get("endpoint") else {**match, **given}, MatchName)
     named = {**match, **given}
-    fields = {"fleet": "fleet", "matchId": "match_id", "world": "world", "region": "region", "gameServerName": "name", "matchUid": "match_uid"}
+    fields = {
+        "fleet": "fleet",
+        "matchId": "match_id",
+        "world": "world",
+        "region": "region",
+        "gameServerName": "name",
+        "matchUid": "match_uid",
+    }
     return {"namespace": named.get("namespace") or namespace, **{k: named.get(v) or "" for k, v in fields.items()}}
 
 

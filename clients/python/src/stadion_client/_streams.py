@@ -33,7 +33,9 @@ class Streams:
         self._pools: dict[asyncio.AbstractEventLoop, tuple[_Idle, asyncio.Task[None]]] = {}
         self.is_closed = False
 
-    async def send(self, path: str, body: bytes | None, headers: Mapping[str, str], context: ssl.SSLContext, progress: Progress) -> Reply:
+    async def send(
+        self, path: str, body: bytes | None, headers: Mapping[str, str], context: ssl.SSLContext, progress: Progress
+    ) -> Reply:
         reader, writer = await self._take(context)
         progress.is_connected = True
         try:

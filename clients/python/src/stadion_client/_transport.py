@@ -42,7 +42,9 @@ class Transport:
         self._responses = Activity()
         self._is_closed = False
 
-    async def send(self, body: bytes | None, path: str, limit: float, cancel: Cancellation | None, call: str) -> Response:
+    async def send(
+        self, body: bytes | None, path: str, limit: float, cancel: Cancellation | None, call: str
+    ) -> Response:
         """Without a body, the request is a GET, which allocates nothing. Without `cancel`, it runs on asyncio."""
         if cancel:
             cancel._check()
@@ -59,7 +61,9 @@ class Transport:
             if cancel:
                 status, fields, text = self._send_blocking(path, body, headers, context, progress, limit, cancel)
             else:
-                status, fields, text = await asyncio.wait_for(self._streams.send(path, body, headers, context, progress), limit)
+                status, fields, text = await asyncio.wait_for(
+                    self._streams.send(path, body, headers, context, progress), limit
+                )
         except _FAILURES as error:
             is_timeout = isinstance(error, TimeoutError | asyncio.TimeoutError)
             # A cut connection, or silence on all of them, suggests that the idle ones are dead too.
@@ -76,7 +80,16 @@ class Transport:
         self._responses.record()
         return Response(status, fields.get("Retry-After", ""), fields.get("Stadion-Features"), _parse(text, token))
 
-    def _send_blocking(self, path: str, body: bytes | None, headers: dict[str, str], context: ssl.SSLContext, progress: Progress, limit: float, cancel: Cancellation) -> Reply:
+    def _send_blocking(
+        self,
+        path: str,
+        body: bytes | None,
+        headers: dict[str, str],
+        context: ssl.SSLContext,
+        progress: Progress,
+        limit: float,
+        cancel: Cancellation,
+    ) -> Reply:
         exchange = _Exchange(self._take(context))
         # A socket's timeout covers neither name lookups nor a trickling response, and cannot be cancelled.
         future = start_thread(lambda: exchange.run(path, body, headers, limit + 1))

@@ -90,30 +90,59 @@ class AllocatorClient:
         """`allocate()` for asyncio. Like every call whose name ends in `_async`, it ends when its task is cancelled."""
         return await self._allocate(request, timeout, None)
 
-    def confirm(self, match: Named = None, *, timeout: float | None = None, cancel: Cancellation | None = None, **name: Unpack[MatchName]) -> None:
+    def confirm(
+        self,
+        match: Named = None,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **name: Unpack[MatchName],
+    ) -> None:
         """Stops a match's claim timeout. Raises ServerEndedError or MatchNotFoundError if it is too late."""
         run_blocking(self._ask("confirm", match, name, timeout, cancel or Cancellation()))
 
-    async def confirm_async(self, match: Named = None, *, timeout: float | None = None, **name: Unpack[MatchName]) -> None:
+    async def confirm_async(
+        self, match: Named = None, *, timeout: float | None = None, **name: Unpack[MatchName]
+    ) -> None:
         await self._ask("confirm", match, name, timeout, None)
 
-    def get_match(self, match: Named = None, *, timeout: float | None = None, cancel: Cancellation | None = None, **name: Unpack[MatchName]) -> Match:
+    def get_match(
+        self,
+        match: Named = None,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **name: Unpack[MatchName],
+    ) -> Match:
         """Where a match runs, or how it ended. Raises MatchNotFoundError. Needs the permission `read`."""
         return to_match(*(run_blocking(self._ask("get", match, name, timeout, cancel or Cancellation()))))
 
-    async def get_match_async(self, match: Named = None, *, timeout: float | None = None, **name: Unpack[MatchName]) -> Match:
+    async def get_match_async(
+        self, match: Named = None, *, timeout: float | None = None, **name: Unpack[MatchName]
+    ) -> Match:
         return to_match(*(await self._ask("get", match, name, timeout, None)))
 
-    def end_match(self, match: Named = None, *, timeout: float | None = None, cancel: Cancellation | None = None, **name: Unpack[MatchName]) -> EndResult:
+    def end_match(
+        self,
+        match: Named = None,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **name: Unpack[MatchName],
+    ) -> EndResult:
         """Shuts a match's server down, unless it hosts other matches too. Needs the permission `end`."""
         body, _, _ = run_blocking(self._ask("end", match, name, timeout, cancel or Cancellation()))
         return cast(EndResult, body["result"])
 
-    async def end_match_async(self, match: Named = None, *, timeout: float | None = None, **name: Unpack[MatchName]) -> EndResult:
+    async def end_match_async(
+        self, match: Named = None, *, timeout: float | None = None, **name: Unpack[MatchName]
+    ) -> EndResult:
         body, _, _ = await self._ask("end", match, name, timeout, None)
         return cast(EndResult, body["result"])
 
-    def list_matches(self, *, timeout: float | None = None, cancel: Cancellation | None = None, **where: Unpack[MatchFilter]) -> Iterator[Match]:
+    def list_matches(
+        self, *, timeout: float | None = None, cancel: Cancellation | None = None, **where: Unpack[MatchFilter]
+    ) -> Iterator[Match]:
         """The matches that have not ended. If a cluster fails, it raises after the matches of the others."""
         matches = self._list(where, timeout, cancel or Cancellation())
         with suppress(StopAsyncIteration):
@@ -158,7 +187,9 @@ class AllocatorClient:
         # Every URL forwards a world to the one cluster of its region.
         same_cluster = self._same_cluster or bool(plan.is_world and request.get("region"))
         endpoints = self._first_endpoint() if plan.is_world and not same_cluster else self._endpoints
-        context = self._context(endpoints, same_cluster, timeout, cancel, plan.wait_seconds + MAX_LOADS * plan.load_seconds)
+        context = self._context(
+            endpoints, same_cluster, timeout, cancel, plan.wait_seconds + MAX_LOADS * plan.load_seconds
+        )
         call = Call(plan, context, self._matches.get(plan.identity))
         try:
             body, source = await call.run()
@@ -169,12 +200,22 @@ class AllocatorClient:
 
         async def confirm(timeout: float | None, cancel: Cancellation | None) -> None:
             if "claim" in plan.needs and not plan.is_dry_run:
-                confirmation = replace(plan, key=call.key, confirms=body["gameServerName"], needs=["confirm"], replaces=(), wait_seconds=0, load_seconds=0)
+                confirmation = replace(
+                    plan,
+                    key=call.key,
+                    confirms=body["gameServerName"],
+                    needs=["confirm"],
+                    replaces=(),
+                    wait_seconds=0,
+                    load_seconds=0,
+                )
                 allowed = endpoints if self._same_cluster else [source]
                 await Call(confirmation, self._context(allowed, same_cluster, timeout, cancel)).run()
 
         match_id, world = request.get("match_id") or "", request.get("world") or ""
-        return to_allocation(body, source.url, confirm, namespace=plan.body["namespace"], match_id=match_id, world=world)
+        return to_allocation(
+            body, source.url, confirm, namespace=plan.body["namespace"], match_id=match_id, world=world
+        )
 
     def _remember(self, plan: Plan, trail: Trail | None) -> None:
         if plan.is_match and trail:
@@ -183,7 +224,9 @@ class AllocatorClient:
                 if len(self._matches) > MAX_MATCHES:
                     del self._matches[next(iter(self._matches))]
 
-    async def _ask(self, method: str, match: Named, name: MatchName, timeout: float | None, cancel: Cancellation | None) -> tuple[Body, str, str]:
+    async def _ask(
+        self, method: str, match: Named, name: MatchName, timeout: float | None, cancel: Cancellation | None
+    ) -> tuple[Body, str, str]:
         fields = vars(match) if isinstance(match, Server) else match or {}
         check(isinstance(fields, Mapping), "the match must be a result or a dictionary, or be named by keywords")
         body = to_match_request(fields, name, self._namespace)
@@ -197,7 +240,9 @@ class AllocatorClient:
         answer, source = await ask_clusters(Question(method, body, is_exact), context)
         return answer, body["namespace"], source.url
 
-    async def _list(self, where: MatchFilter, timeout: float | None, cancel: Cancellation | None) -> AsyncGenerator[Match, None]:
+    async def _list(
+        self, where: MatchFilter, timeout: float | None, cancel: Cancellation | None
+    ) -> AsyncGenerator[Match, None]:
         request = to_list_request(where, self._namespace)
         clusters = [self._endpoints] if self._same_cluster else [[each] for each in self._endpoints]
         # Clusters with policies also list each other's matches.
@@ -226,7 +271,14 @@ class AllocatorClient:
         if failures:
             raise failures[0]
 
-    def _context(self, endpoints: Sequence[Endpoint], same_cluster: bool, timeout: float | None, cancel: Cancellation | None, extra: float = 0) -> Context:
+    def _context(
+        self,
+        endpoints: Sequence[Endpoint],
+        same_cluster: bool,
+        timeout: float | None,
+        cancel: Cancellation | None,
+        extra: float = 0,
+    ) -> Context:
         timeout = self._timeout + extra if timeout is None else timeout
         _check_timeout(timeout)
         return Context(endpoints, same_cluster, self._budget, timeout, cancel)
