@@ -63,7 +63,8 @@ function join(response: ServerResponse, player: string): void {
 /** A match's ID lets its holder end it, so the browser does not show it. */
 async function browse(): Promise<Reply> {
   const matches = [];
-  for await (const { name, region, startedAt } of stadion.listMatches({ fleet: FLEET })) matches.push({ server: name, region, startedAt });
+  for await (const { name, region, startedAt } of stadion.listMatches({ fleet: FLEET }))
+    matches.push({ server: name, region, startedAt });
   return [200, { matches }];
 }
 

@@ -63,7 +63,11 @@ export class Transport {
     if (context !== this.#context) this.#retire();
     this.#context = context;
     const protocol = this.isTls ? https : http;
-    this.#agent ??= new protocol.Agent({ keepAlive: CAN_REUSE && !this.#isClosed, timeout: IDLE_MS, secureContext: context });
+    this.#agent ??= new protocol.Agent({
+      keepAlive: CAN_REUSE && !this.#isClosed,
+      timeout: IDLE_MS,
+      secureContext: context,
+    });
     const headers = {
       "content-type": "application/json",
       // A little less than the limit, so that the allocator's own error still arrives.
@@ -95,7 +99,8 @@ export class Transport {
       };
       const abort = (): void => fail("cancelled", "broken");
       const broken = ({ message, code = "" }: NodeJS.ErrnoException): void => {
-        const isTls = /^ERR_(SSL|TLS)_|CERT|VERIFY/.test(code) || (request.socket as TLSSocket | null)?.authorizationError;
+        const isTls =
+          /^ERR_(SSL|TLS)_|CERT|VERIFY/.test(code) || (request.socket as TLSSocket | null)?.authorizationError;
         fail(message.trim() || code, isTls ? "tls" : "broken");
       };
       const timer = setTimeout(() => fail(`no response within ${Math.round(limitMs)} ms`, "timeout"), limitMs);

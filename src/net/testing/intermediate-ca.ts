@@ -17,7 +17,10 @@ export async function intermediateCa(): Promise<{ authority: string; client: Key
       signingKey: keys[issuer].privateKey,
       signingAlgorithm: ALGORITHM,
       notBefore: new Date(Date.now() - 60_000),
-      extensions: [new BasicConstraintsExtension(subject !== "client"), new SubjectAlternativeNameExtension([{ type: "ip", value: "127.0.0.1" }])],
+      extensions: [
+        new BasicConstraintsExtension(subject !== "client"),
+        new SubjectAlternativeNameExtension([{ type: "ip", value: "127.0.0.1" }]),
+      ],
     });
     return certificate.toString("pem");
   };

@@ -56,7 +56,9 @@ test("the players of a match that lost its server get the same new one", async (
   expect(first!.server).not.toBe(lost!.server);
   expect(await askUdp(first!, "hello")).toBe("ACK: hello\n");
   expect((await matchmaker.post(`/confirm?match=${first!.match}&server=${first!.server}`)).status).toBe(200);
-  await eventually(async () => expect((await matchmaker.post(`/confirm?match=${lost!.match}&server=${lost!.server}`)).status).toBe(410));
+  await eventually(async () =>
+    expect((await matchmaker.post(`/confirm?match=${lost!.match}&server=${lost!.server}`)).status).toBe(410),
+  );
   expect((await matchmaker.post("/replace?match=unknown&server=unknown")).status).toBe(404);
 });
 
