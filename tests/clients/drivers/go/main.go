@@ -148,14 +148,13 @@ func ask(ctx context.Context, c command, client *allocator.Client) (any, error) 
 	return map[string]any{"matches": described}, nil
 }
 
-func serve(c command) map[string]any {
+func serve(ctx context.Context, c command) map[string]any {
 	timeout := time.Hour
 	if c.Request.TimeoutMs > 0 {
 		timeout = c.Request.TimeoutMs * time.Millisecond
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	cancellations.Store(c.ID, cancel)
 	object, _ := objects.Load(c.Of)
 	result, err := run(ctx, c, object)
 	if err == nil {
@@ -183,8 +182,11 @@ func main() {
 		if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
 			panic(err)
 		}
+		// The next command may already cancel this one.
+		ctx, cancel := context.WithCancel(context.Background())
+		cancellations.Store(c.ID, cancel)
 		go func() {
-			if err := json.NewEncoder(os.Stdout).Encode(serve(c)); err != nil {
+			if err := json.NewEncoder(os.Stdout).Encode(serve(ctx, c)); err != nil {
 				panic(err)
 			}
 		}()
