@@ -5,9 +5,10 @@ import http.client
 import io
 import ssl
 import time
-from collections.abc import Mapping
+from collections.abc import Coroutine, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from typing import Any
 from urllib.parse import SplitResult
 
 # Below the 60 seconds after which common load balancers drop a connection.
@@ -96,6 +97,18 @@ class Streams:
         is_tls = self._url.scheme == "https"
         port = self._url.port or (443 if is_tls else 80)
         return await asyncio.open_connection(self._url.hostname, port, ssl=context if is_tls else None)
+
+
+async def within(request: Coroutine[Any, Any, Reply], seconds: float) -> Reply:
+    """Before Python 3.12, `asyncio.wait_for()` loses a cancellation that arrives as the request ends."""
+    task = asyncio.create_task(request)
+    task.add_done_callback(lambda _: task.cancelled() or task.exception())
+    try:
+        if not (await asyncio.wait([task], timeout=seconds))[0]:
+            raise TimeoutError
+        return task.result()
+    finally:
+        task.cancel()
 
 
 async def _read(reader: asyncio.StreamReader) -> Reply:

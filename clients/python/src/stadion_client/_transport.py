@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 from ._activity import Activity
 from ._credentials import Credentials
 from ._response import Response
-from ._streams import IDLE_SECONDS, MAX_IDLE, MAX_RESPONSE_BYTES, TOO_LARGE, Progress, Reply, Streams
+from ._streams import IDLE_SECONDS, MAX_IDLE, MAX_RESPONSE_BYTES, TOO_LARGE, Progress, Reply, Streams, within
 from .cancellation import Cancellation, start_thread
 
 PATH = "/gameserverallocation"
@@ -61,9 +61,7 @@ class Transport:
             if cancel:
                 status, fields, text = self._send_blocking(path, body, headers, context, progress, limit, cancel)
             else:
-                status, fields, text = await asyncio.wait_for(
-                    self._streams.send(path, body, headers, context, progress), limit
-                )
+                status, fields, text = await within(self._streams.send(path, body, headers, context, progress), limit)
         except _FAILURES as error:
             is_timeout = isinstance(error, TimeoutError | asyncio.TimeoutError)
             # A cut connection, or silence on all of them, suggests that the idle ones are dead too.
