@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 
 /// <summary>Reason is the allocator's, such as NO_SERVER. After OUTCOME_UNKNOWN, repeat the call to find the server.</summary>
 public sealed class AllocatorException(string reason, string detail) : Exception($"{reason}: {detail}")
@@ -17,6 +18,7 @@ public sealed class Allocator(HttpClient http, Uri url, string token)
     {
         if (url.Scheme != "https" && !url.IsLoopback)
             throw new InvalidOperationException("a token needs an https URL, except on loopback");
+        var target = Regex.Replace(url.GetLeftPart(UriPartial.Path), "/(gameserverallocation)?$", "") + "/gameserverallocation?fieldValidation=Strict";
         var clock = Stopwatch.StartNew();
         var key = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(matchId)));
         var (mayHaveServer, replacements) = (false, 0);
@@ -26,7 +28,7 @@ public sealed class Allocator(HttpClient http, Uri url, string token)
             var limitMs = Math.Max(2, (int)(timeout - clock.Elapsed).TotalMilliseconds / (attempt == 0 ? 2 : 1));
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             limit.CancelAfter(limitMs);
-            using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(url, "/gameserverallocation?fieldValidation=Strict"));
+            using var request = new HttpRequestMessage(HttpMethod.Post, target);
             request.Headers.Authorization = new("Bearer", token);
             request.Headers.Add("Idempotency-Key", $"{key}-{replacements}");
             request.Headers.Add("Grpc-Timeout", $"{limitMs * 9L / 10}m");

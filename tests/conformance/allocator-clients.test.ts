@@ -1,8 +1,9 @@
 /** The packaged clients for matchmakers, and the snippets, against real allocators. */
-import { beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Cluster } from "#tests/clients/clusters.ts";
 import { PACKAGES, SNIPPETS } from "#tests/clients/packages.ts";
 import { testClient } from "#tests/clients/scenarios.ts";
+import { AllocatorClient } from "../../clients/node/src/index.ts";
 import { isSelected } from "./sdk.ts";
 import { DOTNET_ENV } from "./toolchains/dotnet.ts";
 import { BUILD_TIMEOUT_MS, type Command, Workspace } from "./workspace.ts";
@@ -36,6 +37,41 @@ for (const [id, { build }] of Object.entries(SNIPPETS))
       const second = JSON.parse(await allocate(endpoint.url, token));
       expect(await cluster.allocated()).toEqual([second.gameServerName]);
       expect(await allocate(endpoint.url, token, { matchId: "other" })).toBe("NO_SERVER");
+    });
+
+    // The C# snippet keeps the keys that it has always sent.
+    test.runIf(id === "snippet-java")("a match has the same server and replacement as with a client", async () => {
+      const cluster = await Cluster.open("a", "b", "c", "d");
+      const url = await cluster.serve();
+      const client = new AllocatorClient({ url });
+      onTestFinished(() => client.close());
+      const matchId = 'eu:17/"a"\\$1';
+      const fields = { gameServerSelectors: [{ matchLabels: { "agones.dev/fleet": "arena" } }] };
+      for (const _ of ["first", "replacement"]) {
+        const { gameServerName: name, metadata } = JSON.parse(await allocate(url, "t", { matchId, fields }));
+        expect(metadata).toMatchObject({
+          labels: { match: expect.stringMatching(/^[0-9a-f]{32}$/) },
+          annotations: { match: matchId },
+        });
+        expect(await client.allocate({ fleet: "arena", matchId })).toMatchObject({ name, replayed: true });
+        await cluster.end(name);
+      }
+    });
+
+    test.runIf(id === "snippet-java")("each call for a world has a key of its own", async () => {
+      const endpoint = await (await Cluster.open("a", "b")).endpoint();
+      const enter = async () => JSON.parse(await allocate(endpoint.url, "t", { fields: { exclusiveKey: "w" } }));
+      endpoint.faults.push("lost");
+      const [first, second] = [await enter(), await enter()];
+      expect([first.replayed, Boolean(second.replayed)]).toEqual([true, false]);
+      expect(second.gameServerName).toBe(first.gameServerName);
+    });
+
+    test("the URL's path is kept", async () => {
+      const endpoint = await (await Cluster.open()).endpoint();
+      endpoint.always = { status: 429, body: "{}", headers: { "stadion-reason": "NO_SERVER" } };
+      for (const path of ["/west", "/west/", "/west/gameserverallocation"]) await allocate(endpoint.url + path, "t");
+      expect(endpoint.posts.map(({ url }) => url.split("?")[0])).toEqual(Array(3).fill("/west/gameserverallocation"));
     });
 
     test("a misspelled field is not repeated, and silence ends as an unknown outcome", async () => {
