@@ -1,7 +1,14 @@
 /** How each client is packaged, installed for its driver, and checked. */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { checkCsharpFormat, DOTNET, msbuild } from "#tests/conformance/toolchains/dotnet.ts";
+import {
+  buildConsumer,
+  checkCsharpFormat,
+  DOTNET,
+  DOTNET_ENV,
+  msbuild,
+  packNuget,
+} from "#tests/conformance/toolchains/dotnet.ts";
 import { type Command, ROOT, type Workspace } from "#tests/conformance/workspace.ts";
 
 export interface ClientPackage {
@@ -68,21 +75,30 @@ export const PACKAGES: Readonly<Record<string, ClientPackage>> = {
       mypy: (w) => python(w, "mypy", "--cache-dir", w.path("mypy"), "--config-file", PYTHON_CONFIG, ...PYTHON_SOURCES),
     },
   },
+  // Compiler and analyzer warnings fail the build.
+  "client-csharp": {
+    async build(w) {
+      await packNuget(w, "clients/csharp");
+      const variables = Object.entries(DOTNET_ENV).map(([name, value]) => `${name}=${value}`);
+      return ["env", ...variables, DOTNET, await buildConsumer(w, `${DRIVERS}/csharp`, "Driver")];
+    },
+    checks: { format: (w) => checkCsharpFormat(w, "clients/csharp", `${DRIVERS}/csharp`) },
+  },
 };
 
 /** Their drivers make one call for each run. Compiler warnings fail the build. */
 export const SNIPPETS: Readonly<Record<string, ClientPackage>> = {
-  "client-java": {
+  "snippet-java": {
     async build(w) {
       const sources = ["clients/snippets/Allocator.java", `${DRIVERS}/java/Main.java`];
       await w.run(["javac", "-Xlint:all", "-Werror", "-d", w.path("classes"), ...sources], { cwd: ROOT });
       return ["java", "-XX:TieredStopAtLevel=1", "-cp", w.path("classes"), "Main"];
     },
   },
-  "client-csharp": {
+  "snippet-csharp": {
     async build(w) {
       w.copy("clients/snippets", "snippets");
-      await msbuild(w, "build", w.copy(`${DRIVERS}/csharp`, "consumer"), "--output", w.path("bin"));
+      await msbuild(w, "build", w.copy(`${DRIVERS}/csharp-snippet`, "consumer"), "--output", w.path("bin"));
       return [DOTNET, w.path("bin/Driver.dll")];
     },
     checks: { format: (w) => checkCsharpFormat(w, "clients/snippets") },

@@ -36,6 +36,7 @@ export interface Part {
 const HELM = existsSync(tool("helm")) ? tool("helm") : "helm";
 const GIT: Toolchain = { name: "git and a clone", probe: ["git", "-C", ROOT, "rev-parse", "HEAD"] };
 const NPM: Toolchain = { name: "npm", probe: ["npm", "--version"] };
+const DOTNET_SDK: Toolchain = { name: "the .NET 8 SDK", probe: [DOTNET, "--version"], env: DOTNET_ENV };
 const PYTHON: Toolchain = { name: "Python 3 with venv", probe: ["python3", "-c", "import ensurepip, venv"] };
 
 export const PARTS: Readonly<Record<string, Part>> = {
@@ -43,11 +44,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   chart: { needs: [GIT, { name: "Helm 3 or 4", probe: [HELM, "version"] }], build: packChart },
   images: { needs: [{ name: "Linux with glibc", probe: ["ldd", "--version"] }], includesNode: true, build: packImages },
   cpp: { needs: [GIT], build: (release) => packSources(release, "sdks", "cpp") },
-  csharp: {
-    needs: [GIT, { name: "the .NET 8 SDK", probe: [DOTNET, "--version"], env: DOTNET_ENV }],
-    build: async (release) =>
-      msbuild(release.workspace, "pack", await stage(release, "sdks/csharp"), "--output", release.output),
-  },
+  csharp: { needs: [GIT, DOTNET_SDK], build: (release) => packDotnet(release, "sdks/csharp") },
   go: { needs: [GIT], build: (release) => packSources(release, "sdks", "go") },
   godot: { needs: [GIT], build: (release) => packSources(release, "sdks", "godot") },
   node: { needs: [GIT, NPM], build: (release) => packNode(release, "sdks/node") },
@@ -55,6 +52,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   rust: { needs: [GIT, { name: "Cargo", probe: ["cargo", "--version"] }], build: packRust },
   unity: { needs: [GIT], build: packUnity },
   unreal: { needs: [GIT], build: (release) => packSources(release, "sdks", "unreal") },
+  "client-csharp": { needs: [GIT, DOTNET_SDK], build: (release) => packDotnet(release, "clients/csharp") },
   "client-go": { needs: [GIT], build: (release) => packSources(release, "clients", "go") },
   "client-node": { needs: [GIT, NPM], build: (release) => packNode(release, "clients/node") },
   "client-python": { needs: [GIT, PYTHON], build: (release) => packPython(release, "clients/python") },
@@ -86,6 +84,10 @@ async function packImages({ version, registry, output }: Release): Promise<void>
   const components = [...bundledComponents(files), ...(await runtimeComponents(files))];
   const document = sbom({ type: "container", name: "stadion-images", version }, components);
   writeFileSync(join(output, `${name}.cdx.json`), document);
+}
+
+async function packDotnet(release: Release, source: string): Promise<void> {
+  await msbuild(release.workspace, "pack", await stage(release, source), "--output", release.output);
 }
 
 async function packNode(release: Release, source: string): Promise<void> {

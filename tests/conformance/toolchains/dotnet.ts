@@ -33,13 +33,17 @@ export async function msbuild(workspace: Workspace, ...args: readonly string[]):
   });
 }
 
-export async function packCsharp(workspace: Workspace, ...flags: readonly string[]): Promise<void> {
-  await msbuild(workspace, "pack", workspace.copy("sdks/csharp", "package"), "--output", "feed", ...flags);
+export const packCsharp = (workspace: Workspace, ...flags: readonly string[]): Promise<void> =>
+  packNuget(workspace, "sdks/csharp", ...flags);
+
+export async function packNuget(workspace: Workspace, source: string, ...flags: readonly string[]): Promise<void> {
+  await msbuild(workspace, "pack", workspace.copy(source, "package"), "--output", "feed", ...flags);
   // NuGet would otherwise keep using an earlier build with the same version.
-  rmSync(workspace.path("nuget", "stadion.sdk"), { recursive: true, force: true });
+  for (const id of ["stadion.sdk", "stadion.client"])
+    rmSync(workspace.path("nuget", id), { recursive: true, force: true });
 }
 
-/** Builds a project against the package from `packCsharp`, and returns the path of its assembly. */
+/** Builds a project against the package from `packNuget`, and returns the path of its assembly. */
 export async function buildConsumer(
   workspace: Workspace,
   source: string,

@@ -1,0 +1,258 @@
+using System.Text.Json.Nodes;
+
+namespace Stadion.Client;
+
+/// <summary>With SameCluster, every endpoint leads to the same cluster.</summary>
+internal sealed record CallContext(IReadOnlyList<Endpoint> Endpoints, bool SameCluster, RetryBudget Budget, double TimeoutMs, CancellationToken Cancellation);
+
+internal sealed record Result(Body Body, Endpoint Endpoint, string Key);
+
+/// <summary>One call: which endpoint gets the next attempt, for how long, and when to give up.</summary>
+internal sealed class Call(Plan plan, CallContext context)
+{
+    private const double FirstAttemptMs = 2000;
+    /// <summary>With less time, a retry would probably end with an unknown outcome.</summary>
+    private const double MinRetryMs = 250;
+    /// <summary>A call with less time may fail at a healthy endpoint, so it does not make other calls avoid one.</summary>
+    private const double FairTimeoutMs = 500;
+    /// <summary>Left for the allocation after a wait.</summary>
+    private const double AfterWaitMs = 500;
+    private const double MaxWaitSeconds = 50;
+    private const double MaxTurnSeconds = 8;
+    /// <summary>Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.</summary>
+    private const string ReadyOnly = "-ready";
+    /// <summary>When endpoints fail in different ways, the caller gets the first of these.</summary>
+    private static readonly Type[] Precedence =
+        [typeof(NoServerException), typeof(OverloadedException), typeof(UnavailableException), typeof(InvalidRequestException), typeof(NotAuthorizedException)];
+
+    private readonly double deadline = Clock.NowMs + context.TimeoutMs;
+    /// <summary>The endpoints that are worth another attempt.</summary>
+    private readonly List<Endpoint> open = [.. context.Endpoints];
+    private readonly Dictionary<Endpoint, AllocatorException> errors = [];
+    /// <summary>Where a server may have been allocated: at an endpoint, or in a named cluster behind one.</summary>
+    private readonly Dictionary<object, AllocatorException> unknown = [];
+    /// <summary>The servers and clusters that earlier keys led to.</summary>
+    private readonly List<string> passed = [];
+    private double waitEnd = Clock.NowMs + plan.WaitMs;
+    private string key = plan.Key;
+    private int round;
+    private bool hasNextCluster;
+    private bool wasOverloaded;
+
+    private double RemainingMs => deadline - Clock.NowMs;
+    private bool IsReadyOnly => key.EndsWith(ReadyOnly, StringComparison.Ordinal);
+
+    public async Task<Result> RunAsync()
+    {
+        if (plan.Replaces is not null) ChangeKey(plan.Replaces);
+        for (; open.Count > 0; round++)
+        {
+            if (round > 0 && !await PauseAsync().ConfigureAwait(false)) break;
+            if (await TryEndpointsAsync().ConfigureAwait(false) is not { } result) continue;
+            context.Budget.Earn();
+            return result;
+        }
+        var ranked = Precedence.SelectMany(kind => errors.Values.Where(kind.IsInstanceOfType));
+        throw unknown.Values.Concat(ranked).FirstOrDefault() ?? new UnavailableException("the deadline passed before any attempt");
+    }
+
+    private async Task<Result?> TryEndpointsAsync()
+    {
+        if (context.Endpoints.Count > 1)
+            foreach (var endpoint in context.Endpoints) _ = endpoint.RecheckAsync();
+        var queue = open.OrderBy(each => each.IsDown).ToList();
+        var hasResponse = false;
+        foreach (var endpoint in queue)
+        {
+            if (RemainingMs <= 0 || (hasResponse && endpoint.FailedRecently)) continue;
+            var (started, next) = (Clock.NowMs, queue.ElementAtOrDefault(queue.IndexOf(endpoint) + 1));
+            hasNextCluster = !context.SameCluster && next?.IsDown == false;
+            var outcome = await PrepareAsync(endpoint, next is null).ConfigureAwait(false)
+                ?? await AttemptAsync(endpoint, next is null).ConfigureAwait(false);
+            if (outcome is Body or NoServerException) endpoint.MarkUp();
+            if (outcome is not AllocatorException error) return new((Body)outcome, endpoint, key);
+            if (error is UnavailableException or OutcomeUnknownException && error.Cluster is null) MarkDown(endpoint, started);
+            // A match that has a server must not get another from the next cluster.
+            if (error is ServerEndedException || error.Reason == "KEY_REUSED") throw error;
+            errors[endpoint] = error;
+            if (!hasNextCluster) wasOverloaded = error is OverloadedException;
+            if (error is InvalidRequestException or NotAuthorizedException) open.Remove(endpoint);
+            hasResponse |= error is NoServerException or OverloadedException;
+            // The allocator has asked the other clusters, and asking them again would only delay the wait.
+            var waitsHere = round == 0 && plan.IsMultiCluster && CanWaitAt(endpoint);
+            if (waitsHere || (error is NoServerException && context.SameCluster)) break;
+        }
+        if (errors.Values.Any(each => each is NoServerException) && Clock.NowMs >= waitEnd)
+            open.RemoveAll(each => context.SameCluster || !(unknown.ContainsKey(each) || errors.GetValueOrDefault(each) is OverloadedException));
+        return null;
+    }
+
+    /// <summary>Makes sure that the endpoint responds, if that is in doubt, and that it supports the request.</summary>
+    private async Task<AllocatorException?> PrepareAsync(Endpoint endpoint, bool isLast)
+    {
+        if ((endpoint.IsDown || !endpoint.HasKeys || !plan.Needs.All(endpoint.Has))
+            && await endpoint.ProbeAsync(LimitMs(RemainingMs, isLast), context.Cancellation).ConfigureAwait(false) is { } error)
+            return error;
+        var missing = plan.Needs.FirstOrDefault(feature => !endpoint.Has(feature));
+        return missing is null ? null : Unsupported(endpoint, missing, "would ignore that part of the request");
+    }
+
+    /// <summary>Returns a Body or an AllocatorException.</summary>
+    private async Task<object> AttemptAsync(Endpoint endpoint, bool isLast)
+    {
+        for (var hasRepeated = false; ;)
+        {
+            var (hasKeys, canExclude, waitSeconds) = (endpoint.HasKeys, endpoint.CanExclude, WaitSeconds(endpoint));
+            var waitMs = waitSeconds * 1000.0;
+            var limitMs = hasKeys ? waitMs + LimitMs(RemainingMs - waitMs, isLast) : RemainingMs;
+            var started = Clock.NowMs;
+            var outcome = await PostAsync(endpoint, hasKeys, canExclude, waitSeconds, limitMs).ConfigureAwait(false);
+            var elapsedMs = Clock.NowMs - started;
+            switch (outcome)
+            {
+                case Body body:
+                    var isLost = body.GameServerName == plan.Replaces;
+                    if (!body.Ended && !isLost) return body;
+                    Resolve(endpoint);
+                    if (!isLost) ChangeKey(body.GameServerName);
+                    else if (plan.ReadyBody is not null && !IsReadyOnly) key += ReadyOnly;
+                    else return Unsupported(endpoint, "exclude", "chose the server that the request replaces");
+                    if (RemainingMs <= 0) return new NoServerException("the match's server has ended") { Endpoint = endpoint.Url };
+                    continue;
+                case NoServerException error:
+                    // A lost attempt leaves the key stuck in an empty cluster. Otherwise, another call for the match holds it there.
+                    if (Resolve(endpoint) && error.Cluster is not null && RemainingMs >= MinRetryMs)
+                    {
+                        ChangeKey(error.Cluster);
+                        continue;
+                    }
+                    // The allocator ends a wait early only if waiting cannot help.
+                    if (endpoint.CanWait && elapsedMs < waitMs / 2) EndWait(endpoint);
+                    return error;
+                case OutcomeUnknownException error when !hasKeys:
+                    MarkDown(endpoint, started);
+                    throw error;
+                case OutcomeUnknownException { Cluster: { } cluster } error when !plan.IsWorld:
+                    // The key is stuck in a cluster that does not respond. Another key can go elsewhere, except for a world.
+                    unknown[cluster] = error;
+                    var isNew = !passed.Contains(cluster);
+                    ChangeKey(cluster);
+                    if (!isNew || RemainingMs < MinRetryMs) return error;
+                    continue;
+                case OutcomeUnknownException error:
+                    if (!plan.IsDryRun) unknown[endpoint] = error;
+                    // Only this cluster knows the key, so it gets a second chance unless it was slow.
+                    if (hasRepeated || elapsedMs > waitMs + (limitMs - waitMs) / 2 || RemainingMs <= 0)
+                        return plan.IsDryRun ? new UnavailableException(error.Message) : error;
+                    hasRepeated = true;
+                    continue;
+                // During an upgrade, an older replica behind the same URL refuses excludeServers.
+                case InvalidRequestException when plan.Replaces is not null && canExclude && !endpoint.CanExclude && RemainingMs > 0:
+                    continue;
+                default:
+                    return outcome;
+            }
+        }
+    }
+
+    private async Task<object> PostAsync(Endpoint endpoint, bool hasKeys, bool canExclude, int waitSeconds, double limitMs)
+    {
+        var body = JsonNode.Parse((IsReadyOnly ? plan.ReadyBody : null) ?? plan.Body)!;
+        if (plan.Replaces is not null && canExclude) body["excludeServers"] = new JsonArray(plan.Replaces);
+        if (hasKeys && !plan.IsDryRun) body["idempotencyKey"] = key;
+        if (waitSeconds > 0) body["waitSeconds"] = waitSeconds;
+        var path = $"{Exchange.AllocationPath}?fieldValidation=Strict{(plan.IsDryRun ? "&dryRun=All" : "")}";
+        try
+        {
+            var exchange = new Exchange(limitMs, path, body.ToJsonString(), CallHeader(waitSeconds));
+            var response = await endpoint.SendAsync(exchange, context.Cancellation).ConfigureAwait(false);
+            return response.HasServer ? response.Body : response.ToError(endpoint.Url);
+        }
+        catch (TransportException error)
+        {
+            if (error.WasConnected) return new OutcomeUnknownException(error.Message) { Endpoint = endpoint.Url };
+            return new UnavailableException(error.Message) { Endpoint = endpoint.Url };
+        }
+    }
+
+    /// <summary>Lets the allocator count the call once, and only when it has ended.</summary>
+    private string CallHeader(int waitSeconds)
+    {
+        var id = Plan.Digest(plan.Identity);
+        if (hasNextCluster) return $"{id};next=url";
+        var waitsLater = Clock.NowMs + waitSeconds * 1000 < Math.Min(waitEnd, deadline - AfterWaitMs - 1000);
+        return id + (waitsLater ? ";next=wait" : "") + (wasOverloaded ? ";after=overload" : "");
+    }
+
+    /// <summary>How long an endpoint may stay silent. It leaves time for the next endpoint, or for one repeat on a new connection.</summary>
+    private double LimitMs(double availableMs, bool isLast)
+    {
+        var share = Math.Min(availableMs / 2, FirstAttemptMs * Math.Pow(2, round));
+        if (!isLast) return share;
+        // A multi-cluster request always keeps time for a new key.
+        if (round > 0 && !plan.IsMultiCluster) return availableMs;
+        return Math.Min(availableMs, Math.Max(share, FirstAttemptMs / 2));
+    }
+
+    /// <summary>With a choice of places, the call first asks each of them, and then waits in them in turn.</summary>
+    private int WaitSeconds(Endpoint endpoint)
+    {
+        var hasOthers = open.Count > 1;
+        if (!IsEmpty(endpoint) && (hasOthers || plan.IsMultiCluster)) return 0;
+        var wanted = Math.Ceiling((waitEnd - Clock.NowMs) / 1000);
+        var fits = Math.Floor((RemainingMs - AfterWaitMs) / 1000);
+        // The allocator divides a multi-cluster wait into turns of its own.
+        var longest = plan.IsMultiCluster ? MaxTurnSeconds : Math.Min(Math.Pow(2, round), MaxTurnSeconds);
+        var turn = hasOthers ? Math.Min(longest, Math.Ceiling(fits / 2)) : MaxWaitSeconds;
+        return (int)Math.Max(0, Math.Min(wanted, Math.Min(fits, turn)));
+    }
+
+    private bool IsEmpty(Endpoint endpoint) => !endpoint.IsDown && errors.GetValueOrDefault(endpoint) is NoServerException;
+
+    private bool CanWaitAt(Endpoint endpoint) => endpoint.CanWait && IsEmpty(endpoint) && WaitSeconds(endpoint) > 0;
+
+    private void MarkDown(Endpoint endpoint, double attemptStarted)
+    {
+        if (context.TimeoutMs >= FairTimeoutMs) endpoint.MarkDown(attemptStarted);
+    }
+
+    private void EndWait(Endpoint endpoint)
+    {
+        if (context.SameCluster) waitEnd = 0;
+        open.Remove(endpoint);
+    }
+
+    /// <summary>A definite response for the key shows that earlier attempts in that cluster hold no server. True if there were any.</summary>
+    private bool Resolve(Endpoint endpoint)
+    {
+        var before = unknown.Count;
+        foreach (var replica in context.SameCluster ? context.Endpoints : [endpoint]) unknown.Remove(replica);
+        return unknown.Count < before;
+    }
+
+    /// <summary>The key depends only on what it avoids, so a repeat of the call finds the same replacement.</summary>
+    private void ChangeKey(string avoided)
+    {
+        key = Plan.Digest($"{plan.Identity}\n{avoided}\n{passed.Count(each => each == avoided)}");
+        passed.Add(avoided);
+    }
+
+    /// <summary>Waits before the next round. Returns false if there is no time for one.</summary>
+    private async Task<bool> PauseAsync()
+    {
+        if (open.Any(CanWaitAt)) return true;
+        var askedMs = open.Min(each => errors.GetValueOrDefault(each)?.RetryAfter?.TotalMilliseconds) ?? 0;
+        for (var pauses = round; ; pauses++)
+        {
+            var pauseMs = askedMs + Math.Min(1000, 100 * Math.Pow(2, pauses)) * Random.Shared.NextDouble();
+            var spareMs = RemainingMs - MinRetryMs;
+            if (askedMs >= spareMs) return false;
+            await Task.Delay((int)Math.Ceiling(Math.Min(pauseMs, spareMs)), context.Cancellation).ConfigureAwait(false);
+            if (context.Budget.Take()) return true;
+            askedMs = 0;
+        }
+    }
+
+    private static InvalidRequestException Unsupported(Endpoint endpoint, string feature, string effect) =>
+        new($"the allocator lacks the feature \"{feature}\", and {effect}") { Reason = "UNSUPPORTED", Endpoint = endpoint.Url };
+}

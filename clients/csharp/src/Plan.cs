@@ -1,0 +1,120 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using static Stadion.Client.InvalidRequestException;
+
+namespace Stadion.Client;
+
+/// <summary>What a call sends, apart from its wait. It shares nothing with the caller's request, which may change during retries.</summary>
+internal sealed record Plan
+{
+    private const string FleetLabel = "agones.dev/fleet";
+    private const string RegionLabel = "topology.kubernetes.io/region";
+    private const string MatchLabel = "match";
+
+    public Plan(AllocateRequest request, string defaultNamespace)
+    {
+        var (fleet, matchId, world, @namespace) = (request.Fleet, request.MatchId, request.World, request.Namespace ?? defaultNamespace);
+        string?[] names = [fleet, @namespace, matchId, request.Replaces, world, request.Region];
+        Check(!names.Contains(""), "Fleet, Namespace, MatchId, Replaces, World and Region must not be empty");
+        Check(fleet is not null || request.Selectors?.Count > 0, "the request needs Fleet or Selectors");
+        Check(request.Wait >= TimeSpan.Zero, $"Wait must be 0 or more: {request.Wait}");
+        Check(matchId is null || request.Labels?.ContainsKey(MatchLabel) != true, $"MatchId sets the label \"{MatchLabel}\", so Labels must not");
+
+        var label = matchId is null || Regex.IsMatch(matchId, @"^[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?\z") ? matchId : Digest(matchId);
+        var policies = request.PolicySelector;
+        if (request.Region is not null) policies = (policies ?? new()) with { MatchLabels = With(policies?.MatchLabels, RegionLabel, request.Region) };
+        var latencies = request.Latencies?.Select(each => each with { Ms = Math.Round(each.Ms, MidpointRounding.AwayFromZero) });
+        var selectors = (request.Selectors is { Count: > 0 } given ? given : [new Selector()]).Select(each => new
+        {
+            MatchLabels = With(each.MatchLabels, FleetLabel, fleet),
+            each.MatchExpressions,
+            GameServerState = each.GameServerState?.Name?.ToUpperInvariant(),
+            each.Counters,
+            each.Lists,
+        });
+        IsMultiCluster = request.MultiCluster || policies is not null || request.Latencies?.Count > 0;
+        var body = Json.ToObject(new
+        {
+            Namespace = @namespace,
+            GameServerSelectors = selectors,
+            Metadata = new { Labels = With(request.Labels, MatchLabel, label), Annotations = With(request.Annotations, MatchLabel, matchId) },
+            request.Counters,
+            Lists = WithSeats(request),
+            request.Scheduling,
+            request.Priorities,
+            ClaimTimeoutSeconds = Seconds(request.ClaimTimeout),
+            ExclusiveKey = world,
+            MultiClusterSetting = IsMultiCluster ? new { Enabled = true, PolicySelector = policies, Latencies = latencies, request.MaxLatencyMs } : null,
+        });
+        Body = body.ToJsonString();
+        var ready = selectors.Where(each => each.GameServerState != "ALLOCATED");
+        body["gameServerSelectors"] = Json.ToObject(new { ready })["ready"]!.DeepClone();
+        ReadyBody = world is null && ready.Any() ? body.ToJsonString() : null;
+
+        // Players may come back to a world, and a replay would not admit them again.
+        IsMatch = matchId is not null && world is null && !request.DryRun;
+        Identity = IsMatch ? $"{@namespace}\n{fleet}\n{matchId}" : Guid.NewGuid().ToString();
+        Key = Digest(Identity);
+        (Replaces, IsWorld, IsDryRun) = (request.Replaces, world is not null, request.DryRun);
+        WaitMs = IsDryRun ? 0 : request.Wait.TotalMilliseconds;
+        (string Feature, bool IsUsed)[] uses =
+        [
+            ("holds", request.Seats is not null),
+            ("exclusive-key", IsWorld),
+            ("world-region", IsWorld && IsMultiCluster),
+            ("exclude", IsWorld && Replaces is not null),
+            ("claim", request.ClaimTimeout > TimeSpan.Zero),
+            ("latencies", request.Latencies?.Count > 0),
+            ("dry-run", IsDryRun),
+        ];
+        Needs = uses.Where(each => each.IsUsed).Select(each => each.Feature).ToArray();
+    }
+
+    public string Body { get; }
+
+    /// <summary>With only the selectors that cannot match a running server. A world has none, because a join ignores them.</summary>
+    public string? ReadyBody { get; }
+
+    /// <summary>Every key of the call is derived from this.</summary>
+    public string Identity { get; }
+
+    /// <summary>The key to start with.</summary>
+    public string Key { get; init; }
+
+    /// <summary>Features that an endpoint must have, because it would otherwise ignore a part of the request.</summary>
+    public IReadOnlyList<string> Needs { get; }
+
+    /// <summary>Later calls have the same identity.</summary>
+    public bool IsMatch { get; }
+
+    public string? Replaces { get; }
+    public double WaitMs { get; }
+    public bool IsWorld { get; }
+    public bool IsMultiCluster { get; }
+    public bool IsDryRun { get; }
+
+    public static string Digest(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 16).ToLowerInvariant();
+
+    private static long? Seconds(TimeSpan? time) => time is { } given ? (long)Math.Ceiling(given.TotalSeconds) : null;
+
+    private static Dictionary<string, string> With(IReadOnlyDictionary<string, string>? map, string name, string? value)
+    {
+        var copy = map?.ToDictionary() ?? [];
+        if (value is not null) copy[name] = value;
+        return copy;
+    }
+
+    private static Dictionary<string, object>? WithSeats(AllocateRequest request)
+    {
+        var lists = request.Lists?.ToDictionary(each => each.Key, each => (object)each.Value);
+        if (request.Seats is not { } seats) return lists;
+        var action = request.Lists?.GetValueOrDefault(seats.List) ?? new();
+        Check(seats.Players?.Count > 0, "Seats.Players must list at least one player");
+        Check(seats.Hold > TimeSpan.Zero, $"Seats.Hold must be positive: {seats.Hold}");
+        Check(action.AddValues is null, $"Seats adds to the list \"{seats.List}\", so Lists must not");
+        var held = Json.ToObject(action with { AddValues = seats.Players });
+        held["holdSeconds"] = Seconds(seats.Hold);
+        return new(lists ?? []) { [seats.List] = held };
+    }
+}
