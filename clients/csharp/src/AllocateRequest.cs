@@ -17,8 +17,8 @@ public sealed record AllocateRequest
     /// <summary>Any text, unique to the match. For 10 minutes, a repeat of the call gets the same server, and a different request is refused.</summary>
     public string? MatchId { get; init; }
 
-    /// <summary>The name of a server that the players have lost. It is never the result, even if Stadion has not noticed its crash yet.</summary>
-    public string? Replaces { get; init; }
+    /// <summary>The names of all servers that the players have lost. None is the result, even if Stadion has not noticed its crash yet.</summary>
+    public IReadOnlyList<string>? Replaces { get; init; }
 
     /// <summary>Every request with this name goes to the same server, for as long as it runs.</summary>
     public string? World { get; init; }
@@ -27,6 +27,12 @@ public sealed record AllocateRequest
     public string? Region { get; init; }
 
     public Seats? Seats { get; init; }
+
+    /// <summary>Prefers a running server that has room for the seats.</summary>
+    public bool Backfill { get; init; }
+
+    /// <summary>Returns once the game has set the annotation <c>loaded</c>. A server that takes longer than this is ended, and another is tried.</summary>
+    public TimeSpan Load { get; init; }
 
     /// <summary>How long to wait if no server is available. It is shortened to fit the deadline.</summary>
     public TimeSpan Wait { get; init; }
@@ -50,7 +56,7 @@ public sealed record AllocateRequest
     /// <summary>Returns the server that would be chosen, and allocates nothing.</summary>
     public bool DryRun { get; init; }
 
-    /// <summary>For the whole call, with its retries. Default: the client's Timeout, plus Wait.</summary>
+    /// <summary>For the whole call, with its retries. Default: the client's Timeout, plus Wait and three times Load.</summary>
     public TimeSpan? Timeout { get; init; }
 }
 
@@ -63,8 +69,8 @@ public sealed record Seats(IReadOnlyList<string> Players)
     public TimeSpan Hold { get; init; } = TimeSpan.FromSeconds(30);
 }
 
-/// <summary>A player's round-trip time to a region.</summary>
-public sealed record Latency(string Player, string Region, double Ms);
+/// <summary>A player's round-trip time to a region. Null, or anything outside 0 to 60,000, means that the player cannot reach it.</summary>
+public sealed record Latency(string Player, string Region, double? Ms);
 
 public record LabelSelector
 {

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.CompilerServices;
 using static Stadion.Client.InvalidRequestException;
 
 namespace Stadion.Client;
@@ -6,13 +7,14 @@ namespace Stadion.Client;
 /// <summary>Create one and share it, because it holds the connections and remembers which endpoints work. It is thread-safe.</summary>
 public sealed class AllocatorClient : IDisposable
 {
+    private const double MaxTimeoutMs = 86_400_000;
     private const int MaxMatches = 10_000;
 
     private readonly ClientOptions options;
     private readonly Endpoint[] endpoints;
     private readonly RetryBudget budget = new();
-    /// <summary>Where recent matches got their servers. Starting elsewhere, a repeat could take a second one.</summary>
-    private readonly Dictionary<string, (Endpoint Endpoint, string Key)> matches = [];
+    /// <summary>Where recent matches got their servers, or may have. Starting elsewhere, a repeat could take a second one.</summary>
+    private readonly Dictionary<string, Trail> matches = [];
     private readonly Queue<string> matchesByAge = new();
     private int hasWarned;
     private volatile bool isDisposed;
@@ -25,7 +27,7 @@ public sealed class AllocatorClient : IDisposable
         Check(options.Urls?.Count > 0, "Urls must list at least one URL");
         this.options = options;
         foreach (var url in options.Urls) CheckUrl(url);
-        _ = TimeoutMs(options.Timeout);
+        CheckTimeout(options.Timeout.TotalMilliseconds);
         var credentials = new Credentials(options);
         endpoints = options.Urls.Select(url => new Endpoint(url, credentials)).ToArray();
     }
@@ -35,18 +37,106 @@ public sealed class AllocatorClient : IDisposable
     public async Task<Allocation> AllocateAsync(AllocateRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        ObjectDisposedException.ThrowIf(isDisposed, this);
         var plan = new Plan(request, options.Namespace);
         // Every URL forwards a world to the one cluster of its region.
         var sameCluster = options.SameCluster || (plan.IsWorld && request.Region is not null);
         var allowed = plan.IsWorld && !sameCluster ? FirstEndpoint() : endpoints;
-        lock (matches)
-            if (matches.TryGetValue(plan.Identity, out var last))
-                (allowed, plan) = ([last.Endpoint, .. allowed.Where(each => each != last.Endpoint)], plan with { Key = last.Key });
-        var timeoutMs = TimeoutMs(request.Timeout ?? options.Timeout + TimeSpan.FromMilliseconds(plan.WaitMs));
-        var result = await new Call(plan, new(allowed, sameCluster, budget, timeoutMs, cancellationToken)).RunAsync().ConfigureAwait(false);
-        if (plan.IsMatch) Remember(plan.Identity, result);
-        return Allocation.From(result.Body, result.Endpoint.Url);
+        var context = Context(allowed, sameCluster, request.Timeout, cancellationToken, plan.WaitMs + Call.MaxLoads * plan.LoadMs);
+        Call call;
+        lock (matches) call = new(plan, context, matches.GetValueOrDefault(plan.Identity));
+        Result? result = null;
+        try
+        {
+            result = await call.RunAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            Remember(plan, result is null ? call.Trail : new([result.Endpoint], result.Key, IsUnknown: false));
+        }
+        var (body, endpoint, key) = result;
+        var confirmation = plan with { Key = key, Confirms = body.GameServerName, Needs = ["confirm"], Replaces = [], WaitMs = 0, LoadMs = 0 };
+        return body.ToAllocation(endpoint.Url) with
+        {
+            Namespace = request.Namespace ?? options.Namespace,
+            MatchId = request.MatchId ?? "",
+            World = request.World ?? "",
+            Confirm = async (timeout, cancellation) =>
+            {
+                if (!plan.Needs.Contains("claim") || plan.IsDryRun) return;
+                var replicas = options.SameCluster ? endpoints : [endpoint];
+                await new Call(confirmation, Context(replicas, sameCluster, timeout, cancellation)).RunAsync().ConfigureAwait(false);
+            },
+        };
+    }
+
+    /// <summary>Stops a match's claim timeout, from any process.</summary>
+    /// <exception cref="ServerEndedException">It is too late.</exception>
+    /// <exception cref="MatchNotFoundException">The match never ran, or ended long ago.</exception>
+    public Task ConfirmAsync(MatchName match, CancellationToken cancellationToken = default) => ConfirmAsync(match, null, cancellationToken);
+
+    /// <inheritdoc cref="ConfirmAsync(MatchName, CancellationToken)"/>
+    public Task ConfirmAsync(MatchName match, TimeSpan? timeout, CancellationToken cancellationToken = default) =>
+        AskAsync("confirm", match, timeout, cancellationToken);
+
+    /// <summary>Where a match runs, or how it ended. Needs the permission <c>read</c>.</summary>
+    /// <exception cref="MatchNotFoundException">The match never ran, or ended long ago.</exception>
+    public Task<MatchInfo> GetMatchAsync(MatchName match, CancellationToken cancellationToken = default) => GetMatchAsync(match, null, cancellationToken);
+
+    /// <inheritdoc cref="GetMatchAsync(MatchName, CancellationToken)"/>
+    public async Task<MatchInfo> GetMatchAsync(MatchName match, TimeSpan? timeout, CancellationToken cancellationToken = default)
+    {
+        var (body, endpoint) = await AskAsync("get", match, timeout, cancellationToken).ConfigureAwait(false);
+        return body.ToMatch(match.Namespace ?? options.Namespace, endpoint.Url);
+    }
+
+    /// <summary>Shuts a match's server down, unless it hosts other matches too. Needs the permission <c>end</c>.</summary>
+    public Task<EndResult> EndMatchAsync(MatchName match, CancellationToken cancellationToken = default) => EndMatchAsync(match, null, cancellationToken);
+
+    /// <inheritdoc cref="EndMatchAsync(MatchName, CancellationToken)"/>
+    public async Task<EndResult> EndMatchAsync(MatchName match, TimeSpan? timeout, CancellationToken cancellationToken = default) =>
+        (await AskAsync("end", match, timeout, cancellationToken).ConfigureAwait(false)).Body.Result ?? EndResult.NotFound;
+
+    /// <summary>The matches that have not ended. If a cluster fails, it throws after the matches of the others. Needs the permission <c>read</c>.</summary>
+    public async IAsyncEnumerable<MatchInfo> ListMatchesAsync(
+        ListMatchesRequest? request = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        request ??= new();
+        var (@namespace, labels) = (request.Namespace ?? options.Namespace, request.Labels?.ToDictionary());
+        CheckNames(("Namespace", @namespace), ("Fleet", request.Fleet), ("Region", request.Region));
+        var clusters = endpoints.Chunk(options.SameCluster ? endpoints.Length : 1).ToList();
+        // Clusters with policies also list each other's matches.
+        var seen = new HashSet<string>();
+        AllocatorException? failure = null;
+        foreach (var replicas in clusters)
+        {
+            var context = Context(replicas, sameCluster: true, request.Timeout, cancellationToken);
+            string? pageToken = null;
+            do
+            {
+                var filter = new { @namespace, request.Fleet, request.Region, labels, request.IncludeValues, request.PageSize, pageToken };
+                (Body Body, Endpoint Endpoint) page;
+                try
+                {
+                    page = await new MatchCall("list", filter, context) { RetriesUnavailable = clusters.Count == 1 }.RunAsync().ConfigureAwait(false);
+                }
+                catch (AllocatorException error)
+                {
+                    failure ??= error;
+                    break;
+                }
+                if (page.Body.Unreachable is [var cluster, ..])
+                    failure ??= new UnavailableException($"the list lacks the matches of cluster {cluster}")
+                    {
+                        Reason = "UNAVAILABLE",
+                        Endpoint = page.Endpoint.Url,
+                        Cluster = cluster,
+                    };
+                foreach (var match in page.Body.Matches!.Select(each => each.ToMatch(@namespace, page.Endpoint.Url)))
+                    if (seen.Add(match.MatchUid)) yield return match;
+                pageToken = page.Body.NextPageToken;
+            } while (!string.IsNullOrEmpty(pageToken));
+        }
+        if (failure is not null) throw failure;
     }
 
     /// <summary>Closes the connections. Calls in progress finish first.</summary>
@@ -56,12 +146,37 @@ public sealed class AllocatorClient : IDisposable
         foreach (var endpoint in endpoints) endpoint.Dispose();
     }
 
-    private void Remember(string identity, Result result)
+    /// <summary>The allocator checks that the fields name one match.</summary>
+    private async Task<(Body Body, Endpoint Endpoint)> AskAsync(string method, MatchName match, TimeSpan? timeout, CancellationToken cancellationToken)
     {
+        ArgumentNullException.ThrowIfNull(match);
+        var (@namespace, fleet, matchId, world, region) = (match.Namespace ?? options.Namespace, match.Fleet, match.MatchId, match.World, match.Region);
+        CheckNames(("Namespace", @namespace), ("Fleet", fleet), ("MatchId", matchId), ("World", world), ("Region", region), ("Name", match.Name), ("MatchUid", match.MatchUid));
+        var isExact = match.MatchUid is not null;
+        var sameCluster = options.SameCluster || (world is not null && region is not null);
+        var allowed = world is not null && !sameCluster && !isExact ? FirstEndpoint() : endpoints;
+        var isAmbiguous = !sameCluster && allowed.Length > 1 && !isExact && matchId is not null && fleet is null;
+        Check(method != "end" || !isAmbiguous, "with several clusters, ending a match by its ID needs its Fleet");
+        var context = Context([.. allowed.OrderBy(each => each.Url != match.Endpoint)], sameCluster, timeout, cancellationToken);
+        var request = new { @namespace, fleet, matchId, world, region, GameServerName = match.Name, match.MatchUid };
+        return await new MatchCall(method, request, context) { IsExact = isExact }.RunAsync().ConfigureAwait(false);
+    }
+
+    private CallContext Context(Endpoint[] allowed, bool sameCluster, TimeSpan? timeout, CancellationToken cancellationToken, double extraMs = 0)
+    {
+        ObjectDisposedException.ThrowIf(isDisposed, this);
+        var timeoutMs = timeout?.TotalMilliseconds ?? options.Timeout.TotalMilliseconds + extraMs;
+        CheckTimeout(timeoutMs);
+        return new(allowed, sameCluster, budget, timeoutMs, cancellationToken);
+    }
+
+    private void Remember(Plan plan, Trail? trail)
+    {
+        if (!plan.IsMatch || trail is null) return;
         lock (matches)
         {
-            if (!matches.ContainsKey(identity)) matchesByAge.Enqueue(identity);
-            matches[identity] = (result.Endpoint, result.Key);
+            if (!matches.ContainsKey(plan.Identity)) matchesByAge.Enqueue(plan.Identity);
+            matches[plan.Identity] = trail;
             if (matches.Count > MaxMatches) matches.Remove(matchesByAge.Dequeue());
         }
     }
@@ -76,11 +191,7 @@ public sealed class AllocatorClient : IDisposable
         return [endpoints[0]];
     }
 
-    private static double TimeoutMs(TimeSpan timeout)
-    {
-        Check(timeout > TimeSpan.Zero && timeout <= TimeSpan.FromDays(1), $"Timeout must be above 0, up to a day: {timeout}");
-        return timeout.TotalMilliseconds;
-    }
+    private static void CheckTimeout(double ms) => Check(ms is > 0 and <= MaxTimeoutMs, $"Timeout must be above 0, up to a day: {ms} ms");
 
     /// <summary>The errors quote no more of a URL than its host, because the rest may hold a secret.</summary>
     private void CheckUrl(string text)

@@ -1,20 +1,27 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using static Stadion.Client.RetryBudget;
 
 namespace Stadion.Client;
 
 /// <summary>With SameCluster, every endpoint leads to the same cluster.</summary>
 internal sealed record CallContext(IReadOnlyList<Endpoint> Endpoints, bool SameCluster, RetryBudget Budget, double TimeoutMs, CancellationToken Cancellation);
 
+/// <summary>Where a match has a server, or may have one, and under which key.</summary>
+internal sealed record Trail(IReadOnlyList<Endpoint> Endpoints, string Key, bool IsUnknown);
+
 internal sealed record Result(Body Body, Endpoint Endpoint, string Key);
 
 /// <summary>One call: which endpoint gets the next attempt, for how long, and when to give up.</summary>
-internal sealed class Call(Plan plan, CallContext context)
+internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
 {
-    private const double FirstAttemptMs = 2000;
-    /// <summary>With less time, a retry would probably end with an unknown outcome.</summary>
-    private const double MinRetryMs = 250;
+    public const double FirstAttemptMs = 2000;
     /// <summary>A call with less time may fail at a healthy endpoint, so it does not make other calls avoid one.</summary>
-    private const double FairTimeoutMs = 500;
+    public const double FairTimeoutMs = 500;
+    /// <summary>The allocator tries this many servers for a request with a load time.</summary>
+    public const int MaxLoads = 3;
+    /// <summary>With less time, another cluster's server would only be left loading.</summary>
+    private const double MinLoadMs = 1000;
     /// <summary>Left for the allocation after a wait.</summary>
     private const double AfterWaitMs = 500;
     private const double MaxWaitSeconds = 50;
@@ -27,24 +34,33 @@ internal sealed class Call(Plan plan, CallContext context)
 
     private readonly double deadline = Clock.NowMs + context.TimeoutMs;
     /// <summary>The endpoints that are worth another attempt.</summary>
-    private readonly List<Endpoint> open = [.. context.Endpoints];
+    private readonly List<Endpoint> open = [.. (trail?.Endpoints ?? []).Union(context.Endpoints)];
+    /// <summary>
+    /// These come first even while they are down, because another cluster would give the match a second server.
+    /// That does not hold once the players have lost the server that an earlier call returned.
+    /// </summary>
+    private readonly IReadOnlyList<Endpoint> earlier =
+        trail is null || context.SameCluster || (plan.Replaces.Count > 0 && !trail.IsUnknown) ? [] : trail.Endpoints;
     private readonly Dictionary<Endpoint, AllocatorException> errors = [];
     /// <summary>Where a server may have been allocated: at an endpoint, or in a named cluster behind one.</summary>
-    private readonly Dictionary<object, AllocatorException> unknown = [];
+    private readonly List<(object Place, AllocatorException Error, Endpoint Endpoint, string Key)> unknown = [];
     /// <summary>The servers and clusters that earlier keys led to.</summary>
     private readonly List<string> passed = [];
     private double waitEnd = Clock.NowMs + plan.WaitMs;
-    private string key = plan.Key;
+    private string key = trail?.Key ?? plan.Key;
     private int round;
     private bool hasNextCluster;
     private bool wasOverloaded;
+
+    /// <summary>After a failure or a cancellation: where a repeat must look first.</summary>
+    public Trail? Trail => unknown.Count == 0 ? null : new([.. unknown.Select(each => each.Endpoint)], unknown[^1].Key, IsUnknown: true);
 
     private double RemainingMs => deadline - Clock.NowMs;
     private bool IsReadyOnly => key.EndsWith(ReadyOnly, StringComparison.Ordinal);
 
     public async Task<Result> RunAsync()
     {
-        if (plan.Replaces is not null) ChangeKey(plan.Replaces);
+        if (plan.Replaces.Count > 0) ChangeKey(string.Join(',', plan.Replaces));
         for (; open.Count > 0; round++)
         {
             if (round > 0 && !await PauseAsync().ConfigureAwait(false)) break;
@@ -53,18 +69,19 @@ internal sealed class Call(Plan plan, CallContext context)
             return result;
         }
         var ranked = Precedence.SelectMany(kind => errors.Values.Where(kind.IsInstanceOfType));
-        throw unknown.Values.Concat(ranked).FirstOrDefault() ?? new UnavailableException("the deadline passed before any attempt");
+        throw unknown.Select(each => each.Error).Concat(ranked).FirstOrDefault() ?? new UnavailableException("the deadline passed before any attempt");
     }
 
     private async Task<Result?> TryEndpointsAsync()
     {
         if (context.Endpoints.Count > 1)
             foreach (var endpoint in context.Endpoints) _ = endpoint.RecheckAsync();
-        var queue = open.OrderBy(each => each.IsDown).ToList();
+        bool IsAvoided(Endpoint each) => each.IsDown && !(round == 0 && earlier.Contains(each));
+        var queue = open.OrderBy(IsAvoided).ToList();
         var hasResponse = false;
         foreach (var endpoint in queue)
         {
-            if (RemainingMs <= 0 || (hasResponse && endpoint.FailedRecently)) continue;
+            if (RemainingMs <= 0 || (hasResponse && IsAvoided(endpoint) && endpoint.FailedRecently)) continue;
             var (started, next) = (Clock.NowMs, queue.ElementAtOrDefault(queue.IndexOf(endpoint) + 1));
             hasNextCluster = !context.SameCluster && next?.IsDown == false;
             var outcome = await PrepareAsync(endpoint, next is null).ConfigureAwait(false)
@@ -77,20 +94,23 @@ internal sealed class Call(Plan plan, CallContext context)
             errors[endpoint] = error;
             if (!hasNextCluster) wasOverloaded = error is OverloadedException;
             if (error is InvalidRequestException or NotAuthorizedException) open.Remove(endpoint);
+            // Waiting would only use up more servers of a build that does not load.
+            if (error.Reason == "LOAD_TIMEOUT") EndWait(endpoint);
             hasResponse |= error is NoServerException or OverloadedException;
             // The allocator has asked the other clusters, and asking them again would only delay the wait.
             var waitsHere = round == 0 && plan.IsMultiCluster && CanWaitAt(endpoint);
             if (waitsHere || (error is NoServerException && context.SameCluster)) break;
         }
         if (errors.Values.Any(each => each is NoServerException) && Clock.NowMs >= waitEnd)
-            open.RemoveAll(each => context.SameCluster || !(unknown.ContainsKey(each) || errors.GetValueOrDefault(each) is OverloadedException));
+            open.RemoveAll(each => context.SameCluster || !(unknown.Exists(it => it.Place == each) || errors.GetValueOrDefault(each) is OverloadedException));
         return null;
     }
 
     /// <summary>Makes sure that the endpoint responds, if that is in doubt, and that it supports the request.</summary>
     private async Task<AllocatorException?> PrepareAsync(Endpoint endpoint, bool isLast)
     {
-        if ((endpoint.IsDown || !endpoint.HasKeys || !plan.Needs.All(endpoint.Has))
+        // During a load, a silent endpoint looks like one that works.
+        if ((endpoint.IsDown || !endpoint.HasKeys || !plan.Needs.All(endpoint.Has) || plan.LoadMs > 0)
             && await endpoint.ProbeAsync(LimitMs(RemainingMs, isLast), context.Cancellation).ConfigureAwait(false) is { } error)
             return error;
         var missing = plan.Needs.FirstOrDefault(feature => !endpoint.Has(feature));
@@ -104,14 +124,18 @@ internal sealed class Call(Plan plan, CallContext context)
         {
             var (hasKeys, canExclude, waitSeconds) = (endpoint.HasKeys, endpoint.CanExclude, WaitSeconds(endpoint));
             var waitMs = waitSeconds * 1000.0;
-            var limitMs = hasKeys ? waitMs + LimitMs(RemainingMs - waitMs, isLast) : RemainingMs;
+            var heldMs = Math.Min(waitMs + MaxLoads * plan.LoadMs, RemainingMs);
+            var limitMs = hasKeys ? heldMs + LimitMs(RemainingMs - heldMs, isLast) : RemainingMs;
             var started = Clock.NowMs;
             var outcome = await PostAsync(endpoint, hasKeys, canExclude, waitSeconds, limitMs).ConfigureAwait(false);
             var elapsedMs = Clock.NowMs - started;
             switch (outcome)
             {
+                // After a claim has timed out, its key can get another server.
+                case Body body when plan.Confirms is not null && plan.Confirms != body.GameServerName:
+                    return new ServerEndedException("the server has ended") { Endpoint = endpoint.Url };
                 case Body body:
-                    var isLost = body.GameServerName == plan.Replaces;
+                    var isLost = plan.Replaces.Contains(body.GameServerName);
                     if (!body.Ended && !isLost) return body;
                     Resolve(endpoint);
                     if (!isLost) ChangeKey(body.GameServerName);
@@ -121,7 +145,7 @@ internal sealed class Call(Plan plan, CallContext context)
                     continue;
                 case NoServerException error:
                     // A lost attempt leaves the key stuck in an empty cluster. Otherwise, another call for the match holds it there.
-                    if (Resolve(endpoint) && error.Cluster is not null && RemainingMs >= MinRetryMs)
+                    if (Resolve(endpoint) && error.Cluster is not null && error.Reason != "LOAD_TIMEOUT" && RemainingMs >= MinRetryMs)
                     {
                         ChangeKey(error.Cluster);
                         continue;
@@ -132,22 +156,25 @@ internal sealed class Call(Plan plan, CallContext context)
                 case OutcomeUnknownException error when !hasKeys:
                     MarkDown(endpoint, started);
                     throw error;
+                case OutcomeUnknownException error when plan.LoadMs > 0 && RemainingMs < MinLoadMs:
+                    MarkUnknown(endpoint, error, endpoint);
+                    throw error;
                 case OutcomeUnknownException { Cluster: { } cluster } error when !plan.IsWorld:
                     // The key is stuck in a cluster that does not respond. Another key can go elsewhere, except for a world.
-                    unknown[cluster] = error;
+                    MarkUnknown(endpoint, error, cluster);
                     var isNew = !passed.Contains(cluster);
                     ChangeKey(cluster);
                     if (!isNew || RemainingMs < MinRetryMs) return error;
                     continue;
                 case OutcomeUnknownException error:
-                    if (!plan.IsDryRun) unknown[endpoint] = error;
+                    if (!plan.IsDryRun) MarkUnknown(endpoint, error, endpoint);
                     // Only this cluster knows the key, so it gets a second chance unless it was slow.
                     if (hasRepeated || elapsedMs > waitMs + (limitMs - waitMs) / 2 || RemainingMs <= 0)
                         return plan.IsDryRun ? new UnavailableException(error.Message) : error;
                     hasRepeated = true;
                     continue;
                 // During an upgrade, an older replica behind the same URL refuses excludeServers.
-                case InvalidRequestException when plan.Replaces is not null && canExclude && !endpoint.CanExclude && RemainingMs > 0:
+                case InvalidRequestException when plan.Replaces.Count > 0 && canExclude && !endpoint.CanExclude && RemainingMs > 0:
                     continue;
                 default:
                     return outcome;
@@ -158,9 +185,10 @@ internal sealed class Call(Plan plan, CallContext context)
     private async Task<object> PostAsync(Endpoint endpoint, bool hasKeys, bool canExclude, int waitSeconds, double limitMs)
     {
         var body = JsonNode.Parse((IsReadyOnly ? plan.ReadyBody : null) ?? plan.Body)!;
-        if (plan.Replaces is not null && canExclude) body["excludeServers"] = new JsonArray(plan.Replaces);
+        if (plan.Replaces.Count > 0 && canExclude) body["excludeServers"] = JsonSerializer.SerializeToNode(plan.Replaces);
         if (hasKeys && !plan.IsDryRun) body["idempotencyKey"] = key;
         if (waitSeconds > 0) body["waitSeconds"] = waitSeconds;
+        if (plan.Confirms is not null) body["confirm"] = true;
         var path = $"{Exchange.AllocationPath}?fieldValidation=Strict{(plan.IsDryRun ? "&dryRun=All" : "")}";
         try
         {
@@ -170,8 +198,12 @@ internal sealed class Call(Plan plan, CallContext context)
         }
         catch (TransportException error)
         {
-            if (error.WasConnected) return new OutcomeUnknownException(error.Message) { Endpoint = endpoint.Url };
-            return new UnavailableException(error.Message) { Endpoint = endpoint.Url };
+            return AllocatorException.ForLostResponse(error.Message, endpoint.Url, error.WasConnected);
+        }
+        catch (OperationCanceledException error) when (error.InnerException is TransportException { WasConnected: true })
+        {
+            MarkUnknown(endpoint, new OutcomeUnknownException(error.Message), endpoint);
+            throw;
         }
     }
 
@@ -180,7 +212,7 @@ internal sealed class Call(Plan plan, CallContext context)
     {
         var id = Plan.Digest(plan.Identity);
         if (hasNextCluster) return $"{id};next=url";
-        var waitsLater = Clock.NowMs + waitSeconds * 1000 < Math.Min(waitEnd, deadline - AfterWaitMs - 1000);
+        var waitsLater = Clock.NowMs + waitSeconds * 1000 < Math.Min(waitEnd, deadline - AfterWaitMs - plan.LoadMs - 1000);
         return id + (waitsLater ? ";next=wait" : "") + (wasOverloaded ? ";after=overload" : "");
     }
 
@@ -200,7 +232,7 @@ internal sealed class Call(Plan plan, CallContext context)
         var hasOthers = open.Count > 1;
         if (!IsEmpty(endpoint) && (hasOthers || plan.IsMultiCluster)) return 0;
         var wanted = Math.Ceiling((waitEnd - Clock.NowMs) / 1000);
-        var fits = Math.Floor((RemainingMs - AfterWaitMs) / 1000);
+        var fits = Math.Floor((RemainingMs - AfterWaitMs - plan.LoadMs) / 1000);
         // The allocator divides a multi-cluster wait into turns of its own.
         var longest = plan.IsMultiCluster ? MaxTurnSeconds : Math.Min(Math.Pow(2, round), MaxTurnSeconds);
         var turn = hasOthers ? Math.Min(longest, Math.Ceiling(fits / 2)) : MaxWaitSeconds;
@@ -216,6 +248,13 @@ internal sealed class Call(Plan plan, CallContext context)
         if (context.TimeoutMs >= FairTimeoutMs) endpoint.MarkDown(attemptStarted);
     }
 
+    private void MarkUnknown(Endpoint endpoint, AllocatorException error, object place)
+    {
+        var index = unknown.FindIndex(each => each.Place.Equals(place));
+        if (index < 0) unknown.Add((place, error, endpoint, key));
+        else unknown[index] = (place, error, endpoint, key);
+    }
+
     private void EndWait(Endpoint endpoint)
     {
         if (context.SameCluster) waitEnd = 0;
@@ -223,12 +262,7 @@ internal sealed class Call(Plan plan, CallContext context)
     }
 
     /// <summary>A definite response for the key shows that earlier attempts in that cluster hold no server. True if there were any.</summary>
-    private bool Resolve(Endpoint endpoint)
-    {
-        var before = unknown.Count;
-        foreach (var replica in context.SameCluster ? context.Endpoints : [endpoint]) unknown.Remove(replica);
-        return unknown.Count < before;
-    }
+    private bool Resolve(Endpoint endpoint) => unknown.RemoveAll(each => context.SameCluster ? each.Place is Endpoint : each.Place == endpoint) > 0;
 
     /// <summary>The key depends only on what it avoids, so a repeat of the call finds the same replacement.</summary>
     private void ChangeKey(string avoided)
@@ -238,21 +272,9 @@ internal sealed class Call(Plan plan, CallContext context)
     }
 
     /// <summary>Waits before the next round. Returns false if there is no time for one.</summary>
-    private async Task<bool> PauseAsync()
-    {
-        if (open.Any(CanWaitAt)) return true;
-        var askedMs = open.Min(each => errors.GetValueOrDefault(each)?.RetryAfter?.TotalMilliseconds) ?? 0;
-        for (var pauses = round; ; pauses++)
-        {
-            var pauseMs = askedMs + Math.Min(1000, 100 * Math.Pow(2, pauses)) * Random.Shared.NextDouble();
-            var spareMs = RemainingMs - MinRetryMs;
-            if (askedMs >= spareMs) return false;
-            await Task.Delay((int)Math.Ceiling(Math.Min(pauseMs, spareMs)), context.Cancellation).ConfigureAwait(false);
-            if (context.Budget.Take()) return true;
-            askedMs = 0;
-        }
-    }
+    private Task<bool> PauseAsync() =>
+        open.Any(CanWaitAt) ? Task.FromResult(true) : context.Budget.PauseAsync(round, open.Select(errors.GetValueOrDefault), deadline, context.Cancellation);
 
-    private static InvalidRequestException Unsupported(Endpoint endpoint, string feature, string effect) =>
+    public static InvalidRequestException Unsupported(Endpoint endpoint, string feature, string effect) =>
         new($"the allocator lacks the feature \"{feature}\", and {effect}") { Reason = "UNSUPPORTED", Endpoint = endpoint.Url };
 }

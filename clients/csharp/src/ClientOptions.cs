@@ -12,7 +12,7 @@ public sealed class ClientOptions
     /// <summary>For requests that name none.</summary>
     public string Namespace { get; init; } = "default";
 
-    /// <summary>The time for a call, not counting its waits. Default: 10 seconds.</summary>
+    /// <summary>The time for a call, not counting its Wait and Load. Default: 10 seconds.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>From <c>stadion token create</c>. It needs an https URL, except on loopback.</summary>

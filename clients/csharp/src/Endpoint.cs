@@ -36,7 +36,7 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
     public async Task<Response> SendAsync(Exchange exchange, CancellationToken cancellationToken)
     {
         var response = await transport.SendAsync(exchange, cancellationToken).ConfigureAwait(false);
-        if (response.HasServer) allocations.Record();
+        if (response.HasServer && exchange.Path.StartsWith(Exchange.AllocationPath, StringComparison.Ordinal)) allocations.Record();
         // A proxy's own error says nothing about the allocator behind it.
         if (response.Features is not null || response.Status is 200 or 501)
             features = response.Features?.Split(',', StringSplitOptions.TrimEntries) ?? [];

@@ -18,9 +18,12 @@ public abstract class AllocatorException(string message) : Exception(message)
     public TimeSpan? RetryAfter { get; set; }
 
     public override string Message => Endpoint is null ? base.Message : $"{Endpoint}: {base.Message}";
+
+    internal static AllocatorException ForLostResponse(string message, string endpoint, bool mayHaveWritten) =>
+        mayHaveWritten ? new OutcomeUnknownException(message) { Endpoint = endpoint } : new UnavailableException(message) { Endpoint = endpoint };
 }
 
-/// <summary>No server matches, or the world does not exist or cannot take the players.</summary>
+/// <summary>No server matches or loads in time, or the world does not exist or cannot take the players.</summary>
 public sealed class NoServerException(string message) : AllocatorException(message);
 
 /// <summary>The allocator was too busy until the deadline. Nothing was allocated.</summary>
@@ -36,6 +39,12 @@ public sealed class InvalidRequestException(string message) : AllocatorException
     {
         if (!holds) throw new InvalidRequestException(message);
     }
+
+    /// <summary>The allocator would read an empty name as none, which widens the request.</summary>
+    internal static void CheckNames(params (string Field, string? Value)[] names)
+    {
+        foreach (var (field, value) in names) Check(value != "", $"{field} must not be empty");
+    }
 }
 
 /// <summary>The token or a certificate was refused, by either side.</summary>
@@ -44,5 +53,8 @@ public sealed class NotAuthorizedException(string message) : AllocatorException(
 /// <summary>The request may have taken effect.</summary>
 public sealed class OutcomeUnknownException(string message) : AllocatorException(message);
 
-/// <summary>A confirmation came too late: the claim has expired or the server has ended.</summary>
+/// <summary>A confirmation came too late, or the match was ended while it loaded.</summary>
 public sealed class ServerEndedException(string message) : AllocatorException(message);
+
+/// <summary>No cluster has the match, or remembers its end.</summary>
+public sealed class MatchNotFoundException(string message) : AllocatorException(message);

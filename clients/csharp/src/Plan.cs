@@ -8,15 +8,20 @@ namespace Stadion.Client;
 /// <summary>What a call sends, apart from its wait. It shares nothing with the caller's request, which may change during retries.</summary>
 internal sealed record Plan
 {
-    private const string FleetLabel = "agones.dev/fleet";
+    public const string FleetLabel = "agones.dev/fleet";
     private const string RegionLabel = "topology.kubernetes.io/region";
     private const string MatchLabel = "match";
+    /// <summary>The allocator reads this as a failed ping, and Stadion 0.3.0 accepts no more.</summary>
+    private const double UnreachableMs = 60_000;
 
     public Plan(AllocateRequest request, string defaultNamespace)
     {
         var (fleet, matchId, world, @namespace) = (request.Fleet, request.MatchId, request.World, request.Namespace ?? defaultNamespace);
-        string?[] names = [fleet, @namespace, matchId, request.Replaces, world, request.Region];
-        Check(!names.Contains(""), "Fleet, Namespace, MatchId, Replaces, World and Region must not be empty");
+        CheckNames(("Fleet", fleet), ("Namespace", @namespace), ("MatchId", matchId), ("World", world), ("Region", request.Region));
+        Replaces = [.. (request.Replaces ?? []).Distinct().Order(StringComparer.Ordinal)];
+        Check(!Replaces.Any(string.IsNullOrEmpty), "Replaces must not have an empty name");
+        Check(!request.Backfill || (request.Seats is not null && world is null), "Backfill needs Seats, and cannot be used with a World");
+        Check(request.Load >= TimeSpan.Zero, $"Load must be 0 or more: {request.Load}");
         Check(fleet is not null || request.Selectors?.Count > 0, "the request needs Fleet or Selectors");
         Check(request.Wait >= TimeSpan.Zero, $"Wait must be 0 or more: {request.Wait}");
         Check(matchId is null || request.Labels?.ContainsKey(MatchLabel) != true, $"MatchId sets the label \"{MatchLabel}\", so Labels must not");
@@ -24,8 +29,11 @@ internal sealed record Plan
         var label = matchId is null || Regex.IsMatch(matchId, @"^[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?\z") ? matchId : Digest(matchId);
         var policies = request.PolicySelector;
         if (request.Region is not null) policies = (policies ?? new()) with { MatchLabels = With(policies?.MatchLabels, RegionLabel, request.Region) };
-        var latencies = request.Latencies?.Select(each => each with { Ms = Math.Round(each.Ms, MidpointRounding.AwayFromZero) });
-        var selectors = (request.Selectors is { Count: > 0 } given ? given : [new Selector()]).Select(each => new
+        var latencies = request.Latencies?.Select(each =>
+            each with { Ms = each.Ms is >= 0 and < UnreachableMs ? Math.Round(Math.Abs(each.Ms.Value), MidpointRounding.AwayFromZero) : UnreachableMs });
+        var tried = (request.Selectors is { Count: > 0 } given ? given : [new Selector()]).SelectMany<Selector, Selector>(each =>
+            request.Backfill && each.GameServerState != GameServerState.Allocated ? [each with { GameServerState = GameServerState.Allocated }, each] : [each]);
+        var selectors = tried.Select(each => new
         {
             MatchLabels = With(each.MatchLabels, FleetLabel, fleet),
             each.MatchExpressions,
@@ -44,6 +52,7 @@ internal sealed record Plan
             request.Scheduling,
             request.Priorities,
             ClaimTimeoutSeconds = Seconds(request.ClaimTimeout),
+            LoadSeconds = request.Load > TimeSpan.Zero ? Seconds(request.Load) : null,
             ExclusiveKey = world,
             MultiClusterSetting = IsMultiCluster ? new { Enabled = true, PolicySelector = policies, Latencies = latencies, request.MaxLatencyMs } : null,
         });
@@ -56,14 +65,16 @@ internal sealed record Plan
         IsMatch = matchId is not null && world is null && !request.DryRun;
         Identity = IsMatch ? $"{@namespace}\n{fleet}\n{matchId}" : Guid.NewGuid().ToString();
         Key = Digest(Identity);
-        (Replaces, IsWorld, IsDryRun) = (request.Replaces, world is not null, request.DryRun);
+        (IsWorld, IsDryRun) = (world is not null, request.DryRun);
         WaitMs = IsDryRun ? 0 : request.Wait.TotalMilliseconds;
+        LoadMs = IsDryRun ? 0 : Math.Ceiling(request.Load.TotalSeconds) * 1000;
         (string Feature, bool IsUsed)[] uses =
         [
             ("holds", request.Seats is not null),
             ("exclusive-key", IsWorld),
             ("world-region", IsWorld && IsMultiCluster),
-            ("exclude", IsWorld && Replaces is not null),
+            ("exclude", IsWorld && Replaces.Count > 0),
+            ("load", request.Load > TimeSpan.Zero),
             ("claim", request.ClaimTimeout > TimeSpan.Zero),
             ("latencies", request.Latencies?.Count > 0),
             ("dry-run", IsDryRun),
@@ -83,13 +94,19 @@ internal sealed record Plan
     public string Key { get; init; }
 
     /// <summary>Features that an endpoint must have, because it would otherwise ignore a part of the request.</summary>
-    public IReadOnlyList<string> Needs { get; }
+    public IReadOnlyList<string> Needs { get; init; }
 
     /// <summary>Later calls have the same identity.</summary>
     public bool IsMatch { get; }
 
-    public string? Replaces { get; }
-    public double WaitMs { get; }
+    /// <summary>Sorted, and without repeats.</summary>
+    public IReadOnlyList<string> Replaces { get; init; }
+
+    /// <summary>Set for a confirmation: the name of the server.</summary>
+    public string? Confirms { get; init; }
+
+    public double WaitMs { get; init; }
+    public double LoadMs { get; init; }
     public bool IsWorld { get; }
     public bool IsMultiCluster { get; }
     public bool IsDryRun { get; }

@@ -3,30 +3,6 @@ using System.Text.Json;
 
 namespace Stadion.Client;
 
-/// <summary>An allocation, or an error's status.</summary>
-internal sealed record Body
-{
-    public string GameServerName { get; init; } = "";
-    public string? Address { get; init; }
-    public PortBody[]? Ports { get; init; }
-    public ServerAddress[]? Addresses { get; init; }
-    public string? NodeName { get; init; }
-    public string? Region { get; init; }
-    public MetadataBody? Metadata { get; init; }
-    public Dictionary<string, Counter>? Counters { get; init; }
-    public Dictionary<string, ListBody>? Lists { get; init; }
-    public bool Replayed { get; init; }
-    public bool Ended { get; init; }
-    public int? Code { get; init; }
-    public string? Message { get; init; }
-    public ErrorInfo?[]? Details { get; init; }
-
-    public sealed record PortBody(string Name = "", int Port = 0);
-    public sealed record ListBody(string[]? Values, long Capacity);
-    public sealed record MetadataBody(Dictionary<string, string>? Labels, Dictionary<string, string>? Annotations);
-    public sealed record ErrorInfo(string? Domain, string? Reason, Dictionary<string, string>? Metadata);
-}
-
 /// <summary>Reads one of the allocator's responses.</summary>
 internal sealed class Response(int status, TimeSpan? retryAfter, string? features, string text, Func<string, string> redact)
 {
@@ -56,14 +32,15 @@ internal sealed class Response(int status, TimeSpan? retryAfter, string? feature
         var shown = redact(info?.Metadata?.GetValueOrDefault("message") ?? message);
         AllocatorException error = reason switch
         {
-            "NO_SERVER" or "WORLD_FULL" or "WORLD_UNAVAILABLE" or "WORLD_NOT_FOUND" => new NoServerException(shown),
+            "NO_SERVER" or "WORLD_FULL" or "WORLD_UNAVAILABLE" or "WORLD_NOT_FOUND" or "LOAD_TIMEOUT" => new NoServerException(shown),
             "OVERLOADED" or "CONTENTION" => new OverloadedException(shown),
             "UNAVAILABLE" => new UnavailableException(shown),
             "INVALID_REQUEST" or "UNKNOWN_NAMESPACE" or "UNKNOWN_FLEET" or "UNKNOWN_REGION" or "WORLD_IN_OTHER_FLEET" or "BAD_POLICY"
-                or "KEYS_UNAVAILABLE" => new InvalidRequestException(shown),
+                or "KEYS_UNAVAILABLE" or "SERVER_SHARED" => new InvalidRequestException(shown),
             "KEY_REUSED" => new InvalidRequestException(KeyReused),
             "OUTCOME_UNKNOWN" => new OutcomeUnknownException(shown),
             "SERVER_ENDED" => new ServerEndedException(shown),
+            "MATCH_NOT_FOUND" => new MatchNotFoundException(shown),
             // Agones and proxies give no reason.
             _ => (status, Body?.Code, message) switch
             {

@@ -34,7 +34,7 @@ internal sealed class Transport(string url, Credentials credentials) : IDisposab
     private SslClientAuthenticationOptions? poolTls;
     private bool isDisposed;
 
-    /// <summary>Throws TransportException, or OperationCanceledException if the caller cancels.</summary>
+    /// <summary>Throws TransportException. If the caller cancels, that is inside an OperationCanceledException.</summary>
     public async Task<Response> SendAsync(Exchange exchange, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -60,12 +60,13 @@ internal sealed class Transport(string url, Credentials credentials) : IDisposab
         }
         catch (Exception error) when (error is HttpRequestException or IOException or OperationCanceledException)
         {
-            cancellationToken.ThrowIfCancellationRequested();
             var isTimeout = limit.IsCancellationRequested;
             var wasConnected = content?.WasSent ?? error is not HttpRequestException
             {
                 HttpRequestError: HttpRequestError.NameResolutionError or HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError,
             };
+            if (cancellationToken.IsCancellationRequested)
+                throw new OperationCanceledException(null, new TransportException("cancelled", false, false, wasConnected), cancellationToken);
             var message = isTimeout ? $"no response within {limitMs:F0} ms" : Redact(error.GetBaseException().Message);
             var failure = new TransportException(message, error.InnerException is AuthenticationException, isTimeout, wasConnected);
             // A cut connection, or silence on all of them, suggests that the idle ones are dead too.

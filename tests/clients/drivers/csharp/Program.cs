@@ -8,9 +8,11 @@ using Stadion.Client;
 var json = new JsonSerializerOptions(JsonSerializerDefaults.Web)
 {
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
     Converters = { new JsonStringEnumConverter(), new Int64AsString() },
 };
 var clients = new ConcurrentDictionary<int, (AllocatorClient Client, ClientOptions Options)>();
+var results = new ConcurrentDictionary<int, MatchServer>();
 var cancellations = new ConcurrentDictionary<int, CancellationTokenSource>();
 
 while (Console.ReadLine() is { } line)
@@ -29,16 +31,15 @@ async Task Serve(JsonNode command)
     }
     catch (Exception failure)
     {
-        var kind = failure is OperationCanceledException ? "Cancelled" : failure.GetType().Name.Replace("Exception", "");
-        var reason = (failure as AllocatorException)?.Reason ?? "";
-        var error = new { kind, reason, failure.Message, text = $"{failure} {clients.GetValueOrDefault(of)}" };
-        Console.WriteLine(JsonSerializer.Serialize(new { id, error }, json));
+        Console.WriteLine(JsonSerializer.Serialize(new { id, error = Describe(failure, of) }, json));
     }
 }
 
 async Task<object?> Run(JsonNode command, int id, int of)
 {
     var cancellation = cancellations[id].Token;
+    var timeout = (double?)command["request"]?["timeoutMs"] is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
+    MatchName Match() => (int?)command["stored"] is { } stored ? StoreAndLoad(results[stored]) : Read<MatchName>(command["match"]);
     switch ((string?)command["op"])
     {
         case "open":
@@ -52,11 +53,44 @@ async Task<object?> Run(JsonNode command, int id, int of)
             await cancellations[of].CancelAsync();
             return null;
         case "allocate":
-            return await clients[of].Client.AllocateAsync(Read<AllocateRequest>(command["request"]), cancellation);
+            return results[id] = await clients[of].Client.AllocateAsync(Read<AllocateRequest>(command["request"]), cancellation);
+        case "confirm":
+            await ((Allocation)results[of]).ConfirmAsync(timeout, cancellation);
+            return null;
+        case "confirmMatch":
+            await clients[of].Client.ConfirmAsync(Match(), timeout, cancellation);
+            return null;
+        case "getMatch":
+            return results[id] = await clients[of].Client.GetMatchAsync(Match(), timeout, cancellation);
+        case "endMatch":
+            return await clients[of].Client.EndMatchAsync(Match(), timeout, cancellation);
+        case "listMatches":
+            var matches = new List<MatchInfo>();
+            try
+            {
+                await foreach (var match in clients[of].Client.ListMatchesAsync(Read<ListMatchesRequest>(command["request"]), cancellation))
+                    matches.Add(match);
+                return new { matches };
+            }
+            catch (Exception failure)
+            {
+                return new { matches, error = Describe(failure, of) };
+            }
         default:
             throw new NotSupportedException(command.ToJsonString());
     }
 }
+
+object Describe(Exception failure, int of) => new
+{
+    kind = failure is OperationCanceledException ? "Cancelled" : failure.GetType().Name.Replace("Exception", ""),
+    reason = (failure as AllocatorException)?.Reason ?? "",
+    failure.Message,
+    text = $"{failure} {clients.GetValueOrDefault(of)}",
+};
+
+static MatchServer StoreAndLoad(MatchServer result) =>
+    (MatchServer)JsonSerializer.Deserialize(JsonSerializer.Serialize(result, result.GetType()), result.GetType())!;
 
 T Read<T>(JsonNode? node) => Respell(node).Deserialize<T>(json)!;
 
@@ -66,6 +100,7 @@ static JsonNode? Respell(JsonNode? node) => node switch
     JsonObject fields => new JsonObject(fields.Select(field => field.Key switch
     {
         "url" => KeyValuePair.Create("urls", Respell(field.Value)),
+        "replaces" when field.Value is JsonValue => new(field.Key, new JsonArray(Respell(field.Value))),
         "gameServerState" => new(field.Key, new JsonObject { ["name"] = Respell(field.Value) }),
         "timeoutMs" => new("timeout", TimeSpan.FromMilliseconds((double)field.Value!).ToString()),
         _ when field.Key.EndsWith("Seconds") => new(field.Key[..^"Seconds".Length], TimeSpan.FromSeconds((double)field.Value!).ToString()),

@@ -1,0 +1,99 @@
+using System.Text.Json.Serialization;
+
+namespace Stadion.Client;
+
+/// <summary>A match and its server, as plain data that System.Text.Json can store and load. Text that does not apply is empty.</summary>
+public abstract record MatchServer
+{
+    public string Namespace { get; init; } = "";
+    public string Fleet { get; init; } = "";
+    public string MatchId { get; init; } = "";
+    public string World { get; init; } = "";
+
+    /// <summary>Never the same for two matches.</summary>
+    public string MatchUid { get; init; } = "";
+
+    /// <summary>The GameServer's name.</summary>
+    public string Name { get; init; } = "";
+
+    public string Address { get; init; } = "";
+
+    /// <summary>The first port, or 0 if the server has none.</summary>
+    public int Port { get; init; }
+
+    /// <summary><c>address:port</c>, with brackets around an IPv6 address.</summary>
+    public string HostPort => Address == "" ? "" : Address.Contains(':') ? $"[{Address}]:{Port}" : $"{Address}:{Port}";
+
+    public IReadOnlyDictionary<string, int> Ports { get; init; } = new Dictionary<string, int>();
+    public IReadOnlyList<ServerAddress> Addresses { get; init; } = [];
+    public string NodeName { get; init; } = "";
+
+    /// <summary>The region that a multi-cluster request chose.</summary>
+    public string Region { get; init; } = "";
+
+    /// <summary>The URL that returned this result.</summary>
+    public string Endpoint { get; init; } = "";
+
+    public IReadOnlyDictionary<string, string> Labels { get; init; } = new Dictionary<string, string>();
+    public IReadOnlyDictionary<string, string> Annotations { get; init; } = new Dictionary<string, string>();
+    public IReadOnlyDictionary<string, Counter> Counters { get; init; } = new Dictionary<string, Counter>();
+}
+
+public sealed record Allocation : MatchServer
+{
+    public IReadOnlyDictionary<string, AllocationList> Lists { get; init; } = new Dictionary<string, AllocationList>();
+
+    /// <summary>With a Load time: true if the game has loaded.</summary>
+    public bool Loaded { get; init; }
+
+    /// <summary>True if an earlier request made the allocation.</summary>
+    public bool Replayed { get; init; }
+
+    internal Func<TimeSpan?, CancellationToken, Task>? Confirm { get; init; }
+
+    /// <summary>Like the client's ConfirmAsync, but also works with Stadion 0.3.0. Without a ClaimTimeout, there is nothing to confirm.</summary>
+    /// <exception cref="InvalidRequestException">This result was stored and loaded. Pass it to the client's ConfirmAsync.</exception>
+    public Task ConfirmAsync(CancellationToken cancellationToken = default) => ConfirmAsync(null, cancellationToken);
+
+    /// <inheritdoc cref="ConfirmAsync(CancellationToken)"/>
+    public Task ConfirmAsync(TimeSpan? timeout, CancellationToken cancellationToken = default) =>
+        Confirm?.Invoke(timeout, cancellationToken)
+        ?? Task.FromException(new InvalidRequestException("a stored result has no client: pass it to AllocatorClient.ConfirmAsync"));
+}
+
+/// <summary>Only a running match has an address and ports.</summary>
+public sealed record MatchInfo : MatchServer
+{
+    public MatchState State { get; init; }
+    public IReadOnlyDictionary<string, MatchList> Lists { get; init; } = new Dictionary<string, MatchList>();
+
+    /// <summary>The server hosts several matches.</summary>
+    public bool Shared { get; init; }
+
+    /// <summary>The game has been asked to finish.</summary>
+    public bool Draining { get; init; }
+
+    public DateTimeOffset? StartedAt { get; init; }
+    public DateTimeOffset? EndedAt { get; init; }
+
+    /// <summary>Such as Completed, MatchEnded, ClaimTimeout or Unhealthy.</summary>
+    public string EndReason { get; init; } = "";
+
+    /// <summary>Who ended the match.</summary>
+    public string EndedBy { get; init; } = "";
+}
+
+public sealed record ServerAddress(string Type, string Address);
+
+public sealed record Counter(long Count, long Capacity);
+
+public sealed record AllocationList(IReadOnlyList<string> Values, long Capacity);
+
+/// <summary>In a list of matches, Values is empty unless the request has IncludeValues.</summary>
+public sealed record MatchList(IReadOnlyList<string> Values, int Count, int Capacity);
+
+[JsonConverter(typeof(JsonStringEnumConverter<MatchState>))]
+public enum MatchState { Loading, Running, Ended }
+
+[JsonConverter(typeof(JsonStringEnumConverter<EndResult>))]
+public enum EndResult { Ended, AlreadyEnded, NotFound }
