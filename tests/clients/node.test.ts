@@ -1,4 +1,4 @@
-/** The Node.js client's sources. `npm run test:conformance` runs the same scenarios on all three packages. */
+/** The Node.js client's sources. `npm run test:conformance` runs the same scenarios on every package. */
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { AllocatorClient, InvalidRequestError } from "../../clients/node/src/index.ts";
