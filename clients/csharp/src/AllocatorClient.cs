@@ -151,7 +151,8 @@ public sealed class AllocatorClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(match);
         var (@namespace, fleet, matchId, world, region) = (match.Namespace ?? options.Namespace, match.Fleet, match.MatchId, match.World, match.Region);
-        CheckNames(("Namespace", @namespace), ("Fleet", fleet), ("MatchId", matchId), ("World", world), ("Region", region), ("Name", match.Name), ("MatchUid", match.MatchUid));
+        CheckNames(("Namespace", @namespace), ("Fleet", fleet), ("MatchId", matchId), ("World", world), ("Region", region));
+        CheckNames(("Name", match.Name), ("MatchUid", match.MatchUid));
         var isExact = match.MatchUid is not null;
         var sameCluster = options.SameCluster || (world is not null && region is not null);
         var allowed = world is not null && !sameCluster && !isExact ? FirstEndpoint() : endpoints;

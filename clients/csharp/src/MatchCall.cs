@@ -8,8 +8,12 @@ internal sealed class MatchCall(string method, object request, CallContext conte
     /// <summary>A match is not called ended or unknown while a cluster that may have it has not said so.</summary>
     private static readonly Type[] Precedence =
     [
-        typeof(OutcomeUnknownException), typeof(OverloadedException), typeof(UnavailableException),
-        typeof(NotAuthorizedException), typeof(ServerEndedException), typeof(InvalidRequestException),
+        typeof(OutcomeUnknownException),
+        typeof(OverloadedException),
+        typeof(UnavailableException),
+        typeof(NotAuthorizedException),
+        typeof(ServerEndedException),
+        typeof(InvalidRequestException),
     ];
 
     private readonly string json = JsonSerializer.Serialize(request, Json.Options);
