@@ -27,7 +27,6 @@ const COPIES: readonly Copy[] = [
   { files: ["docker-bake.hcl"], prefix: /variable "TAG" \{\s+default = "/ },
   { files: ["sdks/cpp/CMakeLists.txt"], prefix: /^project\(agones VERSION / },
   { files: ["sdks/csharp/AgonesSDK.csproj", "clients/csharp/Stadion.Client.csproj"], prefix: /<Version>/ },
-  { files: ["tests/clients/drivers/csharp/Driver.csproj"], prefix: /"Stadion\.Client" Version="/ },
   { files: ["{sdks,tests/conformance/drivers}/csharp/**/*.csproj"], prefix: /"Stadion\.Sdk" Version="/ },
   { files: ["sdks/unity/package.json"], prefix: /"dev\.stadion\.sdk\.core": "/ },
   { files: ["sdks/godot/addons/stadion/plugin.cfg"], prefix: /^version="/ },
