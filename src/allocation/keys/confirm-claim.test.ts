@@ -65,6 +65,21 @@ test("a confirmation finds an allocation whose replica died before it stored the
   expect(pendingClaim(await world.get("a"))).toBeUndefined();
 });
 
+test("that confirmation stores the result, so a repeat after the match takes no second server", async () => {
+  const { world, writes, send } = await open();
+  const dying = await world.engine(atCall(3, { type: "delay", until: new Promise(() => {}) }));
+  void dying.allocate("default", requestOf(first));
+  const confirmation = { idempotencyKey: first.idempotencyKey, confirm: true };
+  await send(confirmation, true);
+  expect(writes).toEqual([]);
+  await send(confirmation);
+  const [record] = (await world.api.client.list(ALLOCATIONKEYS)).items;
+  expect(Number(record?.metadata.labels?.[EXPIRES_LABEL])).toBeGreaterThan(world.clock.now() / 1000 + 3600);
+  await change(world, "a", { state: "Shutdown" });
+  expect(await send(first)).toMatchObject({ ...confirmed, ended: true });
+  expect((await world.get("b")).status?.state).toBe("Ready");
+});
+
 test("a key is kept for longer than its claim timeout", async () => {
   const { world, send } = await open();
   await send(first);

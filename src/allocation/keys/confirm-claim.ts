@@ -12,7 +12,7 @@ import { type KeyContext, KeyRecord, retrying } from "./key-record.ts";
 const notConfirmed = (reason: Reason, message: string): Refusal =>
   new Refusal({ ...statusFailure("Gone", message), info: { reason } });
 
-/** Returns the server as it is now. Only a pending claim costs a write. */
+/** Returns the server as it is now. It writes only for a pending claim, or a result that was never stored. */
 export function confirmClaim(context: KeyContext, ticket: Ticket): Promise<GameServer> {
   const { spec, retryUntil, call } = ticket;
   const record = new KeyRecord(context, "server", ticket);
@@ -27,6 +27,8 @@ export function confirmClaim(context: KeyContext, ticket: Ticket): Promise<GameS
         `no allocation with the idempotency key ${key} is known: the key allocated nothing, or has expired`,
       );
     const { server } = state;
+    // The server shows the key's attempt only until its match ends.
+    if (state.type === "held" && !call.dryRun) await record.storeResult(state.server, "confirm");
     const allocated = state.type === "done" ? state.result : state.server;
     if (!isSameMatch(allocated, server))
       throw notConfirmed(

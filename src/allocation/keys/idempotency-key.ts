@@ -12,12 +12,12 @@
 import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
-import { stringifyJson } from "#api/meta/json.ts";
 import { pendingClaim } from "#rules/allocation/claim.ts";
+import { keyTag } from "#rules/allocation/decide-key.ts";
 import { isInMatch, isSameMatch } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import type { Ticket } from "../write/ticket.ts";
-import { attemptId, keyTag } from "../write/write-marks.ts";
+import { attemptId } from "../write/write-marks.ts";
 import type { Key } from "./key-record.ts";
 import { KeyRecord } from "./key-record.ts";
 import type { KeyedContext } from "./with-keys.ts";
@@ -87,10 +87,8 @@ export class IdempotencyKey implements Key {
   }
 
   async #recordResult(server: GameServer): Promise<void> {
-    const { name, namespace, uid, labels, annotations } = server.metadata;
-    const result = stringifyJson({ metadata: { name, namespace, uid, labels, annotations }, status: server.status });
     const attempt = this.#record.state?.attempt;
-    await this.#record.write({ attempt, result });
+    await this.#record.storeResult(server);
     const { cache, recentKeys } = this.#context;
     if (recentKeys.add(this.#keyId).size > MAX_RECENT_KEYS) recentKeys.delete(recentKeys.values().next().value ?? "");
     const entry = cache.entryOf(server);

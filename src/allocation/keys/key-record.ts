@@ -13,6 +13,7 @@ import {
   RECLAIMED_ANNOTATION,
 } from "#api/allocation/coordination.ts";
 import { KEY_RETENTION_MS, MAX_KEYS } from "#api/allocation/limits.ts";
+import { stringifyJson } from "#api/meta/json.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import { quoted } from "#api/meta/quote.ts";
 import { isAlreadyExists, isConflict, isNotFound, isRejected, statusError, unlessDeleted } from "#api/meta/status.ts";
@@ -176,6 +177,16 @@ export class KeyRecord {
         `new ${nounOf(this.#purpose)}s: the limit is ${MAX_KEYS} in ${KEY_RETENTION_MS / 60_000} minutes for each namespace`,
       ),
     );
+  }
+
+  /** Stores the server as the attempt allocated it. A confirmation may lack the request's fields, so it changes nothing else. */
+  async storeResult({ metadata, status }: GameServer, kind: CallKind = "record"): Promise<void> {
+    const { name, namespace, uid, labels, annotations } = metadata;
+    const result = stringifyJson({ metadata: { name, namespace, uid, labels, annotations }, status });
+    const stored = this.#stored;
+    if (!stored || !this.#requester.spec.confirm) return this.write({ attempt: this.state?.attempt, result }, kind);
+    const record = { ...stored, spec: { ...stored.spec, result } };
+    this.#stored = await this.#call(kind, (client) => client.update(ALLOCATIONKEYS, record), true);
   }
 
   async delete(): Promise<void> {

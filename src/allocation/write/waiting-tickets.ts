@@ -1,10 +1,11 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { keyTag } from "#rules/allocation/decide-key.ts";
 import { isInMatch } from "#rules/allocation/match-marks.ts";
 import type { DemandPublisher } from "../report/demand-publisher.ts";
 import type { AllocationCache } from "../select/allocation-cache.ts";
 import { deleteFrom } from "../select/selector-watches.ts";
 import type { Ticket } from "./ticket.ts";
-import { keyTag, newKeyTags } from "./write-marks.ts";
+import { newKeyTags } from "./write-marks.ts";
 
 /** False if no new server can help the request: its world is running, or it only joins one. */
 export function needsServer({ world, selectors }: Ticket, cache: AllocationCache): boolean {

@@ -1,6 +1,5 @@
 /** Annotations that show whether a write was applied after its response was lost or its process died. */
 
-import { hash } from "node:crypto";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { ATTEMPTS_ANNOTATION, marksOf } from "#rules/allocation/decide-key.ts";
 import { ALLOCATION_WRITES_ANNOTATION as WRITES_ANNOTATION } from "#rules/gameserver/write-ids.ts";
@@ -8,9 +7,6 @@ import { ALLOCATION_WRITES_ANNOTATION as WRITES_ANNOTATION } from "#rules/gamese
 const MAX_WRITERS = 16;
 
 const prefixOf = (mark: string): string => mark.slice(0, mark.indexOf("."));
-
-/** Ends an attempt's ID, so that every replica can tell from its cache which key got a server. A collision costs one read. */
-export const keyTag = (namespace: string, key = ""): string => hash("sha256", `${namespace}/${key}`).slice(0, 8);
 
 export const attemptId = (unique: string, expiresAt: number, tag: string): string =>
   `${Math.ceil(expiresAt / 1000).toString(36)}.${unique}.${tag}`;

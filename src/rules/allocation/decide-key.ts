@@ -1,4 +1,5 @@
 /** What the record of an idempotency key or a world means, given the server that it names. */
+import { hash } from "node:crypto";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { AllocationKeySpec, KeyPurpose } from "#api/allocation/coordination.ts";
@@ -9,6 +10,9 @@ import { hasMatchMarks, isBetweenMatches, withoutMatchMarks, worldOf } from "./m
 export const ATTEMPTS_ANNOTATION = "stadion.dev/allocation-attempts";
 /** Changed only to give a server a new resource version. */
 const FENCE_ANNOTATION = "stadion.dev/allocation-fence";
+
+/** Ends an attempt's ID, so that every replica can tell from its cache which key got a server. */
+export const keyTag = (namespace: string, key = ""): string => hash("sha256", `${namespace}/${key}`).slice(0, 8);
 
 export type KeyState =
   /** The key has no server, and cannot get one until its record changes. */
