@@ -179,6 +179,11 @@ function validateListAction(action: ListAction, path: string): readonly FieldErr
   if (!holdSeconds || errors.length > 0) return errors;
   const held = new Set(addValues);
   if (held.size === 0) return [required(child(path, "addValues"), "holdSeconds needs at least one value to hold")];
+  const empty = addValues?.indexOf("") ?? -1;
+  if (empty >= 0)
+    errors.push(
+      invalid(index(child(path, "addValues"), empty), "", "must not be empty, because it names the player of a seat"),
+    );
   if (capacity != null && capacity < held.size)
     errors.push(
       invalid(child(path, "capacity"), capacity, `must be at least ${held.size}, the number of values to hold`),

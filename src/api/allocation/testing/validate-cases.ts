@@ -30,6 +30,9 @@ export const refusals: readonly ValidationCase[] = [
   row("a hold without values", { lists: { p: { holdSeconds: 1 } } }, [
     "spec.lists[p].addValues: Required value: holdSeconds needs at least one value to hold",
   ]),
+  row("a hold of an empty value", { lists: { p: { addValues: ["a", ""], holdSeconds: 1 } } }, [
+    'spec.lists[p].addValues[1]: Invalid value: "": must not be empty, because it names the player of a seat',
+  ]),
   row(
     "a hold that the same action undoes",
     { lists: { p: { addValues: ["a", "b", "b"], deleteValues: ["a"], capacity: 1n, holdSeconds: 1 } } },
