@@ -1,18 +1,19 @@
 /** The callers' match IDs on a server. docs/adr/0020-matches-are-found-on-their-servers.md has the reasons. */
 import { hash } from "node:crypto";
-import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
+import { FLEET_LABEL, LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { isLabelValue } from "#api/meta/names.ts";
 import type { ObjectMeta } from "#api/meta/object.ts";
-import { wasAllocatedAgain } from "../gameserver/state-times.ts";
+import { wasAllocatedAgain, wasReused } from "../gameserver/state-times.ts";
 import { currentAllocation, SDK_ALLOCATION_ANNOTATION } from "../gameserver/write-ids.ts";
+import { ATTEMPTS_ANNOTATION, keyTag } from "./decide-key.ts";
 import { fleetsNamedBy } from "./match.ts";
 import { stayOf } from "./match-marks.ts";
 
 /** The label has the ID, or its digest if it is no label value. The annotation of the same name has the whole ID. */
 export const MATCH_LABEL = "match";
-/** `STAY,LAST_ALLOCATED,LABEL,…`: the IDs of a server that requests have joined, oldest first. */
+/** `STAY,LAST_ALLOCATED,LABEL,…`: the IDs of a server that was joined or reused, oldest first. */
 const HOSTED_ANNOTATION = "stadion.dev/hosted-matches";
 /** Stands for any number of matches without an ID. */
 const UNNAMED = "*";
@@ -59,7 +60,22 @@ export function matchIdIn(metadata: Pick<ObjectMeta, "labels" | "annotations"> |
 }
 
 /** The latest ID of the server's current match. */
-export const matchIdOf = (server: GameServer): string | undefined => stayOf(server) && matchIdIn(server.metadata);
+export function matchIdOf(server: GameServer): string | undefined {
+  const stay = stayOf(server);
+  const matchId = stay && matchIdIn(server.metadata);
+  return matchId && (!wasReused(server) || isGivenInStay(server, stay, matchId)) ? matchId : undefined;
+}
+
+/** An older allocator leaves the last match's ID in place and records none, so only its request's key shows that an ID is new. */
+function isGivenInStay({ metadata }: GameServer, stay: string, matchId: string): boolean {
+  const { namespace = "", labels, annotations } = metadata;
+  if (annotations?.[HOSTED_ANNOTATION]?.startsWith(`${stay},`)) return true;
+  const attempts = annotations?.[ATTEMPTS_ANNOTATION]?.split(",") ?? [];
+  return [labels?.[FLEET_LABEL] ?? "", ""].some((fleet) => {
+    const tag = keyTag(namespace, matchKeyOf(namespace, fleet, matchId));
+    return attempts.some((id) => id.endsWith(`.${tag}`));
+  });
+}
 
 function hosted(server: GameServer): { readonly labels: readonly string[]; readonly isComplete: boolean } {
   const { labels = {}, annotations = {} } = server.metadata;
@@ -98,24 +114,28 @@ export const hasStaleMatchId = (server: GameServer): boolean =>
   server.status?.state !== "Allocated" ||
   (!stayOf(server) && server.metadata.annotations?.[SDK_ALLOCATION_ANNOTATION] !== undefined);
 
-/** Records who shares the server, if the request has joined `base`. `allocated` has its match marks and its time. */
+/** Records the IDs of a server that the request joins or reuses. `allocated` has its match marks and its time. */
 export function withHostedMatches(base: GameServer, allocated: GameServer, spec: GameServerAllocationSpec): GameServer {
-  if (base.status?.state !== "Allocated") return allocated;
-  const { labels: earlier, isComplete } = hosted(base);
   const matchId = matchIdIn(spec.metadata);
-  if (earlier.length === 0 && !matchId) return allocated;
-  const hasUnnamed = earlier.length === 0 || !isComplete || (!matchId && takesRoom(spec));
-  const labels = [
-    ...new Set([...earlier, ...(hasUnnamed ? [UNNAMED] : []), ...(matchId ? [matchLabelOf(matchId)] : [])]),
-  ];
-  // The first ID names a lobby for as long as it runs.
-  while (labels.join().length > MAX_HOSTED_LENGTH) labels.splice(1, 1);
+  const own = matchId ? [matchLabelOf(matchId)] : [];
+  const labels = base.status?.state === "Allocated" ? afterJoin(base, own, spec) : wasReused(base) ? own : [];
+  if (labels.length === 0) return allocated;
   const { metadata } = allocated;
   const value = [stayOf(allocated), metadata.annotations?.[LAST_ALLOCATED_ANNOTATION], ...labels].join();
   return {
     ...allocated,
     metadata: { ...metadata, annotations: { ...metadata.annotations, [HOSTED_ANNOTATION]: value } },
   };
+}
+
+function afterJoin(base: GameServer, own: readonly string[], spec: GameServerAllocationSpec): string[] {
+  const { labels: earlier, isComplete } = hosted(base);
+  if (earlier.length + own.length === 0) return [];
+  const hasUnnamed = earlier.length === 0 || !isComplete || (own.length === 0 && takesRoom(spec));
+  const labels = [...new Set([...earlier, ...(hasUnnamed ? [UNNAMED] : []), ...own])];
+  // The first ID names a lobby for as long as it runs.
+  while (labels.join().length > MAX_HOSTED_LENGTH) labels.splice(1, 1);
+  return labels;
 }
 
 /** Seats add players to the running match, but a counter may stand for rooms, unless the request names the match. */

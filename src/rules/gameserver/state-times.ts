@@ -33,6 +33,10 @@ export const matchStart = (server: GameServer): number | undefined =>
 export const wasAllocatedAgain = (server: GameServer): boolean =>
   storedTime(server, MATCH_START_ANNOTATION) !== undefined;
 
+/** True once the server has returned to Ready after a match. */
+export const wasReused = ({ metadata }: GameServer): boolean =>
+  Boolean(metadata.annotations?.[READY_SINCE_ANNOTATION]?.split("/")[1]);
+
 /** When the server became Ready, if that was stored and it has not been allocated since. */
 export const readySince = (server: GameServer): number | undefined =>
   parseTime(storedTime(server, READY_SINCE_ANNOTATION));
