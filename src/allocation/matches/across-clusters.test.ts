@@ -4,7 +4,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { parseClientPermissions } from "#api/allocation/permissions.ts";
 import { NAMESPACES, SECRETS } from "#api/core/resources.ts";
 import { GAMESERVERALLOCATIONPOLICIES, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
-import { pendingClaim } from "#rules/allocation/claim.ts";
+import { isAbandoned, pendingClaim } from "#rules/allocation/claim.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
@@ -197,4 +197,15 @@ test("a load in another region needs no permission there, and a crash leads to a
   const gameServerName = await loading();
   await editServer(asia.client, gameServerName, {}, LOADED);
   expect(await allocating).toMatchObject({ gameServerName, loaded: true, region: "asia" });
+});
+
+test("a caller that leaves during a load in another region abandons the server there", async () => {
+  const { allocate, asia } = await open({ clientPermissions: undefined });
+  const caller = new AbortController();
+  const allocating = allocate({ ...inRegion("asia"), matchId: "m-1", loadSeconds: 30 }, { signal: caller.signal });
+  await eventually(() => expect(asia.asked).toMatchObject([{ method: "awaitLoad" }]), { every: 5 });
+  caller.abort();
+  await expect(allocating).rejects.toThrow("OUTCOME_UNKNOWN");
+  const { gameServerName } = await asia.call("getMatch", match);
+  await eventually(async () => expect(isAbandoned(await asia.get(gameServerName))).toBe(true), { every: 5 });
 });

@@ -2,6 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { order } from "#api/meta/object-order.ts";
 import { shown } from "#api/meta/quote.ts";
 import {
+  type AbandonLoadResponse,
   type ConfirmMatchResponse,
   type EndMatchResponse,
   ForwardedSchema,
@@ -125,6 +126,10 @@ export class AcrossClusters implements Handlers {
   /** Its caller knows the cluster. */
   awaitLoad(request: MatchRequest, call: MatchCall): Promise<Match> {
     return this.#local("awaitLoad", request, call);
+  }
+
+  abandonLoad(request: MatchRequest, call: MatchCall): Promise<AbandonLoadResponse> {
+    return this.#local("abandonLoad", request, call);
   }
 
   /** Makes sure that a name which is not unique ends only one match. Ended ones count, so that a repeat does not move on to the next. */

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { isAbandoned } from "#rules/allocation/claim.ts";
 import { matchOutcome } from "#rules/endings/classify.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted } from "#runtime/runnable.ts";
@@ -9,6 +10,7 @@ import type { CallOptions } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { JOIN, LOADED, openMatches } from "#tests/controller-harness/matches.ts";
 import { runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
+import { SHUTTING_DOWN } from "../failure.ts";
 import { pipelineToProcessor } from "../pipeline.ts";
 import { unwrap, wrap } from "../processor/protocol.ts";
 import { fromRequest, toRequest } from "../protocol/request.ts";
@@ -51,21 +53,18 @@ test("the address is held back until the game has loaded, whatever its last matc
   expect(await stateOf("a")).toBe("Allocated");
 });
 
-test.each([LOAD, { loadSeconds: 10 }])(
-  "a server that does not load counts against its build, and %j gets another",
-  async (spec) => {
-    const { begin, edit, clock, loading, world } = await open("a", "b");
-    const request = await begin(spec);
-    const before = await world.get(await loading());
-    await clock.advance(10_000);
-    const after = await world.get(before.metadata.name ?? "");
-    expect(after.metadata.annotations?.["stadion.dev/end-reason"]).toBe("LoadTimeout");
-    expect(matchOutcome(before, after, { pod: undefined, node: undefined })).toBe("Failed");
-    const gameServerName = await loading();
-    await edit(gameServerName, {}, LOADED);
-    expect(request.result).toMatchObject({ gameServerName, loaded: true });
-  },
-);
+test.each([LOAD, { loadSeconds: 10 }])("a server that does not load has failed, and %j gets another", async (spec) => {
+  const { begin, edit, clock, loading, world } = await open("a", "b");
+  const request = await begin(spec);
+  const before = await world.get(await loading());
+  await clock.advance(10_000);
+  const after = await world.get(before.metadata.name ?? "");
+  expect(after.metadata.annotations?.["stadion.dev/end-reason"]).toBe("LoadTimeout");
+  expect(matchOutcome(before, after, { pod: undefined, node: undefined })).toBe("Failed");
+  const gameServerName = await loading();
+  await edit(gameServerName, {}, LOADED);
+  expect(request.result).toMatchObject({ gameServerName, loaded: true });
+});
 
 test("after a crash while loading, a repeat and a confirmation by key find the second server", async () => {
   const { begin, edit, loading, allocate, replica } = await open("a", "b", "c");
@@ -97,6 +96,45 @@ test("a deadline during the load is an unknown outcome, and the server is still 
   expect(request.result).toContain("OUTCOME_UNKNOWN");
   await clock.advance(7000);
   expect(await stateOf("a")).toBe("Shutdown");
+});
+
+test.each(["leaves", "runs out of time"])(
+  "a caller that %s during the load abandons its server, until a repeat gets it",
+  async (how) => {
+    const { begin, clock, edit, world, replica } = await open("a");
+    const caller = new AbortController();
+    await begin(LOAD, how === "leaves" ? { signal: caller.signal } : { timeoutMs: 2000 });
+    caller.abort();
+    await clock.advance(3000);
+    await edit("a", {}, LOADED);
+    expect(isAbandoned(await world.get("a"))).toBe(true);
+    const repeat = await begin(LOAD, {}, (await replica()).start);
+    expect([repeat.result, isAbandoned(await world.get("a"))]).toMatchObject([{ loaded: true }, false]);
+  },
+);
+
+type Opened = Awaited<ReturnType<typeof open>>;
+
+test.each<[string, (it: Opened, caller: AbortController) => Promise<unknown>]>([
+  ["a repeat is waiting", async ({ begin, replica }) => begin(LOAD, {}, (await replica()).start)],
+  ["another request has joined", ({ begin }) => begin({ ...JOIN, loadSeconds: 10 })],
+  ["the replica is stopping", async (_, caller) => caller.abort(SHUTTING_DOWN)],
+])("a server that is loading is not abandoned if %s", async (_, meanwhile) => {
+  const it = await open("a");
+  const caller = new AbortController();
+  await it.begin(LOAD, { signal: caller.signal });
+  await meanwhile(it, caller);
+  caller.abort();
+  await it.clock.advance(1000);
+  expect(isAbandoned(await it.world.get("a"))).toBe(false);
+});
+
+test("a repeat that leaves does not abandon the server that the first request waits for", async () => {
+  const { begin, clock, requests } = await open("a");
+  await begin();
+  await begin(LOAD, { timeoutMs: 1000 });
+  await clock.advance(2000);
+  expect(requests.filter((verb) => verb === "update")).toHaveLength(1);
 });
 
 test("ending a match that is loading ends its call too", async () => {

@@ -7,13 +7,14 @@ import { isLoaded, stayWithLoad } from "#rules/allocation/load.ts";
 import { STAY_ANNOTATION } from "#rules/allocation/match-marks.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
+import type { Logger } from "#runtime/logger.ts";
 import { SharedLimit } from "../admit/request-limits.ts";
 import type { Call } from "../call.ts";
-import { failureOf, overloaded, statusFailure } from "../failure.ts";
+import { failureOf, overloaded, SHUTTING_DOWN, statusFailure } from "../failure.ts";
 import { type Allocate, allocated, failed, type Outcome, refused } from "../outcome.ts";
 import { isForwarded } from "../route/forwarded-request.ts";
 import type { FindPlaces } from "./clusters.ts";
-import { LOAD_WAIT_MS, reasonOf, refusal } from "./service.ts";
+import { type Input, LOAD_WAIT_MS, type Output, reasonOf, refusal } from "./service.ts";
 
 /** A build that never loads must not use up a fleet. */
 export const MAX_SERVERS = 3;
@@ -28,28 +29,52 @@ const MIN_TRY_MS = 1000;
 interface Options {
   readonly maxApiWaits?: number | undefined;
   readonly clock: Clock;
+  readonly log?: Logger | undefined;
 }
 
 export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: Options): Allocate {
-  const { clock, maxApiWaits = DEFAULT_MAX_API_WAITS } = options;
+  const { clock, log, maxApiWaits = DEFAULT_MAX_API_WAITS } = options;
   const direct = new SharedLimit(MAX_WAITING_REQUESTS);
   // With the requests that wait for a server, this still leaves slots of the API server to those that wait for nothing.
   const inApiServer = new SharedLimit(Math.ceil(maxApiWaits / 2));
 
-  /** One wait. Resolves with null if the match is certainly over, and rejects if its cluster did not say. */
-  const ask = async (namespace: string, status: GameServerAllocationStatus, call: Call): Promise<Match | null> => {
-    const { gameServerName, source, metadata } = status;
+  /** Calls the cluster that has the allocation. Rejects with `AggregateError` if it was asked and failed. */
+  const send = async <M extends "awaitLoad" | "abandonLoad">(
+    method: M,
+    namespace: string,
+    { gameServerName, source, metadata }: GameServerAllocationStatus,
+    call: Call,
+  ): Promise<Output<M>> => {
     const places = (await placesOf({ namespace, region: "" }, call)).filter(({ sources }) => sources.includes(source));
     if (places.length === 0) throw new Error(`no policy leads to ${source}`);
     const deadline = call.deadline.atMost(2 * LOAD_WAIT_MS);
     const replies = places.map((place) => {
       const fields = { namespace: place.namespace, gameServerName, matchUid: metadata?.annotations?.[STAY_ANNOTATION] };
+      const request = create(MatchRequestSchema, fields) as Input<M>;
       return deadline.run(call.signal, (signal) =>
-        place.serve("awaitLoad", create(MatchRequestSchema, fields), { ...call, deadline, signal, callerName: "" }),
+        place.serve(method, request, { ...call, deadline, signal, callerName: "" }),
       );
     });
-    return Promise.any(replies).catch(({ errors }: AggregateError) =>
-      errors.every((error) => reasonOf(error) === "MATCH_NOT_FOUND") ? null : Promise.reject(errors[0]),
+    return Promise.any(replies);
+  };
+
+  /** One wait. Resolves with null if the match is certainly over, and rejects if its cluster did not say. */
+  const ask = (namespace: string, status: GameServerAllocationStatus, call: Call): Promise<Match | null> =>
+    send("awaitLoad", namespace, status, call).catch((error: unknown) =>
+      error instanceof AggregateError && error.errors.every((each) => reasonOf(each) === "MATCH_NOT_FOUND")
+        ? null
+        : Promise.reject(error),
+    );
+
+  /** The engine removes the label from a server that it gives to a repeat, even if the label comes later. */
+  const abandon = (namespace: string, status: GameServerAllocationStatus, call: Call): void => {
+    // Only the request that took the server knows that no caller has it. A stopping replica's caller goes to another.
+    if (status.replayed || call.signal.reason === SHUTTING_DOWN) return;
+    const own = { ...call, deadline: Deadline.after(clock, 2 * LOAD_WAIT_MS), signal: new AbortController().signal };
+    const gsKey = `${namespace}/${status.gameServerName}`;
+    send("abandonLoad", namespace, status, own).then(
+      () => log?.warn({ gsKey }, "allocated a game server, but its caller did not wait until it had loaded"),
+      (error: unknown) => log?.warn({ error, gsKey }, "cannot label the game server"),
     );
   };
 
@@ -81,6 +106,7 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
       // Another request has joined without waiting, so the server is not ended.
       if (match?.state === "Running" && due.hasPassed) return finish(false, match);
     }
+    abandon(request.metadata.namespace ?? "", status, call);
     const timeout = statusFailure("Timeout", `game server ${status.gameServerName} has not loaded yet`);
     return failed(call.signal.aborted ? failureOf(call.signal.reason) : timeout, true);
   };

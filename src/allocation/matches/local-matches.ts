@@ -6,6 +6,8 @@ import { isNewerVersion } from "#api/meta/object-order.ts";
 import { isConflict, isObjectNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import {
+  type AbandonLoadResponse,
+  AbandonLoadResponseSchema,
   type ConfirmMatchResponse,
   ConfirmMatchResponseSchema,
   type EndMatchResponse,
@@ -16,11 +18,12 @@ import {
   type Match,
   type MatchRequest,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
-import { confirmed, isAbandoned, pendingClaim } from "#rules/allocation/claim.ts";
+import { confirmed, isAbandoned, pendingClaim, withAbandoned } from "#rules/allocation/claim.ts";
 import { isLoaded, stayWithLoad } from "#rules/allocation/load.ts";
 import { hostsSeveral } from "#rules/allocation/match-ids.ts";
 import { isInMatch } from "#rules/allocation/match-marks.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
+import { wasAllocatedAgain } from "#rules/gameserver/state-times.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { Admission } from "../admit/admission.ts";
@@ -63,8 +66,10 @@ export class LocalMatches implements Handlers {
   readonly #misses: FreshReads;
   readonly #confirmations: Lane;
   readonly #endings: Lane;
+  readonly #abandonments: Lane;
+  readonly #onAbandoned: () => void;
 
-  constructor(index: MatchIndex, client: Client, clock: Clock) {
+  constructor(index: MatchIndex, client: Client, clock: Clock, onAbandoned: () => void) {
     const lane = (slots: number, perSecond: number): Lane => ({
       reads: new FreshReads(client, { slots, perSecond }, clock),
       writes: new Admission(slots, clock),
@@ -75,6 +80,8 @@ export class LocalMatches implements Handlers {
     this.#misses = new FreshReads(client, { slots: 4, perSecond: 50 }, clock);
     this.#confirmations = lane(16, 400);
     this.#endings = lane(8, 100);
+    this.#abandonments = lane(2, 50);
+    this.#onAbandoned = onAbandoned;
   }
 
   async getMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
@@ -144,6 +151,19 @@ export class LocalMatches implements Handlers {
       cached.running.length + cached.ended.length > 0 ? cached : await this.#read(request, this.#misses, call);
     const running = found.running.filter(({ server }) => stayWithLoad(server.metadata.annotations));
     return this.#best(request, { ...found, running }, false);
+  }
+
+  async abandonLoad(request: MatchRequest, call: MatchCall): Promise<AbandonLoadResponse> {
+    if (!request.gameServerName || !request.matchUid) throw notFound(request);
+    const labelled = ({ server }: RunningMatch): GameServer | undefined => {
+      // A request that has joined has a caller of its own.
+      if (!stayWithLoad(server.metadata.annotations) || wasAllocatedAgain(server)) return undefined;
+      const next = withAbandoned(server, true);
+      return next !== server && isAbandoned(next) ? next : undefined;
+    };
+    const { running } = await this.#update(request, this.#abandonments, call, labelled);
+    if (running.some(labelled)) this.#onAbandoned();
+    return create(AbandonLoadResponseSchema);
   }
 
   #cached(request: MatchRequest): Found {

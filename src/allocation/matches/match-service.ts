@@ -6,6 +6,7 @@ import type { Informer } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TIMED_OUT } from "#runtime/deadline.ts";
 import type { RestorePause } from "../admit/restore-pause.ts";
+import type { EngineMetrics } from "../write/engine.ts";
 import { AcrossClusters } from "./across-clusters.ts";
 import { checkRequest } from "./check-request.ts";
 import { type FindPlaces, findPlaces, type Policies } from "./clusters.ts";
@@ -23,6 +24,7 @@ export interface MatchServiceOptions {
   readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready">;
   readonly policies: Policies;
   readonly restores?: RestorePause | undefined;
+  readonly metrics?: Pick<EngineMetrics, "abandoned"> | undefined;
   readonly clock: Clock;
 }
 
@@ -31,10 +33,11 @@ export interface Matches {
   readonly placesOf: FindPlaces;
 }
 
-export function matchService({ client, gameServers, policies, restores, clock }: MatchServiceOptions): Matches {
+export function matchService(options: MatchServiceOptions): Matches {
+  const { client, gameServers, policies, restores, metrics, clock } = options;
   const index = new MatchIndex(clock);
   gameServers.addHandler(index);
-  const inCluster = serving(new LocalMatches(index, client, clock));
+  const inCluster = serving(new LocalMatches(index, client, clock, () => metrics?.abandoned()));
   const local: ServeMatches = async (method, request, call) => {
     if (!gameServers.synced) await gameServers.ready();
     restores?.throwIfPaused();

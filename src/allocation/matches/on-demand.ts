@@ -7,9 +7,10 @@ import { aborted, type Runnable } from "#runtime/runnable.ts";
 import { RestorePause } from "../admit/restore-pause.ts";
 import type { ApiCheck } from "../route/api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "../route/cluster-monitor.ts";
-import { type Matches, matchService } from "./match-service.ts";
+import { type Matches, type MatchServiceOptions, matchService } from "./match-service.ts";
 
-export type OnDemandOptions = ClusterOptions & { readonly systemNamespace?: string };
+export type OnDemandOptions = ClusterOptions &
+  Pick<MatchServiceOptions, "metrics"> & { readonly systemNamespace?: string };
 
 export function matchesOnDemand(checkApi: ApiCheck, options: OnDemandOptions): Matches & Runnable {
   const { client, clock, log, random, systemNamespace: namespace } = options;
@@ -21,7 +22,7 @@ export function matchesOnDemand(checkApi: ApiCheck, options: OnDemandOptions): M
     const cache = { clock, log, random, acceptList: restores?.acceptList, transform: shareEqualParts<GameServer>() };
     const gameServers = createInformer(client, GAMESERVERS, cache);
     const policies = new ClusterMonitor(checkApi, options);
-    matches = matchService({ client, gameServers, policies, restores, clock });
+    matches = matchService({ client, gameServers, policies, restores, metrics: options.metrics, clock });
     needed.resolve([gameServers, policies]);
     return matches;
   };

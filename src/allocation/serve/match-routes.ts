@@ -88,6 +88,7 @@ export function matchRoutes(serve: ServeMatches, access: Access, waitsEnd: Abort
         confirmMatch: overGrpc("confirmMatch"),
         endMatch: overGrpc("endMatch"),
         awaitLoad: overGrpc("awaitLoad"),
+        abandonLoad: overGrpc("abandonLoad"),
       }),
     rest: (request, response, arrival) =>
       void overRest(request, response, arrival).catch((error: unknown) => sendFailure(response, failureOf(error))),
