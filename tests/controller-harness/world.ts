@@ -9,6 +9,7 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { createScheduler } from "#cluster/scheduler/scheduler.ts";
+import { createLoadController } from "#controllers/allocation/load-controller.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
 import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
@@ -108,6 +109,7 @@ export class World {
     const controllers = [
       ...(this.#options.endings ? [endings, records] : []),
       createLifetimeController(shared),
+      createLoadController(shared),
       ...(consolidator ? [consolidator] : []),
       createDrainController({ ...shared, consolidator }),
       ...createGameServerControllers({ ...shared, ports, pod: { ...pod, vacatedNode: () => consolidator?.node } }),

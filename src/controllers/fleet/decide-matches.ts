@@ -34,7 +34,8 @@ export function countsAs(
   const outcome = matchOutcome(before, after, around);
   const reason = outcome && hasEnded(after) ? classifyEnding(before, after, around) : undefined;
   if (outcome === "Completed" || reason === "MaxAllocatedSeconds") return "completed";
-  if (outcome !== "Failed") return undefined;
+  // Without another build, nothing shows whether the caller's `loadSeconds` can be met.
+  if (outcome !== "Failed" || reason === "LoadTimeout") return undefined;
   // Without sidecar containers, even an exit with 0 makes a server Unhealthy.
   const exit = gameExit(after, around.pod) ?? previousExit(after, around.pod);
   const isLong = now - (matchStart(before) ?? Infinity) >= LONG_MATCH_MS;

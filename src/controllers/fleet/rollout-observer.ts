@@ -3,8 +3,10 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { Node } from "#api/core/node.ts";
+import { storedEndReason } from "#api/endings/end-reason.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { byAge } from "#api/meta/object-order.ts";
+import { isLoaded, loadLimit } from "#rules/allocation/load.ts";
 import { isDisrupted, matchOutcome } from "#rules/endings/classify.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isInCanary } from "#rules/fleet/rollout.ts";
@@ -44,6 +46,8 @@ interface Watch {
   /** When the last drain, and the last drain or shortage of nodes, ended; infinite while one lasts. */
   drainEnd: number;
   shortageEnd: number;
+  /** The shortest `loadSeconds` that a server of the stable set was seen to meet. */
+  metLoadSeconds: number;
   /** Matches that are not in the fleet's status yet. */
   ended: MatchCounts;
   /** Matches that have ended since the first failure that is still waiting. */
@@ -164,18 +168,21 @@ export class RolloutObserver {
   }
 
   #changed(before: GameServer, after: GameServer): void {
-    if (this.#bySet.size === 0 || before.status?.state === after.status?.state) return;
+    if (this.#bySet.size === 0) return;
     const set = controllerOf(after)?.uid;
     const watch = this.#bySet.get(set);
     if (!watch) return;
     const { name, annotations } = after.metadata;
+    if (set === watch.stable && isLoaded(annotations))
+      watch.metLoadSeconds = Math.min(watch.metLoadSeconds, loadLimit(after)?.seconds ?? Infinity);
+    if (before.status?.state === after.status?.state) return;
     // Otherwise no server would grow older than `lifetime.maxReadySeconds`.
     const inherited = isActive(after) ? watch.upSince.get(annotations?.[REPLACES_ANNOTATION]) : undefined;
     if (inherited !== undefined) watch.upSince.getOrInsert(name, inherited);
     if (!isActive(before)) return;
     const surroundings = surroundingsOf(this.#informers, after);
     const outcome = matchOutcome(before, after, surroundings);
-    if (watch.stable && (outcome === "Completed" || outcome === "Failed"))
+    if (watch.stable && (outcome === "Completed" || outcome === "Failed") && !missedUnprovenLimit(watch, after))
       this.#count(watch, set === watch.stable, outcome === "Failed");
     if (set !== watch.current) return;
 
@@ -199,6 +206,10 @@ export class RolloutObserver {
     else watch.ended = addCounts(watch.ended, match);
   }
 }
+
+/** The caller chooses the limit, and may choose one that no build can meet. */
+const missedUnprovenLimit = ({ metLoadSeconds }: Watch, server: GameServer): boolean =>
+  storedEndReason(server) === "LoadTimeout" && (loadLimit(server)?.seconds ?? 0) < metLoadSeconds;
 
 function hasSurvived({ probationMs, servingSince, earlyFailure, hasOutlived, upSince }: Watch, now: number): boolean {
   const before = now - probationMs;
@@ -229,6 +240,7 @@ function newWatch(fleet: Fleet, { current, rollout }: Revisions, servers: readon
     earlyFailure: undefined,
     drainEnd: -Infinity,
     shortageEnd: -Infinity,
+    metLoadSeconds: Infinity,
     ended: NO_MATCHES,
     period: undefined,
   };

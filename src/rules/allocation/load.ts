@@ -18,15 +18,22 @@ export function stayWithLoad(annotations: Annotations): string | undefined {
   return stay === annotations?.[STAY_ANNOTATION] ? stay : undefined;
 }
 
-/** The limit of a match that is still loading, and whose address no caller has. */
-export function pendingLoad(server: GameServer): { readonly stay: string; readonly seconds: number } | undefined {
+interface LoadLimit {
+  readonly stay: string;
+  readonly seconds: number;
+}
+
+/** The limit of the server's match, unless it was cancelled. It remains after the game has loaded. */
+export function loadLimit(server: GameServer): LoadLimit | undefined {
   const { annotations } = server.metadata;
   const [stay, stamp, seconds] = annotations?.[LOAD_ANNOTATION]?.split(",") ?? [];
   if (!stay || stay !== stayOf(server) || stamp !== annotations?.[LAST_ALLOCATED_ANNOTATION]) return undefined;
-  return isInMatch(server) && !isLoaded(annotations) && Number(seconds) > 0
-    ? { stay, seconds: Number(seconds) }
-    : undefined;
+  return Number(seconds) > 0 ? { stay, seconds: Number(seconds) } : undefined;
 }
+
+/** The limit of a match that is still loading, and whose address no caller has. */
+export const pendingLoad = (server: GameServer): LoadLimit | undefined =>
+  isInMatch(server) && !isLoaded(server.metadata.annotations) ? loadLimit(server) : undefined;
 
 /** Starts the limit with a new match, or keeps it for a request that joins and waits too. `allocated` has its match marks and its time. */
 export function withLoadLimit(base: GameServer, allocated: GameServer, loadSeconds: number | undefined): GameServer {
