@@ -61,6 +61,23 @@ test("commands use the context's cluster, credentials and namespace", async () =
   expect((await run("delete fleet arena")).out).toBe("fleets/arena deleted");
 });
 
+test("token copy reaches another context of the same kubeconfig, or another kubeconfig", async () => {
+  const [eu, us] = [await openCluster(), await openCluster()];
+  for (const { install } of [eu, us]) await install();
+  const regions = Object.entries({ eu, us });
+  const both = eu.file("both", {
+    clusters: regions.map(([name, { url }]) => ({ name, cluster: { server: url } })),
+    users: [{ name: "admin", user: { token: TOKEN } }],
+    contexts: regions.map(([name]) => ({ name, context: { cluster: name, user: "admin" } })),
+  });
+  const copy = (flags: string) => startCommand(`--kubeconfig ${both} --context eu token copy backend ${flags}`).ended;
+  await eu.run("token create backend -n red --allow end");
+  expect(await copy("--to-context us")).toMatchObject({ code: 0, out: "token backend copied" });
+  expect((await us.run("token list")).out).toMatch(/backend +red +allocate,end /);
+  expect(await copy(`--to-kubeconfig ${us.kubeconfig}`)).toMatchObject({ code: 0 });
+  expect(await copy("--to-context asia")).toMatchObject({ code: 2, err: expect.stringContaining("asia") });
+});
+
 test("KUBECONFIG is used only with --context", async () => {
   vi.stubEnv("KUBECONFIG", (await openCluster()).kubeconfig);
   onTestFinished(() => void vi.unstubAllEnvs());

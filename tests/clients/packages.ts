@@ -32,6 +32,16 @@ function go(w: Workspace, ...args: readonly string[]): Promise<string> {
 const python = async (w: Workspace, ...args: readonly string[]): Promise<string> =>
   w.run([await w.python("sdks/python/requirements-dev.txt"), "-m", ...args], { cwd: ROOT });
 
+/** Installs the Python client, and returns the command for a script of its driver. */
+export async function withPythonClient(w: Workspace, script: string): Promise<Command> {
+  const [site, source] = [w.path("site"), w.copy("clients/python", "package")];
+  rmSync(site, { recursive: true, force: true });
+  await python(w, "pip", "install", "--no-index", "--no-build-isolation", "--target", site, source);
+  // -S hides every other installed package. The client's own warning is the only one that is allowed.
+  const warnings = ["-W", "error", "-W", "always:a world without a region"];
+  return ["env", `PYTHONPATH=${site}`, "python3", "-S", ...warnings, join(ROOT, DRIVERS, "python", script)];
+}
+
 export const PACKAGES: Readonly<Record<string, ClientPackage>> = {
   // `npm run check` covers its types and lint.
   "client-node": {
@@ -53,6 +63,7 @@ export const PACKAGES: Readonly<Record<string, ClientPackage>> = {
     },
     checks: {
       "go vet": (w) => go(w, "vet", ".", "stadion.dev/allocator"),
+      "go test": (w) => w.run(["go", "test", "-race", "."], { cwd: w.copy("clients/go", "package") }),
       async gofmt(w) {
         const files = await w.run(["gofmt", "-s", "-l", "clients/go", `${DRIVERS}/go`], { cwd: ROOT });
         if (files) throw new Error(`Not formatted:\n${files}`);
@@ -60,14 +71,7 @@ export const PACKAGES: Readonly<Record<string, ClientPackage>> = {
     },
   },
   "client-python": {
-    async build(w) {
-      const [site, source] = [w.path("site"), w.copy("clients/python", "package")];
-      rmSync(site, { recursive: true, force: true });
-      await python(w, "pip", "install", "--no-index", "--no-build-isolation", "--target", site, source);
-      // -S hides every other installed package. The client's own warning is the only one that is allowed.
-      const warnings = ["-W", "error", "-W", "always:a world without a region"];
-      return ["env", `PYTHONPATH=${site}`, "python3", "-S", ...warnings, join(ROOT, DRIVERS, "python/driver.py")];
-    },
+    build: (w) => withPythonClient(w, "driver.py"),
     checks: {
       "ruff format": (w) =>
         python(w, "ruff", "format", "--diff", "--no-cache", "--config", PYTHON_CONFIG, ...PYTHON_SOURCES),

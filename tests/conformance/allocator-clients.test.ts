@@ -1,8 +1,9 @@
 /** The packaged clients for matchmakers, and the snippets, against real allocators. */
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Cluster } from "#tests/clients/clusters.ts";
-import { PACKAGES, SNIPPETS } from "#tests/clients/packages.ts";
+import { PACKAGES, SNIPPETS, withPythonClient } from "#tests/clients/packages.ts";
 import { testClient } from "#tests/clients/scenarios.ts";
+import { freePort } from "#tests/process-harness/free-port.ts";
 import { AllocatorClient } from "../../clients/node/src/index.ts";
 import { isSelected } from "./sdk.ts";
 import { DOTNET_ENV } from "./toolchains/dotnet.ts";
@@ -10,6 +11,20 @@ import { BUILD_TIMEOUT_MS, type Command, Workspace } from "./workspace.ts";
 
 for (const [id, { build }] of Object.entries(PACKAGES))
   describe.runIf(isSelected(id))(id, () => testClient(() => build(new Workspace(id))));
+
+test.runIf(isSelected("client-python"))(
+  "client-python: asyncio calls start no thread",
+  { timeout: BUILD_TIMEOUT_MS },
+  async () => {
+    const workspace = new Workspace("client-python");
+    const command = await withPythonClient(workspace, "without_threads.py");
+    const endpoint = await (await Cluster.open("a", "b")).endpoint();
+    endpoint.faults.push("lost");
+    const urls = [`http://127.0.0.1:${await freePort()}`, endpoint.url];
+    const output = await workspace.run([...command, ...urls]);
+    expect(JSON.parse(output)).toEqual({ results: ["Running", 2, "Ended"], threads: [] });
+  },
+);
 
 for (const [id, { build }] of Object.entries(SNIPPETS))
   describe.runIf(isSelected(id))(id, () => {
