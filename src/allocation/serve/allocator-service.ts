@@ -25,9 +25,9 @@ import { Access, type AccessOptions, CHALLENGE } from "./access.ts";
 import { type AllocateCallOptions, type Arrival, allocateCall } from "./allocate-call.ts";
 import type { GrpcMetrics } from "./grpc-metrics.ts";
 import { addAllocationService, contextOf, trailersOf } from "./grpc-route.ts";
-import { isMatchRead, isMatchRoute, matchRoutes } from "./match-routes.ts";
+import { isMatchRead, matchRoutes } from "./match-routes.ts";
 import { callHintOf } from "./request-options.ts";
-import { restHandler, sendError, sendFailure } from "./rest-handler.ts";
+import { isMatchRoute, restHandler, sendError, sendFailure } from "./rest-handler.ts";
 
 export interface AllocatorServiceOptions extends AllocateCallOptions, AccessOptions {
   /** Without it, only allocations are served. */

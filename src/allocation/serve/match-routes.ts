@@ -24,8 +24,6 @@ const MAX_BODY_BYTES = 64 * 1024;
 const ROUTES = new Router([MatchService]);
 const READS = /^\/(?:matches\/(?:get|list)|stadion\.matches\.v1\.MatchService\/(?:GetMatch|ListMatches))(?:\?|$)/;
 
-export const isMatchRoute = ({ url = "" }: HttpRequest): boolean =>
-  /^\/(?:matches|stadion\.matches\.v1\.MatchService)\//.test(url);
 export const isMatchRead = ({ url = "" }: HttpRequest): boolean => READS.test(url);
 
 export interface MatchRoutes {

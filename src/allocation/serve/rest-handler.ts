@@ -106,9 +106,12 @@ export function sendError(response: HttpResponse, error: unknown): void {
 
 export function sendFailure(response: HttpResponse, failure: Failure, status?: number): void {
   const error = toRpcFailure(refused(failure));
-  const body = bodyOf(error, hasExtendedHead(response.req));
+  const body = bodyOf(error, hasExtendedHead(response.req) || isMatchRoute(response.req));
   send(response, status ?? HTTP_STATUS[codeName(error.code)], body, failureHeaders(error));
 }
+
+export const isMatchRoute = ({ url = "" }: HttpRequest): boolean =>
+  /^\/(?:matches|stadion\.matches\.v1\.MatchService)\//.test(url);
 
 const encode = (failure: Parameters<typeof toStatus>[0]): string =>
   JSON.stringify(toJson(StatusSchema, toStatus(failure), { alwaysEmitImplicit: true, registry: DETAIL_TYPES }));

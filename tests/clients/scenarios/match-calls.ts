@@ -106,9 +106,10 @@ export const MATCH_CALLS: Scenarios = {
     const { token, tokens } = await cluster.acceptToken();
     const client = await open({ url: await cluster.serve({ tokens }), token });
     await client.confirm(await client.allocate(match));
-    await expect(client.getMatch(match)).rejects.toMatchObject({ kind: "NotAuthorized" });
-    await expect(client.endMatch(match)).rejects.toMatchObject({ kind: "NotAuthorized" });
-    expect(await client.listMatches()).toMatchObject({ matches: [], error: { kind: "NotAuthorized" } });
+    const denied = { kind: "NotAuthorized", reason: "PERMISSION_DENIED" };
+    await expect(client.getMatch(match)).rejects.toMatchObject(denied);
+    await expect(client.endMatch(match)).rejects.toMatchObject(denied);
+    expect(await client.listMatches()).toMatchObject({ matches: [], error: denied });
   },
 
   async "a server with several matches is not ended, but a world is"(open) {
