@@ -8,7 +8,7 @@ import type { RequestInit } from "#tests/process-harness/allocator-clients.ts";
 
 export const scaled = (count: number): number => Math.ceil(count * Number(process.env.BENCH_SCALE ?? 1));
 
-interface Call {
+export interface Call {
   readonly path: string;
   readonly body: Uint8Array;
 }
@@ -22,10 +22,9 @@ const allocation = (request: RequestInit): Call => ({
 });
 
 export const ECHO: Call = { path: "/grpc.health.v1.Health/Check", body: encodeEnvelope(0, new Uint8Array()) };
-export const TAKE_READY: Call = allocation({
-  namespace: "default",
-  gameServerSelectors: [{ matchLabels: { group: "ready" } }],
-});
+const READY: RequestInit = { namespace: "default", gameServerSelectors: [{ matchLabels: { group: "ready" } }] };
+export const TAKE_READY: Call = allocation(READY);
+export const startMatch = (matchId: string): Call => allocation({ ...READY, matchId } as RequestInit);
 
 /** Adds a session to an Allocated server that has room. */
 export const increment = (group: Group): Call =>
