@@ -23,22 +23,31 @@ export class ListBudget {
     this.#clock = clock;
   }
 
-  async spend<T extends Output<Method>>({ callerName, signal }: MatchCall, list: () => Promise<T>): Promise<T> {
+  /** A full page is charged first and the rest refunded, because lists that arrive together would otherwise all find the budget unspent. */
+  async spend<T extends Output<Method>>(call: MatchCall, pageSize: number, list: () => Promise<T>): Promise<T> {
+    const { callerName, signal } = call;
     const delayMs = Math.max(this.#callers.get(callerName) ?? 0, this.#all) - this.#clock.monotonic() - BURST_MS;
-    if (delayMs > MAX_DELAY_MS)
+    if (delayMs + msFor(PAGE_COST + pageSize) > MAX_DELAY_MS)
       throw new Refusal(
         overloaded(`matches listed: a caller gets about ${MATCHES_PER_SECOND} a second from each replica`),
       );
-    this.#charge(callerName, PAGE_COST);
-    if (delayMs > 0) await this.#clock.sleep(delayMs, signal);
-    const page = await list();
-    if ("matches" in page) this.#charge(callerName, page.matches.length);
-    return page;
+    this.#charge(callerName, PAGE_COST + pageSize);
+    let listed = 0;
+    try {
+      if (delayMs > 0) await this.#clock.sleep(delayMs, signal);
+      const page = await list();
+      if ("matches" in page) listed = page.matches.length;
+      return page;
+    } finally {
+      this.#charge(callerName, listed - pageSize);
+    }
   }
 
   #charge(caller: string, matches: number): void {
-    const [now, ms] = [this.#clock.monotonic(), (1000 * matches) / MATCHES_PER_SECOND];
+    const [now, ms] = [this.#clock.monotonic(), msFor(matches)];
     this.#callers.set(caller, Math.max(now, this.#callers.get(caller) ?? 0) + ms);
     this.#all = Math.max(now, this.#all) + ms / 2;
   }
 }
+
+const msFor = (matches: number): number => (1000 * matches) / MATCHES_PER_SECOND;

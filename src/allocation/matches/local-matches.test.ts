@@ -320,7 +320,7 @@ test("a flood of lists is slowed and then refused, while another caller is serve
   const results: string[] = [];
   for (let count = 0; count < 600; count++)
     void start
-      .call("listMatches", {})
+      .call("listMatches", { pageSize: 1 })
       .then(() => "page", String)
       .then((result) => results.push(result));
   await Promise.all([matchCaller(pipeline.matches, clock, "token:other")("listMatches", {}), clock.advance(10)]);
@@ -328,6 +328,14 @@ test("a flood of lists is slowed and then refused, while another caller is serve
   await clock.advance(2000);
   expect(results).toHaveLength(600);
   expect(new Set(results)).toEqual(new Set(["page", expect.stringContaining("OVERLOADED")]));
+});
+
+test("lists that arrive together get no more matches than the budget has", async () => {
+  const { start, world } = await openMatches(...names(50).map((name) => serverOf(name, { state: "Allocated" })));
+  const pages = Array.from({ length: 400 }, () => start.call("listMatches", { pageSize: 50 }).catch(() => {}));
+  const listed = (await world.until(Promise.all(pages))).flatMap((page) => page?.matches ?? []).length;
+  expect(listed).toBeGreaterThan(4000);
+  expect(listed).toBeLessThanOrEqual(8000);
 });
 
 test.each([

@@ -13,7 +13,7 @@ import { type FindPlaces, findPlaces, type Policies } from "./clusters.ts";
 import { ListBudget } from "./list-budget.ts";
 import { LocalMatches } from "./local-matches.ts";
 import { MatchIndex } from "./match-index.ts";
-import { refusal, type ServeMatches, serving } from "./service.ts";
+import { DEFAULT_PAGE_SIZE, refusal, type ServeMatches, serving } from "./service.ts";
 
 /** Also for a caller that would wait longer. */
 const MAX_CALL_MS = 10_000;
@@ -56,7 +56,7 @@ export function matchService(options: MatchServiceOptions): Matches {
     const run = (signal: AbortSignal) =>
       (forwarded ? local : across)(method, request, { ...call, deadline, signal, callerName });
     return deadline
-      .run(call.signal, (signal) => (method === "listMatches" ? budget.spend(call, () => run(signal)) : run(signal)))
+      .run(call.signal, (signal) => ("pageSize" in request ? budget.spend(call, request.pageSize || DEFAULT_PAGE_SIZE, () => run(signal)) : run(signal)))
       .catch((error: unknown) => {
         throw error === TIMED_OUT
           ? refusal("ServiceUnavailable", "UNAVAILABLE", "the call did not finish in time")
