@@ -102,7 +102,8 @@ test("a replacement in another region wins over the lost server here", async () 
   await allocate({ matchId: "m-1" });
   await clock.sleep(2);
   const { gameServerName } = await us.allocate({ matchId: "m-1" });
-  expect(await call("getMatch", match)).toMatchObject({ gameServerName });
+  // Once one cluster has the match, a call waits only briefly for the others.
+  await eventually(async () => expect(await call("getMatch", match)).toMatchObject({ gameServerName }));
 });
 
 test("two worlds with one name are never ended by that name alone, even by a repeat", async () => {
