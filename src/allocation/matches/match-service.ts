@@ -56,7 +56,11 @@ export function matchService(options: MatchServiceOptions): Matches {
     const run = (signal: AbortSignal) =>
       (forwarded ? local : across)(method, request, { ...call, deadline, signal, callerName });
     return deadline
-      .run(call.signal, (signal) => ("pageSize" in request ? budget.spend(call, request.pageSize || DEFAULT_PAGE_SIZE, () => run(signal)) : run(signal)))
+      .run(call.signal, (signal) =>
+        "pageSize" in request
+          ? budget.spend(call, request.pageSize || DEFAULT_PAGE_SIZE, () => run(signal))
+          : run(signal),
+      )
       .catch((error: unknown) => {
         throw error === TIMED_OUT
           ? refusal("ServiceUnavailable", "UNAVAILABLE", "the call did not finish in time")
