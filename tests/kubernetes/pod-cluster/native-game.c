@@ -2,6 +2,7 @@
  * A game server that starts in about a millisecond. It replies to each datagram on UDP port 7654:
  *
  *   SHUTDOWN, EXIT, CRASH   "ACK: " and the command. It then calls Shutdown(), exits with 0, or exits with 1.
+ *                           It first waits until the SDK shows the match, which a real match would outlast.
  *   LABEL check VALUE       The same, after it has set that label.
  *   anything else           Its user, its process ID, and whether it was the first to create a file in TMPDIR.
  */
@@ -17,8 +18,8 @@
 
 static const char *setting(const char *name, const char *otherwise) { return getenv(name) ? getenv(name) : otherwise; }
 
-/* Repeats the SDK call until it succeeds. */
-static void call(const char *route, const char *body) {
+/* Repeats the SDK call until it succeeds. Returns whether the response shows the state Allocated. */
+static int call(const char *route, const char *body) {
   char request[512];
   int size = snprintf(request, sizeof request,
                       "%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n%s", route,
@@ -26,12 +27,12 @@ static void call(const char *route, const char *body) {
   struct sockaddr_in sdk = {.sin_family = AF_INET, .sin_port = htons(atoi(setting("AGONES_SDK_HTTP_PORT", "9358")))};
   sdk.sin_addr.s_addr = inet_addr(setting("AGONES_SDK_GRPC_HOST", "127.0.0.1"));
   for (;; usleep(50000)) {
-    char response[4096] = {0};
+    char response[16384] = {0};
     int server = socket(AF_INET, SOCK_STREAM, 0);
     if (connect(server, (struct sockaddr *)&sdk, sizeof sdk) == 0 && send(server, request, size, MSG_NOSIGNAL) == size)
-      recv(server, response, sizeof response - 1, 0);
+      recv(server, response, sizeof response - 1, MSG_WAITALL);
     close(server);
-    if (strncmp(response + 9, "200", 3) == 0) return;
+    if (strncmp(response + 9, "200", 3) == 0) return strstr(response, "\"Allocated\"") != NULL;
   }
 }
 
@@ -66,6 +67,7 @@ int main(void) {
     if (is_label || shuts_down || exits || crashes) snprintf(text, sizeof text, "ACK: %s", command);
     else snprintf(text, sizeof text, "{\"user\":%d,\"pid\":%d,\"isFirst\":%s}", getuid(), getpid(), is_first ? "true" : "false");
     sendto(game, text, strlen(text), 0, (struct sockaddr *)&sender, length);
+    while ((shuts_down || exits) && !call("GET /gameserver", "")) usleep(20000);
     if (exits || crashes) return crashes;
     if (shuts_down) call("POST /shutdown", "{}");
   }
