@@ -198,9 +198,9 @@ export class Callers {
   /** This holds even if the caller has left. `ServerOracle` checks the commits that come later. */
   #noteRefusal(request: RequestRecord, { failure }: Failed): void {
     // With `loadSeconds`, a refusal follows the end of the servers that were tried.
-    // An allocator that has lost the response to its write also selects again if it finds the server deleted.
+    // An allocator that has lost the response to its write also selects again if it finds the match over.
     const taken = request.allocations.find(
-      ({ endedAt, server }) => !(request.loadMs && endedAt) && (server.stored || request.sent.has(server.name)),
+      ({ endedAt, server }) => !endedAt || (!request.loadMs && request.sent.has(server.name)),
     );
     if (--request.unrefusedCalls === 0 && taken)
       this.#simulation.records.violation(NO_SERVER_IF_REFUSED, `${request.id}: ${failure.message}`, taken.server);
