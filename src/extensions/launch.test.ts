@@ -53,3 +53,9 @@ test.for<[JsonObject, boolean]>([
 ])("the container %j gets a warning about its shell: %s", ([game, warns]) => {
   expect(fleets.warnings?.(fleet({}, game)).filter((warning) => warning.includes("MAP"))).toHaveLength(warns ? 1 : 0);
 });
+
+test("a reference to an unknown variable gets a warning", () => {
+  const args = ["$(MPA)", "$(MAP)", "$$(ESCAPED)", "$(MODE)", "$(PORT)", "$(DB_SERVICE_HOST)", "$(date)"];
+  const warnings = fleets.warnings?.(fleet({}, { args, env: [{ name: "MODE", value: "duel" }] }));
+  expect(warnings?.filter((warning) => warning.includes("$("))).toEqual([expect.stringContaining("$(MPA)")]);
+});

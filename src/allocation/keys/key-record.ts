@@ -20,6 +20,7 @@ import { isAlreadyExists, isConflict, isNotFound, isRejected, statusError, unles
 import type { Client } from "#kube/client.ts";
 import { decideKey, fenced, type KeyState } from "#rules/allocation/decide-key.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
+import { matchIdIn } from "#rules/allocation/match-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
@@ -119,10 +120,11 @@ export class KeyRecord {
     if (isDns1123Label(this.#requester.namespace).length > 0) return undefined;
     const { namespace } = this.#requester;
     this.#stored = await this.#call(kind, (client) => unlessDeleted(client.get(ALLOCATIONKEYS, namespace, this.#name)));
+    const matchId = matchIdIn(this.#requester.spec.metadata);
     if (this.state && this.#hashes && !isRepeat(this.#requester.spec, this.#hashes, this.state))
       throw statusError(
         "Conflict",
-        `spec.idempotencyKey: ${quoted(this.#key)} was already used with a different request`,
+        `spec.idempotencyKey: ${quoted(this.#key)} was already used with a different request${matchId ? ` (match ID ${quoted(matchId)})` : ""}`,
       );
     return this.state;
   }

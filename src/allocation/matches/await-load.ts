@@ -5,6 +5,7 @@ import { DEFAULT_MAX_API_WAITS, MAX_WAIT_SECONDS, MAX_WAITING_REQUESTS } from "#
 import { type Match, MatchRequestSchema } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { isLoaded, stayWithLoad } from "#rules/allocation/load.ts";
 import { STAY_ANNOTATION } from "#rules/allocation/match-marks.ts";
+import { hasParameters } from "#rules/allocation/parameters.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -18,6 +19,9 @@ import { type Input, LOAD_WAIT_MS, type Output, reasonOf, refusal } from "./serv
 
 /** A build that never loads must not use up a fleet. */
 export const MAX_SERVERS = 3;
+/** A value that crashes the game does so on every server, and each failure counts against the build. */
+const MAX_FAILED_LAUNCHES = 2;
+const FAILED_LAUNCHES: readonly string[] = ["Crashed", "LaunchFailed"];
 /** How long a request without a deadline waits for the controller to end a server that is overdue. */
 const OVERDUE_MS = 60_000;
 /** The API server ends a request after 60 seconds. */
@@ -125,9 +129,10 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
       const server = `game server ${outcome.response.status?.gameServerName}`;
       if (result === "MatchEnded")
         return refused(refusal("Gone", "SERVER_ENDED", `the match was ended while ${server} was loading`).failure);
-      const message = `no server loaded within ${loadSeconds}s: ${tries} tried, and ${server} ended with the reason ${result}`;
+      const suspectsValues = hasParameters(request.spec ?? {}) && FAILED_LAUNCHES.includes(result);
+      const message = `no server loaded${result === "LoadTimeout" ? ` within ${loadSeconds}s` : ""}: ${tries} tried, and ${server} ended with the reason ${result}${suspectsValues ? ", so the game may not accept the parameters" : ""}`;
       timeout = refused(refusal("Gone", "LOAD_TIMEOUT", message).failure);
-      if (tries === MAX_SERVERS || call.deadline.remainingMs < MIN_TRY_MS) return timeout;
+      if (tries >= (suspectsValues ? MAX_FAILED_LAUNCHES : MAX_SERVERS) || call.deadline.remainingMs < MIN_TRY_MS) return timeout;
       call = { ...first, arrived: clock.monotonic(), waitUntil: first.deadline.minus(MIN_TRY_MS).atMost(waitMs) };
     }
   };

@@ -67,6 +67,12 @@ test("during a release, a request gets a server of the revision that takes its p
   expect(await ask({ parameters: { MAP: "dunes" } })).toBe("b dunes");
 });
 
+test("a request waits for a new revision while only matches of the old one run", async () => {
+  const { world, ask } = await open(serverOf("a", { state: "Allocated" }));
+  world.clock.after(5000, () => void world.api.client.create(GAMESERVERS, launching("b", MAP)));
+  expect(await ask({ parameters: { MAP: "dunes" }, waitSeconds: 30 })).toBe("b dunes");
+});
+
 test("a request joins only a match with its settings, and never changes them", async () => {
   const { ask } = await open(launching("a", MAP), launching("b", MAP));
   const maps = ["dunes", "harbor", "dunes", "harbor"];

@@ -10,6 +10,7 @@ import { shown } from "#api/meta/quote.ts";
 import { invalidObject } from "#api/meta/status.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { fleetsNamedBy } from "#rules/allocation/match.ts";
+import { isInMatch } from "#rules/allocation/match-marks.ts";
 import { hasParameters, parameterErrors, templateMatcher } from "#rules/allocation/parameters.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
 import type { Runnable } from "#runtime/runnable.ts";
@@ -73,7 +74,8 @@ export class UnknownNames {
       if (!servers) return;
       for (const server of servers.values()) {
         if (isTaken(server)) return;
-        if (server.spec.launch || !newest?.spec.launch) newest = server;
+        // A running match may be all that is left of an old template.
+        if (!isInMatch(server) && (server.spec.launch || !newest?.spec.launch)) newest = server;
       }
     }
     if (newest)

@@ -1,7 +1,7 @@
 /** Which servers take a request's launch parameters, and how an allocation records them. */
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { type FieldError, forbidden, key } from "#api/meta/field.ts";
+import { type FieldError, key } from "#api/meta/field.ts";
 import { PARAMETERS_ANNOTATION, parametersOf } from "../gameserver/launch.ts";
 import { valueProblem } from "../gameserver/parameter-values.ts";
 
@@ -16,12 +16,12 @@ export const hasParameters = <Spec extends Pick<GameServerAllocationSpec, "param
 export function parameterErrors(launch: Launch, given: Parameters): FieldError[] {
   const declared = launch?.parameters ?? [];
   const names = declared.map(({ name }) => name).join(", ") || "none";
-  return Object.entries(given).flatMap(([name, value]) => {
+  return Object.entries(given).flatMap(([name, value]): FieldError | [] => {
     const parameter = declared.find((each) => each.name === name);
     const problem = parameter
       ? valueProblem(parameter, value)
       : `must be declared in the template's launch.parameters, which has ${names}`;
-    return problem ? forbidden(key("spec.parameters", name), problem) : [];
+    return problem ? { field: key("spec.parameters", name), reason: "FieldValueInvalid", body: `Invalid value: ${problem}` } : [];
   });
 }
 

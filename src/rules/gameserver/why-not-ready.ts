@@ -5,6 +5,7 @@ import { needsHostPort } from "#api/agones/gameserver/port-policy.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { containerFailure } from "#api/core/pod-failure.ts";
 import { AWAITS_LAUNCH_ANNOTATION } from "#api/core/supervision.ts";
+import { portVariable } from "#api/core/variables.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
 
 /** A problem that blocks a server's start and will not clear on its own. */
@@ -139,5 +140,5 @@ function portDuty({ spec }: GameServer, pod: Pod | undefined): string | undefine
   const name = spec.launch?.readyOnPort;
   if (name === undefined) return undefined;
   const isLocal = pod?.metadata.annotations?.[AWAITS_LAUNCH_ANNOTATION] !== undefined;
-  return `listen on the ${isLocal ? "host" : "container"} port of "${name}"`;
+  return isLocal ? `listen on the host port of "${name}", which is $(${portVariable(name)})` : `listen on the container port of "${name}"`;
 }

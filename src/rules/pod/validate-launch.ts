@@ -16,6 +16,10 @@ export interface Located {
 
 /** Stadion sets these, or they decide what program runs. */
 const RESERVED_NAME = /^(?:AGONES_|STADION_|LD_)|^(?:PATH|TMPDIR)$/;
+/** Lower-case names are left out, because in a script they are usually commands. */
+const REFERENCE = /\$\$|\$\(([A-Z_][A-Z0-9_]*)\)/g;
+/** By Stadion, by a local cluster, or by Kubernetes for a Service. */
+const SET_ELSEWHERE = /^(?:AGONES_|STADION_|PORT$)|_(?:SERVICE_HOST|PORT)(?:_|$)/;
 const SHELL = /(?:^|\/)(?:a|ba|da|k|z)?sh$/;
 const COMMAND_STRING_FLAG = /^-[a-zA-Z]*c[a-zA-Z]*$/;
 
@@ -61,8 +65,22 @@ function parameterErrors(
   return errors;
 }
 
+export const launchWarnings = (spec: GameServerSpec, game: Located): string[] =>
+  spec.launch?.parameters?.length ? [...shellWarnings(spec, game), ...referenceWarnings(spec, game)] : [];
+
+/** A misspelled reference would reach the game as it is written, and the game would never get that parameter. */
+function referenceWarnings({ launch }: GameServerSpec, { container, path }: Located): string[] {
+  const { command = [], args = [], env = [], envFrom = [] } = container;
+  if (envFrom.length > 0) return [];
+  const known = new Set([...(launch?.parameters ?? []), ...env].map(({ name }) => name));
+  const names = [...command, ...args].flatMap((word) => [...word.matchAll(REFERENCE)].flatMap(([, name]) => name ?? []));
+  return [...new Set(names)]
+    .filter((name) => !known.has(name) && !SET_ELSEWHERE.test(name))
+    .map((name) => `${path}: $(${name}) is neither a launch parameter nor a variable of the container`);
+}
+
 /** Warns if a shell would read a caller's value as code. */
-export function launchWarnings(spec: GameServerSpec, game: Located): string[] {
+function shellWarnings(spec: GameServerSpec, game: Located): string[] {
   const words = commandLine(spec, game.container);
   const shell = words.findIndex((word) => SHELL.test(word));
   const flag = shell < 0 ? -1 : words.findIndex((word, at) => at > shell && COMMAND_STRING_FLAG.test(word));

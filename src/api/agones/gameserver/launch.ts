@@ -22,7 +22,7 @@ const LaunchParameter = Type.Object({
     Type.String({
       minLength: 1,
       maxLength: 1024,
-      description: `An RE2 expression that the whole value must match. Default: ${DEFAULT_PATTERN}`,
+      description: "An RE2 expression that the whole value must match. Without it, a value must be one word.",
     }),
   ),
 });
