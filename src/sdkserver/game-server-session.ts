@@ -257,6 +257,8 @@ export class GameServerSession {
     return this.#changes.pending.length === 0;
   }
 
+  readonly saveJournal = (): void => this.#changes.saveJournal();
+
   ping(): void {
     this.#health.ping();
   }
@@ -385,8 +387,7 @@ export class GameServerSession {
   }
 
   #event(type: "Normal" | "Warning", reason: string, message: string): void {
-    const { current } = this.#newest;
-    if (current) this.#options.recorder.event(current, type, reason, message);
+    if (this.#newest.current) this.#options.recorder.event(this.#newest.current, type, reason, message);
   }
 
   /** Stops the session's background work. */

@@ -82,6 +82,7 @@ export class GameRuns {
   /** For a process that is running, resolves only when it must stop, or when `signal` aborts. */
   async report({ run, exitCode, listening, isTerminating }: RunReport, signal: AbortSignal): Promise<RunOrder> {
     if (this.#advancing || this.#isStopped) return "wait";
+    if (run !== undefined && run !== TEST_RUN) this.#launcher.gameRuns();
     const view = this.#view;
     const server = await this.#session.read(signal);
     if (view !== this.#view || this.#advancing) return "wait";
@@ -200,7 +201,7 @@ export class GameRuns {
       resumed,
       isNewProcess: !resumed && (kept.run ?? 1) > 1,
       kept,
-      keep: keep && ((content) => keep({ ...content, ...runs() })),
+      keep: keep && ((content) => keep({ ...content, ...runs(), launched: this.#launcher.launched })),
     });
   }
 }

@@ -90,6 +90,32 @@ test("a match that is ended before its game has started frees the server and its
   expect(await orderFor(server)).toMatchObject({ run: 2 });
 });
 
+test("after a restart, a test run can neither load nor end the match that its server was allocated for", async () => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "60" });
+  await orderFor(server);
+  await server.ready();
+  server.allocate();
+  await server.pass();
+  server.crash();
+  await server.ready();
+  await server.until(server.runs.session.shutdown());
+  await server.pass();
+  expect([server.stored.status?.state, isLoaded(server.stored.metadata.annotations)]).toEqual(["Allocated", false]);
+});
+
+test("a game has loaded even if the journal still names the test run before it", async () => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "60" });
+  await orderFor(server);
+  await server.ready();
+  server.canSave = false;
+  server.allocate();
+  expect(await orderFor(server)).toMatchObject({ run: 1 });
+  server.crash();
+  void server.runs.report({ run: 1 }, new AbortController().signal);
+  await server.ready();
+  expect(isLoaded(server.stored.metadata.annotations)).toBe(true);
+});
+
 test("a test run that never pings makes the server Unhealthy, and one that has ended does not", async () => {
   const [silent, ended] = [open({}, { [TEST_RUN_ANNOTATION]: "60" }), open({}, { [TEST_RUN_ANNOTATION]: "30" })];
   for (const server of [silent, ended]) {

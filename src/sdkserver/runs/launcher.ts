@@ -18,12 +18,14 @@ import type { Clock } from "#runtime/clock.ts";
 import type { GameServerSession } from "../game-server-session.ts";
 import type { NewestGameServer } from "../newest-game-server.ts";
 import type { Change } from "../writes/decide-types.ts";
+import type { StoredChanges } from "../writes/stored-changes.ts";
 import { decideLaunch, isListening, TEST_RUN } from "./decide-launch.ts";
 import type { RunHealth } from "./run-health.ts";
 
 interface LauncherOptions {
   readonly stored: NewestGameServer;
   readonly session: () => GameServerSession;
+  readonly kept: Pick<StoredChanges, "launched">;
   readonly health: RunHealth;
   /** Closes every connection, so that no call of the test run arrives late. */
   readonly reconnect: () => Promise<void>;
@@ -44,25 +46,34 @@ export class Launcher {
   readonly #waiting = new Set<() => void>();
   /** Set while a test run may make calls. `endsAt` is a monotonic time, and is known once the server is Ready. */
   #test: { endsAt?: number; isStopping?: boolean; isClosed?: boolean } | undefined;
+  #launched: StoredChanges["launched"];
 
   constructor(options: LauncherOptions) {
     this.#options = options;
+    this.#launched = options.kept.launched;
+    if (this.#launched === "TestRun") this.#test = {};
     options.stored.subscribe(() => this.#wake());
+  }
+
+  /** For the journal. After a restart, calls can arrive before the GameServer and the runner's report. */
+  get launched(): StoredChanges["launched"] {
+    return this.#launched;
   }
 
   /** What a call of the game means. Undefined if it changes nothing. */
   translate(change: Change): Change | undefined {
     const server = this.#options.stored.current;
-    if (!server || !launchesOnAllocation(server.spec)) return change;
+    if (server ? !launchesOnAllocation(server.spec) : !this.#launched) return change;
     const state = change.type === "state" ? change.state : undefined;
     if (state === "Reserved")
       throw new RpcError("FailedPrecondition", "Reserve() cannot be used with spec.launch.when: Allocated");
     if (this.#test) {
-      if (!hasPassedTest(server)) return state === "RequestReady" || state === "Shutdown" ? change : undefined;
+      if (change.type !== "state" || (state !== "RequestReady" && state !== "Shutdown")) return undefined;
+      if (server && !hasPassedTest(server)) return change;
       if (state === "Shutdown") this.#endTest();
-      return undefined;
+      return server ? undefined : { ...change, onlyFrom: "Scheduled" };
     }
-    const hasLoaded = state === "RequestReady" && server.status?.state === "Allocated";
+    const hasLoaded = state === "RequestReady" && (!server || server.status?.state === "Allocated");
     return hasLoaded ? { type: "annotation", key: LOADED_ANNOTATION, value: "true" } : change;
   }
 
@@ -73,6 +84,7 @@ export class Launcher {
     if (!server.spec.launch || hasEnded(server)) return "exit";
     const launch = decideLaunch(server, run);
     this.#test = launch?.run === TEST_RUN ? {} : undefined;
+    if (launchesOnAllocation(server.spec)) this.#record(launch && (this.#test ? "TestRun" : "Match"));
     if (launch) {
       health.startAfterDelay(server.spec.health);
       return launch;
@@ -82,6 +94,13 @@ export class Launcher {
     if (isBeforeReadyCall(server)) await session().ready();
     await changed;
     return "hold";
+  }
+
+  /** The journal is saved in the background, so it may still have named the test run. */
+  gameRuns(): void {
+    if (!this.#test) return;
+    this.#test = undefined;
+    this.#record("Match");
   }
 
   /** Makes the Ready call of a game without an SDK. A repeat must not end a match that has begun since. */
@@ -124,6 +143,12 @@ export class Launcher {
 
   get #server(): GameServer {
     return this.#options.stored.current as GameServer;
+  }
+
+  #record(launched: StoredChanges["launched"]): void {
+    if (launched === this.#launched) return;
+    this.#launched = launched;
+    this.#options.session().saveJournal();
   }
 
   #endTest(): void {

@@ -175,6 +175,8 @@ export class ChangeWriter {
     });
   }
 
+  readonly saveJournal = (): void => this.#journal.onContentChanged();
+
   #delayWrites(until: Promise<void>): void {
     const { promise, resolve } = Promise.withResolvers<void>();
     const done = (): void => {

@@ -1,6 +1,5 @@
 /** The on-disk format of the change journal. */
 
-import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import { SEATS_WRITER_PREFIX } from "#rules/gameserver/write-ids.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -17,6 +16,8 @@ export interface StoredChanges {
   readonly seenAllocation?: string;
   /** The run that the changes belong to, on a server with reuse. */
   readonly run?: number;
+  /** What was last started on a server that launches on allocation. It gives a call its meaning until the runner reports again. */
+  readonly launched?: "TestRun" | "Match" | undefined;
 }
 
 /** Serials skipped at a restart, because the previous process may have used them in marks without saving them. */
@@ -35,7 +36,7 @@ const STATES: Readonly<Record<StateChange["state"], true>> = {
  * `TypeError` for corrupt data.
  */
 export function restoredState(saved: JsonObject | undefined): StoredChanges {
-  const { id, serial, changes, seenAllocation, run } = saved ?? {};
+  const { id, serial, changes, seenAllocation, run, launched } = saved ?? {};
   if (id === undefined) return initialState();
   if (typeof id !== "string" || !isSerial(serial) || !Array.isArray(changes) || !changes.every(isPendingChange))
     throw new TypeError("invalid SDK change journal");
@@ -46,6 +47,7 @@ export function restoredState(saved: JsonObject | undefined): StoredChanges {
     changes: changes.map(toChange),
     ...(typeof seenAllocation === "string" && { seenAllocation }),
     ...(isSerial(run) && { run }),
+    ...((launched === "TestRun" || launched === "Match") && { launched }),
   };
 }
 
@@ -57,13 +59,14 @@ export function initialState(): StoredChanges {
 }
 
 /** As JSON; `restoredState` reads it. */
-export function storedAsJson({ id, serial, changes, seenAllocation, run }: StoredChanges): JsonObject {
+export function storedAsJson({ id, serial, changes, seenAllocation, run, launched }: StoredChanges): JsonObject {
   return {
     id,
     serial,
     changes: changes as unknown as JsonValue,
     ...(seenAllocation && { seenAllocation }),
     ...(run && { run }),
+    ...(launched && { launched }),
   };
 }
 
@@ -77,7 +80,7 @@ function isPendingChange(value: JsonValue): value is JsonObject {
         isTime(value.at) &&
         (value.seenAllocation === undefined || typeof value.seenAllocation === "string") &&
         (value.reservedForMs === undefined || isTime(value.reservedForMs)) &&
-        (value.onlyFrom === undefined || value.onlyFrom === ("Reserved" satisfies GameServerState))
+        (value.onlyFrom === undefined || value.onlyFrom === "Reserved" || value.onlyFrom === "Scheduled")
       );
     case "label":
     case "annotation":

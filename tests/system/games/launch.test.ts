@@ -17,7 +17,7 @@ import { PARAMETERS_ANNOTATION, TEST_RUN_ANNOTATION } from "#rules/gameserver/la
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { Program } from "#tests/process-harness/program.ts";
-import { canRun, client, isAlive, RunnerPod, root, useRunner } from "./runner-pod.ts";
+import { canRun, client, isAlive, proxy, RunnerPod, root, useRunner } from "./runner-pod.ts";
 
 const parameters = [{ name: "MAP", default: "harbor" }, { name: "MOTD" }];
 const PRINTS = `printf 'given [%s] [%s] [%s] %s\\n' "$1" "$2" "$MOTD" $#`;
@@ -42,6 +42,15 @@ async function allocate(pod: RunnerPod, given = {}): Promise<void> {
   };
   const patch = { metadata: { annotations }, status: { state: "Allocated" } };
   await client.patch(GAMESERVERS, "default", pod.name, { type: "merge", patch });
+}
+
+/** The calls reach the new sidecar before it has read its GameServer. */
+async function afterRestart(pod: RunnerPod, ...calls: readonly string[]): Promise<void> {
+  await pod.killSidecar();
+  proxy.cut();
+  await pod.startSidecar();
+  for (const call of calls) await pod.call(call);
+  proxy.restore();
 }
 
 const given = (pod: RunnerPod): string[] => pod.runner.out.match(/(?<=^given ).*/gm) ?? [];
@@ -74,6 +83,15 @@ describe.runIf(canRun)("a server with spec.launch", { timeout: 90_000 }, () => {
     await pod.starts(2);
     expect(given(pod)).toEqual([`[--map=dunes] [${motd}] [${motd}] 2`, "[--map=harbor] [] [] 2"]);
     expect(isLoaded((await pod.stored()).metadata.annotations)).toBe(false);
+  });
+
+  test("has loaded if its game calls Ready just after a restart of the sidecar", async () => {
+    const pod = await start(":");
+    await becomesReady(pod);
+    await allocate(pod);
+    await pod.starts(1);
+    await afterRestart(pod, "/ready");
+    await loads(pod);
   });
 
   test("is not reused after a game that exits before it has loaded", async () => {
@@ -125,6 +143,19 @@ describe.runIf(canRun)("a server with spec.launch", { timeout: 90_000 }, () => {
       await pod.starts(2);
       expect(isAlive(pod.pids()[0] as number)).toBe(false);
       await pod.reaches("Allocated", 1);
+    });
+
+    test("is changed only by its test run's first Ready, even just after a restart of the sidecar", async () => {
+      const pod = await tested(":", 600);
+      await pod.starts(1);
+      await afterRestart(pod, "/ready", "/allocate");
+      await becomesReady(pod);
+      await afterRestart(pod, "/shutdown");
+      await eventually(() => expect(isAlive(pod.pids()[0] as number)).toBe(false));
+      await allocate(pod, { MAP: "dunes" });
+      await pod.starts(2);
+      await pod.call("/ready");
+      await loads(pod);
     });
 
     test("fails if its test run crashes after Ready, or exits before", async () => {
