@@ -116,6 +116,23 @@ test("a game has loaded even if the journal still names the test run before it",
   expect(isLoaded(server.stored.metadata.annotations)).toBe(true);
 });
 
+test.each([
+  ["exits", 0, "exit"],
+  ["calls Shutdown", 0, "exit"],
+  ["exits", 10, "hold"],
+  ["calls Shutdown", 10, "hold"],
+])("a test run that %s %i s after Ready gets the order %s", async (how, seconds, order) => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "60" });
+  await orderFor(server);
+  await server.ready();
+  await server.pass(seconds * 1000);
+  if (how !== "exits") {
+    await server.until(server.runs.session.shutdown());
+    expect(await orderFor(server, { run: 0 })).toBe("stop");
+  }
+  expect(await server.report({ run: 0, exitCode: 0 })).toBe(order);
+});
+
 test("a test run that never pings makes the server Unhealthy, and one that has ended does not", async () => {
   const [silent, ended] = [open({}, { [TEST_RUN_ANNOTATION]: "60" }), open({}, { [TEST_RUN_ANNOTATION]: "30" })];
   for (const server of [silent, ended]) {

@@ -37,6 +37,9 @@ const HOLD_MS = 20_000;
 /** How long one report waits for pending writes. */
 export const SETTLE_MS = 2000;
 
+/** A test run may end for want of players, but not this soon after Ready. Every match would end as soon. */
+const MIN_TEST_MS = 5000;
+
 /** With reuse, its match may have ended already. */
 const wasAllocated = (server: GameServer): boolean => server.status?.state === "Allocated" || runOf(server) > 1;
 const hasPassedTest = (server: GameServer): boolean => !isBeforeReadyCall(server) || wasAllocated(server);
@@ -44,8 +47,8 @@ const hasPassedTest = (server: GameServer): boolean => !isBeforeReadyCall(server
 export class Launcher {
   readonly #options: LauncherOptions;
   readonly #waiting = new Set<() => void>();
-  /** Set while a test run may make calls. `endsAt` is a monotonic time, and is known once the server is Ready. */
-  #test: { endsAt?: number; isStopping?: boolean; isClosed?: boolean } | undefined;
+  /** Set while a test run may make calls. Times are monotonic, and `endsAt` is known once the server is Ready. */
+  #test: { readyAt?: number; endsAt?: number; hasQuit?: boolean; isStopping?: boolean; isClosed?: boolean } | undefined;
   #launched: StoredChanges["launched"];
 
   constructor(options: LauncherOptions) {
@@ -69,7 +72,10 @@ export class Launcher {
       throw new RpcError("FailedPrecondition", "Reserve() cannot be used with spec.launch.when: Allocated");
     if (this.#test) {
       if (change.type !== "state" || (state !== "RequestReady" && state !== "Shutdown")) return undefined;
-      if (server && !hasPassedTest(server)) return change;
+      if (server && !hasPassedTest(server)) {
+        this.#test.readyAt ??= this.#options.clock.monotonic();
+        return change;
+      }
       if (state === "Shutdown") this.#endTest();
       return server ? undefined : { ...change, onlyFrom: "Scheduled" };
     }
@@ -130,10 +136,11 @@ export class Launcher {
   /** A test run that fails ends the container, as the game of any other server would. */
   async testExited(exitCode: number): Promise<RunOrder> {
     const { session, health, reconnect } = this.#options;
+    if (this.#test && !failedStop({ exitCode })) this.#endTest();
     if (!(await session().settle(SETTLE_MS)) && exitCode === 0) return "wait";
     const server = this.#server;
-    const isExpected = this.#test?.isStopping || wasAllocated(server) || !failedStop({ exitCode });
-    if (!hasPassedTest(server) || !isExpected) return "exit";
+    const hasFailed = this.#test?.hasQuit || (!this.#test?.isStopping && failedStop({ exitCode }));
+    if (!hasPassedTest(server) || (hasFailed && !wasAllocated(server))) return "exit";
     health.pause();
     if (!this.#test || this.#test.isClosed) return "hold";
     this.#test = { isStopping: true, isClosed: true };
@@ -151,8 +158,11 @@ export class Launcher {
     this.#options.session().saveJournal();
   }
 
+  /** The game itself is ending. */
   #endTest(): void {
-    this.#test = { ...this.#test, isStopping: true };
+    if (this.#test?.isStopping) return;
+    const upMs = this.#options.clock.monotonic() - (this.#test?.readyAt ?? Number.NEGATIVE_INFINITY);
+    this.#test = { ...this.#test, isStopping: true, hasQuit: upMs < MIN_TEST_MS };
     this.#wake();
   }
 

@@ -176,6 +176,7 @@ describe.runIf(canRun)("a server with spec.launch", { timeout: 90_000 }, () => {
       await pod.starts(1);
       await pod.call("/ready");
       await becomesReady(pod);
+      await sleep(5000);
       await pod.call("/shutdown");
       await eventually(() => expect(isAlive(pod.pids()[0] as number)).toBe(false));
       await allocate(pod);
