@@ -7,7 +7,7 @@ import { storedEndReason } from "#api/endings/end-reason.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { byAge } from "#api/meta/object-order.ts";
 import { isLoaded, loadLimit } from "#rules/allocation/load.ts";
-import { isDisrupted, matchOutcome } from "#rules/endings/classify.ts";
+import { classifyEnding, isDisrupted, matchOutcome, type Surroundings } from "#rules/endings/classify.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isInCanary } from "#rules/fleet/rollout.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
@@ -195,8 +195,8 @@ export class RolloutObserver {
       watch.hasOutlived ||= upMs >= watch.healthCheckMs;
       watch.servingSince = Math.min(watch.servingSince, now - upMs);
     }
-    if (after.status?.state === "Unhealthy" && upMs < watch.probationMs && !isDisrupted(after, surroundings))
-      watch.earlyFailure = `${whyNotReady(after, surroundings.pod)}; servers are failing shortly after becoming Ready`;
+    const failure = upMs < watch.probationMs && whyFailed(before, after, surroundings);
+    if (failure) watch.earlyFailure = `${failure}; servers are failing shortly after becoming Ready`;
     // The next run may be Ready before the fleet's next pass.
     if (runOf(after) > runOf(before)) watch.upSince.delete(name);
   }
@@ -208,6 +208,14 @@ export class RolloutObserver {
     if (watch.period) watch.period = { ...watch.period, counts: addCounts(watch.period.counts, match) };
     else watch.ended = addCounts(watch.ended, match);
   }
+}
+
+/** Undefined unless the game is at fault. */
+function whyFailed(before: GameServer, after: GameServer, around: Surroundings): string | undefined {
+  if (after.status?.state === "Unhealthy")
+    return isDisrupted(after, around) ? undefined : whyNotReady(after, around.pod);
+  const hasFailedToLaunch = classifyEnding(before, after, around) === "LaunchFailed";
+  return hasFailedToLaunch ? "a game that an allocation started ended before it had loaded" : undefined;
 }
 
 /** The caller chooses the limit, and may choose one that no build can meet. */

@@ -134,6 +134,23 @@ test.skipIf(!existsSync(TEEWORLDS))("Teeworlds starts with its match's map, and 
   await prints(`logs ${name}`, /maps\/ctf2\.map/);
 });
 
+test("a launch that fails during the probation blocks the release", async () => {
+  const rollout = async () => (await cluster.fleet("picky")).status?.rollout;
+  await applyLaunchFleet(cluster, "picky");
+  await eventually(async () => expect((await rollout())?.stableGameServerSet).toBeDefined());
+  const parameters = [{ name: "MAP", default: "harbor" }, { name: "MODE" }];
+  await applyLaunchFleet(cluster, "picky", { launch: { parameters }, spec: LONG_PROBATION });
+  await eventually(async () => expect((await rollout())?.reason).toBe("Verifying"));
+  await allocateWith(cluster, "picky", { MAP: "missing", MODE: "duel" });
+  await eventually(async () =>
+    expect(await rollout()).toMatchObject({
+      phase: "Blocked",
+      message: expect.stringContaining("before it had loaded"),
+    }),
+  );
+  await cluster.stadion("delete fleet picky");
+});
+
 test.concurrent.each(["crashes", "crashes-later", "never-pings"])(
   "a release of a build that %s is Blocked, and the old one keeps serving",
   async (build) => {
