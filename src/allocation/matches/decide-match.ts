@@ -5,7 +5,7 @@ import { isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { type EndReason, matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
 import { matchIdOf, matchLabelOf, matchLabelsOf } from "#rules/allocation/match-ids.ts";
 import { isInMatch, stayOf, worldOf } from "#rules/allocation/match-marks.ts";
-import { unusedMatch } from "#rules/endings/classify.ts";
+import { shutdownReason, unusedMatch } from "#rules/endings/classify.ts";
 import { inRunOf } from "#rules/gameserver/reset.ts";
 import { matchStart } from "#rules/gameserver/state-times.ts";
 
@@ -87,10 +87,7 @@ export function endOf({ names, server }: RunningMatch, later: GameServer | undef
 
 function reasonOf(before: GameServer, after: GameServer | undefined): EndedMatch["reason"] {
   if (after && isTerminal(after))
-    return (
-      storedEndReason(after) ??
-      (after.status?.state === "Shutdown" ? (unusedMatch(before) ?? "Completed") : "Unhealthy")
-    );
+    return storedEndReason(after) ?? (after.status?.state === "Shutdown" ? shutdownReason(before, after) : "Unhealthy");
   return after?.metadata.deletionTimestamp ? "Deleted" : (unusedMatch(before) ?? "Completed");
 }
 

@@ -40,7 +40,7 @@ export function classifyEnding(before: GameServer | undefined, after: GameServer
     return disruption(after, own) ?? "PodDeleted";
   if (hasFailedToStop(after)) return "Completed";
   if (before && isBeforeReadyCall(before)) return "NeverReady";
-  if (before) return unusedMatch(before) ?? (hasFailedToLaunch(before, after) ? "LaunchFailed" : "Completed");
+  if (before) return shutdownReason(before, after);
   // A set moves its Unhealthy servers to Shutdown, and that step was not seen.
   const exit = gameExit(after, pod);
   return pod?.status?.reason || (exit && !isStop(exit))
@@ -48,8 +48,9 @@ export function classifyEnding(before: GameServer | undefined, after: GameServer
     : "Completed";
 }
 
-const hasFailedToLaunch = (before: GameServer, after: GameServer): boolean =>
-  before.status?.state === "Allocated" && isLaunching(after);
+/** Why a server that had been Ready is Shutdown, if no reason is stored and its Pod gives none. */
+export const shutdownReason = (before: GameServer, after: GameServer): EndReason =>
+  unusedMatch(before) ?? (before.status?.state === "Allocated" && isLaunching(after) ? "LaunchFailed" : "Completed");
 
 /** Corrects a reason with the Pod's final status. A game may shut down or fall silent before the kubelet reports why. */
 export function reviseReason(reason: EndReason, server: GameServer, pod: Pod | undefined): EndReason {

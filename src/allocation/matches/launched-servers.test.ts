@@ -1,0 +1,22 @@
+/** The match service on servers that launch their game on allocation. */
+import { expect, test } from "vitest";
+import { LOADED, lobbyServer, openMatches } from "#tests/controller-harness/matches.ts";
+
+const match = { matchId: "m-1" };
+
+async function launched(hasLoaded: boolean) {
+  const server = lobbyServer("a");
+  const rig = await openMatches({ ...server, spec: { ...server.spec, launch: { when: "Allocated" } } });
+  await rig.allocate(match);
+  if (hasLoaded) await rig.edit("a", {}, LOADED);
+  return rig;
+}
+
+test.each([
+  [false, "LaunchFailed"],
+  [true, "Completed"],
+])("a game that shuts down with loaded: %s has ended as %s", async (hasLoaded, endReason) => {
+  const { call, edit } = await launched(hasLoaded);
+  await edit("a", { state: "Shutdown" });
+  expect(await call("getMatch", match)).toMatchObject({ state: "Ended", endReason });
+});
