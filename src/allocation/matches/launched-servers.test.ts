@@ -1,5 +1,6 @@
 /** The match service on servers that launch their game on allocation. */
 import { expect, test } from "vitest";
+import { matchOutcome } from "#rules/endings/classify.ts";
 import { LOADED, lobbyServer, openMatches } from "#tests/controller-harness/matches.ts";
 
 const match = { matchId: "m-1" };
@@ -19,4 +20,14 @@ test.each([
   const { call, edit } = await launched(hasLoaded);
   await edit("a", { state: "Shutdown" });
   expect(await call("getMatch", match)).toMatchObject({ state: "Ended", endReason });
+});
+
+test.each([
+  [false, "Cancelled"],
+  [true, "Completed"],
+])("a match that a caller ends with loaded: %s counts as %s for its build", async (hasLoaded, outcome) => {
+  const { call, world } = await launched(hasLoaded);
+  const before = await world.get("a");
+  await call("endMatch", match);
+  expect(matchOutcome(before, await world.get("a"), { pod: undefined, node: undefined })).toBe(outcome);
 });

@@ -149,7 +149,9 @@ export function matchOutcome(before: GameServer, later: GameServer, surroundings
   if (hasEnded(after)) {
     const reason = classifyEnding(before, after, surroundings);
     // A working game reaches this limit too, if its players stay or never came.
-    return reason === "MaxAllocatedSeconds" ? "Cancelled" : END_REASONS[reason].outcome;
+    if (reason === "MaxAllocatedSeconds") return "Cancelled";
+    // A caller may have given up on a game that hangs, or may only have changed its mind.
+    return reason === "MatchEnded" && isLaunching(after) ? "Cancelled" : END_REASONS[reason].outcome;
   }
   // A server that returns to Ready outlives its match.
   return after.status?.state === "Allocated" ? undefined : END_REASONS[unusedMatch(before) ?? "Completed"].outcome;
