@@ -278,7 +278,7 @@ class SetReconciler {
     await forEachConcurrently(
       limits.creationParallelism,
       items,
-      (marked) => memory.requests.create(set, this.#fleetOf(set), marked),
+      (marked) => memory.requests.create(set, this.#fleetOf(set), failures.pauseMs !== undefined, marked),
       errors,
     );
     failures.track(this.#servers.ownedBy(set).filter(isTracked));

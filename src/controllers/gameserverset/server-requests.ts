@@ -42,10 +42,11 @@ export class ServerRequests {
   }
 
   /** The name is generated here, so that a retry cannot create a second server. */
-  async create(set: GameServerSet, fleet: Fleet | undefined, replaced?: GameServer): Promise<void> {
+  async create(set: GameServerSet, fleet: Fleet | undefined, isFailing: boolean, replaced?: GameServer): Promise<void> {
     const { ports, recorder, random } = this.#options;
     const name = this.#reusable.pop() ?? generatedName(`${set.metadata.name}-`, randomSuffix(random));
-    const server = annotated(gameServerFromSet(set, name), TEST_RUN_ANNOTATION, testRunSeconds(set, fleet)?.toString());
+    const testRun = testRunSeconds(set, fleet, isFailing)?.toString();
+    const server = annotated(gameServerFromSet(set, name), TEST_RUN_ANNOTATION, testRun);
     const wanted = replaced ? annotated(server, REPLACES_ANNOTATION, replaced.metadata.name) : server;
     try {
       await this.#own.create(wanted, () => this.#post(set, wanted));
@@ -100,9 +101,12 @@ export class ServerRequests {
   }
 }
 
-/** Until a revision is stable, a game that would start only on allocation also runs for the probation. */
-function testRunSeconds(set: GameServerSet, fleet: Fleet | undefined): number | undefined {
-  const isProved = !fleet || fleet.status?.rollout?.stableGameServerSet === set.metadata.name;
+/**
+ * Until a revision is stable, a game that would start only on allocation also runs for the probation. So it does while starts
+ * fail, because a revision without a fallback is stable before its first test run has ended.
+ */
+function testRunSeconds(set: GameServerSet, fleet: Fleet | undefined, isFailing: boolean): number | undefined {
+  const isProved = !fleet || (!isFailing && fleet.status?.rollout?.stableGameServerSet === set.metadata.name);
   return isProved || !launchesOnAllocation(set.spec.template.spec) ? undefined : probationMs(fleet, set) / 1000;
 }
 
