@@ -6,6 +6,7 @@ import { systemClock } from "./clock.ts";
 import { listeningSockets } from "./listening-ports.ts";
 import { type ProcessFamily, type SocketOwner, socketOwner } from "./socket-owner.ts";
 
+const CONFIRM_MS = 1000;
 const FIRST_POLL_MS = 25;
 const MAX_POLL_MS = 250;
 /** While another process has the port, each check reads all of /proc. */
@@ -27,12 +28,14 @@ export async function waitForPort(condition: PortCondition): Promise<void> {
 
 async function waitForSocket({ port, protocol, family, log, signal }: PortCondition): Promise<void> {
   let previous: SocketOwner | undefined;
+  let since = 0;
   let hasLogged = false;
   for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(pollMs + 5, MAX_POLL_MS)) {
     const owner = await listenerOf(port, protocol, family);
     if (owner === "Game") return;
-    // A process that is exiting or passing on its socket can give a wrong result once.
-    const confirmed = owner === previous ? owner : undefined;
+    // A process that is exiting or passing on its socket can give a wrong result for a moment.
+    if (owner !== previous) since = systemClock.monotonic();
+    const confirmed = systemClock.monotonic() - since >= CONFIRM_MS ? owner : undefined;
     previous = owner;
     if (confirmed === "Unknown")
       return log(`cannot inspect the game's sockets; assuming that ${protocol} port ${port} is the game's`);

@@ -132,7 +132,8 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
       const suspectsValues = hasParameters(request.spec ?? {}) && FAILED_LAUNCHES.includes(result);
       const message = `no server loaded${result === "LoadTimeout" ? ` within ${loadSeconds}s` : ""}: ${tries} tried, and ${server} ended with the reason ${result}${suspectsValues ? ", so the game may not accept the parameters" : ""}`;
       timeout = refused(refusal("Gone", "LOAD_TIMEOUT", message).failure);
-      if (tries >= (suspectsValues ? MAX_FAILED_LAUNCHES : MAX_SERVERS) || call.deadline.remainingMs < MIN_TRY_MS) return timeout;
+      if (tries >= (suspectsValues ? MAX_FAILED_LAUNCHES : MAX_SERVERS) || call.deadline.remainingMs < MIN_TRY_MS)
+        return timeout;
       call = { ...first, arrived: clock.monotonic(), waitUntil: first.deadline.minus(MIN_TRY_MS).atMost(waitMs) };
     }
   };

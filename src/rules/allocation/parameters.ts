@@ -21,7 +21,9 @@ export function parameterErrors(launch: Launch, given: Parameters): FieldError[]
     const problem = parameter
       ? valueProblem(parameter, value)
       : `must be declared in the template's launch.parameters, which has ${names}`;
-    return problem ? { field: key("spec.parameters", name), reason: "FieldValueInvalid", body: `Invalid value: ${problem}` } : [];
+    return problem
+      ? { field: key("spec.parameters", name), reason: "FieldValueInvalid", body: `Invalid value: ${problem}` }
+      : [];
   });
 }
 

@@ -140,5 +140,7 @@ function portDuty({ spec }: GameServer, pod: Pod | undefined): string | undefine
   const name = spec.launch?.readyOnPort;
   if (name === undefined) return undefined;
   const isLocal = pod?.metadata.annotations?.[AWAITS_LAUNCH_ANNOTATION] !== undefined;
-  return isLocal ? `listen on the host port of "${name}", which is $(${portVariable(name)})` : `listen on the container port of "${name}"`;
+  return isLocal
+    ? `listen on the host port of "${name}", which is $(${portVariable(name)})`
+    : `listen on the container port of "${name}"`;
 }

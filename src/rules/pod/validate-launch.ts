@@ -73,7 +73,9 @@ function referenceWarnings({ launch }: GameServerSpec, { container, path }: Loca
   const { command = [], args = [], env = [], envFrom = [] } = container;
   if (envFrom.length > 0) return [];
   const known = new Set([...(launch?.parameters ?? []), ...env].map(({ name }) => name));
-  const names = [...command, ...args].flatMap((word) => [...word.matchAll(REFERENCE)].flatMap(([, name]) => name ?? []));
+  const names = [...command, ...args].flatMap((word) =>
+    [...word.matchAll(REFERENCE)].flatMap(([, name]) => name ?? []),
+  );
   return [...new Set(names)]
     .filter((name) => !known.has(name) && !SET_ELSEWHERE.test(name))
     .map((name) => `${path}: $(${name}) is neither a launch parameter nor a variable of the container`);

@@ -256,7 +256,7 @@ spec:
                             type: string
                             minLength: 1
                             maxLength: 1024
-                            description: "An RE2 expression that the whole value must match. Default: [A-Za-z0-9][A-Za-z0-9_.-]{0,63}"
+                            description: An RE2 expression that the whole value must match. Without it, a value must be one word.
                       maxItems: 32
                       description: "The settings that an allocation may give the game. Needs when: Allocated."
                     readyOnPort:
