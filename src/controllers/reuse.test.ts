@@ -1,7 +1,10 @@
 /** The controllers' decisions for a server in a later run. */
 import { expect, test } from "vitest";
+import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
+import { gameServerFromSet } from "#rules/fleet/children.ts";
 import { resetForNextRun } from "#rules/gameserver/reset.ts";
 import { FAILED_STOP, LAST_RUN_ANNOTATION, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { decideBehavior } from "./fleetautoscaler/decide-behavior.ts";
@@ -19,6 +22,20 @@ const inState = (server: GameServer, state: GameServerState, annotations = {}): 
   ...server,
   metadata: { ...server.metadata, annotations: { ...server.metadata.annotations, ...annotations } },
   status: { state },
+});
+
+test("every run starts with the template's values of the keys that a game can set", () => {
+  const [OPEN, MAP, WINNER] = ["agones.dev/sdk-open", "agones.dev/sdk-map", "agones.dev/sdk-winner"];
+  const metadata = { labels: { [OPEN]: "true" }, annotations: { [MAP]: "harbor" } };
+  let server = gameServerFromSet(buildSet("set", 1, undefined, { spec: { template: { ...template, metadata } } }));
+  const { labels } = server.metadata;
+  for (const request of [{}, { labels: { [OPEN]: "taken", [WINNER]: "none" } }, { annotations: { [MAP]: "cave" } }]) {
+    const played = inState(server, "Ready", { [MAP]: "desert" });
+    const byGame = { ...played.metadata, labels: { ...labels, [OPEN]: "false", [WINNER]: "ana" } };
+    const { gameServer } = applyAllocation({ ...played, metadata: byGame }, { metadata: request }, NOW, featureGates());
+    server = resetForNextRun(gameServer, NOW);
+    expect([server.metadata.labels, server.metadata.annotations?.[MAP]]).toEqual([labels, "harbor"]);
+  }
 });
 
 test("each run has the whole of maxStartingSeconds", () => {

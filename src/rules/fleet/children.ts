@@ -5,6 +5,7 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { controllerReference, type KubeObject, type ObjectMeta } from "#api/meta/object.ts";
+import { withInitialMetadata } from "../gameserver/reset.ts";
 
 const apiVersion = `${GROUP}/${VERSION}`;
 
@@ -22,12 +23,12 @@ export function gameServerFromSet(set: GameServerSet, name?: string): GameServer
   const metadata = childMetadata(set, labels, name);
   // Every replacement would inherit the mark, and be replaced in turn.
   const { [REPLACE_ANNOTATION]: mark, ...annotations } = metadata.annotations ?? {};
-  return {
+  return withInitialMetadata({
     apiVersion,
     kind: "GameServer",
     metadata: mark === undefined ? metadata : { ...metadata, annotations },
     spec: { ...spec, ...(scheduling && { scheduling }) },
-  };
+  });
 }
 
 export interface SetOptions {

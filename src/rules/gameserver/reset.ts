@@ -21,7 +21,10 @@ import { RUN_ANNOTATION, RUN_START_ANNOTATION, runOf, whyNotReused } from "./reu
 import { MATCH_START_ANNOTATION, READY_SINCE_ANNOTATION } from "./state-times.ts";
 import { currentAllocation, SDK_ALLOCATION_ANNOTATION } from "./write-ids.ts";
 
-/** JSON: for each label and annotation that this run's allocations have set, the value before, or null. */
+/**
+ * JSON: for each label and annotation that this run's allocations have set, the value before, or null. For the keys that a game
+ * can set, it has only the template's values, and keeps them for all runs.
+ */
 const REPLACED_ANNOTATION = "stadion.dev/replaced-metadata";
 const KINDS = ["labels", "annotations"] as const;
 
@@ -56,6 +59,20 @@ function replacedIn({ metadata }: GameServer): Replaced {
   }
 }
 
+/** Records those of a new server's labels and annotations that its game can change. */
+export function withInitialMetadata(server: GameServer): GameServer {
+  const { metadata, spec } = server;
+  return spec.reuse
+    ? { ...server, metadata: { ...metadata, annotations: { ...metadata.annotations, ...initialRecord(metadata) } } }
+    : server;
+}
+
+function initialRecord(values: Partial<Replaced>): Entries {
+  const [labels = {}, annotations = {}] = KINDS.map((kind) => filtered(values[kind], isFromGame));
+  const isEmpty = Object.keys({ ...labels, ...annotations }).length === 0;
+  return isEmpty ? {} : { [REPLACED_ANNOTATION]: JSON.stringify({ labels, annotations }) };
+}
+
 /** Records in `allocated` what the request's metadata replaces in `base`. The request cannot change the record or the run. */
 export function withReplacedMetadata(
   base: GameServer,
@@ -67,7 +84,7 @@ export function withReplacedMetadata(
   const earlier = replacedIn(base);
   const replaced = KINDS.map((kind) => {
     const before = new Map(Object.entries(base.metadata[kind] ?? {}));
-    const keys = Object.keys(metadata?.[kind] ?? {}).filter((key) => !isOwn(key));
+    const keys = Object.keys(metadata?.[kind] ?? {}).filter((key) => !isOwn(key) && !isFromGame(key));
     return [kind, { ...Object.fromEntries(keys.map((key) => [key, before.get(key) ?? null])), ...earlier[kind] }];
   });
   const annotations = {
@@ -84,7 +101,10 @@ export function resetForNextRun(server: GameServer, now: number): GameServer {
   const { metadata, spec, status = {} } = withAbandoned(unnamed, false);
   const replaced = replacedIn(server);
   const restored = (kind: (typeof KINDS)[number]): Entries =>
-    filtered({ ...metadata[kind], ...replaced[kind] }, (key) => !OF_ONE_RUN.has(key) && !isFromGame(key));
+    filtered(
+      { ...filtered(metadata[kind], (key) => !isFromGame(key)), ...replaced[kind] },
+      (key) => !OF_ONE_RUN.has(key),
+    );
   const lastAllocated = metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "";
   const { reservedUntil: _, ...kept } = status;
   return {
@@ -94,6 +114,7 @@ export function resetForNextRun(server: GameServer, now: number): GameServer {
       labels: restored("labels"),
       annotations: {
         ...restored("annotations"),
+        ...initialRecord(replaced),
         [LAST_ALLOCATED_ANNOTATION]: lastAllocated,
         [RUN_ANNOTATION]: String(runOf(server) + 1),
         [RUN_START_ANNOTATION]: `${new Date(now).toISOString()}/${lastAllocated}`,
