@@ -5,6 +5,7 @@ import type { GameServer, GameServerState } from "#api/agones/gameserver/gameser
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { gameServerFromSet } from "#rules/fleet/children.ts";
+import { STUCK_MS, timeLeft } from "#rules/fleet/start-problems.ts";
 import { resetForNextRun } from "#rules/gameserver/reset.ts";
 import { FAILED_STOP, LAST_RUN_ANNOTATION, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { decideBehavior } from "./fleetautoscaler/decide-behavior.ts";
@@ -41,6 +42,15 @@ test("every run starts with the template's values of the keys that a game can se
 test("each run has the whole of maxStartingSeconds", () => {
   expect(periodOf(second)).toMatchObject({ kind: "starting", storedStart: NOW });
   expect(periodOf(resetForNextRun(second, NOW))?.id).not.toBe(periodOf(second)?.id);
+});
+
+test("the time that a process may take to save does not count against the next one's start", () => {
+  const saving = {
+    spec: { ...first.spec, template: { spec: { containers: [], terminationGracePeriodSeconds: 300 } } },
+  };
+  const [fresh, next] = [inState({ ...first, ...saving }, "Scheduled"), { ...second, ...saving }];
+  expect([fresh, next].map((server) => periodOf(server)?.limitMs)).toEqual([60_000, 360_000]);
+  expect(timeLeft(next, { scheduledAt: () => 0, now: NOW + 300_000 })).toBe(STUCK_MS);
 });
 
 test.each([

@@ -6,7 +6,7 @@ import { endedBy } from "#api/endings/end-reason.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { drainWarning, withDrainWarning } from "#rules/gameserver/drain.ts";
 import { isMarkedForAge, withoutAgeMark } from "#rules/gameserver/lifetime.ts";
-import { runOf, runStart } from "#rules/gameserver/reuse.ts";
+import { lastStopMs, runOf, runStart } from "#rules/gameserver/reuse.ts";
 import { matchStart, readySince } from "#rules/gameserver/state-times.ts";
 
 /** The share of `maxReadySeconds` by which a server's limit can be extended, so that a fleet is not replaced at once. */
@@ -31,7 +31,7 @@ export function periodOf(server: GameServer): Period | undefined {
   const { maxStartingSeconds, maxReadySeconds, maxAllocatedSeconds } = server.spec.lifetime ?? {};
   const { annotations, uid = "" } = server.metadata;
   if (isBeforeReadyCall(server)) {
-    const limitMs = maxStartingSeconds && maxStartingSeconds * 1000;
+    const limitMs = maxStartingSeconds && maxStartingSeconds * 1000 + lastStopMs(server);
     return { kind: "starting", id: `starting ${runOf(server)}`, limitMs, storedStart: runStart(server) };
   }
   if (server.status?.state === "Allocated") {

@@ -6,7 +6,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
-import { runOf, runStart } from "../gameserver/reuse.ts";
+import { lastStopMs, runOf, runStart } from "../gameserver/reuse.ts";
 import { type Obstacle, obstacleOf, scheduledAt, whyNotReady } from "../gameserver/why-not-ready.ts";
 
 /** How long a server may take to become Ready before it is reported as stuck. */
@@ -57,9 +57,11 @@ export interface StartSnapshot extends PodEvidence {
 
 type Timing = Pick<StartSnapshot, "scheduledAt" | "now">;
 
-/** Milliseconds until a starting server counts as stuck. The time that it has waited for its node is not held against it. */
-export const timeLeft = (server: GameServer, { scheduledAt, now }: Timing): number =>
-  (runOf(server) > 1 ? (runStart(server) ?? now) : (scheduledAt(server) ?? runStart(server) ?? now)) + STUCK_MS - now;
+/** Milliseconds until a starting server counts as stuck. A wait for its node, or for its last process, is not held against it. */
+export function timeLeft(server: GameServer, { scheduledAt, now }: Timing): number {
+  const start = (runOf(server) > 1 ? undefined : scheduledAt(server)) ?? runStart(server) ?? now;
+  return start + lastStopMs(server) + STUCK_MS - now;
+}
 
 /** Servers that are not Ready, in use, being deleted or returning to Ready after a match. */
 export const startingServers = (servers: readonly GameServer[]): readonly GameServer[] =>

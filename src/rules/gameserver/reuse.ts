@@ -2,6 +2,7 @@
 import { END_REASON_ANNOTATION, LAST_ALLOCATED_ANNOTATION, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
 import { allHolds } from "../allocation/seats.ts";
 import { drainWarning } from "./drain.ts";
 import { hasUnseenAllocation } from "./write-ids.ts";
@@ -28,6 +29,12 @@ export function runStart(server: GameServer): number | undefined {
   const time = Date.parse(runStartTime(server) ?? "");
   return Number.isNaN(time) ? undefined : time;
 }
+
+/** How long the last run's process may hold up this run's start. Nothing stores when that process exits. */
+export const lastStopMs = (server: GameServer): number =>
+  runOf(server) > 1
+    ? Number(server.spec.template.spec?.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000
+    : 0;
 
 /** The value of the last-run mark on a server that was reset, but whose next process never started. */
 export const FAILED_STOP = "FailedStop";
