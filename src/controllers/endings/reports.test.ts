@@ -226,6 +226,19 @@ test("a process that fails to stop is a failed stop of its own run, and no faile
   expect(ended).toMatchObject([{ ending: { run: 1, reason: "Completed", stopFailure: "Killed" } }]);
 });
 
+test("a failed stop has the labels of its match, and a failed start has none", () => {
+  const labelsAfter = (last: GameServer) => {
+    const { servers, pods, ended } = start();
+    pods.put(pod("a"));
+    for (const version of [inRun(1, "Allocated", {}, { match: "m1" }), inRun(2, "Scheduled"), last])
+      servers.put(version);
+    pods.put(pod("a", exited(3)));
+    return ended.map(({ ending }) => ending.labels?.match);
+  };
+  expect(labelsAfter(inRun(2, "Shutdown", { [LAST_RUN_ANNOTATION]: FAILED_STOP }))).toEqual(["m1", "m1"]);
+  expect(labelsAfter(inRun(2, "Unhealthy"))).toEqual(["m1", undefined]);
+});
+
 test("a run that a backend ends is reported with the caller, and the next one without", () => {
   const { servers, pods, ended } = start();
   pods.put(pod("a"));

@@ -28,6 +28,8 @@ export interface EndingSnapshot {
   readonly set: GameServerSet | undefined;
   readonly fleet: Fleet | undefined;
   readonly stateSeconds: Ending["stateSeconds"];
+  /** The labels of the run that has ended, if the server no longer has them. */
+  readonly runLabels?: Ending["labels"];
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
@@ -59,7 +61,7 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
     matchStartedAt: inMatch && started ? new Date(started).toISOString() : undefined,
     endedAt: new Date(endedAt).toISOString(),
     stateSeconds: { ...snapshot.stateSeconds, ...((!before || endedAt < now) && matchSeconds) },
-    labels: addedLabels(server, set),
+    labels: snapshot.runLabels ?? addedLabels(server, set),
   };
 }
 

@@ -96,6 +96,8 @@ export class EndingTracker implements Runnable {
   readonly #listeners: ((ended: EndedServer) => void)[] = [];
   /** The maps are keyed by the server's UID. */
   readonly #timings = new Map<string | undefined, Timing | "ended">();
+  /** By a run's timing, the labels of the run before it. The reset removes them before that run's process can fail to stop. */
+  readonly #lastLabels = new WeakMap<Timing, Ending["labels"]>();
   readonly #stopping = new Map<string | undefined, Stopping>();
   /** The last version of each Pod that disappeared before its server ended. */
   readonly #lostPods = new Map<string | undefined, Pod>();
@@ -167,7 +169,9 @@ export class EndingTracker implements Runnable {
     }
     const reason = storedEndReason(ended) ?? unusedMatch(last) ?? "Completed";
     const ending = describeEnding({ ...this.#momentOf(last, ended, timing), reason, pod: undefined });
-    this.#timings.set(next.metadata.uid, this.#timer.start(next, true));
+    const nextTiming = this.#timer.start(next, true);
+    this.#timings.set(next.metadata.uid, nextTiming);
+    this.#lastLabels.set(nextTiming, ending.labels);
     this.#options.log.info({ gsKey: objectKey(last), ending }, "GameServer run ended");
     for (const listener of this.#listeners)
       listener({ namespace: last.metadata.namespace ?? "", ending, output: undefined, isReused: true });
@@ -189,6 +193,7 @@ export class EndingTracker implements Runnable {
       set: informers.gameServerSets.lister.get(`${namespace}/${labels?.[GAMESERVERSET_LABEL]}`),
       fleet: informers.fleets.lister.get(`${namespace}/${labels?.[FLEET_LABEL]}`),
       stateSeconds: before && timing && this.#timer.stop(timing, before),
+      runLabels: timing && hasFailedToStop(server) ? this.#lastLabels.get(timing) : undefined,
       now: clock.now(),
     };
   }
