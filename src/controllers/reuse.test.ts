@@ -8,6 +8,7 @@ import { gameServerFromSet } from "#rules/fleet/children.ts";
 import { STUCK_MS, timeLeft } from "#rules/fleet/start-problems.ts";
 import { resetForNextRun } from "#rules/gameserver/reset.ts";
 import { FAILED_STOP, LAST_RUN_ANNOTATION, whyLastRun } from "#rules/gameserver/reuse.ts";
+import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { decideBehavior } from "./fleetautoscaler/decide-behavior.ts";
 import { decideOverflow } from "./gameserverset/decide-overflow.ts";
 import { StartFailures } from "./gameserverset/start-failures.ts";
@@ -51,6 +52,17 @@ test("the time that a process may take to save does not count against the next o
   const [fresh, next] = [inState({ ...first, ...saving }, "Scheduled"), { ...second, ...saving }];
   expect([fresh, next].map((server) => periodOf(server)?.limitMs)).toEqual([60_000, 360_000]);
   expect(timeLeft(next, { scheduledAt: () => 0, now: NOW + 300_000 })).toBe(STUCK_MS);
+});
+
+test("a server between two runs is not explained as a game that never calls Ready", () => {
+  const pod = {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: {},
+    spec: { containers: [] },
+    status: { phase: "Running" },
+  } as const;
+  expect(whyNotReady(second, pod)).toContain("still stopping");
 });
 
 test.each([

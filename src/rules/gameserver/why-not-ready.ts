@@ -6,6 +6,7 @@ import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { containerFailure } from "#api/core/pod-failure.ts";
 import { AWAITS_LAUNCH_ANNOTATION } from "#api/core/supervision.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
+import { runOf } from "./reuse.ts";
 
 /** A problem that blocks a server's start and will not clear on its own. */
 export interface Obstacle {
@@ -129,8 +130,10 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   if (noNode) return UNSCHEDULABLE + noNode;
   const [waiting] = waitingOf(pod);
   if (waiting) return describeWaiting(waiting);
+  const game =
+    runOf(server) > 1 ? "the last run's process is still stopping, or the new one" : "the game is running but";
   if (state === "Scheduled" && phase === "Running")
-    return `the game is running but ${listen ? `does not ${listen}` : "has not called the SDK's Ready()"}`;
+    return `${game} ${listen ? `does not ${listen}` : "has not called the SDK's Ready()"}`;
   return `the server is ${state} and its Pod is ${phase ?? "new"}`;
 }
 
