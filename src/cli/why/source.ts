@@ -62,6 +62,7 @@ export const whatIsKept = ({ isLocal }: Source): string =>
       ? "The log of an ended server is kept for up to 7 days, for at most 500 matches that ended normally."
       : 'A server that ended normally leaves Events for about an hour, and a "GameServer ended" line with its labels in the controller\'s log.',
     "A server that hosted several matches has only its latest labels.",
+    'With spec.reuse, a match that ended normally is not found here. "match get ID" shows how it ended.',
   ].join("\n");
 
 export interface RecordedEnding {
