@@ -1,9 +1,14 @@
 /** The controllers' decisions for a server in a later run. */
 import { expect, test } from "vitest";
+import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
+import { applyAllocation } from "#rules/allocation/apply.ts";
+import { gameServerFromSet } from "#rules/fleet/children.ts";
+import { STUCK_MS, timeLeft } from "#rules/fleet/start-problems.ts";
 import { resetForNextRun } from "#rules/gameserver/reset.ts";
 import { FAILED_STOP, LAST_RUN_ANNOTATION, whyLastRun } from "#rules/gameserver/reuse.ts";
+import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { decideBehavior } from "./fleetautoscaler/decide-behavior.ts";
 import { decideOverflow } from "./gameserverset/decide-overflow.ts";
 import { StartFailures } from "./gameserverset/start-failures.ts";
@@ -21,9 +26,43 @@ const inState = (server: GameServer, state: GameServerState, annotations = {}): 
   status: { state },
 });
 
+test("every run starts with the template's values of the keys that a game can set", () => {
+  const [OPEN, MAP, WINNER] = ["agones.dev/sdk-open", "agones.dev/sdk-map", "agones.dev/sdk-winner"];
+  const metadata = { labels: { [OPEN]: "true" }, annotations: { [MAP]: "harbor" } };
+  let server = gameServerFromSet(buildSet("set", 1, undefined, { spec: { template: { ...template, metadata } } }));
+  const { labels } = server.metadata;
+  for (const request of [{}, { labels: { [OPEN]: "taken", [WINNER]: "none" } }, { annotations: { [MAP]: "cave" } }]) {
+    const played = inState(server, "Ready", { [MAP]: "desert" });
+    const byGame = { ...played.metadata, labels: { ...labels, [OPEN]: "false", [WINNER]: "ana" } };
+    const { gameServer } = applyAllocation({ ...played, metadata: byGame }, { metadata: request }, NOW, featureGates());
+    server = resetForNextRun(gameServer, NOW);
+    expect([server.metadata.labels, server.metadata.annotations?.[MAP]]).toEqual([labels, "harbor"]);
+  }
+});
+
 test("each run has the whole of maxStartingSeconds", () => {
   expect(periodOf(second)).toMatchObject({ kind: "starting", storedStart: NOW });
   expect(periodOf(resetForNextRun(second, NOW))?.id).not.toBe(periodOf(second)?.id);
+});
+
+test("the time that a process may take to save does not count against the next one's start", () => {
+  const saving = {
+    spec: { ...first.spec, template: { spec: { containers: [], terminationGracePeriodSeconds: 300 } } },
+  };
+  const [fresh, next] = [inState({ ...first, ...saving }, "Scheduled"), { ...second, ...saving }];
+  expect([fresh, next].map((server) => periodOf(server)?.limitMs)).toEqual([60_000, 360_000]);
+  expect(timeLeft(next, { scheduledAt: () => 0, now: NOW + 300_000 })).toBe(STUCK_MS);
+});
+
+test("a server between two runs is not explained as a game that never calls Ready", () => {
+  const pod = {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: {},
+    spec: { containers: [] },
+    status: { phase: "Running" },
+  } as const;
+  expect(whyNotReady(second, pod)).toContain("still stopping");
 });
 
 test.each([
