@@ -5,7 +5,7 @@ import { isInMatch, STAY_ANNOTATION, stayOf } from "./match-marks.ts";
 
 /** With the value `true`, the match is playable. A game sets it by calling `SetAnnotation("loaded", "true")`. */
 export const LOADED_ANNOTATION = "agones.dev/sdk-loaded";
-/** `STAY,LAST_ALLOCATED,SECONDS`. Any allocation that does not renew it cancels the limit, because its players have the address. */
+/** `STAY,LAST_ALLOCATED,SECONDS`, or only `STAY` without a limit. Any allocation that does not renew it cancels the limit, because its players have the address. */
 export const LOAD_ANNOTATION = "stadion.dev/load-timeout";
 
 type Annotations = Readonly<Record<string, string>> | undefined;
@@ -48,4 +48,10 @@ export function withLoadLimit(base: GameServer, allocated: GameServer, loadSecon
   if (renewed) delete annotations[LOADED_ANNOTATION];
   if (value) annotations[LOAD_ANNOTATION] = value;
   return { ...allocated, metadata: { ...metadata, annotations } };
+}
+
+/** What to add to a game's `changes` of its annotations. A match that was loaded has players, so its limit must not start again. */
+export function endedLoadLimit(stored: Annotations, changes: Annotations): Readonly<Record<string, string>> {
+  const stay = stayWithLoad(stored);
+  return stay && isLoaded(stored) && !isLoaded({ ...stored, ...changes }) ? { [LOAD_ANNOTATION]: stay } : {};
 }

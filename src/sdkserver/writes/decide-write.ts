@@ -9,7 +9,7 @@ import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
 import { timeText } from "#api/meta/time.ts";
 import { CLAIMED_ANNOTATION, withAbandoned } from "#rules/allocation/claim.ts";
-import { LOADED_ANNOTATION } from "#rules/allocation/load.ts";
+import { endedLoadLimit, LOADED_ANNOTATION } from "#rules/allocation/load.ts";
 import { withoutMatchIds } from "#rules/allocation/match-ids.ts";
 import { withoutMatchMarks } from "#rules/allocation/match-marks.ts";
 import { resetForNextRun } from "#rules/gameserver/reset.ts";
@@ -62,6 +62,7 @@ export function decideWrite(
   const { metadata, status } = endsMatch ? withoutMatch(base) : base;
   const annotations = {
     ...entries(changes, "annotation"),
+    ...endedLoadLimit(metadata.annotations, entries(changes, "annotation")),
     ...allocationStamp(gameServer, state),
     ...(state?.state === "Unhealthy" && healthTimeoutStamp(gameServer)),
     ...(postponed && { [POSTPONED_STATE_ANNOTATION]: postponed }),
