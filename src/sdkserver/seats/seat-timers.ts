@@ -1,5 +1,6 @@
 /** Times each hold from the moment this process first sees it. A restart therefore gives it its full time again. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { pendingLoad } from "#rules/allocation/load.ts";
 import { allHolds, hasHadSeats, seatHolds } from "#rules/allocation/seats.ts";
 import { lastSdkWrite, SEATS_WRITER_PREFIX } from "#rules/gameserver/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -51,7 +52,8 @@ export class SeatTimers {
     // Their holds go on, so that players who are still on the way can append their values.
     for (const { list, values } of kept) submit(confirmation(list, values));
     this.#timers = new Map();
-    for (const { id, list, seconds } of allHolds(gameServer)) {
+    // No player has the address of a match that is loading.
+    for (const { id, list, seconds } of pendingLoad(gameServer) ? [] : allHolds(gameServer)) {
       const expiry: ListChange = { type: "list", key: list, ...NO_VALUES, expire: [id] };
       const start = () => clock.after(Math.min(seconds * 1000, MAX_MS), () => submit(expiry));
       this.#timers.getOrInsertComputed(id, () => before.get(id) ?? start());

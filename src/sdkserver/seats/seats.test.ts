@@ -34,6 +34,21 @@ test("a party that arrives in full costs no write at the end of its hold", async
   expect(api.patches.length).toBe(writes);
 });
 
+test.each(["the game has loaded", "a request joins without waiting"])(
+  "with loadSeconds, a hold starts when %s, because the players have no address before",
+  async (event) => {
+    const { sdk, clock, allocate, seats } = await openLobby();
+    allocate({ addValues: ["a"], holdSeconds: 30 }, { loadSeconds: 120 });
+    await clock.advance(100_000);
+    if (event === "the game has loaded") void sdk.session.setAnnotation("loaded", "true");
+    else allocate({}, {}, 100_000);
+    await clock.advance(29_000);
+    expect(seats()).toEqual(["a?"]);
+    await clock.advance(2000);
+    expect(seats()).toEqual([]);
+  },
+);
+
 describe("a confirmation holds", () => {
   test("before the watch has shown the hold", async () => {
     const { api, clock, hold, append, seats } = await openLobby();

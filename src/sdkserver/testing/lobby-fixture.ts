@@ -29,9 +29,9 @@ export async function openLobby({ diskMs = 0, capacity = 3n } = {}) {
       if (result) return result;
     }
   };
-  const allocate = (players: ListAction, spec: GameServerAllocationSpec = {}) =>
+  const allocate = (players: ListAction, spec: GameServerAllocationSpec = {}, now = 0) =>
     // The allocator's clock is far from the SDK server's.
-    api.create(applyAllocation(stored(), { ...spec, lists: { players } }, 0, featureGates()).gameServer);
+    api.create(applyAllocation(stored(), { ...spec, lists: { players } }, now, featureGates()).gameServer);
   return {
     sdk,
     api,
