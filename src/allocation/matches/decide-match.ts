@@ -54,12 +54,14 @@ export function namesOf(server: GameServer): Names {
 }
 
 export function isNamedBy(names: Names, query: Query): boolean {
+  // A busy server drops old IDs, but the results of their requests still name it.
+  const isVisit = Boolean(query.gameServerName && query.matchUid) && names.matchLabels.length > 1;
   return (
     (["namespace", "fleet", "gameServerName", "world"] as const).every(
       (key) => !query[key] || query[key] === names[key],
     ) &&
     (!query.matchUid || names.matchUids.includes(query.matchUid)) &&
-    (!query.matchId || names.matchLabels.includes(matchLabelOf(query.matchId)))
+    (!query.matchId || isVisit || names.matchLabels.includes(matchLabelOf(query.matchId)))
   );
 }
 

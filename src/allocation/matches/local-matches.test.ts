@@ -220,6 +220,19 @@ test("a busy lobby keeps its first and its latest IDs in bounded space", async (
   expect((await world.get("a")).metadata.annotations?.["stadion.dev/hosted-matches"]?.length).toBeLessThan(8400);
 });
 
+test("a stored result finds and ends its world after the server has dropped that visit's ID", async () => {
+  const { start, call, world } = await openMatches("a");
+  const idOf = (serial: number): string => `${serial}`.padStart(63, "0");
+  for (let serial = 0; serial < 140; serial++) await start.allocate({ exclusiveKey: "castle", matchId: idOf(serial) });
+  await world.settle();
+  const { gameServerName, matchUid } = await call("getMatch", { world: "castle" });
+  const visit = { matchId: idOf(1), world: "castle", gameServerName };
+  await expect(call("getMatch", visit)).rejects.toThrow("MATCH_NOT_FOUND");
+  expect(await call("getMatch", { ...visit, matchUid })).toMatchObject({ ...visit, state: "Running" });
+  await expect(call("endMatch", { ...visit, matchUid, world: "" })).rejects.toThrow("SERVER_SHARED");
+  expect(await call("endMatch", { ...visit, matchUid })).toMatchObject({ result: "Ended" });
+});
+
 test("a world is ended by its name, whoever visited it, and a stored matchUid spares its next session", async () => {
   const { allocate, call, edit, stateOf } = await openMatches("a", "b");
   for (const matchId of ["ana", "ben"]) await allocate({ exclusiveKey: "castle", matchId });
