@@ -149,6 +149,18 @@ test("a region that is down hides only its own matches, and is never taken to ha
   expect(await call("endMatch", match)).toMatchObject({ result: "Ended" });
 });
 
+test("a match is not called ended while the region that may have its replacement is down", async () => {
+  const { call, us, asia } = await open();
+  await us.allocate({ matchId: "m-1" });
+  await us.call("endMatch", match);
+  const { gameServerName, matchUid } = await call("getMatch", match);
+  await asia.allocate({ matchId: "m-1" });
+  await asia.service.close(0);
+  await expect(call("getMatch", match)).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
+  for (const narrower of [{ gameServerName, matchUid }, { region: "us" }])
+    expect(await call("getMatch", { ...match, ...narrower })).toMatchObject({ state: "Ended" });
+});
+
 test("a silent region does not keep a found match from its caller", async () => {
   const { call, us } = await open({
     matches: (_, __, { signal }) => aborted(signal).then(() => Promise.reject(signal.reason)),

@@ -47,6 +47,8 @@ interface Replies<T> {
 }
 
 const isRunning = ({ state }: Match): boolean => state !== "Ended";
+/** Only one cluster can have the match. */
+const isExact = ({ gameServerName, matchUid }: MatchRequest): boolean => Boolean(gameServerName || matchUid);
 
 /** Asks every place of a namespace at once. */
 export class AcrossClusters implements Handlers {
@@ -69,8 +71,11 @@ export class AcrossClusters implements Handlers {
     const own = values.find(({ place, value }) => !request.matchId && isLocal(place) && isRunning(value));
     const match = own?.value ?? newest(matches);
     const invalid = errors.find(({ error }) => reasonOf(error) === "INVALID_REQUEST");
-    if (match && !invalid) return match;
-    throw (invalid ?? errors[0])?.error ?? notFound(request);
+    // A match that has ended may have been replaced in a cluster that did not respond.
+    const isFinal = match && (isRunning(match) || isExact(request));
+    const failure = invalid ?? errors.find(({ error }) => !isFinal && reasonOf(error) !== "BAD_POLICY");
+    if (match && !failure) return match;
+    throw (failure ?? errors[0])?.error ?? notFound(request);
   }
 
   async listMatches(request: ListMatchesRequest, call: MatchCall): Promise<ListMatchesResponse> {
@@ -134,7 +139,7 @@ export class AcrossClusters implements Handlers {
 
   /** Makes sure that a name which is not unique ends only one match. Ended ones count, so that a repeat does not move on to the next. */
   async #narrow(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<MatchRequest> {
-    if (request.gameServerName || request.matchUid || (request.matchId && request.fleet)) return request;
+    if (isExact(request) || (request.matchId && request.fleet)) return request;
     const { values, errors } = await this.#ask(places, "getMatch", request, call, () => false);
     if (errors[0]) throw errors[0].error;
     const matches = values.map(({ value }) => value);
@@ -168,7 +173,7 @@ export class AcrossClusters implements Handlers {
     const errors: { place: Place; error: unknown }[] = [];
     const pending = new Set(places);
     const done = Promise.withResolvers<void>();
-    const isExact = "matchUid" in request && Boolean(request.gameServerName || request.matchUid);
+    const isOnlyOne = "matchUid" in request && isExact(request);
     const forwarded = create(ForwardedSchema, { caller: call.callerName, cacheOnly });
     let cancel: (() => void) | undefined;
     const askOne = async (place: Place): Promise<void> => {
@@ -186,7 +191,7 @@ export class AcrossClusters implements Handlers {
           errors.push({ place, error: error === TIMED_OUT ? silent(place) : error });
       }
       pending.delete(place);
-      if (pending.size === 0 || (cancel && (isExact || [...pending].every(({ isDown }) => isDown)))) done.resolve();
+      if (pending.size === 0 || (cancel && (isOnlyOne || [...pending].every(({ isDown }) => isDown)))) done.resolve();
     };
     for (const place of places) void askOne(place);
     await done.promise;
