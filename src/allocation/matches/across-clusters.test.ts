@@ -161,6 +161,18 @@ test("a match is not called ended while the region that may have its replacement
     expect(await call("getMatch", { ...match, ...narrower })).toMatchObject({ state: "Ended" });
 });
 
+test("a forwarded result names its match in its own cluster too, which has no policy for the region", async () => {
+  const { allocate, call, us, asia } = await open();
+  await allocate({ ...inRegion("us"), matchId: "m-1", claimTimeoutSeconds: 30 });
+  const { gameServerName, matchUid, region } = await call("getMatch", match);
+  const result = { ...match, gameServerName, matchUid, region };
+  for (const method of ["getMatch", "confirmMatch", "endMatch"] as const) {
+    await expect(asia.call(method, result)).rejects.toThrow("UNKNOWN_REGION");
+    await expect(us.call(method, { ...match, region })).rejects.toThrow("UNKNOWN_REGION");
+    expect(await us.call(method, result)).toMatchObject({ gameServerName });
+  }
+});
+
 test("a silent region does not keep a found match from its caller", async () => {
   const { call, us } = await open({
     matches: (_, __, { signal }) => aborted(signal).then(() => Promise.reject(signal.reason)),

@@ -63,7 +63,7 @@ export class AcrossClusters implements Handlers {
   }
 
   async getMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
-    const { values, errors } = await this.#find(await this.#placesOf(request, call), request, call);
+    const { values, errors } = await this.#find(await this.#placesOfMatch(request, call), request, call);
     const matches = values.map(({ value }) => value);
     const running = matches.filter(isRunning);
     checkOneFleet(request, running);
@@ -105,7 +105,7 @@ export class AcrossClusters implements Handlers {
   }
 
   async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
-    const places = await this.#placesOf(request, call);
+    const places = await this.#placesOfMatch(request, call);
     const { values, errors } = await this.#ask(places, "confirmMatch", request, call, () => true);
     if (values[0]) return values[0].value;
     // The match may have been replaced in a cluster that did not respond.
@@ -117,7 +117,7 @@ export class AcrossClusters implements Handlers {
   }
 
   async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
-    const places = await this.#placesOf(request, call);
+    const places = await this.#placesOfMatch(request, call);
     const narrowed = places.length > 1 ? await this.#narrow(places, request, call) : request;
     const { values, errors } = await this.#ask(places, "endMatch", narrowed, call, ({ result }) => result === "Ended");
     const withResult = (result: string) => values.find(({ value }) => value.result === result)?.value;
@@ -135,6 +135,19 @@ export class AcrossClusters implements Handlers {
 
   abandonLoad(request: MatchRequest, call: MatchCall): Promise<AbandonLoadResponse> {
     return this.#local("abandonLoad", request, call);
+  }
+
+  /** A result has its region from the policies of the cluster that forwarded it. The match's own cluster may have none. */
+  async #placesOfMatch(request: MatchRequest, call: MatchCall): Promise<Place[]> {
+    try {
+      return await this.#placesOf(request, call);
+    } catch (error) {
+      if (reasonOf(error) !== "UNKNOWN_REGION" || !request.gameServerName || !request.matchUid) throw error;
+      await this.#local("getMatch", request, call).catch((miss: unknown) =>
+        Promise.reject(reasonOf(miss) === "MATCH_NOT_FOUND" ? error : miss),
+      );
+      return (await this.#placesOf({ ...request, region: "" }, call)).filter(isLocal);
+    }
   }
 
   /** Makes sure that a name which is not unique ends only one match. Ended ones count, so that a repeat does not move on to the next. */
