@@ -134,6 +134,10 @@ func (c *Client) ListMatches(ctx context.Context, filter MatchFilter) (matches [
 }
 
 func (c *Client) askAbout(ctx context.Context, method string, m MatchName) (*answer, error) {
+	// Without it, the request would also name the world's next session on that server.
+	if m.MatchUID == "" && m.Name != "" && m.Endpoint != "" && m.World != "" {
+		return nil, invalid("the result has no MatchUID: a client in another language may have stored it")
+	}
 	q := question{method: method, endpoints: c.endpoints, isExact: m.MatchUID != ""}
 	q.sameCluster = c.sameCluster || (m.World != "" && m.Region != "")
 	if asksAll := !q.sameCluster && !q.isExact && len(c.endpoints) > 1; asksAll && m.World != "" {

@@ -154,6 +154,9 @@ public sealed class AllocatorClient : IDisposable
         CheckNames(("Namespace", @namespace), ("Fleet", fleet), ("MatchId", matchId), ("World", world), ("Region", region));
         CheckNames(("Name", match.Name), ("MatchUid", match.MatchUid));
         var isExact = match.MatchUid is not null;
+        // Without it, the request would also name the world's next session on that server.
+        var isWorldResult = world is not null && match.Name is not null && !string.IsNullOrEmpty(match.Endpoint);
+        Check(isExact || !isWorldResult, "the result has no MatchUid: a client in another language may have stored it");
         var sameCluster = options.SameCluster || (world is not null && region is not null);
         var allowed = world is not null && !sameCluster && !isExact ? FirstEndpoint() : endpoints;
         var isAmbiguous = !sameCluster && allowed.Length > 1 && !isExact && matchId is not null && fleet is null;

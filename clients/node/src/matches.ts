@@ -12,6 +12,11 @@ export function toMatchRequest(match: MatchName, defaultNamespace: string): obje
     refuseUnknown(unknown, "the match");
     checkNames({ namespace, fleet, matchId, world, region, name, matchUid });
   }
+  // Without it, the request would also name the world's next session on that server.
+  check(
+    !(name && endpoint && world) || matchUid,
+    "the result has no matchUid: a client in another language may have stored it",
+  );
   return { namespace: namespace || defaultNamespace, fleet, matchId, world, region, gameServerName: name, matchUid };
 }
 

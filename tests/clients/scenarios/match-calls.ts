@@ -63,6 +63,17 @@ export const MATCH_CALLS: Scenarios = {
     expect(await cluster.allocated()).toEqual([name]);
   },
 
+  async "a world's result that has lost its matchUid, as in another language, ends no session"(open) {
+    const cluster = await Cluster.open("a");
+    const client = await open({ url: await cluster.serve() });
+    const { name, world, endpoint } = await client.allocate({ world: "castle" });
+    await expect(client.endMatch({ name, world, endpoint })).rejects.toMatchObject({
+      kind: "InvalidRequest",
+      message: expect.stringContaining("another language"),
+    });
+    expect(await client.endMatch({ name, world })).toBe("Ended");
+  },
+
   async "a confirmation that was not delivered never reports success"(open) {
     const cluster = await Cluster.open("a");
     const endpoint = await cluster.endpoint();

@@ -131,6 +131,11 @@ def to_match_request(match: Mapping[str, Any], given: MatchName, namespace: str)
     """`match` may be a result, which has other fields and empty ones. Elsewhere they would widen the request."""
     _check_fields(given if match.get("name") and match.get("endpoint") else {**match, **given}, MatchName)
     named = {**match, **given}
+    # Without it, the request would also name the world's next session on that server.
+    check(
+        named.get("match_uid") or not all(named.get(each) for each in ("name", "endpoint", "world")),
+        "the result has no match_uid: a client in another language may have stored it",
+    )
     fields = {
         "fleet": "fleet",
         "matchId": "match_id",
