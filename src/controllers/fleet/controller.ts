@@ -58,7 +58,10 @@ export function createFleetController(options: FleetOptions): Controller {
   };
   informers.fleets.addHandler({
     add: (fleet) => controller.enqueue(objectKey(fleet)),
-    update: (fleet) => controller.enqueue(objectKey(fleet)),
+    update: (fleet, old) =>
+      isCountingWrite(fleet, old)
+        ? controller.enqueueAfter(objectKey(fleet), LATE_MS)
+        : controller.enqueue(objectKey(fleet)),
   });
   informers.gameServerSets.addHandler({ add: enqueueOwner, update: enqueueOwner, delete: enqueueOwner });
   // Recreate times an old server's stop from its deletion, which need not change the status of its set.
@@ -85,6 +88,13 @@ const decisionsIn = ({ revision, stableGameServerSet, abort, canary }: RolloutSt
   step: canary?.step,
   promoted: canary?.promoted,
 });
+
+/** This controller's own write of new allocations. In a busy fleet, an immediate pass would find another, and write again. */
+const isCountingWrite = (fleet: Fleet, old: Fleet): boolean =>
+  fleet.status?.allocations !== old.status?.allocations &&
+  fleet.metadata.generation === old.metadata.generation &&
+  deepEqual(fleet.metadata.annotations, old.metadata.annotations) &&
+  deepEqual(decisionsIn(fleet.status?.rollout), decisionsIn(old.status?.rollout));
 
 class FleetReconciler {
   readonly #options: FleetOptions;
