@@ -108,7 +108,8 @@ test("a schema's own default is the one that its description states", () => {
   const visit = (schema: JsonObject, path: string): void => {
     const stated = typeof schema.description === "string" ? statedDefault(schema.description) : undefined;
     const given = typeof schema.default === "string" ? schema.default : JSON.stringify(schema.default);
-    if (given && stated !== given) mismatches.push(`${path}: ${stated}, not ${given}`);
+    // A field can be named `default`.
+    if (given && stated !== given && !path.endsWith(".properties")) mismatches.push(`${path}: ${stated}, not ${given}`);
     for (const [name, member] of Object.entries(schema))
       if (typeof member === "object" && member !== null && !Array.isArray(member))
         visit(member as JsonObject, `${path}.${name}`);

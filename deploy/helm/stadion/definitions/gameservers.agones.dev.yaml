@@ -236,7 +236,7 @@ spec:
                       enum:
                         - Created
                         - Allocated
-                      description: "With Allocated, the server is Ready without a game, and an allocation starts it. Default: Created."
+                      description: With Allocated, the server is Ready without a game, and an allocation starts it. With Created, or without this field, the game starts with its Pod.
                     parameters:
                       type: array
                       items:
@@ -251,7 +251,7 @@ spec:
                             description: The name of the environment variable. The container's command, args and env can use it as $(NAME).
                           default:
                             type: string
-                            description: "The value if the allocation gives none. Default: empty."
+                            description: The value if the allocation gives none. Without it, that value is empty.
                           pattern:
                             type: string
                             minLength: 1
@@ -272,7 +272,7 @@ spec:
                         - SIGUSR1
                         - SIGUSR2
                         - SIGTERM
-                      description: "The signal that stops the game. Default: SIGTERM."
+                      description: The signal that stops the game, in place of SIGTERM.
                     stopCommand:
                       type: array
                       items:

@@ -17,7 +17,9 @@ const LaunchParameter = Type.Object({
     pattern: PARAMETER_NAME,
     description: "The name of the environment variable. The container's command, args and env can use it as $(NAME).",
   }),
-  default: Type.Optional(Type.String({ description: "The value if the allocation gives none. Default: empty." })),
+  default: Type.Optional(
+    Type.String({ description: "The value if the allocation gives none. Without it, that value is empty." }),
+  ),
   pattern: Type.Optional(
     Type.String({
       minLength: 1,
@@ -33,7 +35,7 @@ export const Launch = Type.Object(
     when: Type.Optional(
       described(
         OneOf(["Created", "Allocated"]),
-        "With Allocated, the server is Ready without a game, and an allocation starts it. Default: Created.",
+        "With Allocated, the server is Ready without a game, and an allocation starts it. With Created, or without this field, the game starts with its Pod.",
       ),
     ),
     parameters: Type.Optional(
@@ -50,7 +52,10 @@ export const Launch = Type.Object(
       }),
     ),
     stopSignal: Type.Optional(
-      described(OneOf(Object.keys(STOP_SIGNALS) as StopSignal[]), "The signal that stops the game. Default: SIGTERM."),
+      described(
+        OneOf(Object.keys(STOP_SIGNALS) as StopSignal[]),
+        "The signal that stops the game, in place of SIGTERM.",
+      ),
     ),
     stopCommand: Type.Optional(
       ArrayOf(Type.String({ maxLength: 256, pattern: "^[^\\r\\n]+$" }), {
