@@ -1,0 +1,108 @@
+# The one public address. It needs the TLS Secret four-tls.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: four-proxy
+data:
+  nginx.conf: |
+    pid /tmp/nginx.pid;
+    error_log stderr;
+    # Each player takes two connections.
+    worker_rlimit_nofile 20000;
+    events { worker_connections 16384; }
+
+    http {
+      access_log off;
+      client_body_temp_path /tmp/body;
+      proxy_temp_path /tmp/proxy;
+      fastcgi_temp_path /tmp/fastcgi;
+      scgi_temp_path /tmp/scgi;
+      uwsgi_temp_path /tmp/uwsgi;
+
+      # The cluster's DNS. If it has no such Service, use the nameserver in a Pod's /etc/resolv.conf.
+      resolver kube-dns.kube-system.svc.cluster.local valid=5s ipv6=off;
+
+      # With a variable in their path, nginx reads these files for each handshake, so a renewal needs no reload.
+      map "" $tls { default /tls; }
+
+      server {
+        listen 8443 ssl;
+        ssl_certificate $tls/tls.crt;
+        ssl_certificate_key $tls/tls.key;
+        ssl_protocols TLSv1.2 TLSv1.3;
+
+        # A visitor chooses only one DNS label, without dots. The Service and the port are fixed.
+        location ~ "^/play/(?<game>four-[a-z0-9-]{1,58})$" {
+          proxy_pass http://$game.four.default.svc.cluster.local:7654/;
+          proxy_connect_timeout 3s;
+          proxy_http_version 1.1;
+          proxy_set_header Upgrade websocket;
+          proxy_set_header Connection upgrade;
+        }
+
+        location / {
+          # With a variable, nginx starts even if this Service does not exist yet.
+          set $matchmaker four-matchmaker.default.svc.cluster.local;
+          proxy_pass http://$matchmaker:8003;
+        }
+      }
+    }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: four-proxy
+spec:
+  type: LoadBalancer
+  selector:
+    app: four-proxy
+  ports:
+    - { port: 443, targetPort: 8443 }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: four-proxy
+spec:
+  replicas: 2
+  selector:
+    matchLabels:
+      app: four-proxy
+  template:
+    metadata:
+      labels:
+        app: four-proxy
+    spec:
+      automountServiceAccountToken: false
+      # The image stops nginx with SIGQUIT, which waits for open connections. This is as long as the longest match.
+      terminationGracePeriodSeconds: 1830
+      containers:
+        - name: nginx
+          image: docker.io/library/nginx:1.30
+          command: [nginx, -e, stderr, -c, /config/nginx.conf, -g, daemon off;]
+          readinessProbe:
+            tcpSocket: { port: 8443 }
+            periodSeconds: 2
+          lifecycle:
+            preStop:
+              sleep: { seconds: 10 } # New players arrive until the load balancer has dropped the Pod.
+          volumeMounts:
+            - { name: config, mountPath: /config }
+            - { name: tls, mountPath: /tls }
+            - { name: tmp, mountPath: /tmp }
+          resources:
+            requests: { cpu: 50m, memory: 64Mi }
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 101
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+            seccompProfile: { type: RuntimeDefault }
+      volumes:
+        - name: config
+          configMap: { name: four-proxy }
+        - name: tls
+          secret: { secretName: four-tls }
+        - name: tmp
+          emptyDir: {}
