@@ -19,14 +19,15 @@ export class Board {
   /** Set when the game is over. A draw has no winner. */
   result?: { readonly winner?: Side; readonly line: readonly Cell[] };
 
-  /** Ignores a move that the rules do not allow. */
-  drop(side: Side, column: number): void {
+  /** Returns false for a move that the rules do not allow. */
+  drop(side: Side, column: number): boolean {
     const discs = this.columns[column];
-    if (this.result || side !== this.turn || !discs || discs.length === ROWS) return;
+    if (this.result || side !== this.turn || !discs || discs.length === ROWS) return false;
     const line = this.#linesThrough([column, discs.push(side) - 1], side).find(({ length }) => length >= 4);
     if (line) this.result = { winner: side, line };
     else if (this.columns.every(({ length }) => length === ROWS)) this.result = { line: [] };
     this.turn = side === 0 ? 1 : 0;
+    return true;
   }
 
   #linesThrough([x, y]: Cell, side: Side): Cell[][] {

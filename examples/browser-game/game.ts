@@ -50,8 +50,7 @@ async function serve(socket: WebSocket): Promise<void> {
   const pings = setInterval(() => socket.ping(), 10_000);
   socket.on("pong", () => silence.refresh());
   socket.on("message", (column) => {
-    if (sockets[side] === socket && tickets.length === 2) board.drop(side, Number(String(column)));
-    update();
+    if (sockets[side] === socket && tickets.length === 2 && board.drop(side, Number(String(column)))) update();
   });
   socket.on("close", () => {
     clearTimeout(silence);

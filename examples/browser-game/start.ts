@@ -5,7 +5,9 @@ import { join } from "node:path";
 import { start } from "../../src/index.ts";
 
 console.log("Starting a local cluster");
-const cluster = await start({ images: { "example.com/four": [process.execPath, join(import.meta.dirname, "game.ts")] } });
+const cluster = await start({
+  images: { "example.com/four": [process.execPath, join(import.meta.dirname, "game.ts")] },
+});
 await cluster.apply(readFileSync(join(import.meta.dirname, "fleet.yaml"), "utf8"));
 await cluster.waitForFleet("four");
 

@@ -19,6 +19,7 @@ export interface Image {
   readonly entrypoint: readonly string[];
   readonly env?: readonly string[];
   readonly user?: string;
+  readonly stopSignal?: string;
 }
 
 const BLOCK_BYTES = 512;
@@ -31,11 +32,11 @@ export function createLayer(files: Files): Layer {
 }
 
 /** The image's configuration, as JSON. */
-export function imageConfig({ layers, entrypoint, env = [], user }: Image): string {
+export function imageConfig({ layers, entrypoint, env = [], user, stopSignal }: Image): string {
   return JSON.stringify({
     architecture: process.arch === "x64" ? "amd64" : process.arch,
     os: "linux",
-    config: { Entrypoint: entrypoint, Env: ["PATH=/usr/local/bin", ...env], User: user },
+    config: { Entrypoint: entrypoint, Env: ["PATH=/usr/local/bin", ...env], User: user, StopSignal: stopSignal },
     rootfs: { type: "layers", diff_ids: layers.map(({ digest }) => `sha256:${digest}`) },
   });
 }
