@@ -7,10 +7,11 @@ import type { Process } from "./timeline.ts";
 export const NOT_ENDED_BY_PREDECESSOR = "no match is ended by its predecessor's call, timer or exit";
 const NO_STATE_CROSSES = "no state crosses between matches";
 
-/** Call when a server has gone back to Scheduled, before its allocations are marked as ended. */
+/** Call when a server has gone back to Scheduled, before its allocations are marked as ended. `ServerOracle` checks an allocator's reset. */
 export function checkReset(records: Records, server: ServerRecord, revision: number, author: Process): void {
   const { run, allocation } = server;
-  if (author.role !== "sidecar" || run.endedHavingSeen === undefined)
+  if (author.role === "allocator") run.endedHavingSeen = Number.POSITIVE_INFINITY;
+  else if (author.role !== "sidecar" || run.endedHavingSeen === undefined)
     records.violation(NOT_ENDED_BY_PREDECESSOR, `${author.name} reset a run that had not ended`, server);
   else if (allocation && allocation.revision > run.endedHavingSeen)
     records.violation("a server with players on their way is not reused", allocation.request.id, server);
@@ -54,12 +55,19 @@ export function checkView(records: Records, server: ServerRecord, run: RunRecord
 /** Call for every response that names a server. */
 export function checkResponse(
   records: Records,
-  { request, server, endedAt = Number.POSITIVE_INFINITY }: Allocation,
+  { request, server, fromReady, endedAt = Number.POSITIVE_INFINITY }: Allocation,
   status: GameServerAllocation["status"],
   sentAt: number,
 ): void {
   const { match = request.id } = status?.metadata?.annotations ?? {};
-  if (match !== request.id) records.violation(NO_STATE_CROSSES, `${request.id} is told about ${match}`, server);
+  // A request without an ID leaves the one of the lobby that it joins.
+  const isOfLobby =
+    !fromReady &&
+    server.allocations.some(
+      (each) => each.request.id === match && (each.endedAt ?? Number.POSITIVE_INFINITY) === endedAt,
+    );
+  if (match !== request.id && !isOfLobby)
+    records.violation(NO_STATE_CROSSES, `${request.id} is told about ${match}`, server);
   if (endedAt >= sentAt) return;
   records.count("replays of ended matches");
   if (!status?.ended) records.violation("a key whose match has ended says so", request.id, server);
@@ -79,5 +87,7 @@ function foreignState({ metadata, status }: GameServer, run: RunRecord): string 
   if (annotations["agones.dev/sdk-claimed"] && !run.allocations.some(({ isConfirming }) => isConfirming))
     return "a confirmation";
   if (own.length > 0) return undefined;
-  return Object.keys({ ...labels, ...annotations }).find((key) => /claim|abandoned|sdk-check|postponed/.test(key));
+  return Object.keys({ ...labels, ...annotations }).find((key) =>
+    /claim|abandoned|sdk-check|postponed|load|hosted/.test(key),
+  );
 }
