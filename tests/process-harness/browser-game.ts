@@ -33,7 +33,7 @@ export async function writeCertificate(folder: string, commonName: string): Prom
 export async function servedCertificate(host: string, port: number): Promise<unknown> {
   const socket = connect({ host, port, rejectUnauthorized: false });
   try {
-    await once(socket, "secureConnect");
+    await once(socket, "secureConnect", { signal: AbortSignal.timeout(5000) });
     return socket.getPeerCertificate().subject.CN;
   } finally {
     socket.destroy();

@@ -131,10 +131,11 @@ test("a match keeps its connections through a release, a renewal, a reload and n
   const old = await proxyPods();
   await sh("kubectl rollout restart deployment/four-proxy; kubectl rollout status deployment/four-proxy");
   // An old Pod stops listening when it gets its stop signal, and is removed if it has no players.
-  for (const { status } of old)
-    await retry(() =>
-      expect(servedCertificate(status?.podIP ?? "", 8443)).rejects.toThrow(/ECONNREFUSED|EHOSTUNREACH/),
-    );
+  for (const { metadata, status } of old)
+    await retry(async () => {
+      if ((await proxyPods()).some((pod) => pod.metadata.name === metadata.name))
+        await expect(servedCertificate(status?.podIP ?? "", 8443)).rejects.toThrow(/ECONNREFUSED/);
+    });
   await players.move();
 
   await retry(async () => {
