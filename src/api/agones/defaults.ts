@@ -38,7 +38,7 @@ export function defaultGameServerSpec(spec: GameServerSpec): GameServerSpec {
   return filled(spec, {
     ...(container !== undefined && { container }),
     ...(spec.ports && { ports: mapped(spec.ports, (port) => defaultPort(port, container)) }),
-    health: defaultHealth(spec.health ?? {}),
+    health: defaultHealth(healthOf(spec)),
     eviction: filled(spec.eviction ?? {}, { safe: spec.eviction?.safe || "Never" }),
     scheduling: spec.scheduling || "Packed",
     sdkServer: filled(spec.sdkServer ?? {}, {
@@ -70,6 +70,11 @@ function defaultPort(port: GameServerPort, container: string | undefined): GameS
     protocol: port.protocol || "UDP",
     ...(named !== undefined && { container: named }),
   });
+}
+
+/** A game without an SDK sends no pings. This is stored in `health`, because a rollback to 0.3.0 removes `launch`. */
+function healthOf({ health = {}, launch }: GameServerSpec): Health {
+  return launch?.readyOnPort === undefined ? health : filled(health, { disabled: true });
 }
 
 export function defaultHealth(health: Health): Health {

@@ -63,12 +63,7 @@ export class GameRuns {
 
   /** Like the session's, but passes between two runs, and for the initial delay of a later one. */
   probe(): boolean {
-    return this.#view.isOver || this.#pausesHealth || this.#session.probe();
-  }
-
-  /** A game without an SDK is healthy while it runs. */
-  get #pausesHealth(): boolean {
-    return this.#health.isPaused || this.#stored.current?.spec.launch?.readyOnPort !== undefined;
+    return this.#view.isOver || this.#health.isPaused || this.#session.probe();
   }
 
   async stop(budgetMs: number): Promise<void> {
@@ -196,7 +191,7 @@ export class GameRuns {
       writer: view.writer,
       recorder: { event },
       translate: (change) => this.#launcher.translate(change),
-      pausesHealth: () => this.#pausesHealth,
+      pausesHealth: () => this.#health.isPaused,
       resumed,
       isNewProcess: !resumed && (kept.run ?? 1) > 1,
       kept,

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { defaultGameServerSpec } from "#api/agones/defaults.ts";
 import type { Launch as LaunchSpec } from "#api/agones/gameserver/launch.ts";
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import { isLoaded } from "#rules/allocation/load.ts";
@@ -23,7 +24,7 @@ function open(launch: LaunchSpec = {}, annotations = {}): ReusingServer {
   server.api.create({
     ...server.stored,
     metadata: { ...metadata, annotations },
-    spec: { ...spec, ports, launch: { when: "Allocated", ...launch } },
+    spec: defaultGameServerSpec({ ...spec, ports, launch: { when: "Allocated", ...launch } }),
   });
   return server;
 }
@@ -66,6 +67,15 @@ test("a game without an SDK needs no pings, and has loaded when it listens on bo
   server.crash();
   await probeFor(server, 600);
   expect([server.stored.status?.state, isLoaded(server.stored.metadata.annotations)]).toEqual(["Allocated", true]);
+});
+
+test("a game without an SDK stays healthy when a rollback removes spec.launch", async () => {
+  const server = await launched({ readyOnPort: "game" });
+  await probeFor(server, 60);
+  const { launch: _, ...spec } = server.stored.spec;
+  server.api.create({ ...server.stored, spec });
+  await probeFor(server, 600);
+  expect(server.stored.status?.state).toBe("Allocated");
 });
 
 test("a launched game cannot return its server to the pool", async () => {

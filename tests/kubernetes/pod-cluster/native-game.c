@@ -5,6 +5,8 @@
  *                           It first waits until the SDK shows the match, which a real match would outlast.
  *   LABEL check VALUE       The same, after it has set that label.
  *   anything else           Its user, its process ID, and whether it was the first to create a file in TMPDIR.
+ *
+ * With the variable NO_SDK, it calls neither Ready() nor Health().
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -52,8 +54,10 @@ int main(void) {
   int game = socket(AF_INET, SOCK_DGRAM, 0);
   if (bind(game, (struct sockaddr *)&own, sizeof own) != 0) return 2;
   pthread_t thread;
-  pthread_create(&thread, NULL, report_health, NULL);
-  call("POST /ready", "{}");
+  if (!getenv("NO_SDK")) {
+    pthread_create(&thread, NULL, report_health, NULL);
+    call("POST /ready", "{}");
+  }
   for (;;) {
     char command[128] = {0}, value[64], text[256];
     socklen_t length = sizeof sender;

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { JsonObject } from "#api/meta/json.ts";
 import { createLayer } from "../../../tools/images/archive.ts";
-import { fleetWith } from "./node-sdk.ts";
+import { fleetWith, type SdkServerMode } from "./node-sdk.ts";
 import type { Sandbox } from "./sandbox.ts";
 import { loadImages } from "./start.ts";
 
@@ -18,7 +18,7 @@ export async function loadNativeGame(sandbox: Sandbox): Promise<void> {
 }
 
 export interface NativeFleetOptions {
-  readonly sdkServer?: "node" | "sidecar";
+  readonly sdkServer?: SdkServerMode;
   /** Without it, the fleet does not reuse its servers. */
   readonly maxMatches?: number;
   /** Further fields of the GameServer's spec, of the Pod's, and of the game's container. */
@@ -26,6 +26,15 @@ export interface NativeFleetOptions {
   readonly pod?: JsonObject;
   readonly game?: JsonObject;
 }
+
+/** What the restricted Pod Security level requires of a template. */
+export const RESTRICTED: Required<Pick<NativeFleetOptions, "spec" | "pod" | "game">> = {
+  spec: { ports: [{ name: "default", portPolicy: "None", containerPort: 7654 }] },
+  pod: { securityContext: { runAsNonRoot: true, runAsUser: 54321, seccompProfile: { type: "RuntimeDefault" } } },
+  game: {
+    securityContext: { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
+  },
+};
 
 export function nativeFleet(name: string, replicas: number, options: NativeFleetOptions = {}): JsonObject {
   const { sdkServer = "sidecar", maxMatches, spec, pod, game } = options;

@@ -15,8 +15,10 @@ export const NODE_SDK_VALUES =
 export const kubectl = (sandbox: Sandbox, args: readonly string[], input?: object): Promise<string> =>
   run(sandbox.inNetwork(["kubectl", ...args]), JSON.stringify(input));
 
+export type SdkServerMode = "node" | "node-localhost" | "sidecar";
+
 /** The example fleet with the given kind of SDK server. */
-export function fleetWith(mode: "node" | "sidecar", name: string, replicas: number, spec: JsonObject = {}): JsonObject {
+export function fleetWith(mode: SdkServerMode, name: string, replicas: number, spec: JsonObject = {}): JsonObject {
   const base = fleet(name, replicas, spec);
   const template = (base.spec as JsonObject).template as JsonObject;
   return {
@@ -48,6 +50,13 @@ export async function killDaemon(sandbox: Sandbox, { deletePod = false } = {}): 
   const target = [`pod/${pod.metadata.name}`, `--namespace=${SYSTEM}`];
   if (deletePod) await kubectl(sandbox, ["delete", ...target]);
   else await retry(() => assert.doesNotMatch(sandbox.ctr("tasks", "list"), new RegExp(`${containerId(pod)}.*RUNNING`)));
+}
+
+/** The anonymous memory, in MB, of each process of the cluster whose command line matches. */
+export function anonymousMemory(sandbox: Sandbox, pattern: string): number[] {
+  const pids = sandbox.exec("pgrep", "--full", pattern).trim().split("\n");
+  const statuses = sandbox.exec("cat", ...pids.map((pid) => `/proc/${pid}/status`));
+  return [...statuses.matchAll(/^RssAnon:\s+(\d+)/gm)].map(([, kilobytes]) => Number(kilobytes) / 1024);
 }
 
 /** A command prefix that runs a program of this machine with the Pod's IP address. */

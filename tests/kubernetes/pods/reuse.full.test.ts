@@ -10,10 +10,11 @@ import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { echoedToken } from "#tests/process-harness/teeworlds.ts";
 import { CHART } from "../../../tools/chart/files.ts";
 import { buildImages, DEFAULT_TAG } from "../../../tools/images/images.ts";
+import { agonesGameFleet, loadAgonesGame } from "../pod-cluster/agones-game.ts";
 import { PodCluster, RELEASE, SYSTEM, TEST_VALUES } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { apiAllocator, assertPlaying, type Match, send, serversOf, untilReady } from "../pod-cluster/games.ts";
-import { loadNativeGame, type NativeFleetOptions, nativeFleet } from "../pod-cluster/native-game.ts";
+import { loadNativeGame, type NativeFleetOptions, nativeFleet, RESTRICTED } from "../pod-cluster/native-game.ts";
 import { daemonPod, killDaemon, NODE_SDK_VALUES } from "../pod-cluster/node-sdk.ts";
 import { buildPreviousRelease, LAST_WITHOUT_REUSE, type PreviousRelease } from "../pod-cluster/previous-releases.ts";
 import { loadImages } from "../pod-cluster/start.ts";
@@ -48,16 +49,9 @@ afterAll(() => cluster.reset());
 describe("under the restricted Pod Security level", () => {
   const LEVEL = "pod-security.kubernetes.io/enforce";
   const restricted: NativeFleetOptions = {
-    spec: { health, ports: [{ name: "default", portPolicy: "None", containerPort: 7654 }] },
-    pod: { securityContext: { runAsNonRoot: true, runAsUser: 54321, seccompProfile: { type: "RuntimeDefault" } } },
-    game: {
-      securityContext: {
-        readOnlyRootFilesystem: true,
-        allowPrivilegeEscalation: false,
-        capabilities: { drop: ["ALL"] },
-      },
-      resources: { limits: { cpu: "200m", memory: "32Mi" } },
-    },
+    spec: { ...RESTRICTED.spec, health },
+    pod: RESTRICTED.pod,
+    game: { ...RESTRICTED.game, resources: { limits: { cpu: "200m", memory: "32Mi" } } },
   };
 
   beforeAll(async () => {
@@ -108,7 +102,7 @@ describe("under the restricted Pod Security level", () => {
     "Debian's Teeworlds with the %s SDK server is reused after endMatch, and loses its match with its Pod",
     async (sdkServer) => {
       const name = `teeworlds-${sdkServer}`;
-      const game = { securityContext: restricted.game?.securityContext ?? {} };
+      const { game } = RESTRICTED;
       await loadTeeworlds(cluster.sandbox);
       await cluster.apply(teeworldsFleet(name, { ...restricted, game, sdkServer, maxMatches: 100 }));
       const [first] = await untilReady(cluster, name, 1);
@@ -197,9 +191,30 @@ test("a Helm rollback to 0.3.0 ends no match, and each reusing server ends after
     matches.push({ ...each, match, game: await send(match, "WHO") });
   }
 
+  const launch = { when: "Allocated", readyOnPort: "default" };
+  const withoutSdk = { spec: { health, launch }, game: { env: [{ name: "NO_SDK", value: "1" }] } };
+  await loadAgonesGame(cluster.sandbox);
+  await cluster.apply(
+    ...MODES.map((sdkServer) => nativeFleet(`launch-${sdkServer}`, 1, { ...withoutSdk, sdkServer })),
+    agonesGameFleet("forwarded", 1, { sdkServer: "node-localhost" }),
+  );
+  const others = await Promise.all(["launch-sidecar", "launch-node", "forwarded"].map((name) => allocate(name)));
+  for (const match of others) await retry(() => assertPlaying(cluster, match));
+
   await cluster.helm("rollback", RELEASE);
   await settle();
+  for (const match of others) await retry(() => assertPlaying(cluster, match), 60_000);
   await sleep(HEALTH_TIMEOUT_MS);
+  for (const match of others) {
+    await assertPlaying(cluster, match);
+    await send(match, "SHUTDOWN");
+  }
+  for (const match of others) await isRemoved(match);
+  // The earlier release refuses the fleet's new servers until the annotation changes.
+  expect(await serversOf(cluster, "forwarded")).toEqual([]);
+  await cluster.apply(agonesGameFleet("forwarded", 1, { sdkServer: "sidecar" }));
+  await assertPlaying(cluster, await allocate("forwarded"));
+
   for (const { name, match, game, isQuiet, ending } of matches) {
     expect([await send(match, "WHO"), (await serverOf(match)).status?.state], name).toEqual([game, "Allocated"]);
     if (!isQuiet) await assertPlaying(cluster, match);

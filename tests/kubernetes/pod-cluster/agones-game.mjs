@@ -1,0 +1,41 @@
+/** A game with Agones' own Node.js SDK, which always dials localhost. It replies to commands on UDP port 7654. */
+import { createSocket } from "node:dgram";
+import AgonesSDK from "@google-cloud/agones-sdk";
+
+const sdk = new AgonesSDK();
+const socket = createSocket("udp4");
+let watched = {};
+let pings;
+
+const commands = {
+  LABEL: (key, value) => sdk.setLabel(key, value),
+  SHUTDOWN: () => sdk.shutdown(),
+  UNHEALTHY: () => clearInterval(pings),
+};
+
+async function reply(text) {
+  if (text === "WATCHED") return JSON.stringify(watched);
+  const [command, ...words] = text.split(" ");
+  await commands[command](...words);
+  return `ACK: ${text}`;
+}
+
+function watch() {
+  sdk.watchGameServer(
+    ({ status, objectMeta }) => {
+      watched = { state: status.state, labels: Object.fromEntries(objectMeta.labelsMap) };
+    },
+    () => setTimeout(watch, 500),
+  );
+}
+
+socket.on("message", async (datagram, { address, port }) => {
+  socket.send(await reply(datagram.toString()).catch(String), port, address);
+});
+process.on("SIGTERM", () => process.exit());
+
+sdk.connect().then(() => {
+  watch();
+  pings = setInterval(() => sdk.health(() => {}), 2000);
+  socket.bind(7654, () => sdk.ready());
+});
