@@ -119,7 +119,8 @@ describe.skipIf(!existsSync(OPENTTD)).for([
     const before = namesOf(await serversOf(cluster, fleet));
     await cluster.kubectl("scale", `fleet/${fleet}`, `--replicas=${SERVERS + 1}`);
     const added = namesOf(await untilReady(cluster, fleet, SERVERS + 1)).find((name) => !before.includes(name));
-    expect(await cluster.kubectl("logs", added ?? "", "--container=game")).toBe("");
+    // The kubelet can report the container as started after its server is Ready.
+    expect(await retry(() => cluster.kubectl("logs", added ?? "", "--container=game"))).toBe("");
   });
 
   test("a build that crashes at start is Blocked, and the stable revision serves", async () => {
