@@ -47,6 +47,8 @@ interface Replies<T> {
 }
 
 const isRunning = ({ state }: Match): boolean => state !== "Ended";
+/** Only one cluster can have the match. */
+const isExact = ({ gameServerName, matchUid }: MatchRequest): boolean => Boolean(gameServerName || matchUid);
 
 /** Asks every place of a namespace at once. */
 export class AcrossClusters implements Handlers {
@@ -61,7 +63,7 @@ export class AcrossClusters implements Handlers {
   }
 
   async getMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
-    const { values, errors } = await this.#find(await this.#placesOf(request, call), request, call);
+    const { values, errors } = await this.#find(await this.#placesOfMatch(request, call), request, call);
     const matches = values.map(({ value }) => value);
     const running = matches.filter(isRunning);
     checkOneFleet(request, running);
@@ -69,8 +71,11 @@ export class AcrossClusters implements Handlers {
     const own = values.find(({ place, value }) => !request.matchId && isLocal(place) && isRunning(value));
     const match = own?.value ?? newest(matches);
     const invalid = errors.find(({ error }) => reasonOf(error) === "INVALID_REQUEST");
-    if (match && !invalid) return match;
-    throw (invalid ?? errors[0])?.error ?? notFound(request);
+    // A match that has ended may have been replaced in a cluster that did not respond.
+    const isFinal = match && (isRunning(match) || isExact(request));
+    const failure = invalid ?? errors.find(({ error }) => !isFinal && reasonOf(error) !== "BAD_POLICY");
+    if (match && !failure) return match;
+    throw (failure ?? errors[0])?.error ?? notFound(request);
   }
 
   async listMatches(request: ListMatchesRequest, call: MatchCall): Promise<ListMatchesResponse> {
@@ -100,7 +105,7 @@ export class AcrossClusters implements Handlers {
   }
 
   async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
-    const places = await this.#placesOf(request, call);
+    const places = await this.#placesOfMatch(request, call);
     const { values, errors } = await this.#ask(places, "confirmMatch", request, call, () => true);
     if (values[0]) return values[0].value;
     // The match may have been replaced in a cluster that did not respond.
@@ -112,7 +117,7 @@ export class AcrossClusters implements Handlers {
   }
 
   async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
-    const places = await this.#placesOf(request, call);
+    const places = await this.#placesOfMatch(request, call);
     const narrowed = places.length > 1 ? await this.#narrow(places, request, call) : request;
     const { values, errors } = await this.#ask(places, "endMatch", narrowed, call, ({ result }) => result === "Ended");
     const withResult = (result: string) => values.find(({ value }) => value.result === result)?.value;
@@ -132,9 +137,22 @@ export class AcrossClusters implements Handlers {
     return this.#local("abandonLoad", request, call);
   }
 
+  /** A result has its region from the policies of the cluster that forwarded it. The match's own cluster may have none. */
+  async #placesOfMatch(request: MatchRequest, call: MatchCall): Promise<Place[]> {
+    try {
+      return await this.#placesOf(request, call);
+    } catch (error) {
+      if (reasonOf(error) !== "UNKNOWN_REGION" || !request.gameServerName || !request.matchUid) throw error;
+      await this.#local("getMatch", request, call).catch((miss: unknown) =>
+        Promise.reject(reasonOf(miss) === "MATCH_NOT_FOUND" ? error : miss),
+      );
+      return (await this.#placesOf({ ...request, region: "" }, call)).filter(isLocal);
+    }
+  }
+
   /** Makes sure that a name which is not unique ends only one match. Ended ones count, so that a repeat does not move on to the next. */
   async #narrow(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<MatchRequest> {
-    if (request.gameServerName || request.matchUid || (request.matchId && request.fleet)) return request;
+    if (isExact(request) || (request.matchId && request.fleet)) return request;
     const { values, errors } = await this.#ask(places, "getMatch", request, call, () => false);
     if (errors[0]) throw errors[0].error;
     const matches = values.map(({ value }) => value);
@@ -168,7 +186,7 @@ export class AcrossClusters implements Handlers {
     const errors: { place: Place; error: unknown }[] = [];
     const pending = new Set(places);
     const done = Promise.withResolvers<void>();
-    const isExact = "matchUid" in request && Boolean(request.gameServerName || request.matchUid);
+    const isOnlyOne = "matchUid" in request && isExact(request);
     const forwarded = create(ForwardedSchema, { caller: call.callerName, cacheOnly });
     let cancel: (() => void) | undefined;
     const askOne = async (place: Place): Promise<void> => {
@@ -186,7 +204,7 @@ export class AcrossClusters implements Handlers {
           errors.push({ place, error: error === TIMED_OUT ? silent(place) : error });
       }
       pending.delete(place);
-      if (pending.size === 0 || (cancel && (isExact || [...pending].every(({ isDown }) => isDown)))) done.resolve();
+      if (pending.size === 0 || (cancel && (isOnlyOne || [...pending].every(({ isDown }) => isDown)))) done.resolve();
     };
     for (const place of places) void askOne(place);
     await done.promise;

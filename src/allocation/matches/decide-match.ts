@@ -5,7 +5,7 @@ import { isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { type EndReason, matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
 import { matchIdOf, matchLabelOf, matchLabelsOf } from "#rules/allocation/match-ids.ts";
 import { isInMatch, stayOf, worldOf } from "#rules/allocation/match-marks.ts";
-import { unusedMatch } from "#rules/endings/classify.ts";
+import { shutdownReason, unusedMatch } from "#rules/endings/classify.ts";
 import { inRunOf } from "#rules/gameserver/reset.ts";
 import { matchStart } from "#rules/gameserver/state-times.ts";
 
@@ -54,12 +54,14 @@ export function namesOf(server: GameServer): Names {
 }
 
 export function isNamedBy(names: Names, query: Query): boolean {
+  // A busy server drops old IDs, but the results of their requests still name it.
+  const isVisit = Boolean(query.gameServerName && query.matchUid) && names.matchLabels.length > 1;
   return (
     (["namespace", "fleet", "gameServerName", "world"] as const).every(
       (key) => !query[key] || query[key] === names[key],
     ) &&
     (!query.matchUid || names.matchUids.includes(query.matchUid)) &&
-    (!query.matchId || names.matchLabels.includes(matchLabelOf(query.matchId)))
+    (!query.matchId || isVisit || names.matchLabels.includes(matchLabelOf(query.matchId)))
   );
 }
 
@@ -87,10 +89,7 @@ export function endOf({ names, server }: RunningMatch, later: GameServer | undef
 
 function reasonOf(before: GameServer, after: GameServer | undefined): EndedMatch["reason"] {
   if (after && isTerminal(after))
-    return (
-      storedEndReason(after) ??
-      (after.status?.state === "Shutdown" ? (unusedMatch(before) ?? "Completed") : "Unhealthy")
-    );
+    return storedEndReason(after) ?? (after.status?.state === "Shutdown" ? shutdownReason(before, after) : "Unhealthy");
   return after?.metadata.deletionTimestamp ? "Deleted" : (unusedMatch(before) ?? "Completed");
 }
 
