@@ -71,9 +71,10 @@ const forwarder: Phase = async (sandbox, report) => {
   report(`starting ${PODS} games with sidecars`);
   const sidecarMs = await timeToReady(sandbox, fleetOf, "sidecar", PODS);
   const sidecarMb = sidecarsMb(sandbox) / PODS;
+  const target = Number((FORWARDER_TARGET_MB / sidecarMb).toFixed(3));
   return [
     { name: "forwarder-ready", value: ms, unit: "ms", against: sidecarMs, target: 0.75 },
-    { name: "forwarder-memory", value: mb, unit: "MB", against: sidecarMb, target: FORWARDER_TARGET_MB / sidecarMb },
+    { name: "forwarder-memory", value: mb, unit: "MB", against: sidecarMb, target },
   ];
 };
 
