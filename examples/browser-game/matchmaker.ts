@@ -16,13 +16,14 @@ const page = readFileSync(new URL("index.html", import.meta.url));
 const stadion = new AllocatorClient({ url: ALLOCATOR_URL, tokenFile: TOKEN_FILE, caFile: CA_FILE });
 let waiting: ServerResponse | undefined;
 
-async function startMatch(players: readonly ServerResponse[]): Promise<void> {
+async function startMatch(players: readonly ServerResponse[], signal: AbortSignal): Promise<void> {
   const tickets = players.map(() => randomUUID());
   const { name, port, hostPort } = await stadion.allocate({
     fleet: "four",
     matchId: randomUUID(),
     seats: { players: tickets, holdSeconds: 25 },
     waitSeconds: 20,
+    signal,
   });
   const url = GAME_URL.replace("{name}", name).replace("{port}", String(port)).replace("{hostPort}", hostPort);
   for (const [index, player] of players.entries())
@@ -33,9 +34,12 @@ function join(player: ServerResponse): void {
   if (waiting) {
     const players = [waiting, player];
     waiting = undefined;
-    startMatch(players).catch((error) => {
-      console.error(error);
-      for (const each of players) each.writeHead(503).end();
+    // If one leaves during the wait for a server, the other needs a new opponent.
+    const left = new AbortController();
+    for (const each of players) each.once("close", () => left.abort());
+    startMatch(players, left.signal).catch((error) => {
+      if (!left.signal.aborted) console.error(error);
+      for (const each of players) each.writeHead(left.signal.aborted ? 204 : 503).end();
     });
     return;
   }

@@ -8,12 +8,13 @@ const found = onPath("chromium");
 export const hasChromium: boolean = found !== undefined;
 
 /** Starts a headless browser without background network requests. Close it to end its process. */
-export async function startChromium(): Promise<Browser> {
+export async function startChromium({ backForwardCache = false } = {}): Promise<Browser> {
   if (found === undefined) throw new Error("chromium is not installed");
   const quiet = ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic"];
   // Root may not use Chromium's sandbox.
   return chromium.launch({
     executablePath: found,
     args: ["--no-sandbox", "--no-first-run", "--disable-gpu", ...quiet],
+    ignoreDefaultArgs: backForwardCache ? ["--disable-back-forward-cache"] : [],
   });
 }
