@@ -10,7 +10,13 @@ import { type WebSocket, WebSocketServer } from "ws";
 import { AgonesSDK } from "../../sdks/node/src/index.ts";
 import { Board, type Side } from "./board.ts";
 
-const { PORT = "7654", LISTEN_ADDRESS = "127.0.0.1", DNS_NAME, AWAY_SECONDS = "30" } = process.env;
+const {
+  PORT = "7654",
+  LISTEN_ADDRESS = "127.0.0.1",
+  DNS_NAME,
+  AWAY_SECONDS = "30",
+  TURN_SECONDS = "120",
+} = process.env;
 /** Close codes after which the page does not reconnect. */
 const REFUSED = 4000;
 const REPLACED = 4001;
@@ -21,7 +27,8 @@ const board = new Board();
 const tickets: string[] = [];
 const sockets: (WebSocket | undefined)[] = [undefined, undefined];
 let seats: readonly string[] = [];
-let awayTimer: NodeJS.Timeout | undefined;
+let awaited: Side | "connection" | undefined;
+let deadline: NodeJS.Timeout | undefined;
 let isOver = false;
 
 /** Only a ticket that the matchmaker has given a seat gets a side. It stays valid for reconnecting. */
@@ -65,18 +72,20 @@ function update(): void {
   if (isOver) return;
   const hasBoth = sockets.every(Boolean);
   for (const [side, socket] of sockets.entries()) socket?.send(JSON.stringify({ ...board, side, hasBoth }));
-  if (hasBoth) {
-    clearTimeout(awayTimer);
-    awayTimer = undefined;
-  } else awayTimer ??= setTimeout(forfeit, Number(AWAY_SECONDS) * 1000);
+  const next = hasBoth ? board.turn : "connection";
+  if (next !== awaited) {
+    awaited = next;
+    clearTimeout(deadline);
+    deadline = setTimeout(forfeit, Number(hasBoth ? TURN_SECONDS : AWAY_SECONDS) * 1000);
+  }
   if (!board.result) return;
   isOver = true;
   sdk.shutdown().catch(() => process.exit(1));
 }
 
-/** A player has left for good, or never came. */
+/** A player has not moved in time, has left for good, or never came. */
 function forfeit(): void {
-  board.result ??= { winner: sockets[0] ? 0 : 1, line: [] };
+  board.result ??= { winner: sockets[0] && awaited !== 0 ? 0 : 1, line: [] };
   update();
 }
 

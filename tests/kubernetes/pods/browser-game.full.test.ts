@@ -64,7 +64,8 @@ function standInImages(): Image[] {
     entrypoint: [],
     stopSignal: "SIGQUIT",
   };
-  const release = { layers: [runtime, game], entrypoint: [], user: "1000:1000" };
+  // The players wait for rollouts between their moves.
+  const release = { layers: [runtime, game], entrypoint: [], user: "1000:1000", env: ["TURN_SECONDS=1800"] };
   return [proxy, ...[1, 2].map((tag) => ({ ...release, name: `${REGISTRY}/four:${tag}` }))];
 }
 

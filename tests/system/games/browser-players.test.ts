@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
-import { BROWSER_GAME } from "#tests/process-harness/browser-game.ts";
+import { BROWSER_GAME, Players, presentTicket, REFUSED } from "#tests/process-harness/browser-game.ts";
 import { hasChromium, startChromium } from "#tests/process-harness/chromium.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
@@ -74,5 +74,23 @@ describe.skipIf(!hasChromium)("the browser game", async () => {
     const [first, second] = [await openTab(), await openTab()];
     await first.reload();
     await expectMatch(first, second);
+  });
+
+  test("a player who does not move loses, and the ticket ends with the match", async () => {
+    onTestFinished(removeServers);
+    await scale(1);
+    await using players = await Players.meet(browser, url);
+    const { name, ticket } = await players.match();
+    await sleep(TURN_SECONDS * 200);
+    const movedAt = Date.now();
+    await players.move();
+    await players.pages[0]!.getByText("Your opponent ran out of time. You win!").waitFor({ timeout: 20_000 });
+    expect(Date.now() - movedAt, "each move has the whole time").toBeGreaterThanOrEqual(TURN_SECONDS * 1000);
+    await players.pages[1]!.getByText("You ran out of time").waitFor();
+
+    await players.playAgain();
+    expect((await players.match()).name).toBe(name);
+    await players.move();
+    expect(await presentTicket(players.connections[0]!, ticket)).toBe(REFUSED);
   });
 });
