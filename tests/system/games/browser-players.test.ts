@@ -76,6 +76,29 @@ describe.skipIf(!hasChromium)("the browser game", async () => {
     await expectMatch(first, second);
   });
 
+  test("a player who goes to another page leaves the queue, and rejoins it on coming back", async () => {
+    onTestFinished(removeServers);
+    await scale(1);
+    const first = await openTab();
+    await first.goto("chrome://version");
+    const second = await openTab();
+    await sleep(1000);
+    expect(await second.getByRole("status").textContent()).toBe("Looking for an opponent…");
+    // Playwright cannot follow a page out of the back/forward cache, so only the other tab is watched.
+    await first.evaluate("setTimeout(() => history.back(), 100)");
+    await expectMatch(second);
+  });
+
+  test("a player who goes to another page during a match is away until coming back", async () => {
+    onTestFinished(removeServers);
+    await scale(1);
+    await using players = await Players.meet(browser, url);
+    await players.pages[0]!.goto("chrome://version");
+    await players.pages[1]!.getByText("Waiting for your opponent…").waitFor({ timeout: 5000 });
+    await players.pages[0]!.evaluate("setTimeout(() => history.back(), 100)");
+    await expectMatch(players.pages[1]!);
+  });
+
   test("a player who does not move loses, and the ticket ends with the match", async () => {
     onTestFinished(removeServers);
     await scale(1);
