@@ -24,6 +24,7 @@ spec:
         app: four-matchmaker
     spec:
       automountServiceAccountToken: false
+      # imagePullSecrets: [{ name: stadion-registry }]
       containers:
         - name: matchmaker
           image: example.com/four:1
