@@ -50,7 +50,7 @@ func main() {
 	case len(arguments) > 2 && arguments[0] == "forward":
 		err = forward(arguments[1], arguments[2:])
 	default:
-		err = errors.New("usage: runner install FOLDER | run|launch GRACE_SECONDS COMMAND... | forward HOST PORT...")
+		err = errors.New("usage: runner install FOLDER | run|launch GRACE_SECONDS COMMAND [ARGUMENT...] | forward HOST [PORT...]")
 	}
 	if err != nil {
 		say("%v", err)
