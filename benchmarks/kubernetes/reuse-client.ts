@@ -19,6 +19,8 @@ const SERVERS = 10;
 const MAX_MATCHES = 100;
 const MS_PER_TICK = 10;
 /** Lets the controllers and the kubelet finish. */
+/** A sidecar writes at most twice a second, so fewer servers would measure that limit and not the machine. */
+const TURNOVER_SERVERS = 20;
 const SETTLE_MS = 3000;
 
 const cluster = await PodCluster.connect();
@@ -85,11 +87,11 @@ async function withFleet<T>(name: string, replicas: number, maxMatches: number |
 
 /** The cost of one match. */
 function measure(name: string, matches: number, maxMatches?: number) {
-  return withFleet(name, SERVERS, maxMatches, async () => {
+  return withFleet(name, TURNOVER_SERVERS, maxMatches, async () => {
     const [before, cpuBefore, started] = [await requests(), clusterCpuMs(), performance.now()];
     await play(name, matches);
     const isReady = ({ status, metadata }: GameServer) => status?.state === "Ready" && !metadata.deletionTimestamp;
-    await retry(() => assert.deepEqual(servers.lister.list().map(isReady), Array(SERVERS).fill(true)));
+    await retry(() => assert.deepEqual(servers.lister.list().map(isReady), Array(TURNOVER_SERVERS).fill(true)));
     const [ms, cpuMs] = [(performance.now() - started) / matches, (clusterCpuMs() - cpuBefore) / matches];
     const made = since(before, await requests());
     console.error(`${name}: ${(1000 / ms).toFixed(2)} matches a second, each with ${formatCounts(made, matches)}`);
@@ -98,8 +100,8 @@ function measure(name: string, matches: number, maxMatches?: number) {
 }
 
 async function turnover(): Promise<Figure[]> {
-  const replaced = await measure("replaced", 6 * SERVERS);
-  const reused = await measure("reused", SERVERS * MAX_MATCHES, MAX_MATCHES);
+  const replaced = await measure("replaced", 3 * TURNOVER_SERVERS);
+  const reused = await measure("reused", TURNOVER_SERVERS * MAX_MATCHES, MAX_MATCHES);
   return [
     { name: "reuse-match-time", value: reused.ms, unit: "ms", against: replaced.ms, target: 0.1 },
     { name: "reuse-match-cpu", value: reused.cpuMs, unit: "ms", against: replaced.cpuMs, target: 0.1 },

@@ -2,7 +2,7 @@
  * Matches that end at once, with real Pods of a small native game and its sidecar on a one-node cluster. Needs what
  * `npm run test:kubernetes` needs, and a C compiler. `--phases` selects among these:
  *
- * - `turnover`: ten servers with `maxMatches: 100`, against the same fleet without `reuse`. `reuse-match-time` is the inverse of the matches
+ * - `turnover`: 20 servers with `maxMatches: 100`, against the same fleet without `reuse`. `reuse-match-time` is the inverse of the matches
  *   a second, and `reuse-match-cpu` covers every process of the cluster. `reuse-match-requests` counts all API requests but watches and
  *   leases, against a limit of five. All three include the servers' replacement.
  * - `growth`: one server hosts 1,000 matches. `reuse-match-writes` counts the writes to it, against a limit of four. The runner's and the
