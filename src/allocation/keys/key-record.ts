@@ -120,13 +120,14 @@ export class KeyRecord {
     if (isDns1123Label(this.#requester.namespace).length > 0) return undefined;
     const { namespace } = this.#requester;
     this.#stored = await this.#call(kind, (client) => unlessDeleted(client.get(ALLOCATIONKEYS, namespace, this.#name)));
-    const matchId = matchIdIn(this.#requester.spec.metadata);
-    if (this.state && this.#hashes && !isRepeat(this.#requester.spec, this.#hashes, this.state))
-      throw statusError(
-        "Conflict",
-        `spec.idempotencyKey: ${quoted(this.#key)} was already used with a different request${matchId ? ` (match ID ${quoted(matchId)})` : ""}`,
-      );
-    return this.state;
+    const { spec } = this.#requester;
+    if (!this.state || !this.#hashes || isRepeat(spec, this.#hashes, this.state)) return this.state;
+    const matchId = matchIdIn(spec.metadata);
+    const match = matchId ? ` (match ID ${quoted(matchId)})` : "";
+    throw statusError(
+      "Conflict",
+      `spec.idempotencyKey: ${quoted(this.#key)} was already used with a different request${match}`,
+    );
   }
 
   /** Reads the server that the record names, bypassing the cache. */

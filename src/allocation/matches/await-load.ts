@@ -130,7 +130,9 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
       if (result === "MatchEnded")
         return refused(refusal("Gone", "SERVER_ENDED", `the match was ended while ${server} was loading`).failure);
       const suspectsValues = hasParameters(request.spec ?? {}) && FAILED_LAUNCHES.includes(result);
-      const message = `no server loaded${result === "LoadTimeout" ? ` within ${loadSeconds}s` : ""}: ${tries} tried, and ${server} ended with the reason ${result}${suspectsValues ? ", so the game may not accept the parameters" : ""}`;
+      const limit = result === "LoadTimeout" ? ` within ${loadSeconds}s` : "";
+      const hint = suspectsValues ? ", so the game may not accept the parameters" : "";
+      const message = `no server loaded${limit}: ${tries} tried, and ${server} ended with the reason ${result}${hint}`;
       timeout = refused(refusal("Gone", "LOAD_TIMEOUT", message).failure);
       if (tries >= (suspectsValues ? MAX_FAILED_LAUNCHES : MAX_SERVERS) || call.deadline.remainingMs < MIN_TRY_MS)
         return timeout;

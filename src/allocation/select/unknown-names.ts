@@ -68,18 +68,18 @@ export class UnknownNames {
     const byFleet = this.#servers.get(namespace);
     const groups = fleetsNamedBy(selectors)?.map((fleet) => byFleet?.get(fleet)) ?? [...(byFleet?.values() ?? [])];
     const isTaken = templateMatcher(parameters);
-    let newest: GameServer | undefined;
+    let refusing: GameServer | undefined;
     for (const servers of groups) {
       // A fleet without servers may start one that takes them.
       if (!servers) return;
       for (const server of servers.values()) {
         if (isTaken(server)) return;
         // A running match may be all that is left of an old template.
-        if (!isInMatch(server) && (server.spec.launch || !newest?.spec.launch)) newest = server;
+        if (!isInMatch(server) && (server.spec.launch || !refusing?.spec.launch)) refusing = server;
       }
     }
-    if (newest)
-      throw invalidObject(GROUP, "GameServerAllocation", name, parameterErrors(newest.spec.launch, parameters));
+    if (refusing)
+      throw invalidObject(GROUP, "GameServerAllocation", name, parameterErrors(refusing.spec.launch, parameters));
   }
 
   /** A request waits first if it asks to, because its fleet may be about to be created. */

@@ -77,12 +77,14 @@ export function validateAllocation({ spec = {} }: GameServerAllocation, gates: F
   ];
 }
 
+const VARIABLE_NAME = new RegExp(PARAMETER_NAME);
+
 /** The limits that hold for every template. */
 function validateParameters(parameters: Readonly<Record<string, string>>): FieldError[] {
   const entries = Object.entries(parameters);
   if (entries.length > MAX_PARAMETERS) return [tooMany("spec.parameters", entries.length, MAX_PARAMETERS)];
   return entries.flatMap(([name, value]) => {
-    if (name.length > MAX_PARAMETER_NAME_LENGTH || !new RegExp(PARAMETER_NAME).test(name))
+    if (name.length > MAX_PARAMETER_NAME_LENGTH || !VARIABLE_NAME.test(name))
       return invalid(
         "spec.parameters",
         name,

@@ -29,7 +29,7 @@ import { decideUnlinks, isReplacement, replacementSurge, withoutSurge } from "./
 import { decideScale } from "./decide-scale.ts";
 import { decideStatus } from "./decide-status.ts";
 import { PassPacer } from "./pass-pacer.ts";
-import { ServerRequests } from "./server-requests.ts";
+import { ServerRequests, testRunSeconds } from "./server-requests.ts";
 import { StartFailures } from "./start-failures.ts";
 
 export interface GameServerSetLimits {
@@ -275,10 +275,11 @@ class SetReconciler {
     const [now, began] = [clock.now(), clock.monotonic()];
     const errors: unknown[] = [];
     failures.onCreating(items.length, now);
+    const testSeconds = testRunSeconds(set, this.#fleetOf(set), failures.pauseMs !== undefined);
     await forEachConcurrently(
       limits.creationParallelism,
       items,
-      (marked) => memory.requests.create(set, this.#fleetOf(set), failures.pauseMs !== undefined, marked),
+      (marked) => memory.requests.create(set, testSeconds, marked),
       errors,
     );
     failures.track(this.#servers.ownedBy(set).filter(isTracked));

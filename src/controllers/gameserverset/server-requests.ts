@@ -42,11 +42,10 @@ export class ServerRequests {
   }
 
   /** The name is generated here, so that a retry cannot create a second server. */
-  async create(set: GameServerSet, fleet: Fleet | undefined, isFailing: boolean, replaced?: GameServer): Promise<void> {
+  async create(set: GameServerSet, testSeconds: number | undefined, replaced?: GameServer): Promise<void> {
     const { ports, recorder, random } = this.#options;
     const name = this.#reusable.pop() ?? generatedName(`${set.metadata.name}-`, randomSuffix(random));
-    const testRun = testRunSeconds(set, fleet, isFailing)?.toString();
-    const server = annotated(gameServerFromSet(set, name), TEST_RUN_ANNOTATION, testRun);
+    const server = annotated(gameServerFromSet(set, name), TEST_RUN_ANNOTATION, testSeconds?.toString());
     const wanted = replaced ? annotated(server, REPLACES_ANNOTATION, replaced.metadata.name) : server;
     try {
       await this.#own.create(wanted, () => this.#post(set, wanted));
@@ -105,7 +104,7 @@ export class ServerRequests {
  * Until a revision is stable, a game that would start only on allocation also runs for the probation. So it does while starts
  * fail, because a revision without a fallback is stable before its first test run has ended.
  */
-function testRunSeconds(set: GameServerSet, fleet: Fleet | undefined, isFailing: boolean): number | undefined {
+export function testRunSeconds(set: GameServerSet, fleet: Fleet | undefined, isFailing: boolean): number | undefined {
   const isProved = !fleet || (!isFailing && fleet.status?.rollout?.stableGameServerSet === set.metadata.name);
   return isProved || !launchesOnAllocation(set.spec.template.spec) ? undefined : probationMs(fleet, set) / 1000;
 }
