@@ -23,7 +23,6 @@ import { compileRunner, goVersion } from "../../../tools/images/runner.ts";
 const AS_USER = process.getuid?.() === 0 ? ["setpriv", "--reuid=4321", "--regid=4321", "--clear-groups"] : [];
 const SET = { apiVersion: "agones.dev/v1", kind: "GameServerSet", name: "set", uid: "1", controller: true };
 
-const stack = new AsyncDisposableStack();
 export let root: string;
 export let client: Client;
 export let proxy: CutProxy;
@@ -163,6 +162,7 @@ export const canRun = process.platform === "linux" && goVersion() !== undefined;
 
 /** Builds the runner, and starts an API server for the suite. */
 export function useRunner(): void {
+  const stack = new AsyncDisposableStack();
   beforeAll(async () => {
     root = mkdtempSync(join(tmpdir(), "stadion-runner-"));
     stack.defer(() => rmSync(root, { recursive: true }));
