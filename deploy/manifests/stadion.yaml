@@ -7,7 +7,7 @@ metadata:
   name: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 value: 1000000
@@ -21,7 +21,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -41,7 +41,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -61,7 +61,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 ---
@@ -73,7 +73,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 ---
@@ -85,7 +85,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 ---
@@ -97,7 +97,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
   annotations:
@@ -124,7 +124,7 @@ metadata:
   name: "stadion-certificates"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -141,7 +141,7 @@ metadata:
   name: "agones-controller"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -171,7 +171,7 @@ metadata:
   name: "agones-allocator"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -192,7 +192,7 @@ metadata:
   name: "stadion-certificates"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -211,7 +211,7 @@ metadata:
   name: "agones-controller-access"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -230,7 +230,7 @@ metadata:
   name: "agones-allocator"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -250,7 +250,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -269,7 +269,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -284,7 +284,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -298,7 +298,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -312,7 +312,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -326,7 +326,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -340,7 +340,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 rules:
@@ -354,7 +354,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -374,7 +374,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -394,7 +394,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -414,7 +414,7 @@ metadata:
   namespace: "default"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -434,7 +434,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -454,7 +454,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -474,7 +474,7 @@ metadata:
   namespace: "kube-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -494,7 +494,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -514,7 +514,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -534,7 +534,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 roleRef:
@@ -554,7 +554,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: allocator
     heritage: Helm
     release: agones-manual
@@ -577,7 +577,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: allocator
     heritage: Helm
     multicluster.agones.dev/role: allocator
@@ -599,7 +599,7 @@ metadata:
   labels:
     agones.dev/role: controller
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: controller
     heritage: Helm
     release: agones-manual
@@ -620,7 +620,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -641,7 +641,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -660,7 +660,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -683,7 +683,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -706,7 +706,7 @@ metadata:
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: allocator
     heritage: Helm
     multicluster.agones.dev/role: allocator
@@ -761,7 +761,7 @@ spec:
               multicluster.agones.dev/role: allocator
       containers:
         - name: agones-allocator
-          image: "localhost/stadion-allocator:0.3.0"
+          image: "localhost/stadion-allocator:0.4.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -853,7 +853,7 @@ metadata:
   labels:
     agones.dev/role: controller
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: controller
     heritage: Helm
     release: agones-manual
@@ -909,7 +909,7 @@ spec:
               agones.dev/role: controller
       containers:
         - name: agones-controller
-          image: "localhost/stadion-controller:0.3.0"
+          image: "localhost/stadion-controller:0.4.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -968,7 +968,7 @@ spec:
             - name: PROMETHEUS_EXPORTER
               value: "true"
             - name: RUNNER_IMAGE
-              value: "localhost/stadion-runner:0.3.0"
+              value: "localhost/stadion-runner:0.4.0"
             - name: SDK_SERVICE_ACCOUNT
               value: "agones-sdk"
             - name: SIDECAR_CPU_LIMIT
@@ -976,7 +976,7 @@ spec:
             - name: SIDECAR_CPU_REQUEST
               value: "30m"
             - name: SIDECAR_IMAGE
-              value: "localhost/stadion-sdk:0.3.0"
+              value: "localhost/stadion-sdk:0.4.0"
             - name: SIDECAR_MEMORY_LIMIT
               value: "0"
             - name: SIDECAR_MEMORY_REQUEST
@@ -1011,7 +1011,7 @@ metadata:
   labels:
     agones.dev/role: extensions
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: extensions
     heritage: Helm
     release: agones-manual
@@ -1065,7 +1065,7 @@ spec:
               agones.dev/role: extensions
       containers:
         - name: agones-extensions
-          image: "localhost/stadion-extensions:0.3.0"
+          image: "localhost/stadion-extensions:0.4.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1149,7 +1149,7 @@ metadata:
   labels:
     agones.dev/role: ping
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: ping
     heritage: Helm
     release: agones-manual
@@ -1199,7 +1199,7 @@ spec:
               agones.dev/role: ping
       containers:
         - name: agones-ping
-          image: "localhost/stadion-ping:0.3.0"
+          image: "localhost/stadion-ping:0.4.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1247,11 +1247,11 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: "stadion-certificates-473245a2"
+  name: "stadion-certificates-69894318"
   namespace: "agones-system"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     component: certificates
     heritage: Helm
     release: agones-manual
@@ -1269,7 +1269,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: certificates
-          image: "localhost/stadion-hooks:0.3.0"
+          image: "localhost/stadion-hooks:0.4.0"
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -1298,7 +1298,7 @@ metadata:
   name: "v1.allocation.agones.dev"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 spec:
@@ -1315,7 +1315,7 @@ metadata:
   name: "agones-mutation-webhook"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1368,7 +1368,7 @@ metadata:
   name: "zzz-agones-mutation-webhook"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1403,7 +1403,7 @@ metadata:
   name: "agones-managed-fields-webhook"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 webhooks:
@@ -1442,7 +1442,7 @@ metadata:
   name: "agones-validation-webhook"
   labels:
     app: agones
-    chart: stadion-0.3.0
+    chart: stadion-0.4.0
     heritage: Helm
     release: agones-manual
 webhooks:
