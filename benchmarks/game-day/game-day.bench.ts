@@ -5,18 +5,18 @@
  * - `late`: the players who did not reach a game within 5 s, against all players. `late-with-room` counts those for whom a region had room:
  *   it was neither dark (running, but unreachable) nor drained, and had fewer matches than its fleet's maximum.
  * - `cut`, `crashed`, `dark`: the matches that Stadion, the crashing build or a dark region ended, against all matches.
- * - `unused`: the servers that were allocated and never saw a player. `leaked`: those that have neither become Ready
- *   nor gone 40 s after the last match, and game processes without a GameServer.
+ * - `not-found`: the finished matches for which `getMatch` failed or gave another server.
+ * - `leaked`: the servers that have neither become Ready nor gone 40 s after the last match, and game processes without a GameServer.
  *
- * Each phase has `late`, `cut` and `leaked` too. `--phases` selects phases. With `--baseline`, that checkout's figures follow with the
- * prefix `baseline-`, for a plain HTTP caller.
+ * Each phase has `late`, `cut` and `leaked` too. `--phases` selects phases, and `--servers` sets each fleet's maximum (default 100).
  */
+import { cpus } from "node:os";
 import { join } from "node:path";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
-import { compile, inFolder, ROOT } from "../cluster.ts";
-import { type Benchmark, type Figure, selectPhases, withBaseline } from "../figure.ts";
-import { type Caller, CLAIM_TIMEOUT_SECONDS, clientCaller, plainCaller } from "./callers.ts";
+import { compile, inFolder } from "../cluster.ts";
+import { type Benchmark, type Figure, selectPhases } from "../figure.ts";
+import { CLAIM_TIMEOUT_SECONDS, clientCaller } from "./callers.ts";
 import { Players, randomParty } from "./players.ts";
 import { Region, type Regions, runningGames } from "./region.ts";
 import { type Day, summarize } from "./summary.ts";
@@ -48,39 +48,33 @@ const PHASES = {
 type PhaseName = keyof typeof PHASES;
 type Report = (progress: string) => void;
 
-export const benchmark: Benchmark = async (report, options) => {
-  const phases = selectPhases(Object.keys(PHASES) as PhaseName[], options);
-  const figures = await measure(ROOT, clientCaller, phases, report);
-  if (!options.baseline) return figures;
-  const baseline = await measure(options.baseline, plainCaller, phases, (line) => report(`baseline: ${line}`));
-  return [...figures, ...withBaseline([], baseline)];
-};
+export const benchmark: Benchmark = (report, options) =>
+  measure(options.servers?.[0] ?? 100, selectPhases(Object.keys(PHASES) as PhaseName[], options), report);
 
-const measure = (
-  checkout: string,
-  openCaller: (regions: Regions) => Caller,
-  phases: readonly PhaseName[],
-  report: Report,
-): Promise<Figure[]> =>
+const measure = (maxReplicas: number, phases: readonly PhaseName[], report: Report): Promise<Figure[]> =>
   inFolder(async (folder) => {
     const program = compile(join(import.meta.dirname, "game.c"), folder);
     await using cleanUp = new AsyncDisposableStack();
-    const regions = await Region.startBoth({ checkout, folder, program, cleanUp });
-    const players = new Players(regions, cleanUp.use(openCaller(regions)));
+    const regions = await Region.startBoth({ maxReplicas, folder, program, cleanUp });
+    const players = new Players(regions, cleanUp.use(clientCaller(regions)));
     const allocated = new Map<string, string>();
     const sample = async (): Promise<void> => {
       const { phase } = players;
       // A control plane may be down.
       for (const { metadata, status } of await serversOf(regions).catch(() => []))
-        if (status?.state === "Allocated") allocated.getOrInsert(metadata.name ?? "", phase);
+        if (status?.state === "Allocated") allocated.set(metadata.name ?? "", phase);
     };
     cleanUp.use(setInterval(sample, SAMPLE_MS));
     await playPhases(phases, players, regions, report);
-    const day: Day = { ...players, phases, allocated, leaked: await settle(regions, program) };
+    const matches = await Promise.all(players.matches);
+    const day: Day = { searches: players.searches, matches, phases, allocated, leaked: await settle(regions, program) };
     return summarize(day, report);
   });
 
 const serversOf = async ({ eu, us }: Regions) => (await Promise.all([eu.servers(), us.servers()])).flat();
+
+/** The average of all cores. */
+const idleMs = (): number => cpus().reduce((sum, { times }, _, { length }) => sum + times.idle / length, 0);
 
 /** Parties arrive as a seeded Poisson process, whatever happens to earlier ones. */
 async function playPhases(
@@ -93,7 +87,7 @@ async function playPhases(
   const parties: Promise<void>[] = [];
   for (const name of names) {
     const { seconds, times = 1, fault }: Phase = PHASES[name];
-    report(`${name} begins`);
+    const idleBefore = idleMs();
     players.phase = name;
     const begin = clock.monotonic();
     const until = (second: number) => clock.sleep(Math.max(0, begin + 1000 * second - clock.monotonic()));
@@ -106,6 +100,8 @@ async function playPhases(
       await until(seconds);
     };
     await Promise.all([arrive(), fault?.(regions)]);
+    const busy = 1 - (idleMs() - idleBefore) / (clock.monotonic() - begin);
+    report(`${name}: the cores were ${(100 * busy).toFixed(0)}% busy`);
   }
   await Promise.all(parties);
 }

@@ -30,6 +30,8 @@ export interface Match {
   /** The phase in which it ended. */
   readonly phase: string;
   readonly ending: Ending;
+  /** The server that a lookup by match ID gave once the players were in the game, unless the lookup failed. */
+  readonly found: string | undefined;
 }
 
 /** Two to four players. Six parties in ten are from `eu`, and one player in ten is from the other region. */
@@ -46,7 +48,7 @@ export function randomParty(matchId: string, random: () => number): Party {
 export class Players {
   phase = "";
   readonly searches: Search[] = [];
-  readonly matches: Match[] = [];
+  readonly matches: Promise<Match>[] = [];
   readonly #regions: Regions;
   readonly #caller: Caller;
 
@@ -63,13 +65,16 @@ export class Players {
       if (!server) return;
       const { eu, us } = this.#regions;
       const region = server.port < us.firstPort ? eu : us;
+      let lookup: Promise<Server | undefined> | undefined;
       const ending = await visit(party, server, region, () => {
+        lookup = this.#caller.find(party).catch(() => undefined);
         search.ms = clock.monotonic() - search.startedAt;
         search.isNearest = region.name === nearestRegion(party);
       });
       lost = server.name;
       if (Number.isFinite(search.ms)) {
-        this.matches.push({ server: server.name, phase: this.phase, ending });
+        const match = { server: server.name, phase: this.phase, ending };
+        this.matches.push(Promise.resolve(lookup).then((found) => ({ ...match, found: found?.name })));
         if (ending === "over") return;
         search = this.#beginSearch(party);
       } else search.problems.push(ending === "dark" ? "the server's region was dark" : "the server did not answer");

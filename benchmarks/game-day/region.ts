@@ -10,10 +10,9 @@ import { connect } from "#local/connection.ts";
 import { readEndpoints } from "#local/service-endpoints.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { FaultyLink } from "../allocation/regions-link.ts";
-import { RunningCluster, START, until } from "../cluster.ts";
+import { ROOT, RunningCluster, START, until } from "../cluster.ts";
 
 export const FLEET = "arena";
-export const MAX_REPLICAS = 100;
 export const MATCH_MS = 8000;
 const BUFFER = 10;
 const LOAD_MS = 2000;
@@ -24,7 +23,8 @@ export type RegionName = keyof typeof PORTS;
 export type Regions = Readonly<Record<RegionName, Region>>;
 
 interface Setting {
-  readonly checkout: string;
+  /** The most servers in each fleet. */
+  readonly maxReplicas: number;
   readonly folder: string;
   /** The compiled game. */
   readonly program: string;
@@ -66,14 +66,15 @@ export class Region {
   }
 
   static async #start(name: RegionName, setting: Setting): Promise<Region> {
-    const { checkout, folder, cleanUp } = setting;
+    const { folder, cleanUp } = setting;
     const first = PORTS[name];
     const command = [
       ...START,
       ...["--no-quick-start", "--allocator-port=0", "--metrics-port=0", "--allocator-mtls"],
+      "--allocator-client-permissions=*=read",
       ...[`--game-ports=${first}-${first + 499}`, `--sdk-ports=${first + 500}-${first + 1499}`],
     ];
-    const cluster = cleanUp.use(await RunningCluster.start(command, join(folder, name), checkout));
+    const cluster = cleanUp.use(await RunningCluster.start(command, join(folder, name)));
     const port = Number(new URL((await readEndpoints(cluster.dataDir))?.allocatorUrl ?? "").port);
     const link = async () => cleanUp.use(await FaultyLink.open(port));
     return new Region(name, setting, cluster, [await link(), await link()]);
@@ -85,7 +86,7 @@ export class Region {
   }
 
   get hasRoom(): boolean {
-    return !this.isDark && !this.isDrained && this.matches < MAX_REPLICAS;
+    return !this.isDark && !this.isDrained && this.matches < this.#setting.maxReplicas;
   }
 
   async servers(): Promise<readonly GameServer[]> {
@@ -106,7 +107,7 @@ export class Region {
   async drainFor(ms: number): Promise<void> {
     const stadion = (...args: readonly string[]) =>
       promisify(execFile)(process.execPath, ["tools/stadion.mjs", "--data-dir", this.#cluster.dataDir, ...args], {
-        cwd: this.#setting.checkout,
+        cwd: ROOT,
       });
     this.isDrained = true;
     await Promise.all([stadion("drain", "--timeout", "30s"), clock.sleep(ms)]);
@@ -125,8 +126,11 @@ export class Region {
   }
 
   #template(...args: readonly string[]) {
-    const containers = [{ name: "game", image: "game", args: [String(LOAD_MS), ...args] }];
-    return { spec: { ports: [{ name: "game", containerPort: 7654 }], template: { spec: { containers } } } };
+    const containers = [
+      { name: "game", image: "game", command: [this.#setting.program], args: [String(LOAD_MS), ...args] },
+    ];
+    const ports = [{ name: "game", containerPort: 7654 }];
+    return { spec: { ports, reuse: { maxMatches: 100 }, template: { spec: { containers } } } };
   }
 
   async #install(other: Region): Promise<void> {
@@ -159,7 +163,7 @@ export class Region {
     await create("agones.dev/v1", "Fleet", "fleets", { name: FLEET }, { spec: { strategy, template } });
     const spec = {
       fleetName: FLEET,
-      policy: { type: "Buffer", buffer: { bufferSize: BUFFER, maxReplicas: MAX_REPLICAS } },
+      policy: { type: "Buffer", buffer: { bufferSize: BUFFER, maxReplicas: this.#setting.maxReplicas } },
       sync: { type: "FixedInterval", fixedInterval: { seconds: 1 } },
     };
     await create("autoscaling.agones.dev/v1", "FleetAutoscaler", "fleetautoscalers", { name: FLEET }, { spec });

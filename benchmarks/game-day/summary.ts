@@ -9,7 +9,7 @@ export interface Day {
   readonly phases: readonly string[];
   readonly searches: readonly Search[];
   readonly matches: readonly Match[];
-  /** The phase in which each server was first seen Allocated. */
+  /** The phase in which each server was last seen Allocated. */
   readonly allocated: ReadonlyMap<string, string>;
   readonly leaked: readonly string[];
 }
@@ -18,15 +18,14 @@ const isLate = ({ ms }: Search): boolean => ms > LIMIT_MS;
 const playersOf = (searches: readonly Search[]): number => searches.reduce((sum, { players }) => sum + players, 0);
 
 export function summarize(day: Day, report: (line: string) => void): Figure[] {
-  const played = new Set(day.matches.map(({ server }) => server));
-  const unusedAll = [...day.allocated.keys()].filter((name) => !played.has(name));
   return [...day.phases, undefined].flatMap((only) => {
     const isIn = (phase: string | undefined): boolean => only === undefined || phase === only;
     const searches = day.searches.filter(({ phase }) => isIn(phase));
     const withRoom = searches.filter(({ hadRoom }) => hadRoom);
     const matches = day.matches.filter(({ phase }) => isIn(phase));
     const ended = (how: Ending): number => matches.filter(({ ending }) => ending === how).length;
-    const unused = unusedAll.filter((name) => isIn(day.allocated.get(name))).length;
+    const finished = matches.filter(({ ending }) => ending === "over");
+    const notFound = finished.filter(({ server, found }) => found !== server).length;
     const leaked = day.leaked.filter((name) => isIn(day.allocated.get(name))).length;
     const share = (among: readonly Search[], holds: (search: Search) => boolean): string =>
       `${((100 * playersOf(among.filter(holds))) / playersOf(among)).toFixed(1)}%`;
@@ -38,7 +37,7 @@ export function summarize(day: Day, report: (line: string) => void): Figure[] {
         `${share(withRoom, (each) => !isLate(each))} of the ${playersOf(withRoom)} with room; ` +
         `${share(searches, ({ ms }) => Number.isFinite(ms))} at all, ${share(searches, ({ isNearest }) => isNearest)} in the nearest region; ` +
         `p50 ${seconds(0.5)} s, p99 ${seconds(0.99)} s; of ${matches.length} matches, ${ended("cut")} cut, ` +
-        `${ended("crash")} crashed, ${ended("dark")} dark; ${unused} servers unused, ${leaked} leaked`,
+        `${ended("crash")} crashed, ${ended("dark")} dark, ${notFound} not found; ${leaked} servers leaked`,
     );
     if (only) for (const line of describeLate(searches)) report(`  ${line}`);
 
@@ -66,7 +65,7 @@ export function summarize(day: Day, report: (line: string) => void): Figure[] {
       ...main,
       figure("crashed", ended("crash"), "matches", matches.length, null),
       figure("dark", ended("dark"), "matches", matches.length, null),
-      figure("unused", unused, "servers", servers, null),
+      figure("not-found", notFound, "matches", finished.length, null),
     ];
   });
 }
