@@ -34,7 +34,7 @@ import { drainOf } from "./server-drain.ts";
 import { Source } from "./source.ts";
 import { refOf } from "./summaries.ts";
 
-const MAX_NAMESPACE_CACHES = 16;
+export const MAX_NAMESPACE_CACHES = 16;
 const PROBE_MS = 10_000;
 
 /** Covers one namespace, or all of them. Runs until `stop`. */

@@ -6,7 +6,7 @@ import type { ClusterRow, Page } from "./protocol.ts";
 import { paginate, shorten, timeOf } from "./summaries.ts";
 import type { ViewContext } from "./view-query.ts";
 
-const MAX_CLUSTERS = 20;
+export const MAX_CLUSTERS = 20;
 
 /** Those that requests skip come first. */
 export function clusterRows({ cache, query: { namespace }, now }: ViewContext): Page<ClusterRow> {

@@ -8,7 +8,7 @@ import { type Counts, PHASES, type Sample } from "./protocol.ts";
 import { countPhases } from "./summaries.ts";
 
 export const SAMPLE_MS = 3000;
-const VISIBLE_SAMPLES = 300;
+export const VISIBLE_SAMPLES = 300;
 const RATE_WINDOW_MS = 60_000;
 /** The oldest visible sample needs a full window before it. */
 const MAX_SAMPLES = VISIBLE_SAMPLES + RATE_WINDOW_MS / SAMPLE_MS;

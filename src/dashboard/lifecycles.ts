@@ -10,7 +10,7 @@ import type { EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts
 import { MAX_ENDED, type Transition } from "./protocol.ts";
 import { phaseOf, refOf, stateOf } from "./summaries.ts";
 
-const MAX_TRANSITIONS = 50;
+export const MAX_TRANSITIONS = 50;
 
 export interface Lifecycle {
   server: GameServer;

@@ -18,7 +18,7 @@ import type { Lifecycle } from "./lifecycles.ts";
 import type { Page, Problem } from "./protocol.ts";
 import { countPhases, paginate, phaseOf, refOf } from "./summaries.ts";
 
-const MAX_PROBLEMS = 20;
+export const MAX_PROBLEMS = 20;
 export const RECENT_FAILURE_MS = 300_000;
 
 type Finding = Pick<Problem, "severity" | "title" | "cause">;

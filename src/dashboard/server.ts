@@ -29,7 +29,7 @@ import { parseViewQuery, requireName } from "./view-query.ts";
 import { streamView } from "./view-stream.ts";
 
 const HOST = "127.0.0.1";
-const MAX_BODY_BYTES = 64 * 1024;
+export const MAX_BODY_BYTES = 64 * 1024;
 const MAX_CONNECTIONS = 128;
 /** The page is always served from the build, even when this file runs from source. */
 const ASSET_FOLDER = join(import.meta.dirname, import.meta.filename.endsWith(".ts") ? "../../dist" : ".");

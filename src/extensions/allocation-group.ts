@@ -103,7 +103,7 @@ function created(response: GameServerAllocation, headers: Readonly<Record<string
   return { type: "json", status: 201, value: response as unknown as JsonObject, headers };
 }
 
-function statusOf({ type, failure }: Failed, caller: AbortSignal): Status {
+export function statusOf({ type, failure }: Failed, caller: AbortSignal): Status {
   if (failure.status) return { ...failure.status, message: failure.message };
   if (isOverload(failure) && type === "refused") return statusError("TooManyRequests", failure.message).status;
   if (caller.aborted) return statusError("Timeout", "the client disconnected").status;

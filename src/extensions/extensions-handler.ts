@@ -20,7 +20,7 @@ export interface ExtensionsOptions {
 }
 
 /** A review holds the new object, the old one and a few fields of its own. */
-const MAX_REVIEW_VALUES = 2 * MAX_OBJECT_VALUES + 10_000;
+export const MAX_REVIEW_VALUES = 2 * MAX_OBJECT_VALUES + 10_000;
 
 type Review = (body: JsonValue | undefined) => Promise<JsonObject>;
 

@@ -12,7 +12,7 @@ import { aborted, type Runnable } from "#runtime/runnable.ts";
 import type { FrontProxy } from "./front-proxy.ts";
 
 /** A review can contain two objects of the API server's maximum size, plus its envelope. */
-const MAX_BODY_BYTES = 7 * 1024 * 1024;
+export const MAX_BODY_BYTES = 7 * 1024 * 1024;
 
 export interface ExtensionsServer extends Runnable {
   /** Resolves when it listens; rejects with the system's error (`EADDRINUSE`, …). */

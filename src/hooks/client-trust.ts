@@ -4,7 +4,7 @@ import type { Logger } from "#runtime/logger.ts";
 import type { SecretData } from "./renewal.ts";
 
 /** A Secret holds 1 MiB. */
-const MAX_TRUST_LIST_BYTES = 1_000_000;
+export const MAX_TRUST_LIST_BYTES = 1_000_000;
 
 /** The bytes that each of `count` namespaces may add to a trust list that holds `others`. */
 export function namespaceShare(others: SecretData, count: number): number {

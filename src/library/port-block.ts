@@ -6,9 +6,9 @@ import { listen } from "#net/http/listen.ts";
 import { StadionError } from "#operations/errors.ts";
 
 /** Below the SDK ports and every system's ephemeral ports, and above the default game ports. */
-const FIRST = 15_000;
-const LAST = 19_999;
-const BLOCK_SIZE = 200;
+export const FIRST = 15_000;
+export const LAST = 19_999;
+export const BLOCK_SIZE = 200;
 const HOST = "127.0.0.1";
 
 /** Reserves a block of unused ports until this process exits. A listener on the block's first port is the lock. */

@@ -43,7 +43,7 @@ export interface DataFolder {
 }
 
 /** The path of a Unix socket is limited to about 104 bytes. */
-const MAX_PATH_BYTES = 80;
+export const MAX_PATH_BYTES = 80;
 
 /** The entries that a first start creates. Temporary files end in the writer's pid. */
 const CONTENTS =

@@ -12,7 +12,7 @@ import { type AnyResource, Resources } from "./resources.ts";
 /** The same annotation as kubectl uses, so that both tools can manage one object. */
 export const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 
-const MAX_CAUSE_LENGTH = 200;
+export const MAX_CAUSE_LENGTH = 200;
 
 export interface Applied {
   readonly object: JsonObject;

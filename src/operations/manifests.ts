@@ -11,7 +11,7 @@ import { decodeTextFile } from "#runtime/yaml/documents.ts";
 import { StadionError } from "./errors.ts";
 import { manifestError, type Problem, SOURCES, type Source, SourceText } from "./manifest-errors/source.ts";
 
-const MAX_FILE_BYTES = 64 * 1024 * 1024;
+export const MAX_FILE_BYTES = 64 * 1024 * 1024;
 
 /**
  * Reads the objects in a YAML or JSON file, or standard input for `-`, and expands Lists. YAML is parsed as in kubectl:

@@ -20,7 +20,7 @@ export interface UdpEchoOptions {
 }
 
 /** Maximum bytes read per datagram. A reply is never longer than its request. */
-const MAX_BYTES = 1024;
+export const MAX_BYTES = 1024;
 const SWEEP_MS = 60_000;
 /** Rate-limited datagrams are logged once per interval. */
 const LOG_INTERVAL_MS = 10_000;

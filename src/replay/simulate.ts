@@ -28,7 +28,7 @@ const STATUS_DELAY_SECONDS = 0.5;
 const DEMAND_DELAY_SECONDS = 0.1;
 const FAST_SYNC_SECONDS = FAST_SYNC_MS / 1000;
 export const MAX_REQUESTS_PER_SECOND = 10_000;
-const MAX_MATCHES = 1_000_000;
+export const MAX_MATCHES = 1_000_000;
 
 interface Request {
   readonly arrived: number;

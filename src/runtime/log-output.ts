@@ -4,7 +4,7 @@ import { systemClock } from "./clock.ts";
 
 const STDOUT = 1;
 /** New lines are dropped while this many characters are waiting for a slow reader or disk. */
-const MAX_BACKLOG = 1024 * 1024;
+export const MAX_BACKLOG = 1024 * 1024;
 const FLUSH_TIMEOUT_MS = 2000;
 
 interface Sink {

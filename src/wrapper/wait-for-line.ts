@@ -3,7 +3,7 @@ import type { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { stripVTControlCharacters } from "node:util";
 
-const MAX_LINE_CHARS = 16_384;
+export const MAX_LINE_CHARS = 16_384;
 
 /** Resolves at the first matching line of any stream. An unfinished line counts too, since a prompt has no newline. */
 export function waitForLine(streams: readonly Readable[], pattern: RegExp): Promise<void> {

@@ -19,7 +19,7 @@ import type {
 } from "./types.ts";
 
 const MAX_TIMEOUT_MS = 86_400_000;
-const MAX_MATCHES = 10_000;
+export const MAX_MATCHES = 10_000;
 
 export interface ClientOptions extends CredentialOptions {
   /** The allocator's URL, or several in order of preference. */

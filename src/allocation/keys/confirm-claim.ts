@@ -9,7 +9,7 @@ import type { Ticket } from "../write/ticket.ts";
 import { type KeyContext, KeyRecord, retrying } from "./key-record.ts";
 
 /** A confirmation that can never succeed. */
-const notConfirmed = (reason: Reason, message: string): Refusal =>
+export const notConfirmed = (reason: Reason, message: string): Refusal =>
   new Refusal({ ...statusFailure("Gone", message), info: { reason } });
 
 /** Returns the server as it is now. It writes only for a pending claim, or a result that was never stored. */

@@ -16,7 +16,7 @@ import { misspelled } from "../protocol/mistakes.ts";
 import { isPosition } from "./decide-match.ts";
 import { type Input, MAX_PAGE_SIZE, type Method } from "./service.ts";
 
-const MAX_LABELS = 32;
+export const MAX_LABELS = 32;
 
 type Rule = (value: string) => readonly string[];
 

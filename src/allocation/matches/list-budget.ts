@@ -4,7 +4,7 @@ import { overloaded, Refusal } from "../failure.ts";
 import type { MatchCall, Method, Output } from "./service.ts";
 
 /** For one caller. All together get twice as many. */
-const MATCHES_PER_SECOND = 2000;
+export const MATCHES_PER_SECOND = 2000;
 /** Finding a page's matches takes about as long as encoding this many. */
 const PAGE_COST = 20;
 /** A caller that has been idle may use this much of its time at once. */

@@ -24,7 +24,7 @@ import {
 
 export const ENDED_MS = 3_600_000;
 /** A match takes one for its server, and one for each ID and world. */
-const MAX_ENDED_KEYS = 30_000;
+export const MAX_ENDED_KEYS = 30_000;
 const MAX_ENDED_PER_KEY = 8;
 
 interface Entry {

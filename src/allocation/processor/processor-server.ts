@@ -22,7 +22,7 @@ import { type Allocate, outcomeOfError } from "../outcome.ts";
 import { fromRequest } from "../protocol/request.ts";
 import { HEALTH_SERVICE, MAX_BATCH_BYTES, Outbox, wrap } from "./protocol.ts";
 
-const MAX_BATCH_REQUESTS = 10_000;
+export const MAX_BATCH_REQUESTS = 10_000;
 export interface ProcessorOptions {
   readonly allocate: Allocate;
   readonly gates: FeatureGates;
@@ -44,7 +44,7 @@ export interface ProcessorServer {
 
 const DRAIN_MS = 5000;
 /** Room for several requests of the largest size. */
-const MAX_BATCH_VALUES = 5 * MAX_MESSAGE_VALUES;
+export const MAX_BATCH_VALUES = 5 * MAX_MESSAGE_VALUES;
 const INPUT_ERRORS: readonly Code[] = [Code.InvalidArgument, Code.ResourceExhausted];
 
 export async function openProcessorServer(options: ProcessorOptions): Promise<ProcessorServer> {

@@ -8,7 +8,7 @@ import type { Clock } from "#runtime/clock.ts";
 /** Shorter than the idle timeouts of load balancers. Probes keep a connection from being idle. */
 const IDLE_MS = 50_000;
 const CONNECT_TIMEOUT_MS = 5000;
-const MAX_RESPONSE_BYTES = 4 * 1024 * 1024;
+export const MAX_RESPONSE_BYTES = 4 * 1024 * 1024;
 
 export const NOT_SENT = "the connection closed before the request was sent";
 

@@ -41,7 +41,7 @@ export function routeConfirmation(keys: KeyContext, find: FindCluster): Step {
 }
 
 /** The cluster took the confirmation for a request with other selectors. */
-function unsupported(cluster: string): Failure {
+export function unsupported(cluster: string): Failure {
   const message = `cluster ${quoted(cluster)} does not support confirm: Agones has no claim to confirm, and an earlier Stadion needs the game to confirm`;
   return failure("Unimplemented", message, {
     info: { reason: "CONFIRM_UNSUPPORTED", metadata: { cluster } },

@@ -26,8 +26,8 @@ import { encodeOnce } from "./encode-once.ts";
 import type { GrpcMetrics } from "./grpc-metrics.ts";
 
 /** Errors travel in trailers, which many clients limit to 8 KiB. Encoding can triple a message and adds a third to details. */
-const MAX_MESSAGE_BYTES = 2048;
-const MAX_DETAIL_BYTES = 4096;
+export const MAX_MESSAGE_BYTES = 2048;
+export const MAX_DETAIL_BYTES = 4096;
 
 const ARRIVAL = createContextKey<Arrival | undefined>(undefined);
 

@@ -20,7 +20,7 @@ import type { Arrival } from "./allocate-call.ts";
 import { arrivalOf, toConnectError } from "./grpc-route.ts";
 import { send, sendFailure } from "./rest-handler.ts";
 
-const MAX_BODY_BYTES = 64 * 1024;
+export const MAX_BODY_BYTES = 64 * 1024;
 const ROUTES = new Router([MatchService]);
 const READS = /^\/(?:matches\/(?:get|list)|stadion\.matches\.v1\.MatchService\/(?:GetMatch|ListMatches))(?:\?|$)/;
 

@@ -1,6 +1,6 @@
 import type { Ticket } from "./ticket.ts";
 
-const MAX_MERGED = 1000;
+export const MAX_MERGED = 1000;
 
 /** The requests that one write of a server commits. */
 export class Batch {

@@ -4,7 +4,7 @@ import { MapOf } from "../agones/schema/schema.ts";
 import type { Status, StatusCause } from "../meta/status.ts";
 
 /** For each reason, whether the same request can succeed later and is safe to repeat without an idempotency key. */
-const RETRYABLE = {
+export const RETRYABLE = {
   NO_SERVER: true,
   WORLD_FULL: true,
   WORLD_UNAVAILABLE: true,

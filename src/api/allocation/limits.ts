@@ -1,4 +1,4 @@
-/** The limits of an allocation request. docs/reference/allocation.md lists them for users. */
+/** The limits of an allocation request. docs/reference/limits.md lists them for users. */
 
 /** The size of a request body, as in the Kubernetes API. */
 export const MAX_REQUEST_BYTES = 3 * 1024 * 1024;

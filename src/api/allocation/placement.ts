@@ -111,7 +111,7 @@ function validatePlayer(player: string | undefined, path: string): readonly Fiel
 }
 
 /** That of a label's value. */
-const MAX_REGION_LENGTH = 63;
+export const MAX_REGION_LENGTH = 63;
 
 function validateRegion(region: string | undefined, path: string): readonly FieldError[] {
   if (!region) return [required(path, "must name the region")];

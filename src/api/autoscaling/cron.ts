@@ -59,7 +59,7 @@ const descriptors: ReadonlyMap<string, string> = new Map([
 ]);
 const EVERY = "@every ";
 /** Listing every value of every field takes about 400 characters. */
-const MAX_LENGTH = 4096;
+export const MAX_LENGTH = 4096;
 
 /** Throws `CronError`. */
 export function parseCron(text: string): Cron {

@@ -16,7 +16,7 @@ export const MAX_YAML_TOKENS = 1_200_000;
 /** Text that YAML aliases may add to one body or file. */
 export const MAX_ALIAS_CHARACTERS = 16 * 1024 * 1024;
 /** Text of the errors or warnings that are reported for one object. */
-const MAX_REPORT_CHARACTERS = 1024 * 1024;
+export const MAX_REPORT_CHARACTERS = 1024 * 1024;
 
 /**
  * The first items that fit in a report, and always the very first. Each error repeats the path to its field, so a long

@@ -136,7 +136,7 @@ export const staleVersion =
 export const badRequest = (message: string): StatusError => statusError("BadRequest", message);
 
 /** Limits the errors reported per object, so that a malicious object cannot cause a response of many megabytes. */
-const MAX_REPORTED_ERRORS = 100;
+export const MAX_REPORTED_ERRORS = 100;
 
 /**
  * A 422 with one cause per error. The message joins them without duplicates, as Kubernetes does. Beyond 100, the rest

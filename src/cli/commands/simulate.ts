@@ -44,7 +44,7 @@ interface SimulateOptions extends TraceOptions {
   readonly seed: number;
 }
 
-const MAX_REQUESTS = 1_000_000_000;
+export const MAX_REQUESTS = 1_000_000_000;
 /** From this many requests on, over all autoscalers, a run takes long enough to announce. */
 const MANY_REQUESTS = 20_000_000;
 

@@ -17,8 +17,8 @@ import type { Session } from "../session.ts";
 import type { NameQuery } from "./complete.ts";
 
 /** The shell is blocked meanwhile. */
-const TIMEOUT_MS = 2000;
-const MAX_NAMES = 2000;
+export const TIMEOUT_MS = 2000;
+export const MAX_NAMES = 2000;
 const METADATA_ONLY = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io,application/json";
 
 /** Offered when no cluster responds. */

@@ -12,7 +12,7 @@ import type { Session } from "../session.ts";
 import { copyLog, type LogContext } from "./copy-log.ts";
 
 /** Each followed log is a connection to the API server and a node. */
-const MAX_FOLLOWED = 100;
+export const MAX_FOLLOWED = 100;
 /** How often to ask for the log of a server whose container has not started. */
 const START_POLL_MS = 1_000;
 

@@ -13,7 +13,7 @@ type Check = readonly [
   needs: readonly Part[],
 ];
 
-const MAX_PRINTED_FINDINGS = 20;
+export const MAX_PRINTED_FINDINGS = 20;
 
 const checksOf = ({ policies, isPlanned }: Snapshot): readonly Check[] => [
   ["values", checkValues, ["values", "deployments"]],

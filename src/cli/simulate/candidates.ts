@@ -16,7 +16,7 @@ export interface Candidate {
   readonly fleet: Fleet | undefined;
 }
 
-const MAX_CANDIDATES = 20;
+export const MAX_CANDIDATES = 20;
 
 /** A Fleet comes from its autoscaler's file, or else from any other. Other kinds are ignored. Throws `StadionError`. */
 export async function readCandidates(given: readonly string[], version: string): Promise<readonly Candidate[]> {

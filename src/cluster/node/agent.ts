@@ -78,7 +78,7 @@ export interface NodeAgentOptions {
 }
 
 const MAX_CONCURRENT_WRITES = 32;
-const DEFAULT_LOG_BYTES = 10 * 1024 * 1024;
+export const DEFAULT_LOG_BYTES = 10 * 1024 * 1024;
 
 export interface NodeAgent extends Runnable {
   /** Resolves once pods are listed and previous state is recovered. Rejects if the agent fails to start. */

@@ -6,7 +6,7 @@ import type { Clock } from "#runtime/clock.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
 
 /** For one fleet's failed stops of one kind. A game that ignores SIGTERM fails every stop, which must not cost a write each. */
-const REPORT_RATE = { burst: 10, refillMs: 600_000 };
+export const REPORT_RATE = { burst: 10, refillMs: 600_000 };
 
 /** Records a Warning for failed stops, and decides which of them are worth a record. */
 export class FailedStops {

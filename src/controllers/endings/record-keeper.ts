@@ -16,9 +16,9 @@ import { decideRetention, RECORD_LIMITS, type RecordRef } from "./decide-retenti
 import { FailedStops } from "./failed-stops.ts";
 
 /** For all records together. */
-const CREATION_RATE = { burst: 20, refillMs: 1000 };
+export const CREATION_RATE = { burst: 20, refillMs: 1000 };
 /** For one fleet's failures outside a match. */
-const CRASH_LOOP_RATE = { burst: RECORD_LIMITS.other.perFleet, refillMs: 30_000 };
+export const CRASH_LOOP_RATE = { burst: RECORD_LIMITS.other.perFleet, refillMs: 30_000 };
 /** How often expiry is checked. That needs no request. */
 const IDLE_MS = 600_000;
 

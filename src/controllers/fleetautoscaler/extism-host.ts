@@ -151,9 +151,9 @@ export class PluginError extends Error {
 const FIRST = 8;
 const ALIGNMENT = 8;
 /** The host memory limit per call. */
-const MAX_BYTES = 64 * 1024 * 1024;
+export const MAX_BYTES = 64 * 1024 * 1024;
 /** The limit on the total size of variables. */
-const MAX_VARIABLE_BYTES = 1024 * 1024;
+export const MAX_VARIABLE_BYTES = 1024 * 1024;
 /** The minimum log level. */
 const INFO = 2;
 

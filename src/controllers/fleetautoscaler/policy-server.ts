@@ -25,8 +25,8 @@ export interface PolicyRequest {
 export type ResolveService = (namespace: string, name: string, port: number) => Promise<string>;
 
 /** Time allowed for a request, including redirects and the whole response body. */
-const TIMEOUT_MS = 15_000;
-const MAX_REDIRECTS = 10;
+export const TIMEOUT_MS = 15_000;
+export const MAX_REDIRECTS = 10;
 const REDIRECT_CODES: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 
 /**

@@ -11,9 +11,9 @@ import { PolicyServer, type ResolveService } from "./policy-server.ts";
 import type { WasmCall, WasmReply, WasmWorkerOptions } from "./wasm-worker.ts";
 import { readResponse } from "./webhook.ts";
 
-const MAX_MODULE_BYTES = 64 * 1024 * 1024;
+export const MAX_MODULE_BYTES = 64 * 1024 * 1024;
 /** The timeout per call. A module that exceeds it is terminated, and reloaded for the next call. */
-const CALL_TIMEOUT_MS = 15_000;
+export const CALL_TIMEOUT_MS = 15_000;
 
 /**
  * A reviewer backed by an Extism plug-in, downloaded on first use and kept in a worker thread. Its input is the review,

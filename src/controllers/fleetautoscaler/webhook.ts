@@ -6,7 +6,7 @@ import type { Reviewer } from "./evaluate.ts";
 import { PolicyServer, type ResolveService } from "./policy-server.ts";
 
 /** Far larger than any normal response. */
-const MAX_RESPONSE_BYTES = 1024 * 1024;
+export const MAX_RESPONSE_BYTES = 1024 * 1024;
 
 /** A reviewer that POSTs the review as JSON to a webhook, which returns it with a response. */
 export function openWebhook(configuration: UrlConfiguration, clock: Clock, resolveService?: ResolveService): Reviewer {

@@ -6,7 +6,7 @@ import { TokenBucket } from "#runtime/token-bucket.ts";
 export type DropCause = "budget" | "object" | "queue";
 
 /** Enough to start 25 servers at once, and then to replace one every five seconds, without losing an event. */
-const RATE = { burst: 75, refillMs: 1000 };
+export const RATE = { burst: 75, refillMs: 1000 };
 
 /** Limits the Normal events of GameServers, which would otherwise add several API requests to every match. */
 export interface EventBudget {

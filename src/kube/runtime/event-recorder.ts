@@ -44,7 +44,7 @@ const MAX_POSTPONE_MS = 30_000;
 /** Each type has its own workers, so that a Warning never waits behind Normal events. */
 const WORKERS: Readonly<Record<EventType, number>> = { Normal: 4, Warning: 4 };
 /** Maximum queued events. Further events are dropped, with a single warning. */
-const MAX_WAITING = 4000;
+export const MAX_WAITING = 4000;
 /** Maximum write attempts while the API server is unreachable. */
 const MAX_ATTEMPTS = 12;
 /** Time allowed to flush queued events at shutdown. */

@@ -27,7 +27,7 @@ const DEFAULT_NAMESPACE = "default";
 /** Size of the LRU caches of series and objects. */
 const MAX_ENTRIES = 4096;
 /** The rate limit for an object's Normal events, and for each reason of its Warnings. */
-const RATE = { burst: 25, refillMs: 300_000 };
+export const RATE = { burst: 25, refillMs: 300_000 };
 
 /** Merges identical events into series, and rate-limits each object. */
 export class EventCorrelator {

@@ -9,8 +9,8 @@ import { create, entries } from "tar";
 
 const FORMAT = 1;
 const MANIFEST = "stadion-backup.json";
-const MAX_BYTES = 8 * 2 ** 30;
-const MAX_FILES = 1_000;
+export const MAX_BYTES = 8 * 2 ** 30;
+export const MAX_FILES = 1_000;
 const ALLOWED_PATH =
   /^(token|node\/name|tls\.(crt|key)|store\/(objects\.(db|marker)|served)|allocator\/(client-ca\/)?[^./\\][^/\\]*)$/;
 

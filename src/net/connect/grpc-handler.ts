@@ -17,7 +17,7 @@ import { addReflection } from "./grpc-reflection.ts";
 /** Clients send years to mean "no deadline". That would overflow Connect's timer, which then fires at once. */
 const MAX_TIMEOUT_MS = 7 * 86_400_000;
 /** For all calls together. A message that arrives in one piece, as most do, does not count. */
-const MAX_INCOMPLETE_BYTES = 64 * 1024 * 1024;
+export const MAX_INCOMPLETE_BYTES = 64 * 1024 * 1024;
 
 export function isGrpcRequest({ httpVersionMajor, headers }: HttpRequest): boolean {
   return httpVersionMajor === 2 && /^application\/grpc(?:[+;]|$)/i.test(headers["content-type"] ?? "");

@@ -6,7 +6,7 @@ import { RpcError } from "./rpc-error.ts";
 const HEAD_BYTES = 5;
 
 /** The usual gRPC request size limit. Responses are unlimited. */
-const MAX_BYTES = 4 * 1024 * 1024;
+export const MAX_BYTES = 4 * 1024 * 1024;
 
 /** Supported request encodings. */
 export const ENCODINGS = "identity,deflate,gzip";

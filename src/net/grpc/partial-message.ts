@@ -2,7 +2,7 @@
 import { RpcError } from "./rpc-error.ts";
 
 /** Four SDK messages of the maximum size. Typical messages are a thousand times smaller. */
-const MAX_HELD_BYTES = 16 * 1024 * 1024;
+export const MAX_HELD_BYTES = 16 * 1024 * 1024;
 
 /** Tracks the memory held by one listener's incomplete messages. */
 export class MessageMemory {

@@ -22,7 +22,7 @@ import { HTTP_STATUS, RPC_CODES, RpcError, toRpcError } from "./rpc-error.ts";
 import { acceptWebSocket, wantsWebSocket } from "./web-socket.ts";
 
 /** The same request size limit as for gRPC. */
-const MESSAGE_LIMIT = 4 * 1024 * 1024;
+export const MESSAGE_LIMIT = 4 * 1024 * 1024;
 
 /** Headers of a handler's response. As in grpc-gateway, gRPC metadata is returned with a prefix. */
 const RESPONSE_HEADERS = { "Content-Type": "application/json", "Grpc-Metadata-Content-Type": "application/grpc" };

@@ -6,7 +6,7 @@ import type { Clock } from "#runtime/clock.ts";
 import { canceled } from "./rpc-error.ts";
 
 /** Inbound messages are buffered before they are discarded. A larger one closes the connection with code 1009. */
-const MAX_INBOUND_BYTES = 512 * 1024;
+export const MAX_INBOUND_BYTES = 512 * 1024;
 const CLOSE_TIMEOUT_MS = 1000;
 const NORMAL_CLOSURE = 1000;
 

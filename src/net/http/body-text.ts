@@ -6,7 +6,7 @@ import { yamlDocuments } from "#runtime/yaml/documents.ts";
 import { duplicateMembers, mayHaveDuplicateKeys } from "./json-text.ts";
 
 /** YAML is slow to parse, and a larger body would block the event loop. Clients can send JSON instead. */
-const MAX_YAML_BYTES = 512 * 1024;
+export const MAX_YAML_BYTES = 512 * 1024;
 
 export const JSON_TYPE = "application/json";
 export const YAML_TYPE = "application/yaml";

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { badRequest, statusError } from "#api/meta/status.ts";
 
 /** The same request size limit as in Kubernetes. */
-const MAX_BODY_BYTES = 3 * 1024 * 1024;
+export const MAX_BODY_BYTES = 3 * 1024 * 1024;
 
 /** Reads the body, if any. Rejects with RequestEntityTooLarge or UnsupportedMediaType, or if the client disconnects. */
 export async function readBody(request: IncomingMessage, limit = MAX_BODY_BYTES): Promise<Uint8Array | undefined> {

@@ -12,7 +12,7 @@ const GENERATED_SUBJECT = /^CN=allocator-client-(ca-)?[0-9a-f-]{36}$/;
 /** What DER adds to the text `CN=…`. */
 const COMMON_NAME_OVERHEAD = 10;
 /** The most certificates of a client that are followed towards an isolated one. */
-const MAX_CHAIN_LENGTH = 4;
+export const MAX_CHAIN_LENGTH = 4;
 
 /**
  * Converts a PEM bundle into the `ca` option of a TLS server, so that intermediate CAs are trusted as well as roots.

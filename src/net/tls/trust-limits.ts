@@ -5,16 +5,16 @@ import { namesOf, parseCertificates } from "./pem.ts";
 import { isSelfSigned } from "./trust-anchors.ts";
 
 /** For each key of a game namespace's Secret. The chart's template `stadion.checkedPem` has the first two as well. */
-const KEY_LIMITS = { bytes: 8192, certificates: 4, nameBytes: 512 };
+export const KEY_LIMITS = { bytes: 8192, certificates: 4, nameBytes: 512 };
 /** A namespace's file joins its current, next and previous certificates, and any from the chart's values. */
-const KEYS_PER_FILE = 4;
+export const KEYS_PER_FILE = 4;
 /** The files that the chart and its Job copy from game namespaces. */
 const NAMESPACE_FILE = /^(allocator-client|handed-over)\..+\.crt$/;
 
 /** The handshake lists the name of every trusted certificate, in a message of at most 64 KiB. */
-const MAX_NAMES_BYTES = 64_000;
+export const MAX_NAMES_BYTES = 64_000;
 /** Java's clients accept only 32 KiB. Namespaces that need more than generated certificates do cannot take the list near that. */
-const LARGE_NAMESPACE = { aboveBytes: 256, maxNamesBytes: 24_000 };
+export const LARGE_NAMESPACE = { aboveBytes: 256, maxNamesBytes: 24_000 };
 
 export interface Violation {
   readonly rule: string;

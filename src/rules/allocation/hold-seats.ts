@@ -9,7 +9,7 @@ import { allHolds, type SeatHold, withoutHeld, withSeatHolds } from "./seats.ts"
 type Request = Pick<GameServerAllocationSpec, "lists" | "metadata">;
 
 /** Leaves room for the marks of this allocation and of the SDK server's writes. */
-const ANNOTATIONS_BUDGET = ANNOTATIONS_MAX_BYTES - 8 * 1024;
+export const ANNOTATIONS_BUDGET = ANNOTATIONS_MAX_BYTES - 8 * 1024;
 /** The most that a hold takes in the record, besides its list's name and its values. */
 const HOLD_BYTES = 128;
 

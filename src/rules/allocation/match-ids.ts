@@ -18,7 +18,7 @@ const HOSTED_ANNOTATION = "stadion.dev/hosted-matches";
 /** Stands for any number of matches without an ID. */
 const UNNAMED = "*";
 /** Every write of the server carries the annotation. This is room for about 200 UUIDs. */
-const MAX_HOSTED_LENGTH = 8192;
+export const MAX_HOSTED_LENGTH = 8192;
 
 const digest = (text: string): string => hash("sha256", text).slice(0, 32);
 

@@ -11,10 +11,10 @@ export interface GameLimits {
   readonly callsPerSecond: number;
 }
 
-const BURST_SECONDS = 5;
+export const BURST_SECONDS = 5;
 /** Enough for a ping on every frame. Pings have their own budget, so that a game over its call limit stays healthy. */
-const PINGS_PER_SECOND = 250;
-const MAX_WATCHES = 32;
+export const PINGS_PER_SECOND = 250;
+export const MAX_WATCHES = 32;
 
 /** Refuses calls beyond the limits with `ResourceExhausted`. Pings on an open stream are slowed down instead. */
 export function limitCalls(

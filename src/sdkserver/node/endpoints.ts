@@ -19,7 +19,7 @@ export interface Endpoints {
 export type EndpointsFactory = (methods: Readonly<Record<Protocol, BoundMethods>>, page?: Page) => Endpoints;
 
 /** Per gRPC connection. Clients queue further calls. */
-const MAX_CONCURRENT_CALLS = 100;
+export const MAX_CONCURRENT_CALLS = 100;
 
 /** The routes are compiled once and shared by all callers. */
 export function endpointsFactory(clock: Clock, maxConnections: number): EndpointsFactory {

@@ -6,7 +6,7 @@ import { hash } from "node:crypto";
 import type { ListChange } from "../counts/decide-list.ts";
 
 /** How many values are remembered. */
-const LIMIT = 1000;
+export const LIMIT = 1000;
 
 /** A digest, because the game chooses how long a value is. */
 const keyOf = (list: string, value: string): string => hash("sha256", JSON.stringify([list, value]), "base64");

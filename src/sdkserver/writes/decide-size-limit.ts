@@ -37,7 +37,7 @@ interface SizeLimit {
 }
 
 /** Lower than the API's limits, so that a full server can still be allocated and change state. */
-const LIMITS: readonly SizeLimit[] = [
+export const LIMITS: readonly SizeLimit[] = [
   {
     of: "labels and annotations",
     maxBytes: ANNOTATIONS_MAX_BYTES - 4 * 1024,

@@ -121,8 +121,9 @@ export const Eviction = Type.Object(
 );
 export type Eviction = Readonly<Static<typeof Eviction>>;
 
-/** A limit from one second to one year. */
-const limit = (description: string) => Type.Optional(Int32({ minimum: 1, maximum: 31_536_000, description }));
+/** One year. */
+export const MAX_LIFETIME_SECONDS = 31_536_000;
+const limit = (description: string) => Type.Optional(Int32({ minimum: 1, maximum: MAX_LIFETIME_SECONDS, description }));
 
 const Lifetime = Type.Object(
   {

@@ -8,7 +8,7 @@ import { WORLD_LABEL } from "../constants.ts";
 type StringMap = Readonly<Record<string, string>> | null | undefined;
 
 /** Longest name of a GameServer, GameServerSet or Fleet: it becomes a label value and a host name. */
-const NAME_MAX_BYTES = 63;
+export const NAME_MAX_BYTES = 63;
 
 /** `generateName` is not checked: the API server cuts its base to fit. */
 export function validateName(metadata: ObjectMeta): readonly FieldError[] {

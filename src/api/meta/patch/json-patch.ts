@@ -39,9 +39,9 @@ export class JsonPatchError extends Error {
 }
 
 /** Kubernetes' limit on operations per patch. */
-const JSON_PATCH_MAX_OPERATIONS = 10_000;
+export const JSON_PATCH_MAX_OPERATIONS = 10_000;
 /** How much the `copy` operations of one patch may add, in characters of JSON, roughly. */
-const COPY_LIMIT = 3 * 1024 * 1024;
+export const COPY_LIMIT = 3 * 1024 * 1024;
 
 const withValue = new Set(["add", "replace", "test"]);
 const withSource = new Set(["move", "copy"]);

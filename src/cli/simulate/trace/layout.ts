@@ -34,7 +34,7 @@ export interface Layout {
 
 /** The comma is last, because it also occurs inside dates and numbers. */
 const DELIMITERS = ["\t", ";", "|", ","];
-const MAX_HEAD_ROWS = 300;
+export const MAX_HEAD_ROWS = 300;
 const TIME_NAME = /time|date|datum|zeit|fecha|heure|^(day|ts|t|when|period|data|hora)$|日|時|时/i;
 
 /** Parser options that yield each record as a `Row`. */

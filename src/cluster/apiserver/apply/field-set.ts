@@ -24,8 +24,8 @@ export interface FlatField {
 }
 
 /** Beyond these limits a value is owned as a whole. They bound the size of the field sets. */
-const MAX_PATH_STEPS = 32;
-const MAX_PATH_CHARS = 1024;
+export const MAX_PATH_STEPS = 32;
+export const MAX_PATH_CHARS = 1024;
 
 /** Custom resources share the built-in definition of metadata, which has the list types. */
 const metadataNode = lazy(() => builtinSchema("io.k8s.api.core.v1.Pod").root.property("metadata"));

@@ -11,7 +11,7 @@ import type { ResourceRules } from "../resources/served-resource.ts";
 import { builtinRules } from "./rule-defaults.ts";
 
 /** Keys and values together. */
-const MAX_DATA_BYTES = 1024 * 1024;
+export const MAX_DATA_BYTES = 1024 * 1024;
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
 export const secretRules: ResourceRules = {

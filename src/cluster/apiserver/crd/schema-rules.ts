@@ -6,7 +6,7 @@ import { listTypeErrors } from "./list-type-rules.ts";
 
 const TYPES = ["array", "boolean", "integer", "number", "object", "string"];
 /** Deeper schemas are rejected before any other check. */
-const MAX_SCHEMA_DEPTH = 100;
+export const MAX_SCHEMA_DEPTH = 100;
 
 /** Returns one error if the schema is nested too deeply. Does not recurse. */
 export function depthErrors(schema: JsonObject, path: string): readonly FieldError[] {

@@ -11,7 +11,7 @@ const RETAIN_KEYS = "$retainKeys";
 const ELEMENT_ORDER = "$setElementOrder/";
 const DELETE_FROM_LIST = "$deleteFromPrimitiveList/";
 /** Items with the same merge key are merged one after another, and each merge copies the result of the last. */
-const MAX_SAME_KEY = 20;
+export const MAX_SAME_KEY = 20;
 
 /** Gives an OpenAPI definition by the bare name that a `$ref` holds; throws when there is none. */
 export type DefinitionLookup = (name: string) => JsonObject;

@@ -13,7 +13,7 @@ import { readWrapper } from "./wrappers.ts";
 const MAGIC = [0x6b, 0x38, 0x73, 0x00];
 const MEDIA_TYPE = "application/vnd.kubernetes.protobuf";
 /** Deeper messages are refused; the deepest real ones are schemas in CRDs. */
-const MAX_DEPTH = 100;
+export const MAX_DEPTH = 100;
 
 /** A position in the body: its depth, and the budget that the whole body shares. */
 interface Level {

@@ -59,7 +59,7 @@ function formatTime(seconds: number, nanoseconds: number, withMicroseconds: bool
 }
 
 /** Deeper values could overflow the stack when they are traversed. */
-const MAX_JSON_DEPTH = 200;
+export const MAX_JSON_DEPTH = 200;
 
 function readJsonText(bytes: Uint8Array, budget: ValueBudget): JsonValue {
   let raw: Uint8Array = new Uint8Array();

@@ -47,7 +47,7 @@ export interface EndedLogLimits {
 
 const MIB = 1024 * 1024;
 
-const LIMITS: EndedLogLimits = {
+export const LIMITS: EndedLogLimits = {
   maxAgeMs: 7 * 24 * 3_600_000,
   maxPodBytes: 2 * MIB,
   budgets: {

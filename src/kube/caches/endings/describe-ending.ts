@@ -13,11 +13,11 @@ import { hasFailedToStop, runOf } from "#rules/gameserver/reuse.ts";
 import { matchStart } from "#rules/gameserver/state-times.ts";
 import { describeObstacle, obstacleOf } from "#rules/gameserver/why-not-ready.ts";
 
-const MAX_MESSAGE_LENGTH = 512;
+export const MAX_MESSAGE_LENGTH = 512;
 /** Of all keys and values together. */
-const MAX_LABELS_LENGTH = 2048;
+export const MAX_LABELS_LENGTH = 2048;
 /** The kubelet's limit for a termination message. */
-const MAX_OUTPUT_BYTES = 4096;
+export const MAX_OUTPUT_BYTES = 4096;
 
 export interface EndingSnapshot {
   readonly reason: EndReason;
