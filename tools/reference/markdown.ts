@@ -30,6 +30,9 @@ export const plain = (cell: string): string => /^`([^`]*)`$/.exec(cell)?.[1] ?? 
 
 export const code = (text: string): string => `\`${text}\``;
 
+export const withDefault = (meaning: string, value: string | undefined): string =>
+  value ? `${meaning} (default: ${value})` : meaning;
+
 export function table(titles: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (values: readonly string[]) =>
     `| ${values.map((value) => value.replaceAll("|", "\\|").replaceAll("\n", " ")).join(" | ")} |`;

@@ -1,48 +1,46 @@
 /** Generates the current content of the reference pages. */
 
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Options, variableOf } from "#runtime/config.ts";
+import { SDK_SERVER } from "../../src/bin/wiring/settings-sdk-server.ts";
+import { alertReference } from "./alerts.ts";
+import { resultBlocks } from "./allocation-results.ts";
 import { commandReference, stadionProgram } from "./commands.ts";
+import { limitBlocks } from "./limits/blocks.ts";
 import { localClusterBlocks } from "./local-cluster.ts";
-import { code, table, withBlocks } from "./markdown.ts";
+import { withBlocks } from "./markdown.ts";
 import { metricReference } from "./metrics.ts";
-import { PROGRAMS } from "./programs.ts";
+import { componentReference, programSection } from "./program-flags.ts";
+import { COMPONENTS } from "./programs.ts";
 import { ROOT, type Source } from "./sources.ts";
 
 export const pagePath = (name: string): string => join(ROOT, "docs/reference", `${name}.md`);
 export const readPage = (name: string): string => readFileSync(pagePath(name), "utf8");
 
-/** One section per configurable program. */
-function programReference(): string {
-  return PROGRAMS.map(({ name, about, options }) => `### \`${name}\`\n\n${about}\n\n${flagTable(options)}`).join(
-    "\n\n",
-  );
-}
+const readChart = (pattern: string): string =>
+  globSync(join(ROOT, "deploy/helm/stadion", pattern))
+    .map((file) => readFileSync(file, "utf8"))
+    .join("\n");
 
 export const programOf = ({ path }: Source): string => path.replace(/^.*\/|\.ts$/g, "");
-
-function flagTable(options: Options): string {
-  const rows = Object.entries(options).map(([name, { kind, defaultText, help, letter }]) => [
-    [...(letter === undefined ? [] : [`-${letter}`]), `--${name}`].map(code).join(", "),
-    code(variableOf(name)),
-    kind.replace(/^an? /, ""),
-    defaultText === undefined ? "" : code(defaultText),
-    help,
-  ]);
-  return table(["Flag", "Variable", "Value", "Default", "Meaning"], rows);
-}
 
 /** Pages by name. */
 export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   const settings = new Map([
     ["stadion", commandReference(await stadionProgram())],
-    ["programs", programReference()],
+    ["sdk-server", programSection(SDK_SERVER)],
+    ["components", componentReference(COMPONENTS, (name) => readChart(`templates/{${name}.yaml,*.tpl}`))],
+  ]);
+  const metrics = new Map([
+    ["metrics", metricReference()],
+    ["alerts", alertReference(readChart("monitoring/alerts.yaml"))],
   ]);
   const blocks = new Map([
     ["settings", settings],
     ["local-cluster", localClusterBlocks()],
-    ["metrics", new Map([["metrics", metricReference()]])],
+    ["metrics", metrics],
+    ["limits", limitBlocks()],
+    ["errors", resultBlocks()],
   ]);
   return new Map([...blocks].map(([name, each]) => [name, withBlocks(readPage(name), each)]));
 }

@@ -6,7 +6,7 @@ import { NODE_SDK_SERVER } from "../../src/bin/wiring/settings-node-sdk-server.t
 import { CONTROL_PLANE, NODE_AGENT } from "../../src/bin/wiring/settings-one-machine.ts";
 import { SDK_SERVER } from "../../src/bin/wiring/settings-sdk-server.ts";
 
-/** All programs that take settings, in the order of the reference page. */
+/** All programs that take settings. */
 export const PROGRAMS = [
   ALLOCATOR,
   CONTROL_PLANE,
@@ -19,3 +19,9 @@ export const PROGRAMS = [
   PROCESSOR,
   SDK_SERVER,
 ] as const;
+
+/** Only Stadion starts these, and a user has no way to pass them a flag or variable. */
+const INTERNAL: readonly object[] = [CONTROL_PLANE, HOOKS, NODE_AGENT, NODE_SDK_SERVER];
+
+/** The programs that have an `env` value in the chart. */
+export const COMPONENTS = PROGRAMS.filter((program) => program !== SDK_SERVER && !INTERNAL.includes(program));

@@ -74,7 +74,9 @@ test("labels and annotations: every key in the sources and the chart is listed o
   const chartKeys = globSync(join(ROOT, "deploy/helm/stadion/templates/*.{yaml,tpl}")).flatMap(
     (file) => readFileSync(file, "utf8").match(/(?<=")stadion\.dev\/[a-z-]+(?=")/g) ?? [],
   );
-  const listed = column(rowsWith(readPage("labels-and-annotations"), "Key"), "Key");
+  const page = readPage("labels-and-annotations");
+  const grouped = rowsWith(page, "Keys").flatMap(({ Keys = "" }) => Keys.split(", ").map(plain));
+  const listed = [...column(rowsWith(page, "Key"), "Key"), ...grouped];
   expect(listed.toSorted()).toEqual([...new Set([...keys, ...chartKeys, ...objectKeys(sources)])].sort());
 });
 

@@ -7,13 +7,15 @@ export const SIDECAR_FILES = {
   cache: "sdk-sidecar.cache",
 } as const;
 
+export const SIDECAR_HEAP_MIB = 48;
+
 /**
  * None of these changes `v8.cachedDataVersionTag()`. A flag that does, such as `--jitless`, makes Node.js discard the bytecode of its
  * built-in modules and compile them again.
  */
 export const SIDECAR_FLAGS: readonly string[] = [
   "--max-semi-space-size=1",
-  "--max-old-space-size=48",
+  `--max-old-space-size=${SIDECAR_HEAP_MIB}`,
   "--single-threaded-gc",
   "--v8-pool-size=1",
   // Reads the root certificates only for a connection that has no CA of its own. Node.js parses its bundled ones at every start.

@@ -1,0 +1,93 @@
+/** The table of allocation results. Its codes come from passing sample failures through the servers' own conversions. */
+
+import {
+  badPolicy,
+  type Failure,
+  failure,
+  noServer,
+  notUpdated,
+  overloaded,
+  SHUTTING_DOWN,
+  statusFailure,
+} from "#allocation/failure.ts";
+import { notConfirmed } from "#allocation/keys/confirm-claim.ts";
+import { refused } from "#allocation/outcome.ts";
+import { codeName, INVALID_REQUEST, toRpcFailure } from "#allocation/protocol/rpc-failure.ts";
+import { unsupported } from "#allocation/route/route-confirmation.ts";
+import { RETRYABLE, type Reason } from "#api/allocation/error-info.ts";
+import { statusOf } from "#extensions/allocation-group.ts";
+import { HTTP_STATUS } from "#net/grpc/rpc-error.ts";
+import { code, table } from "./markdown.ts";
+
+/** Without a sample, the codes vary. */
+type Case = readonly [meaning: string, sample?: Failure];
+
+const UNALLOCATED = noServer("UnAllocated");
+
+const CASES: Readonly<Record<Reason, readonly Case[]>> = {
+  NO_SERVER: [["No server matches.", UNALLOCATED]],
+  WORLD_FULL: [["The world has no room.", UNALLOCATED]],
+  WORLD_UNAVAILABLE: [["The world takes no players now.", UNALLOCATED]],
+  WORLD_NOT_FOUND: [["The world does not exist.", UNALLOCATED]],
+  CONTENTION: [["Other writers kept every matching server busy.", noServer("Contention")]],
+  OVERLOADED: [
+    ["The request cannot be served in time, or a [limit](limits.md#allocator) was reached.", overloaded("")],
+  ],
+  UNAVAILABLE: [
+    ["The replica is starting, stopping, or paused after an etcd restore.", SHUTTING_DOWN.failure],
+    ["The deadline passed before any write.", statusFailure("Timeout", "")],
+    ["The write was rejected.", notUpdated(undefined)],
+    ["Another cluster is unreachable.", failure("Unavailable", "")],
+  ],
+  OUTCOME_UNKNOWN: [["A response was lost. Repeat the request only with the same idempotency key."]],
+  WORLD_IN_OTHER_FLEET: [["Another fleet uses the world's name.", UNALLOCATED]],
+  UNKNOWN_NAMESPACE: [["The namespace does not exist.", UNALLOCATED]],
+  UNKNOWN_FLEET: [["The fleet does not exist.", UNALLOCATED]],
+  UNKNOWN_REGION: [["No policy has the region.", UNALLOCATED]],
+  INVALID_REQUEST: [
+    ["A field is invalid. In strict mode, REST returns 400.", statusFailure("Invalid", "")],
+    ["The request is malformed, or has a mistake in strict mode.", statusFailure("BadRequest", "")],
+    ["The path or method is wrong, or the body is too large."],
+  ],
+  KEY_REUSED: [["The key belongs to a different request.", statusFailure("Conflict", "")]],
+  KEYS_UNAVAILABLE: [["The cluster may not store keys.", failure("Unknown", "")]],
+  SERVER_ENDED: [["The match ended, or its claim timed out.", notConfirmed("SERVER_ENDED", "").failure]],
+  UNKNOWN_KEY: [["A confirmation's key allocated nothing, or has expired.", notConfirmed("UNKNOWN_KEY", "").failure]],
+  LOAD_TIMEOUT: [["No server loaded in time.", statusFailure("Gone", "")]],
+  CONFIRM_UNSUPPORTED: [["A confirmation's cluster runs Agones or an older Stadion.", unsupported("")]],
+  BAD_POLICY: [["No multi-cluster policy matches, or its Secret or address is unusable.", badPolicy("").failure]],
+  UNAUTHENTICATED: [["The token is missing or invalid.", statusFailure("Unauthorized", "")]],
+  PERMISSION_DENIED: [["The caller lacks the namespace or permission.", statusFailure("Forbidden", "")]],
+  MATCH_NOT_FOUND: [["A [match call](matches.md) named an unknown match.", statusFailure("NotFound", "")]],
+  SERVER_SHARED: [["The match was not ended, because its server may host others.", statusFailure("Gone", "")]],
+};
+
+function codesOf(sample: Failure | undefined): string[] {
+  if (!sample) return ["varies", "varies", "varies"];
+  const outcome = refused(sample);
+  const grpc = toRpcFailure(outcome).code;
+  const aggregated = sample.state ?? statusOf(outcome, new AbortController().signal).code;
+  const name =
+    grpc === INVALID_REQUEST
+      ? grpc
+      : code(
+          codeName(grpc)
+            .replace(/\B[A-Z]/g, "_$&")
+            .toUpperCase(),
+        );
+  return [name, HTTP_STATUS[codeName(grpc)], aggregated].map(String);
+}
+
+function resultTable(retryable: boolean): string {
+  const reasons = (Object.keys(RETRYABLE) as Reason[]).filter((reason) => RETRYABLE[reason] === retryable);
+  const rows = reasons.flatMap((reason) =>
+    CASES[reason].map(([meaning, sample]) => [code(reason), meaning, ...codesOf(sample)]),
+  );
+  return table(["Reason", "Meaning", "gRPC", "REST", "Aggregated API"], rows);
+}
+
+export const resultBlocks = (): Map<string, string> =>
+  new Map([
+    ["retryable results", resultTable(true)],
+    ["other results", resultTable(false)],
+  ]);

@@ -1,0 +1,109 @@
+/** The limits of the local cluster and of the tools on a user's machine. */
+
+import * as groups from "#allocation/report/request-counts.ts";
+import * as object from "#api/meta/object.ts";
+import * as patch from "#api/meta/patch/json-patch.ts";
+import * as simulate from "#cli/commands/simulate.ts";
+import * as names from "#cli/completion/names.ts";
+import * as logs from "#cli/logs/fleet-logs.ts";
+import * as report from "#cli/migrate/report.ts";
+import * as candidates from "#cli/simulate/candidates.ts";
+import * as layout from "#cli/simulate/trace/layout.ts";
+import * as trace from "#cli/simulate/trace/options.ts";
+import * as fieldSet from "#cluster/apiserver/apply/field-set.ts";
+import * as config from "#cluster/apiserver/builtins/config.ts";
+import * as merge from "#cluster/apiserver/patch/strategic-merge.ts";
+import * as agent from "#cluster/node/agent.ts";
+import * as endedLogs from "#cluster/node/logs/ended-logs.ts";
+import * as objects from "#cluster/store/objects.ts";
+import * as cache from "#dashboard/cluster-cache.ts";
+import * as clusters from "#dashboard/clusters.ts";
+import * as history from "#dashboard/history.ts";
+import * as lifecycles from "#dashboard/lifecycles.ts";
+import * as overview from "#dashboard/problems.ts";
+import * as views from "#dashboard/protocol.ts";
+import * as dashboard from "#dashboard/server.ts";
+import * as archive from "#local/backup/archive.ts";
+import * as folder from "#local/data-folder.ts";
+import * as body from "#net/http/read-body.ts";
+import * as apply from "#operations/apply.ts";
+import * as builds from "#operations/builds.ts";
+import * as problems from "#operations/manifest-errors/source.ts";
+import * as manifests from "#operations/manifests.ts";
+import * as replay from "#replay/simulate.ts";
+import * as line from "#wrapper/wait-for-line.ts";
+import * as ports from "../../../src/library/port-block.ts";
+import { count, type LimitTables, size, time } from "./format.ts";
+
+function logBudget(ending: keyof typeof endedLogs.LIMITS.budgets): string {
+  const { pods, bytes } = endedLogs.LIMITS.budgets[ending];
+  return `${count(pods)} servers, ${size(bytes)}`;
+}
+
+export const LOCAL_LIMITS: LimitTables = {
+  local: [
+    ["API request body", size(body.MAX_BODY_BYTES)],
+    ["Stored object", `${size(objects.MAX_OBJECT_BYTES)}, with ${size(object.ANNOTATIONS_MAX_BYTES)} of annotations`],
+    ["ConfigMap or Secret data", size(config.MAX_DATA_BYTES)],
+    [
+      "JSON Patch",
+      `${count(patch.JSON_PATCH_MAX_OPERATIONS)} operations, which copy at most ${size(patch.COPY_LIMIT)}`,
+    ],
+    ["Strategic merge patch", `${count(merge.MAX_SAME_KEY)} items of one list with the same merge key`],
+    [
+      "Field ownership in server-side apply",
+      `Tracked to ${count(fieldSet.MAX_PATH_STEPS)} levels, or paths of ${count(fieldSet.MAX_PATH_CHARS)} characters`,
+    ],
+    ["Path of the data folder, except on Windows", size(folder.MAX_PATH_BYTES)],
+    ["Backup to restore", `${size(archive.MAX_BYTES)}, ${count(archive.MAX_FILES)} files`],
+    [
+      "Clusters of `start()` per machine",
+      `${count((ports.LAST + 1 - ports.FIRST) / ports.BLOCK_SIZE)}, with ${count(ports.BLOCK_SIZE - 1)} game ports each`,
+    ],
+    ["A running game's log", `Rotated at ${size(agent.DEFAULT_LOG_BYTES)}`],
+    ["An ended server's log", `The last ${size(endedLogs.LIMITS.maxPodBytes)}, for ${time(endedLogs.LIMITS.maxAgeMs)}`],
+    ["Logs of failed matches", logBudget("failedMatch")],
+    ["Logs of other matches", logBudget("match")],
+    ["Logs of failures outside a match", logBudget("failed")],
+    ["Logs of other ended servers", logBudget("other")],
+  ],
+  cli: [
+    ["Manifest file", size(manifests.MAX_FILE_BYTES)],
+    ["Errors shown per object", count(problems.MAX_PROBLEMS)],
+    ["`logs --follow`", `${count(logs.MAX_FOLLOWED)} servers at a time`],
+    ["`--ready-on-log`", `Searches the first ${count(line.MAX_LINE_CHARS)} characters of a line`],
+    ["Files that `run` compares by content", `${size(builds.MAX_HASHED_BYTES)} in all`],
+    [
+      "Different requests that `status` tells apart",
+      `${count(groups.MAX_GROUPS.withSelectors)} by selector; ${count(groups.MAX_GROUPS.withName)} by fleet, or ${count(groups.MAX_GROUPS.withServedFleet)} if served`,
+    ],
+    ["Change cause that `run` records", `${count(apply.MAX_CAUSE_LENGTH)} characters`],
+    ["Findings that `migrate check` shows as text", `${count(report.MAX_PRINTED_FINDINGS)} per check`],
+    ["Shell completion", `${count(names.MAX_NAMES)} names, ${time(names.TIMEOUT_MS)}`],
+  ],
+  simulator: [
+    [
+      "Trace file",
+      `${size(trace.MAX_BYTES)}, ${count(trace.MAX_LINES)} lines, ${count(trace.MAX_LINE_LENGTH)} characters per line`,
+    ],
+    ["Start of the samples", `Within ${count(layout.MAX_HEAD_ROWS)} rows`],
+    ["A sample's count", count(trace.MAX_VALUE)],
+    ["Simulated time", `${count(trace.MAX_SPAN_YEARS)} years`],
+    ["Requests", `${count(simulate.MAX_REQUESTS)} in all, ${count(replay.MAX_REQUESTS_PER_SECOND)} a second`],
+    ["Matches at the start, or after a gap", count(replay.MAX_MATCHES)],
+    ["Autoscalers", count(candidates.MAX_CANDIDATES)],
+  ],
+  dashboard: [
+    ["Charts", `The last ${time(history.VISIBLE_SAMPLES * history.SAMPLE_MS)}`],
+    ["Ended servers", `All records, and ${count(views.MAX_ENDED)} servers that ended while it ran`],
+    ["A timeline", `The last ${count(lifecycles.MAX_TRANSITIONS)} entries`],
+    ["A log", `The last ${count(views.MAX_LOG_LINES)} lines`],
+    ["A template diff", `${count(views.MAX_DIFF_LINES)} lines`],
+    ["The overview", `${count(overview.MAX_PROBLEMS)} problems, ${count(clusters.MAX_CLUSTERS)} clusters`],
+    [
+      "Watched namespaces, without cluster-wide access",
+      `The ${count(cache.MAX_NAMESPACE_CACHES)} most recently viewed`,
+    ],
+    ["Request body", size(dashboard.MAX_BODY_BYTES)],
+  ],
+};
