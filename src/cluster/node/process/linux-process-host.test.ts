@@ -178,6 +178,18 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
     expect((await game?.ended)?.exitCode).toBe(7);
   });
 
+  test("that left their group are killed with their own run, although another run's sweep has just seen them", async () => {
+    const script = "setsid sh -c 'echo up; exec sleep 100' & exec sleep 100";
+    const [first, second] = [await start(script), await start(script)];
+    for (const game of [first, second]) await waitForLog(game, "up");
+    const ofSecond = (await testProcesses()).filter(({ value }) => value === second.runFile);
+    const sweeper = createLinuxProcessHost({ clock: new FakeClock() });
+    await sweeper.killStrays?.(first.runFile);
+    await eventually(async () => expect(await testProcesses()).toEqual(ofSecond));
+    await sweeper.killStrays?.(second.runFile);
+    await waitForNoProcesses();
+  });
+
   test("exec reports code and output, can be aborted, and leaves nothing after the run", async () => {
     const game = await start("exec sleep 100");
     const abort = new AbortController();

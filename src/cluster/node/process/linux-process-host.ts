@@ -38,6 +38,8 @@ const plainName = /^(?!(?:IFS|OPTIND|PPID|PWD|OLDPWD|SHLVL|ENV|PS[0-9]|_)$)[A-Za
 const ADOPTED_POLL_MS = 500;
 const STRAY_SWEEP_MS = 5000;
 const SWEEP_RETRY_MS = 500;
+/** How long a process ID is taken to belong to the same run. The kernel needs far longer to come round to an ID again. */
+const KNOWN_RUNS_MS = 2000;
 
 /** Processes, each with its run file. */
 type Members = Awaited<ReturnType<typeof processesWith>>;
@@ -63,6 +65,8 @@ class LinuxProcessHost implements ProcessHost {
   /** Maps `STADION_RUN` to the current run file for runs whose folder was moved. Their keepers cannot write an exit file. */
   readonly #moved = new Map<string, string>();
   readonly #toSweep = new Set<string>();
+  /** The run of each process that recent sweeps have seen. */
+  #known = { until: Number.NEGATIVE_INFINITY, runs: new Map<number, string>() };
   readonly #sweeps = new Rounds(() => this.#sweepQueued());
   #orphans: ReadonlyMap<number, readonly number[]> = new Map();
   readonly #orphanScans = new Rounds(async () => {
@@ -200,8 +204,16 @@ class LinuxProcessHost implements ProcessHost {
   async #sweepQueued(): Promise<void> {
     const runs = new Set(this.#toSweep);
     this.#toSweep.clear();
-    const members = this.#withCurrentPaths(await this.#scan(() => processesWith(RUN_VARIABLE)));
-    for (const { pid, value } of members) if (runs.has(value)) sendSignal(pid, "SIGKILL");
+    const now = this.#clock.monotonic();
+    if (now >= this.#known.until) this.#known = { until: now + KNOWN_RUNS_MS, runs: new Map() };
+    const known = this.#known.runs;
+    // A reused server waits for this after each match, so it must not read every other game again.
+    const isOfOtherRun = (pid: number): boolean => known.has(pid) && !runs.has(known.get(pid) ?? "");
+    const members = await this.#scan(() => processesWith(RUN_VARIABLE, isOfOtherRun));
+    for (const { pid, value } of this.#withCurrentPaths(members)) {
+      if (runs.has(value)) sendSignal(pid, "SIGKILL");
+      else known.set(pid, value);
+    }
   }
 
   /** Retries until the scan succeeds, because callers rely on no process being left. */

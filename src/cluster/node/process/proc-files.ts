@@ -104,19 +104,24 @@ export function stdoutPathOf(pid: number): string | undefined {
   }
 }
 
+/** Each read takes a turn of the event loop, which is long on a busy host. */
+const CONCURRENT_READS = 16;
+
 /** Every readable process whose environment sets `variable`, with the value. */
-export async function processesWith(variable: string): Promise<readonly { pid: number; value: string }[]> {
-  const found: { pid: number; value: string }[] = [];
+export async function processesWith(
+  variable: string,
+  skips: (pid: number) => boolean = () => false,
+): Promise<readonly { pid: number; value: string }[]> {
   const marker = `${variable}=`;
-  for (const entry of await readdir("/proc")) {
-    const pid = Number(entry);
-    if (!Number.isInteger(pid) || pid === process.pid) continue;
+  const read = async (pid: number) => {
     // Skips other users' processes and those that have just exited.
     const environment = await readFile(`/proc/${pid}/environ`, "utf8").catch(unread);
-    if (!environment?.includes(marker)) continue;
-    const value = environment.split("\0").find((item) => item.startsWith(marker));
-    if (value !== undefined) found.push({ pid, value: value.slice(marker.length) });
-  }
+    const item = environment?.split("\0").find((each) => each.startsWith(marker));
+    return item === undefined ? [] : [{ pid, value: item.slice(marker.length) }];
+  };
+  const pids = (await readdir("/proc")).map(Number).filter((pid) => pid > 0 && pid !== process.pid && !skips(pid));
+  const found: { pid: number; value: string }[] = [];
+  while (pids.length > 0) found.push(...(await Promise.all(pids.splice(0, CONCURRENT_READS).map(read))).flat());
   return found;
 }
 
