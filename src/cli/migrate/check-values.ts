@@ -6,7 +6,7 @@ import { blocker, type CheckName, type Finding, warning } from "./finding.ts";
 import { valueAt } from "./helm-values.ts";
 import { containerOf, controllerVariable, type Snapshot } from "./snapshot.ts";
 
-/** Memory from docs/reference/sizing.md: the suggested amount and the measured peak, for 1,000 and for 10,000 servers. */
+/** For 1,000 and for 10,000 servers: the memory that docs/reference/sizing.md suggests, and a peak from the `launch-day` benchmark. */
 const MEMORY: Readonly<Record<string, readonly (readonly [suggested: string, peak?: string])[]>> = {
   controller: [
     ["256Mi", "149M"],
