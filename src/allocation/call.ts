@@ -37,6 +37,8 @@ export interface Call extends Timing {
   readonly signal: AbortSignal;
   /** Until when the request may wait for a server. Steps read this instead of `spec.waitSeconds`. */
   readonly waitUntil: Deadline;
+  /** When the request reached its first cluster. It is the request's place among those that wait, wherever it goes. */
+  readonly firstArrived: number;
   /** Selects a server without allocating it. */
   readonly dryRun: boolean;
   readonly caller: Caller;
@@ -68,6 +70,7 @@ export function newCall({ spec }: Pick<GameServerAllocation, "spec">, source: Ca
   const waitMs = dryRun ? 0 : (spec?.waitSeconds ?? 0) * 1000;
   return {
     arrived: timing.arrived,
+    firstArrived: timing.arrived,
     deadline: timing.deadline,
     waitUntil: Deadline.after(clock, waitMs),
     signal: (waitMs > 0 || spec?.loadSeconds) && waitsEnd ? AbortSignal.any([signal, waitsEnd]) : signal,

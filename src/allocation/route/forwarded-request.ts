@@ -7,13 +7,14 @@ import type {
   GameServerAllocationSpec,
   GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
+import { MAX_WAIT_SECONDS } from "#api/allocation/limits.ts";
 import type { AllocationRequest } from "#proto/gen/allocation/allocation_pb.ts";
 import { toRequest } from "../protocol/request.ts";
 
 /** No server has this label, so a cluster that does not understand a confirmation or a world finds none. */
 const CONFIRMATION_LABEL = "stadion.dev/forwarded-confirmation";
 
-/** In the policy selector of a setting that is not enabled, which every version ignores. */
+/** In the policy selector of a setting that is not enabled, which every version ignores. Its value is the request's age in milliseconds. */
 const FORWARDED_LABEL = "stadion.dev/forwarded";
 
 /** Such a request follows no pin, because two clusters can each pin one key to the other. Earlier releases mark only confirmations. */
@@ -21,10 +22,16 @@ export const isForwarded = ({ selectors, multiClusterSetting }: GameServerAlloca
   selectors?.[0]?.matchLabels?.[CONFIRMATION_LABEL] !== undefined ||
   multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL] !== undefined;
 
+/** The time that a request spent in other clusters before it was sent here. */
+export function forwardedAgeMs({ multiClusterSetting }: GameServerAllocationSpec): number {
+  const ms = Number(multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL]);
+  return ms > 0 ? Math.min(ms, MAX_WAIT_SECONDS * 1000) : 0;
+}
+
 /** With multi-cluster allocation off, which prevents loops, and with the deprecated fields, which old Agones versions read. */
-export function forwardedRequest(allocation: GameServerAllocation, namespace: string): AllocationRequest {
+export function forwardedRequest(allocation: GameServerAllocation, namespace: string, ageMs = 0): AllocationRequest {
   const { spec = {} } = allocation;
-  const policySelector = { matchLabels: { [FORWARDED_LABEL]: "true" } };
+  const policySelector = { matchLabels: { [FORWARDED_LABEL]: String(Math.round(ageMs)) } };
   const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>
     toRequest({ ...allocation, spec: { ...spec, selectors, multiClusterSetting: { enabled: false, policySelector } } });
   const guarded =

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { ALLOCATIONDEMANDS } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import { statusError } from "#api/meta/status.ts";
@@ -13,7 +14,7 @@ import { selectorMatcher } from "#rules/allocation/match.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
-import { type CallOptions, sender } from "#tests/controller-harness/calls.ts";
+import { type CallOptions, callFor, sender } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import {
   allocatedAs,
@@ -81,7 +82,7 @@ async function openOrigin(targets: readonly Target[], remoteTimeouts?: RemoteTim
     const request = { ...requestOf({ multiClusterSetting: { enabled: true }, ...spec }), metadata: { namespace } };
     return (await sender(allocate, clock)(request, { signal: caller.signal, ...options })).status;
   };
-  return { allocate: send, pauses, caller };
+  return { allocate: send, pauses, caller, pipeline: allocate };
 }
 
 const only = (position: number): GameServerAllocationSpec => ({
@@ -173,6 +174,26 @@ test.each([undefined, "key"])("a waiting request with key %s waits in each empty
   const { allocate } = await openOrigin([await cluster("main", 99), await cluster("spare", 2)]);
   expect(await allocate({ waitSeconds: 50, idempotencyKey: key })).toMatchObject({ gameServerName: "spare" });
   expect(calls).toEqual(["main 0", "spare 0", "main 2", "spare 2", "main 4", "spare 4"]);
+});
+
+test("a request that has waited in other clusters goes before a newer one that was there first", async () => {
+  const far = await openTestCluster([]);
+  const { pipeline } = await openOrigin([await remote(far.allocate)]);
+  const spec = { multiClusterSetting: { enabled: true }, waitSeconds: 50 };
+  const request = { ...requestOf(spec), metadata: { namespace: "default" } };
+  const wait = async (name: string, ageMs: number) => {
+    const call = callFor(request, systemClock);
+    return [name, (await pipeline(request, { ...call, firstArrived: call.arrived - ageMs })).type];
+  };
+  const waiting = async () => (await far.client.list(ALLOCATIONDEMANDS)).items[0]?.spec.requests?.[0]?.count;
+  const newer = wait("newer", 0);
+  await expect.poll(waiting).toBe(1);
+  const older = wait("older", 30_000);
+  await expect.poll(waiting).toBe(2);
+  await far.client.create(GAMESERVERS, serverOf("a"));
+  expect(await Promise.race([newer, older])).toEqual(["older", "allocated"]);
+  await far.client.create(GAMESERVERS, serverOf("b"));
+  expect(await newer).toEqual(["newer", "allocated"]);
 });
 
 test("waits in each cluster fit the caller's deadline, and a cluster that is down does not use up the wait", async () => {

@@ -15,7 +15,7 @@ import { type Allocate, type Outcome, refused, type Step } from "../outcome.ts";
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
 import { type Choice, decideClusters } from "./decide-clusters.ts";
-import { isForwarded } from "./forwarded-request.ts";
+import { forwardedAgeMs, isForwarded } from "./forwarded-request.ts";
 import { MultiClusterRequest } from "./multi-cluster-request.ts";
 import { policyScope } from "./policy-scope.ts";
 import { routeConfirmation } from "./route-confirmation.ts";
@@ -81,8 +81,9 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
     return new MultiClusterRequest(context, allocation, call, targets).run();
   };
 
-  const route: Step = async (request, call, local) => {
+  const route: Step = async (request, received, local) => {
     const { spec = {}, metadata } = request;
+    const call = { ...received, firstArrived: received.firstArrived - forwardedAgeMs(spec) };
     if (spec.confirm) return confirm(request, call, local);
     if (call.dryRun && isForwarded(spec)) return local(request, { ...call, isSearch: true });
     const { enabled = false } = spec.multiClusterSetting ?? {};

@@ -53,7 +53,7 @@ export class RemoteCall {
   }
 
   async send(routes: readonly Route[], namespace: string): Promise<Outcome> {
-    const request = forwardedRequest(this.#allocation, namespace);
+    const request = forwardedRequest(this.#allocation, namespace, this.#clock.monotonic() - this.#visit.firstArrived);
     let outcome = await this.#retry(
       routes,
       this.#hasKey ? request : { ...request, idempotencyKey: this.#visit.fallbackKey },

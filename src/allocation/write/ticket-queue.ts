@@ -26,7 +26,9 @@ interface Group {
 }
 
 const inOrder = (a: Ticket, b: Ticket): number =>
-  Number(b.hasWaited ?? false) - Number(a.hasWaited ?? false) || a.sequence - b.sequence;
+  Number(b.hasWaited ?? false) - Number(a.hasWaited ?? false) ||
+  (a.hasWaited && a.call.firstArrived - b.call.firstArrived) ||
+  a.sequence - b.sequence;
 
 /** Requests for a world are alike if they need the same room. */
 function worldKey({ world, spec: { counters, lists } }: Ticket): string {
