@@ -200,6 +200,15 @@ test("a Helm rollback to 0.3.0 ends no match, and each reusing server ends after
   );
   const others = await Promise.all(["launch-sidecar", "launch-node", "forwarded"].map((name) => allocate(name)));
   for (const match of others) await retry(() => assertPlaying(cluster, match));
+  // The changelog's step, which leaves the earlier release no server without a game.
+  const launchFleets = MODES.map((sdkServer) => `launch-${sdkServer}`);
+  for (const name of launchFleets) {
+    const states = async () => (await serversOf(cluster, name)).map(({ status }) => status?.state).sort();
+    await cluster.kubectl("scale", `fleet/${name}`, "--replicas=2");
+    await retry(async () => expect(await states()).toEqual(["Allocated", "Ready"]), 90_000);
+    await cluster.kubectl("scale", `fleet/${name}`, "--replicas=0");
+    await retry(async () => expect(await states()).toEqual(["Allocated"]), 90_000);
+  }
 
   await cluster.helm("rollback", RELEASE);
   await settle();
@@ -210,6 +219,7 @@ test("a Helm rollback to 0.3.0 ends no match, and each reusing server ends after
     await send(match, "SHUTDOWN");
   }
   for (const match of others) await isRemoved(match);
+  for (const name of launchFleets) await retry(async () => expect(await serversOf(cluster, name)).toEqual([]));
   // The earlier release refuses the fleet's new servers until the annotation changes.
   expect(await serversOf(cluster, "forwarded")).toEqual([]);
   await cluster.apply(agonesGameFleet("forwarded", 1, { sdkServer: "sidecar" }));
