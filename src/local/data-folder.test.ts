@@ -2,7 +2,6 @@ import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
   chmodSync,
-  chownSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -17,6 +16,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { busySocket } from "#tests/process-harness/busy-socket.ts";
+import { obeyingFileModes } from "#tests/process-harness/program.ts";
 import { type DataFolder, openDataFolder, writeKubeconfig } from "./data-folder.ts";
 
 let home: string;
@@ -209,10 +209,8 @@ describe("reports a plain permission error for", () => {
   function refusal(path: string): string {
     const script = `const { openDataFolder } = await import(${JSON.stringify(join(import.meta.dirname, "data-folder.ts"))});
       openDataFolder(${JSON.stringify(path)}).then(() => process.exit(), ({ code, message }) => console.log(code, message));`;
-    const unprivileged = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
-    chmodSync(home, 0o755);
     const args = ["--input-type=module", "-e", script];
-    return String(spawnSync(process.execPath, args, { cwd: import.meta.dirname, ...unprivileged }).stdout).trim();
+    return String(spawnSync(...obeyingFileModes(process.execPath, args)).stdout).trim();
   }
 
   test("an unwritable folder", () => {
@@ -226,7 +224,6 @@ describe("reports a plain permission error for", () => {
     const [path, file] = [join(home, "d"), join(home, "d", "store", "objects.db")];
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, "", { mode: 0o444 });
-    for (const each of [path, dirname(file), file]) if (process.getuid?.() === 0) chownSync(each, 65_534, 65_534);
     expect(refusal(path)).toBe(`Usage the data folder ${path} cannot be written: permission denied for ${file}`);
   });
 });

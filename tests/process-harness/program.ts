@@ -103,3 +103,9 @@ export class Program implements AsyncDisposable {
     await this.ended;
   }
 }
+
+/** A command that cannot write to read-only files, even as root. Another user might be unable to read the checkout. */
+export const obeyingFileModes = (file: string, args: readonly string[]): [string, readonly string[]] =>
+  process.getuid?.() === 0
+    ? ["setpriv", ["--bounding-set=-dac_override", "--inh-caps=-dac_override", file, ...args]]
+    : [file, args];

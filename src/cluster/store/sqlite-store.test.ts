@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { systemClock } from "#runtime/clock.ts";
 import { silentLogger } from "#runtime/logger.ts";
+import { obeyingFileModes } from "#tests/process-harness/program.ts";
 import { openObjectStore } from "./object-store.ts";
 import { openSqliteStore } from "./sqlite-store.ts";
 import { revisionHeadroom, type Store, type StoredRow, StoreError } from "./store.ts";
@@ -127,13 +128,8 @@ describe("openSqliteStore", () => {
     const folder = newFolder();
     await (await open(folder)).close();
     chmodSync(folder, 0o555);
-    // Root can write anywhere, so the child runs as an unprivileged user.
-    const asRoot = process.getuid?.() === 0;
-    const other = spawn(process.execPath, [join(import.meta.dirname, "testing", "store-child.ts"), "code", folder], {
-      stdio: ["ignore", "pipe", "inherit"],
-      ...(asRoot && { uid: 65534, gid: 65534 }),
-    });
-    if (asRoot) chmodSync(join(folder, "objects.db"), 0o444);
+    const args = [join(import.meta.dirname, "testing", "store-child.ts"), "code", folder];
+    const other = spawn(...obeyingFileModes(process.execPath, args), { stdio: ["ignore", "pipe", "inherit"] });
     let output = "";
     other.stdout.on("data", (chunk) => {
       output += chunk;
