@@ -8,7 +8,7 @@ import { aborted } from "#runtime/runnable.ts";
 import { names, removeServer } from "#tests/controller-harness/allocation.ts";
 import type { CallOptions } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
-import { JOIN, LOADED, openMatches } from "#tests/controller-harness/matches.ts";
+import { JOIN, LOADED, lobbyServer, openMatches } from "#tests/controller-harness/matches.ts";
 import { runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
 import { SHUTTING_DOWN } from "../failure.ts";
 import { pipelineToProcessor } from "../pipeline.ts";
@@ -19,7 +19,7 @@ import { MAX_SERVERS } from "./await-load.ts";
 
 const LOAD = { matchId: "m-1", loadSeconds: 10 };
 
-async function open(...servers: readonly string[]) {
+async function open(...servers: Parameters<typeof openMatches>) {
   const rig = await openMatches(...servers);
   await rig.startLoadController();
   /** Starts a request. `result` is set when it ends, to its status or its error. */
@@ -87,6 +87,20 @@ test.each([1, 6])("a build that never loads costs a call at most three of %i ser
   expect(request.result).toMatch(/LOAD_TIMEOUT.*LoadTimeout/);
   const states = await Promise.all(names(count).map(stateOf));
   expect(states.filter((state) => state !== "Ready")).toEqual(Array(Math.min(count, MAX_SERVERS)).fill("Shutdown"));
+});
+
+test("a parameter that crashes the game costs a call two servers, and the error suspects it", async () => {
+  const launch = { when: "Allocated" as const, parameters: [{ name: "MAP" }] };
+  const servers = names(3).map((name) => lobbyServer(name));
+  const { begin, edit, clock, loading } = await open(
+    ...servers.map((each) => ({ ...each, spec: { ...each.spec, launch } })),
+  );
+  const request = await begin({ ...LOAD, parameters: { MAP: "dm99" } });
+  for (const _ of names(2)) {
+    await edit(await loading(), { state: "Unhealthy" });
+    await clock.advance(100);
+  }
+  expect(request.result).toMatch(/2 tried.*may not accept the parameters/);
 });
 
 test("a deadline during the load is an unknown outcome, and the server is still ended without its caller", async () => {

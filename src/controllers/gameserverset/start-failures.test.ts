@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { PARAMETERS_ANNOTATION } from "#rules/gameserver/launch.ts";
 import { buildGameServer } from "../testing/fixtures.ts";
 import { StartFailures } from "./start-failures.ts";
 
@@ -29,6 +30,21 @@ describe("StartFailures", () => {
     for (let now = 0; now < 3_600_000; now += 250)
       if (failures.budget(now) > 0) failures.observe([buildGameServer(`s${made++}`, "Error")], now);
     expect(made).toBeLessThan(20);
+  });
+
+  test.each([
+    ["a caller's value", "dm99", 1000],
+    ["the default value", "dm1", 32_000],
+  ])("after six launches that crash with %s, %s, new servers wait for %i ms", (_, MAP, delayMs) => {
+    const failures = new StartFailures();
+    const launch = { when: "Allocated" as const, parameters: [{ name: "MAP", default: "dm1" }] };
+    const annotations = { [PARAMETERS_ANNOTATION]: JSON.stringify({ MAP }) };
+    for (let round = 0; round < 6; round++)
+      for (const state of ["Allocated", "Unhealthy"] as const) {
+        const { metadata, spec, ...server } = createdAtZero(`s${round}`, state);
+        failures.observe([{ ...server, metadata: { ...metadata, annotations }, spec: { ...spec, launch } }], 0);
+      }
+    expect(failures.delay(0)).toBe(delayMs);
   });
 
   test("servers created together count as one round, however far apart they fail", () => {

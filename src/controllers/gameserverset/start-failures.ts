@@ -1,5 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive } from "#api/agones/gameserver/predicates.ts";
+import { hasUntestedParameters } from "#rules/gameserver/launch.ts";
 import { hasFailedToStop, runOf, runStart } from "#rules/gameserver/reuse.ts";
 
 const FIRST_DELAY_MS = 1_000;
@@ -75,7 +76,8 @@ export class StartFailures {
     if (!failure) return undefined;
     if (this.#failedRounds === 0) this.#settleStable(servers, now);
     this.#round++;
-    this.#failedRounds++;
+    // A caller's bad value must not starve the fleet. The next servers do test runs, which show whether the build is at fault.
+    if (this.#failedRounds === 0 || !hasUntestedParameters(failure.server)) this.#failedRounds++;
     this.#failedAfterReady ||= failure.calledReady;
     this.#notBefore = now + this.#failureDelayMs;
     return failure;

@@ -32,6 +32,12 @@ export function parametersOf({ spec, metadata }: GameServer): Record<string, str
   );
 }
 
+/** True if the match has a value that no test run has tried. */
+export function hasUntestedParameters(server: GameServer): boolean {
+  const defaults = defaultParameters(server.spec);
+  return Object.entries(parametersOf(server)).some(([name, value]) => value !== defaults[name]);
+}
+
 function parse(text = "{}"): Readonly<Record<string, unknown>> {
   try {
     const value = JSON.parse(text);
