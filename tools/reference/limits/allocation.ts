@@ -57,19 +57,23 @@ export const ALLOCATION_LIMITS: LimitTables = {
       `${count(request.MAX_PENDING_REQUESTS)}, of which ${count(request.MAX_WAITING_REQUESTS)} may wait`,
     ],
     [
-      "The same on the aggregated API, [by default](flow-control.md)",
+      "The same on the aggregated API, with the default [priority levels](flow-control.md)",
       `${count(2 * request.DEFAULT_MAX_API_WAITS)}, of which ${count(request.DEFAULT_MAX_API_WAITS)} may wait`,
+    ],
+    [
+      "Requests in progress with `loadSeconds`",
+      `${count(request.MAX_WAITING_REQUESTS)}; on the aggregated API, half as many as may wait`,
     ],
     [
       "New idempotency keys per namespace",
       `${count(request.MAX_KEYS)} at once, then as many every ${time(request.KEY_RETENTION_MS)}`,
     ],
-    ["Requests in one merged write", count(batch.MAX_MERGED)],
+    ["Requests in one merged write", `${count(batch.MAX_MERGED)}; the rest go into later writes`],
     [
       "Concurrent gRPC calls per connection",
       `${count(session.SESSION_OPTIONS.settings.maxConcurrentStreams)}; the client queues the rest`,
     ],
-    ["Incomplete gRPC requests", size(grpcHandler.MAX_INCOMPLETE_BYTES)],
+    ["Partly received gRPC requests, in all", size(grpcHandler.MAX_INCOMPLETE_BYTES)],
     [
       "gRPC error",
       `Truncated to ${size(grpcRoute.MAX_MESSAGE_BYTES)}, with ${size(grpcRoute.MAX_DETAIL_BYTES)} of details`,
@@ -120,7 +124,7 @@ export const ALLOCATION_LIMITS: LimitTables = {
     ["The whole list", `${size(clientTrust.MAX_TRUST_LIST_BYTES)}; namespaces share the free space equally`],
     ["The names of all certificates", `${count(trust.MAX_NAMES_BYTES)} bytes`],
     [
-      `The same, to add a namespace with over ${size(trust.LARGE_NAMESPACE.aboveBytes)} of names`,
+      `The names of all certificates, when adding a namespace whose own names exceed ${size(trust.LARGE_NAMESPACE.aboveBytes)}`,
       size(trust.LARGE_NAMESPACE.maxNamesBytes),
     ],
   ],
