@@ -21,7 +21,7 @@ import { type Input, LOAD_WAIT_MS, type Output, reasonOf, refusal } from "./serv
 export const MAX_SERVERS = 3;
 /** A value that crashes the game does so on every server, and each failure counts against the build. */
 const MAX_FAILED_LAUNCHES = 2;
-/** A crash shows as `Unhealthy` until its record is written. */
+/** A crash can show as `Unhealthy`, like a lost node. */
 const FAILED_LAUNCHES: readonly string[] = ["Crashed", "Unhealthy", "LaunchFailed"];
 /** How long a request without a deadline waits for the controller to end a server that is overdue. */
 const OVERDUE_MS = 60_000;
