@@ -9,6 +9,7 @@
  * - `leaked`: the servers that have neither become Ready nor gone 40 s after the last match, and game processes without a GameServer.
  *
  * Each phase has `late`, `cut` and `leaked` too. `--phases` selects phases, and `--servers` sets each fleet's maximum (default 100).
+ * `half-spike` runs only when selected. With `--servers 50`, it comes as close to the maximum as `spike`, for half of the work.
  */
 import { cpus } from "node:os";
 import { join } from "node:path";
@@ -37,6 +38,7 @@ interface Phase {
 const PHASES = {
   steady: { seconds: 10 },
   spike: { seconds: 12, times: 10 },
+  "half-spike": { seconds: 12, times: 5 },
   "bad-build": { seconds: 25, fault: ({ eu, us }) => Promise.all([eu, us].map((each) => each.releaseCrashingBuild())) },
   drain: { seconds: 18, fault: ({ eu }) => eu.drainFor(12_000) },
   "kill-eu": { seconds: 10, fault: ({ eu }) => eu.killControlPlane() },
@@ -48,8 +50,11 @@ const PHASES = {
 type PhaseName = keyof typeof PHASES;
 type Report = (progress: string) => void;
 
-export const benchmark: Benchmark = (report, options) =>
-  measure(options.servers?.[0] ?? 100, selectPhases(Object.keys(PHASES) as PhaseName[], options), report);
+export const benchmark: Benchmark = (report, options) => {
+  const all = Object.keys(PHASES) as PhaseName[];
+  const phases = options.phases ? selectPhases(all, options) : all.filter((name) => name !== "half-spike");
+  return measure(options.servers?.[0] ?? 100, phases, report);
+};
 
 const measure = (maxReplicas: number, phases: readonly PhaseName[], report: Report): Promise<Figure[]> =>
   inFolder(async (folder) => {
