@@ -44,6 +44,7 @@ export function bareServer(serial: number, status: GameServer["status"]): GameSe
   const labels = { "agones.dev/fleet": "arena", "agones.dev/gameserverset": "arena-1" };
   return {
     metadata: { name, uid: name, namespace: "default", resourceVersion: "0", labels },
+    spec: { template: {} },
     status: { state: "Ready", nodeName: `node-${Math.floor(serial / 100)}`, ...status },
   } as unknown as GameServer;
 }
