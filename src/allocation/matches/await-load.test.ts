@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { isAbandoned } from "#rules/allocation/claim.ts";
 import { matchOutcome } from "#rules/endings/classify.ts";
@@ -19,7 +20,7 @@ import { MAX_SERVERS } from "./await-load.ts";
 
 const LOAD = { matchId: "m-1", loadSeconds: 10 };
 
-async function open(...servers: Parameters<typeof openMatches>) {
+async function open(...servers: readonly (string | GameServer)[]) {
   const rig = await openMatches(...servers);
   await rig.startLoadController();
   /** Starts a request. `result` is set when it ends, to its status or its error. */
