@@ -58,7 +58,9 @@ export async function serveNpmCache(): Promise<{ readonly url: string } & AsyncD
   const byPath = new Map(responses.map((cached) => [new URL(cached.metadata.url).pathname, cached]));
   const server = createServer(({ url = "" }, response) => {
     const cached = byPath.get(url);
-    if (cached) createReadStream(cached.path).pipe(response.writeHead(200, cached.metadata.resHeaders));
+    // The cache keeps a response's Content-Encoding, but stores the decoded body.
+    const { "content-encoding": _, ...headers } = cached?.metadata.resHeaders ?? {};
+    if (cached) createReadStream(cached.path).pipe(response.writeHead(200, headers));
     else response.writeHead(404).end();
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
