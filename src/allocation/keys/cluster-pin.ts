@@ -33,6 +33,11 @@ export class ClusterPin {
     this.#record = new KeyRecord(context, "cluster", requester);
   }
 
+  /** Changes when the key loses its pin and gets a new one. */
+  get id(): string | undefined {
+    return this.#record.uid;
+  }
+
   /** The cluster that the key was pinned to when its record was last read or written. Undefined once its only sender has left. */
   get cluster(): string | undefined {
     return this.#isLeaving && this.#isOnlySender ? undefined : this.#record.state?.cluster;

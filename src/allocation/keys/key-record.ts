@@ -11,6 +11,7 @@ import {
   type KeyPurpose,
   keyRecordName,
   RECLAIMED_ANNOTATION,
+  SOURCE_PIN,
 } from "#api/allocation/coordination.ts";
 import { KEY_RETENTION_MS, MAX_KEYS } from "#api/allocation/limits.ts";
 import { stringifyJson } from "#api/meta/json.ts";
@@ -114,6 +115,15 @@ export class KeyRecord {
     return this.#stored?.metadata.annotations?.[RECLAIMED_ANNOTATION];
   }
 
+  get uid(): string | undefined {
+    return this.#stored?.metadata.uid;
+  }
+
+  /** The UID of the pin whose forwarded request created the record. */
+  get sourcePin(): string | undefined {
+    return this.#stored?.metadata.annotations?.[SOURCE_PIN];
+  }
+
   /** Rejects with Conflict if the key belongs to a different request. */
   async read(kind: CallKind): Promise<AllocationKeySpec | undefined> {
     // A missing or invalid namespace holds no objects, and has no API path.
@@ -158,10 +168,12 @@ export class KeyRecord {
   async write(state: Omit<AllocationKeySpec, "key" | keyof RequestHashes>, kind: CallKind = "record"): Promise<void> {
     const { clock, limitsOf } = this.#context;
     const labels = expiryLabels(clock.now() + this.#retentionMs);
+    const pinId = this.#requester.spec.multiClusterSetting?.policySelector?.matchLabels?.[SOURCE_PIN];
+    const metadata = this.#stored?.metadata ?? (pinId ? { annotations: { [SOURCE_PIN]: pinId } } : {});
     const record: AllocationKey = {
       apiVersion: COORDINATION_API_VERSION,
       kind: ALLOCATIONKEYS.kind,
-      metadata: { ...this.#stored?.metadata, namespace: this.#requester.namespace, name: this.#name, labels },
+      metadata: { ...metadata, namespace: this.#requester.namespace, name: this.#name, labels },
       spec: { key: this.#key, requestHash: "", ...this.#hashes, ...state },
     };
     if (this.#stored) {

@@ -1,12 +1,16 @@
 /** A repeat may differ from the first request in `multiClusterSetting.enabled`. */
 import { expect, test } from "vitest";
+import { ALLOCATIONKEYS, keyRecordName } from "#api/allocation/coordination.ts";
 import { GAMESERVERALLOCATIONPOLICIES, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { change, names, serverOf } from "#tests/controller-harness/allocation.ts";
+import { sender } from "#tests/controller-harness/calls.ts";
+import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
+import { fromRequest } from "../protocol/request.ts";
 
 const LOCAL_ONLY = { multiClusterSetting: { enabled: false } };
 
@@ -23,6 +27,38 @@ test("a repeat with the multi-cluster setting does not take a second server", as
   await world.make(serverOf("a"));
   expect(await send({ idempotencyKey: "match-1", ...LOCAL_ONLY })).toMatchObject({ outcome: "local" });
   expect(await send({ idempotencyKey: "match-1" })).toMatchObject({ outcome: "local", status: { replayed: true } });
+  expect(endpoint("us").calls).toHaveLength(0);
+});
+
+/** The endpoint of "eu" leads back to this cluster. */
+async function openWithOwnEndpoint() {
+  const clusters = await openFakeClusters(["eu", "us"]);
+  const { world, clock, endpoint, allocate } = clusters;
+  await world.make(serverOf("a"), serverOf("b"));
+  const eu = endpoint("eu");
+  const respond = eu.allocate.bind(eu);
+  eu.allocate = async (request, ...rest) => {
+    if (request.namespace === "default") await sender(allocate, clock)(fromRequest(request, gates));
+    return respond(request, ...rest);
+  };
+  return clusters;
+}
+
+test("a repeat names the same region if its policy leads back to this cluster", async () => {
+  const { world, send, startReplica } = await openWithOwnEndpoint();
+  const expected = { outcome: "eu", status: { region: "eu" } };
+  expect(await send({ idempotencyKey: "match-1" })).toMatchObject(expected);
+  expect(await (await startReplica("second")).send({ idempotencyKey: "match-1" })).toMatchObject(expected);
+  const states = await Promise.all(["a", "b"].map(async (name) => (await world.get(name)).status?.state));
+  expect(states.sort()).toEqual(["Allocated", "Ready"]);
+});
+
+test("a key that another pin sent here stays here", async () => {
+  const { client, endpoint, send } = await openWithOwnEndpoint();
+  await send({ idempotencyKey: "match-1" });
+  await client.delete(ALLOCATIONKEYS, "default", keyRecordName("cluster", "match-1"));
+  const multiClusterSetting = { policySelector: { matchLabels: { [REGION_LABEL]: "us" } } };
+  expect(await send({ idempotencyKey: "match-1", multiClusterSetting })).toMatchObject({ status: { replayed: true } });
   expect(endpoint("us").calls).toHaveLength(0);
 });
 

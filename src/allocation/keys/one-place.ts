@@ -35,9 +35,10 @@ export class PinCheck implements Key {
   }
 }
 
-/** For a multi-cluster request that has registered in its pin. */
-export async function isUsedLocally(context: KeyContext, requester: Requester): Promise<boolean> {
+/** For a multi-cluster request that has registered in its pin. A policy can lead back to this cluster, so a use through that pin does not count. */
+export async function isUsedLocally(context: KeyContext, requester: Requester, pinId?: string): Promise<boolean> {
   const record = new KeyRecord(context, "server", requester);
   const { deadline, signal } = requester.call;
-  return (await retrying(context.clock, deadline.atMost(RETRY_MS), signal, () => record.read("record"))) !== undefined;
+  const state = await retrying(context.clock, deadline.atMost(RETRY_MS), signal, () => record.read("record"));
+  return state !== undefined && (pinId === undefined || record.sourcePin !== pinId);
 }

@@ -19,6 +19,8 @@ export interface Visit extends Call {
   readonly isOptional: boolean;
   /** Makes retries safe for a request without an idempotency key. */
   readonly fallbackKey: string;
+  /** Identifies the pin of a request with an idempotency key. */
+  readonly pinId?: string | undefined;
 }
 
 /** Never rejects. */

@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { INT64_MAX } from "#api/agones/gameserver/counters-and-lists.ts";
+import { SOURCE_PIN } from "#api/allocation/coordination.ts";
 import type {
   GameServerAllocation,
   GameServerAllocationSpec,
@@ -29,9 +30,16 @@ export function forwardedAgeMs({ multiClusterSetting }: GameServerAllocationSpec
 }
 
 /** With multi-cluster allocation off, which prevents loops, and with the deprecated fields, which old Agones versions read. */
-export function forwardedRequest(allocation: GameServerAllocation, namespace: string, ageMs = 0): AllocationRequest {
+export function forwardedRequest(
+  allocation: GameServerAllocation,
+  namespace: string,
+  ageMs = 0,
+  pinId?: string,
+): AllocationRequest {
   const { spec = {} } = allocation;
-  const policySelector = { matchLabels: { [FORWARDED_LABEL]: String(Math.round(ageMs)) } };
+  const policySelector = {
+    matchLabels: { [FORWARDED_LABEL]: String(Math.round(ageMs)), ...(pinId && { [SOURCE_PIN]: pinId }) },
+  };
   const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>
     toRequest({ ...allocation, spec: { ...spec, selectors, multiClusterSetting: { enabled: false, policySelector } } });
   const guarded =

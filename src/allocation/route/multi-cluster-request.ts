@@ -27,7 +27,7 @@ interface Context {
   /** The steps that allocate in this cluster. */
   readonly local: Allocate;
   /** Absent without an idempotency key. */
-  readonly key: { readonly pin: ClusterPin; readonly isUsedLocally: () => Promise<boolean> } | undefined;
+  readonly key: { readonly pin: ClusterPin; readonly isUsedLocally: (pinId?: string) => Promise<boolean> } | undefined;
   readonly metrics: ClusterMetrics | undefined;
   readonly clock: Clock;
   readonly log: Logger;
@@ -207,10 +207,12 @@ export class MultiClusterRequest {
       policy.spec?.connectionInfo?.namespace === this.#allocation.metadata.namespace;
     if (!key || isHere || this.#lookedAfter === key.pin.registrations) return false;
     this.#lookedAfter = key.pin.registrations;
-    const found = await this.#deadline.run(this.#call.signal, key.isUsedLocally).then(
-      (isUsed) => isUsed && refused(ELSEWHERE.failure),
-      (error: unknown) => (error === TIMED_OUT ? NOT_RECORDED : refused(failureOf(error))),
-    );
+    const found = await this.#deadline
+      .run(this.#call.signal, () => key.isUsedLocally(key.pin.id))
+      .then(
+        (isUsed) => isUsed && refused(ELSEWHERE.failure),
+        (error: unknown) => (error === TIMED_OUT ? NOT_RECORDED : refused(failureOf(error))),
+      );
     if (!found) return false;
     this.#outcome = found;
     key.pin.leave();
@@ -229,6 +231,7 @@ export class MultiClusterRequest {
       deadline: this.#deadline,
       waitUntil: Deadline.after(clock, waitSeconds * 1000),
       fallbackKey: this.#fallbackKey,
+      pinId: key?.pin.id,
       local,
     });
     if (outcome.type === "allocated") {

@@ -72,7 +72,10 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
     const requester = allocation.spec?.idempotencyKey && !call.dryRun ? requesterOf(allocation, call) : undefined;
     const context = {
       local,
-      key: requester && { pin: new ClusterPin(keys, requester), isUsedLocally: () => isUsedLocally(keys, requester) },
+      key: requester && {
+        pin: new ClusterPin(keys, requester),
+        isUsedLocally: (pinId?: string) => isUsedLocally(keys, requester, pinId),
+      },
       metrics: options.metrics?.clusters,
       clock,
       log,

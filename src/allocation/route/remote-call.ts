@@ -53,7 +53,8 @@ export class RemoteCall {
   }
 
   async send(routes: readonly Route[], namespace: string): Promise<Outcome> {
-    const request = forwardedRequest(this.#allocation, namespace, this.#clock.monotonic() - this.#visit.firstArrived);
+    const { firstArrived, pinId } = this.#visit;
+    const request = forwardedRequest(this.#allocation, namespace, this.#clock.monotonic() - firstArrived, pinId);
     let outcome = await this.#retry(
       routes,
       this.#hasKey ? request : { ...request, idempotencyKey: this.#visit.fallbackKey },

@@ -22,6 +22,9 @@ export const expiryLabels = (atMs: number): Record<string, string> => ({
 /** On an AllocationKey: the UID of a server whose claim timed out. A repeat gets a new server once that one has ended. */
 export const RECLAIMED_ANNOTATION = "stadion.dev/reclaimed-server";
 
+/** The UID of the `cluster` record for which a request was forwarded. It is a label in that request's policy selector, and an annotation on its `server` record. */
+export const SOURCE_PIN = "stadion.dev/source-pin";
+
 /**
  * An idempotency key has a `server` record where it allocates, and a `cluster` record where a multi-cluster request arrives.
  * A world has a `world` record.
