@@ -69,5 +69,5 @@ const ASKS: ReadonlySet<GameServerState | undefined> = new Set([
 const isNews = (pod: Pod, old: Pod): boolean =>
   pod.spec.nodeName !== old.spec.nodeName ||
   isUnschedulable(pod) !== isUnschedulable(old) ||
-  pod.status?.podIPs?.length !== old.status?.podIPs?.length ||
+  !deepEqual(pod.status?.podIPs, old.status?.podIPs) ||
   !deepEqual(pod.status?.containerStatuses, old.status?.containerStatuses);

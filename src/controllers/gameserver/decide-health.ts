@@ -1,9 +1,15 @@
-import { CONTAINER_ANNOTATION, READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
+import {
+  CONTAINER_ANNOTATION,
+  LAST_ALLOCATED_ANNOTATION,
+  READY_CONTAINER_ID_ANNOTATION,
+} from "#api/agones/constants.ts";
+import { hasOtherPodAddresses } from "#api/agones/gameserver/address.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeforeReady, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { restartsAfter } from "#api/core/container-exit.ts";
 import type { ContainerStatus, Pod } from "#api/core/pod.ts";
 import { containerFailure } from "#api/core/pod-failure.ts";
+import { endedBy } from "#api/endings/end-reason.ts";
 import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
 import { type PodRules, withState } from "./decide-step.ts";
 
@@ -15,6 +21,8 @@ export function decideHealth(snapshot: PodSnapshot, rules: PodRules): PodVerdict
   const { gameServer } = snapshot;
   const pod = ownPod(snapshot);
   if (isSettled(gameServer) || !pod) return undefined;
+  if (hasStartedAgain(gameServer, pod))
+    return unhealthy(endedBy(gameServer, "Unhealthy", "PodDeleted"), "Pod was started again after its match had ended");
   const error =
     podError(pod) ?? (rules.gates.SidecarContainers ? gameError(pod) : restartError(gameServer, pod, rules));
   // A match continues during the Pod's grace period, but an idle server must not be allocated.
@@ -40,6 +48,17 @@ export function decideSucceeded(snapshot: PodSnapshot): PodVerdict {
 
 const gameOf = ({ metadata, status }: Pod): ContainerStatus | undefined =>
   status?.containerStatuses?.find(({ name }) => name === metadata.annotations?.[CONTAINER_ANNOTATION]);
+
+/**
+ * An etcd restore brings back Pods that have ended, and the kubelet starts them without reporting a restart. It takes both a new
+ * address and a late start to end a match, because the stored address can be outdated and the two clocks can differ.
+ */
+function hasStartedAgain(gameServer: GameServer, pod: Pod): boolean {
+  if (gameServer.status?.state !== "Allocated" || !hasOtherPodAddresses(gameServer, pod)) return false;
+  const { state, lastState } = gameOf(pod) ?? {};
+  const allocatedAt = Date.parse(gameServer.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "");
+  return !lastState?.terminated && Date.parse(state?.running?.startedAt ?? "") > allocatedAt;
+}
 
 /** A failure of the Pod as a whole. Empty if the Pod gives no reason. */
 function podError({ status }: Pod): string | undefined {

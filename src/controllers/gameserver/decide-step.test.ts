@@ -121,7 +121,7 @@ describe("a GameServer's next step", () => {
     const known = {
       nodeName: "n1",
       address: "198.51.100.1",
-      addresses: [{ type: "PodIP" as const, address: "10.8.0.9" }],
+      addresses: [{ type: "PodIP" as const, address: "10.8.0.1" }],
     };
     const gameServer = server("RequestReady", { status: { state: "RequestReady", ...known } });
     const step = decideStep({ gameServer, pod: pod(), node: undefined });

@@ -145,7 +145,7 @@ function decideReady({ gameServer, pod, node }: StepSnapshot, rules: PodRules): 
   return placed(gameServer, pod, node, rules, (there) => become(there, normal("Ready", "Address and port populated")));
 }
 
-/** Adds Pod IPs that were assigned after the server became Ready, whatever its current state. */
+/** Stores Pod IPs that were assigned after the server became Ready. */
 function decideLateAddress({ gameServer, pod }: StepSnapshot): Step {
   if (!pod || pod.spec.nodeName !== gameServer.status?.nodeName) return done;
   const complete = withPodAddresses(gameServer, pod);

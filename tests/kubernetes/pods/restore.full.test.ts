@@ -90,6 +90,9 @@ test("after an etcd snapshot is restored, matches continue on every server that 
   await send(ended, "EXIT");
   await untilReady(cluster, "short", 1);
   const unknown = await retry(() => allocate("short"));
+  // Once the kubelet has forgotten a Pod, it starts the restored one again.
+  const ofEnded = `labels."io.kubernetes.pod.name"==${ended.gameServerName}`;
+  await retry(() => expect(sandbox.ctr("containers", "list", "--quiet", ofEnded).trim()).toBe(""));
   await restoreSnapshot();
   const logs = ["logs", `--namespace=${SYSTEM}`, "--selector=agones.dev/role=controller", "--tail=-1"];
   await retry(async () => expect(await cluster.kubectl(...logs)).toContain("etcd was restored"));

@@ -64,16 +64,26 @@ export function applyAddressAndPorts(
 const podAddresses = ({ status }: Pod): readonly NodeAddress[] =>
   (status?.podIPs ?? []).map(({ ip }) => ({ type: "PodIP", address: ip }));
 
+const isPodAddress = ({ type }: NodeAddress): boolean => type === "PodIP";
+
+/** True if the server and its Pod both have Pod IPs, and none in common. */
+export function hasOtherPodAddresses({ status }: GameServer, pod: Pod): boolean {
+  const known = status?.addresses?.filter(isPodAddress) ?? [];
+  const ips = pod.status?.podIPs ?? [];
+  return known.length > 0 && ips.length > 0 && !known.some(({ address }) => ips.some(({ ip }) => ip === address));
+}
+
 /**
- * Adds the Pod's IPs, which may be assigned after the node's address. Returns the same server if there is nothing to
- * add.
+ * Sets the Pod's IPs, which may be assigned after the node's address, and change if the Pod is started again. An Allocated
+ * server keeps those that its players were given. Returns the same server if nothing changes.
  */
 export function withPodAddresses(gameServer: GameServer, pod: Pod): GameServer {
   const { status } = gameServer;
   const own = podAddresses(pod);
   const known = status?.addresses ?? [];
-  if (own.length === 0 || known.some(({ type }) => type === "PodIP")) return gameServer;
-  return { ...gameServer, status: { ...status, addresses: [...known, ...own] } };
+  const isOutdated = status?.state !== "Allocated" && hasOtherPodAddresses(gameServer, pod);
+  if (own.length === 0 || (known.some(isPodAddress) && !isOutdated)) return gameServer;
+  return { ...gameServer, status: { ...status, addresses: [...known.filter((each) => !isPodAddress(each)), ...own] } };
 }
 
 /** Makes a development server Ready, with the annotation's value as its address and the spec's ports. */
