@@ -4,10 +4,11 @@ import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Call } from "../call.ts";
 import { SortedList } from "../select/sorted-list.ts";
+import { Bursts } from "./bursts.ts";
 import { RecentNamespaces, Tally } from "./counts.ts";
 import { Departures } from "./departures.ts";
 import { fleetsOf, type Job, type Line, overloadFor, queueDeadline, RETRY_MS } from "./job.ts";
-import { Lane } from "./lane.ts";
+import { Lane, mayBeLate } from "./lane.ts";
 
 const KINDS = {
   /** Reads and updates for a confirmation. Nothing else shares these slots, because a late confirmation ends a match. */
@@ -47,8 +48,9 @@ const NEVER_ABORTS = new AbortController().signal;
 export class Admission {
   /** Updates of game servers. The dispatcher keeps their lines, because a request selects its server only at its turn. */
   readonly updates: Lane;
-  /** The keyed requests in those lines, by `fleetsOf`. Pinning more would spend the API server's capacity on requests that are then refused. */
+  /** The requests in those lines that have a key or came through the API server, by `fleetsOf`. Pinning more keys would spend the API server's capacity on requests that are then refused. */
   readonly awaitingUpdate = new Tally<string>();
+  readonly bursts = new Bursts();
   readonly #clock: Clock;
   readonly #departures = new Departures();
   readonly #namespaces = new RecentNamespaces();
@@ -60,9 +62,11 @@ export class Admission {
     this.updates = new Lane({ slots: maxUpdates, namespaces: this.#namespaces, departures: this.#departures, clock });
   }
 
-  /** A request that came through the API server has waited there for about as long as updates do now. */
-  withTrueDeadline(call: Call): Call {
-    return call.caller.viaApiServer ? { ...call, deadline: call.deadline.minus(this.updates.delayMs) } : call;
+  /** Deducts the time that the API server may have held the request. */
+  withTrueDeadline(fleets: string, call: Call): Call {
+    if (!mayBeLate({ call })) return call;
+    const ms = this.bursts.heldMs(fleets, call, this.awaitingUpdate.of(fleets) > 0);
+    return ms > 0 ? { ...call, arrived: call.arrived - ms, deadline: call.deadline.minus(ms) } : call;
   }
 
   callerLeft(job: Job): void {

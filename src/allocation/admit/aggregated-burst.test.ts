@@ -10,14 +10,14 @@ import { names, openAllocationWorld, requestOf, serverOf } from "#tests/controll
 const CALLERS = 600;
 const DEADLINE_MS = 1000;
 const COST_MS = { response: 0.5, update: 5, cancellation: 0.1 };
-const WARM_UP = 3;
+const WARM_UP = 30;
 
-test.each([0.3, 0.6, 0.9, 1, 2])(
+test.each([0.3, 0.6, 0.9, 1, 1.1, 1.2, 1.3, 1.4, 1.5, 1.7, 2])(
   "a burst leaks at most 2 servers if forwarding a request takes %f ms",
   async (forwardMs) => {
     const world = await openAllocationWorld();
     const { clock } = world;
-    await world.make(...names(60).map((name) => serverOf(name)));
+    await world.make(...names(120).map((name) => serverOf(name)));
     let freeAt = 0;
     const work = (ms: number): Promise<void> => {
       const now = clock.monotonic();
@@ -29,7 +29,7 @@ test.each([0.3, 0.6, 0.9, 1, 2])(
         verb === "update" && resource === "gameservers" ? { type: "delay", until: work(COST_MS.update) } : undefined,
       ),
     );
-    for (const _ of names(WARM_UP)) await world.until(engine.allocate("default", requestOf(), { timeoutMs: 1000 }));
+    await world.until(Promise.all(names(WARM_UP).map(() => engine.allocate("default", requestOf()))));
     await clock.advance(6000);
 
     const started = clock.monotonic();
@@ -53,3 +53,35 @@ test.each([0.3, 0.6, 0.9, 1, 2])(
     expect(leaked, `served ${served}, leaked ${leaked}, refused at once ${refusedAtOnce}`).toBeLessThanOrEqual(2);
   },
 );
+
+/** An update takes 20 ms, so the capacity is 500 a second. */
+async function openSteady(servers: number) {
+  const world = await openAllocationWorld();
+  await world.make(...names(servers).map((name) => serverOf(name)));
+  const engine = await world.engine((client) =>
+    withFaults(client, ({ verb }) => (verb === "update" ? { type: "delay", until: world.clock.sleep(20) } : undefined)),
+  );
+  const isServed = () =>
+    engine.allocate("default", requestOf(), { timeoutMs: DEADLINE_MS, viaApiServer: true }).then(
+      ({ state }) => state === "Allocated",
+      () => false,
+    );
+  return { world, isServed };
+}
+
+test("workers that start together and keep a queue are all served", async () => {
+  const { world, isServed } = await openSteady(640);
+  const results: boolean[] = [];
+  const work = async () => {
+    for (const _ of names(8)) results.push(await isServed());
+  };
+  await world.until(Promise.all(names(80).map(work)));
+  expect(new Set(results)).toEqual(new Set([true]));
+});
+
+test("a caller that returns after a burst that overflowed is served", async () => {
+  const { world, isServed } = await openSteady(500);
+  const later = world.clock.sleep(1400).then(isServed);
+  expect(await world.until(Promise.all(names(CALLERS).map(isServed)))).toContain(false);
+  expect(await world.until(later)).toBe(true);
+});

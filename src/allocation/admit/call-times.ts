@@ -19,6 +19,8 @@ export class CallTimes {
   usualMs = 0;
   fastestMs = Number.POSITIVE_INFINITY;
   last: Measurement | undefined;
+  /** How many calls have just run at once. It starts again from 1 after a pause. */
+  recentConcurrency = 1;
   /** The start of the newest call that has ended. */
   measuredFrom = Number.NEGATIVE_INFINITY;
   /** The jobs that were refused as too short since a call last started. */
@@ -36,6 +38,7 @@ export class CallTimes {
   /** Records the start of a call. Call the returned function at its end. */
   start(now: number): (measured: Measurement, end: number) => void {
     const previousMs = this.last?.ms ?? 0;
+    if (now - this.activeAt > OUTDATED_MS) this.recentConcurrency = 1;
     this.running++;
     this.activeAt = now;
     this.refusals = 0;
@@ -47,6 +50,7 @@ export class CallTimes {
       this.fastestMs = Math.min(Math.max(1, measured.ms), agedMs);
       this.usualMs = Math.min(measured.ms, previousMs);
       this.last = measured;
+      this.recentConcurrency = measured.concurrency;
       this.activeAt = end;
     };
   }

@@ -28,6 +28,7 @@ export interface Load {
   /** The measurements are too old to refuse on. */
   readonly isOutdated: boolean;
   readonly isProbeDue: boolean;
+  readonly recentConcurrency: number;
   readonly fastestMs: number;
   readonly usualMs: number;
   /** The last call, if it was measured, and the factor by which more calls run now. */
@@ -59,7 +60,7 @@ export function decideStart(load: Load, { calls, leftMs, likelyLeftMs, mayBeLate
   if (!fits(usualMs, calls, leftMs)) return isIdle && !isOutdated ? "refuse" : probe;
   if (load.competing === 0) return "start";
   // If the request is the start of a burst, the rest is still in the API server, and only a call shows how long that takes.
-  if (mayBeLate && load.competing >= 2 * (load.last?.concurrency ?? 1)) return probe;
+  if (mayBeLate && load.competing >= 2 * load.recentConcurrency) return probe;
   const fearedMs = isSimilar(anyFleetMs, usualMs) ? usualMs : Math.max(anyFleetMs, usualMs);
   if (load.competing >= load.slots || !fits(fearedMs, calls, likelyLeftMs)) return probe;
   return hasRoom(load, calls, likelyLeftMs) ? "start" : probe;

@@ -46,7 +46,8 @@ const byTurn = <T>(a: Candidate<T>, b: Candidate<T>): number =>
 /** On the aggregated API, the way back takes about as long as a call. */
 const callsLeft = ({ calls, laterCalls, call }: Job): number => calls + laterCalls + (call.caller.viaApiServer ? 1 : 0);
 
-const mayBeLate = ({ call }: Job): boolean => call.caller.viaApiServer === true && Number.isFinite(call.deadline.at);
+export const mayBeLate = ({ call }: Pick<Job, "call">): boolean =>
+  call.caller.viaApiServer === true && Number.isFinite(call.deadline.at);
 
 /**
  * The slots for one kind of API call. A call cannot be cancelled, and takes effect even if its caller has left. So few run at once,
@@ -80,13 +81,6 @@ export class Lane {
     return this.#running.size;
   }
 
-  /** How much longer than usual the latest calls have been running. A long hang says nothing about new requests. */
-  get delayMs(): number {
-    const [oldest] = this.#running;
-    const ms = oldest ? this.#hangingMs(oldest.times, this.#clock.monotonic()) - oldest.times.usualMs : 0;
-    return ms < OUTDATED_MS ? Math.max(0, ms) : 0;
-  }
-
   verdict(job: Job, fleet: string): Verdict {
     const now = this.#clock.monotonic();
     const times = this.#fleets.memo(fleet);
@@ -108,6 +102,7 @@ export class Lane {
         isIdle: running === 0,
         isOutdated: times.isOutdated(now),
         isProbeDue: now >= this.#probes.nextAt,
+        recentConcurrency: times.recentConcurrency,
         fastestMs,
         usualMs,
         last: last && { ...last, growth: Math.max(1, competing / last.concurrency) },

@@ -85,8 +85,10 @@ export class Dispatcher {
         if (!need) this.#dequeue(ticket);
       }
     }
-    for (let ticket = lane.excess(queue.lines); ticket; ticket = lane.excess(queue.lines))
+    for (let ticket = lane.excess(queue.lines); ticket; ticket = lane.excess(queue.lines)) {
+      this.#options.admission.bursts.overflowed(ticket.fleets);
       this.reject(ticket, overloadFor(ticket.spec));
+    }
   }
 
   /** Ends a request that is in the queue. */
@@ -318,11 +320,13 @@ export class Dispatcher {
     const tickets = this.#busy.get(entry)?.tickets ?? [];
     const next = new Batch();
     this.#busy.set(entry, next);
+    const ended = this.#options.admission.bursts.updateStarted();
     const retry = await this.#committer.commit(entry, tickets).catch((error: unknown) => {
       for (const { outcome } of tickets) outcome.reject(error);
       return [];
     });
     endTurn();
+    ended(this.#options.clock.monotonic());
     this.#busy.delete(entry);
     cache.project(entry, undefined);
     nodeCounts.anticipate(entry.server);

@@ -177,11 +177,7 @@ export class AllocationEngine {
     const { gameServers, living, nodeCounts } = this.#options;
     let ticket: Ticket | undefined;
     try {
-      ticket = this.#ticket(
-        metadata.namespace ?? "",
-        spec,
-        spec.confirm ? call : this.keys.admission.withTrueDeadline(call),
-      );
+      ticket = this.#ticket(metadata.namespace ?? "", spec, call);
       if (spec.confirm) return allocated(await this.#confirm(ticket));
       if (!gameServers.synced) await gameServers.ready();
       if (nodeCounts.syncing) await nodeCounts.syncing;
@@ -238,9 +234,11 @@ export class AllocationEngine {
     } else if (taken && --taken.callers === 0) this.#abandoned.abandoned(taken.server);
   }
 
-  #ticket(namespace: string, spec: GameServerAllocationSpec, call: Call): Ticket {
+  #ticket(namespace: string, spec: GameServerAllocationSpec, received: Call): Ticket {
     const { clock, gates, maxListItems } = this.#options;
     const key = spec.exclusiveKey;
+    const fleets = key || spec.idempotencyKey || received.caller.viaApiServer ? fleetsOf(namespace, spec) : "";
+    const call = spec.confirm ? received : this.keys.admission.withTrueDeadline(fleets, received);
     const retryUntil = Deadline.after(clock, Math.max(RETRY_MS, call.waitUntil.remainingMs + RETRY_AFTER_WAIT_MS));
     const selectors = compileSelectors(namespace, spec, gates, maxListItems, (value) =>
       this.#context.cache.serversWith(value),
@@ -248,7 +246,7 @@ export class AllocationEngine {
     return {
       sequence: this.#sequence++,
       namespace,
-      fleets: key || spec.idempotencyKey ? fleetsOf(namespace, spec) : "",
+      fleets,
       spec,
       call,
       selectors,

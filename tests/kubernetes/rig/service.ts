@@ -23,6 +23,8 @@ export class RigService implements AsyncDisposable {
     if (!chosen) return void socket.destroy();
     const onward = connect(chosen.endpoint.port, "127.0.0.1");
     for (const each of [socket, onward]) {
+      // A Service passes packets on as they come.
+      each.setNoDelay();
       each.on("error", () => {});
       each.on("close", () => {
         socket.destroy();
