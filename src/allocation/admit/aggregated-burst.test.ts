@@ -79,9 +79,9 @@ test("workers that start together and keep a queue are all served", async () => 
   expect(new Set(results)).toEqual(new Set([true]));
 });
 
-test("a caller that returns after a burst that overflowed is served", async () => {
+test.each([800, 1100, 1400])("a caller that returns %i ms after a burst that overflowed is served", async (ms) => {
   const { world, isServed } = await openSteady(500);
-  const later = world.clock.sleep(1400).then(isServed);
+  const later = world.clock.sleep(ms).then(isServed);
   expect(await world.until(Promise.all(names(CALLERS).map(isServed)))).toContain(false);
   expect(await world.until(later)).toBe(true);
 });

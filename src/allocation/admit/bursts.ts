@@ -7,6 +7,7 @@ import { reserveMs } from "./job.ts";
 const MAX_BURST_MS = 2000;
 /** The API server has caught up once fewer requests than this join a burst during an update. */
 const MIN_ARRIVALS = 40;
+const MAX_PAUSE_MS = 500;
 const MAX_FLEETS = 4096;
 
 interface Burst {
@@ -14,7 +15,7 @@ interface Burst {
   readonly end: number;
   lastArrival: number;
   requests: number;
-  /** It has overflowed its queue. The API server pauses in the middle of such a burst, so no pause ends it early. */
+  /** It has overflowed its queue. The API server pauses in the middle of such a burst, so only a long pause ends it early. */
   isLarge: boolean;
 }
 
@@ -29,6 +30,8 @@ export class Bursts {
 
   /** Counts a request, and returns how long it may have been held. `findsQueue`: others for these fleets are waiting for their update. */
   heldMs(fleets: string, { arrived, deadline }: Timing, findsQueue: boolean): number {
+    const timeoutMs = deadline.at - arrived;
+    const maxHeldMs = timeoutMs + reserveMs(timeoutMs);
     const burst = this.#bursts.get(fleets);
     if (burst && this.#continues(burst, arrived, findsQueue)) {
       const isSustained = arrived > burst.end;
@@ -36,10 +39,10 @@ export class Bursts {
       if (isSustained) return 0;
       this.#arrivals++;
       burst.requests++;
-      return Math.max(0, arrived - burst.start);
+      const ms = Math.max(0, arrived - burst.start);
+      return ms > maxHeldMs ? 0 : ms;
     }
-    const timeoutMs = deadline.at - arrived;
-    const end = arrived + Math.min(MAX_BURST_MS, timeoutMs + reserveMs(timeoutMs));
+    const end = arrived + Math.min(MAX_BURST_MS, maxHeldMs);
     if (findsQueue)
       this.#bursts.set(fleets, { start: arrived, end, lastArrival: arrived, requests: 1, isLarge: false });
     else this.#bursts.delete(fleets);
@@ -62,7 +65,7 @@ export class Bursts {
 
   /** Sustained load lasts as long as its queue, so that it is mistaken for a burst only once. */
   #continues({ start, end, lastArrival, isLarge }: Burst, now: number, findsQueue: boolean): boolean {
-    if (isLarge && now <= end) return true;
+    if (isLarge && now <= end) return now - lastArrival <= MAX_PAUSE_MS;
     return (findsQueue || now - lastArrival <= FAST_MS) && (isLarge || lastArrival > end || this.#caughtUpAt <= start);
   }
 }

@@ -50,12 +50,15 @@ describe.each([true, false])("with SidecarContainers=%s", (SidecarContainers) =>
     expect(await rig.state()).toBe("Allocated");
   });
 
-  test("an outdated Pod IP ends no match", async () => {
-    const rig = await open();
-    await allocate(rig);
-    await report(rig, [NEW_IP], BEFORE);
-    expect(await rig.state()).toBe("Allocated");
-  });
+  test.each([BEFORE, "2030-01-01T10:00:05Z"])(
+    "an outdated Pod IP ends no match whose game started at %s",
+    async (at) => {
+      const rig = await open();
+      await allocate(rig);
+      await report(rig, [NEW_IP], at);
+      expect(await rig.state()).toBe("Allocated");
+    },
+  );
 
   test("an idle server gets the new Pod IP, and can then host a match", async () => {
     const rig = await open();

@@ -93,6 +93,8 @@ test("after an etcd snapshot is restored, matches continue on every server that 
   // Once the kubelet has forgotten a Pod, it starts the restored one again.
   const ofEnded = `labels."io.kubernetes.pod.name"==${ended.gameServerName}`;
   await retry(() => expect(sandbox.ctr("containers", "list", "--quiet", ofEnded).trim()).toBe(""));
+  // A real restore takes longer than this one.
+  await sleep(10_000);
   await restoreSnapshot();
   const logs = ["logs", `--namespace=${SYSTEM}`, "--selector=agones.dev/role=controller", "--tail=-1"];
   await retry(async () => expect(await cluster.kubectl(...logs)).toContain("etcd was restored"));
