@@ -53,18 +53,23 @@ export interface Allocator extends Program, Pick<Pipeline, "allocate" | "matches
   ready: boolean;
 }
 
+/** The chart's limit for all replicas on a cluster without its priority levels. */
+const WAITING_ALLOCATIONS = 40;
+
 /** `peers` has the cluster behind each endpoint that a policy may name. */
 export function startAllocator(
   network: Network,
   process: Process,
   rate: RequestRate,
   peers: ReadonlyMap<string, Peer>,
+  replicas: number,
 ): Allocator {
   const link = new Link(network, process, WORKERS);
   const client = createClient(limited(network, process, link, rate));
   const { allocate, matches, checkApi, runnables } = wireAllocator({
     client,
     gates,
+    maxApiWaits: Math.floor(WAITING_ALLOCATIONS / replicas),
     endpointsOf: ({ allocationEndpoints = [] }) =>
       allocationEndpoints.map(
         (name) => new RemoteEndpoint(name, () => (peers.get(name) as Peer).connect(process), process),

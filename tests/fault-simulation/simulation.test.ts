@@ -84,9 +84,14 @@ test.for([1, 2])("requests leave a partly failed cluster (seed %i)", { tags: "sl
   expect((await run("partial-outage", seed))["of those, moved"]).toBeGreaterThan(100);
 });
 
-test("sustained overload keeps the throughput and leaks few servers", { tags: "slow" }, async () => {
-  expect(unserved(await run("overload", 4))).toBeGreaterThan(1000);
-});
+// Seed 5 has three replicas, five fleets, and callers that send no deadline.
+test.each([4, 5])(
+  "sustained overload keeps the throughput and leaks few servers, seed %i",
+  { tags: "slow" },
+  async (seed) => {
+    expect(unserved(await run("overload", seed))).toBeGreaterThan(1000);
+  },
+);
 
 test("callers that wait on the aggregated API leave seats for the controller and for other fleets", async () => {
   expect((await run("shortage", 2))["outcome Overloaded"]).toBeGreaterThan(500);

@@ -115,7 +115,8 @@ export class Simulation {
   }
 
   #startAllocator(index: number): void {
-    const allocator = startAllocator(this.network, this.spawn("allocator"), this.settings.allocatorRate, this.peers);
+    const { allocatorRate, allocators } = this.settings;
+    const allocator = startAllocator(this.network, this.spawn("allocator"), allocatorRate, this.peers, allocators);
     this.allocators[index] = allocator;
     this.supervise(allocator.process.name, allocator.exited);
     this.#restartAfterExit(allocator.process, () => this.#startAllocator(index));
