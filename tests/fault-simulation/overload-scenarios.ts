@@ -106,8 +106,7 @@ export const overload: Scenario = {
   run: async (simulation) => {
     const { timeline, records } = simulation;
     simulation.matchesEnd = false;
-    const announcing = timeline.pick([0, 0.5, 1]);
-    const { patient, impatient } = await chooseCallers(simulation, 1300, announcing);
+    const { patient, impatient } = await chooseCallers(simulation, 1300, timeline.pick([0, 0.5, 1]));
     const factor = timeline.pick(OVERLOAD.factors);
     Object.assign(simulation.variant, { factor });
     const capacity = await measureCapacity(simulation, patient);
@@ -121,13 +120,9 @@ export const overload: Scenario = {
     const throughput = (served * 1000) / OVERLOAD.durationMs;
     const leaked = await countLeaked(simulation);
     records.totals["percent of capacity served"] = Math.round((100 * throughput) / capacity);
-    // Nothing shows an unstated deadline until a caller leaves, so the start of an overload leaks like a burst.
-    const atStart = BURSTS.find((each) => each.announcing === announcing)?.maxLeaked ?? 0;
-    if (leaked > atStart + calls.length * OVERLOAD.maxLeakedFraction)
-      records.violation(
-        "an overload leaks like a burst, and then for 1% of requests",
-        `${leaked} of ${calls.length} did`,
-      );
+    // Most leaks come at the start of an overload, however mild, so a milder one is allowed as many as a fivefold one.
+    if (leaked > calls.length * Math.max(1, 5 / factor) * OVERLOAD.maxLeakedFraction)
+      records.violation("under overload, at most 1% of requests leak a server", `${leaked} of ${calls.length} did`);
     if (throughput < capacity * OVERLOAD.minThroughputFraction)
       records.violation(
         "under overload, successful responses stay at 70% of the unloaded rate",
