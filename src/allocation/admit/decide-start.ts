@@ -1,8 +1,8 @@
 /** The rule of admission: whether an API call starts now. ADR 12 explains the numbers. Times are milliseconds. */
 
-/** A job starts only if this multiple of its expected time is left, because calls vary. They vary more beside others, and most on a crowded API server. */
-const MARGIN = { normal: 1.5, shared: 2.25, crowded: 4 };
-/** The API server counts as crowded when a call takes this multiple of the fastest. */
+/** A job starts only if this multiple of its expected time is left, because calls vary. They vary more on a crowded API server. */
+const MARGIN = { normal: 1.5, crowded: 4 };
+/** The API server counts as crowded when a call takes this multiple of the fleet's fastest. */
 export const CROWDED = 2;
 /** Callers may leave sooner than they said, so no call is added to a crowded API server unless it suits this deadline too. */
 export const CAUTIOUS_MS = 1000;
@@ -23,7 +23,7 @@ export interface Load {
   /** The running calls that could slow another down. */
   readonly competing: number;
   readonly slots: number;
-  /** No call of this fleet, or of a similar speed, is running. */
+  /** None of the fleet's calls is running. */
   readonly isIdle: boolean;
   /** The measurements are too old to refuse on. */
   readonly isOutdated: boolean;
@@ -31,7 +31,7 @@ export interface Load {
   readonly recentConcurrency: number;
   readonly fastestMs: number;
   readonly usualMs: number;
-  /** The last call, if it was measured, and the factor by which more calls would run now. */
+  /** The last call, if it was measured, and the factor by which more calls run now. */
   readonly last: { readonly ms: number; readonly concurrency: number; readonly growth: number } | undefined;
   /** How long the fleet's latest calls have been hanging. */
   readonly hangingMs: number;
@@ -58,10 +58,10 @@ export function decideStart(load: Load, { calls, leftMs, likelyLeftMs, mayBeLate
   const { isIdle, isOutdated, usualMs, anyFleetMs } = load;
   const probe = (isIdle || isOutdated) && load.isProbeDue ? "probe" : "wait";
   if (!fits(usualMs, calls, leftMs)) return isIdle && !isOutdated ? "refuse" : probe;
-  if (load.competing === 0) return fits(usualMs, calls, likelyLeftMs) ? "start" : probe;
+  if (load.competing === 0) return "start";
   // If the request is the start of a burst, the rest is still in the API server, and only a call shows how long that takes.
   if (mayBeLate && load.competing >= 2 * load.recentConcurrency) return probe;
-  const fearedMs = Math.max(anyFleetMs, usualMs);
+  const fearedMs = isSimilar(anyFleetMs, usualMs) ? usualMs : Math.max(anyFleetMs, usualMs);
   if (load.competing >= load.slots || !fits(fearedMs, calls, likelyLeftMs)) return probe;
   return hasRoom(load, calls, likelyLeftMs) ? "start" : probe;
 }
@@ -70,6 +70,6 @@ function hasRoom({ last, isIdle, usualMs, fastestMs, hangingMs }: Load, calls: n
   if (!last) return true;
   // A saturated API server divides its capacity among all calls, so each further one is assumed to slow the others down.
   const ms = isIdle ? usualMs : Math.max(last.ms * last.growth, hangingMs);
-  if (ms <= CROWDED * fastestMs) return ms * calls * (isIdle ? MARGIN.normal : MARGIN.shared) <= leftMs;
+  if (ms <= CROWDED * fastestMs) return fits(ms, calls, leftMs);
   return ms * calls * MARGIN.crowded <= (!isIdle && last.growth > 1 ? Math.min(leftMs, CAUTIOUS_MS) : leftMs);
 }

@@ -62,8 +62,6 @@ export class Lane {
   readonly #options: LaneOptions;
   readonly #clock: Clock;
   readonly #fleets = new LRUCache<string, CallTimes>({ max: MAX_FLEETS, memoMethod: () => new CallTimes() });
-  /** The calls of all fleets. One fleet may never have had the API server to itself. */
-  readonly #all = new CallTimes();
   /** Oldest first. */
   readonly #running = new Set<Running>();
   readonly #byNamespace = new Tally<string>();
@@ -97,19 +95,17 @@ export class Lane {
       const share = !last || last.ms > CROWDED * fastestMs ? 1 : last.concurrency + 1;
       if (this.#byNamespace.of(job.namespace) >= share) return "wait";
     }
-    // Fleets of a similar speed share the API server, so the latest call of any of them shows its state.
-    const latest = last && isSimilar(this.#last.ms, usualMs) ? this.#last : last;
     return decideStart(
       {
         competing,
         slots,
-        isIdle: similar === 0,
+        isIdle: running === 0,
         isOutdated: times.isOutdated(now),
         isProbeDue: now >= this.#probes.nextAt,
         recentConcurrency: times.recentConcurrency,
-        fastestMs: isSimilar(fastestMs, this.#all.fastestMs) ? Math.min(fastestMs, this.#all.fastestMs) : fastestMs,
+        fastestMs,
         usualMs,
-        last: latest && { ...latest, growth: Math.max(1, (competing + 1) / latest.concurrency) },
+        last: last && { ...last, growth: Math.max(1, competing / last.concurrency) },
         hangingMs: this.#hangingMs(times, now),
         anyFleetMs: this.#last.ms,
       },
@@ -171,7 +167,7 @@ export class Lane {
     if (isProbe) this.#pauseProbes(start);
     this.#running.add(running);
     this.#options.namespaces.called(job.namespace, start);
-    const measures = [times.start(start), this.#all.start(start)];
+    const measure = times.start(start);
     const { competing } = this.#count(times, start);
     const uncount = this.#byNamespace.add(job.namespace);
     const age = (): void => {
@@ -185,7 +181,7 @@ export class Lane {
       if (isSimilar(ms, times.usualMs)) this.#normalAt = Math.max(this.#normalAt, start);
       const measured = { ms, concurrency: Math.ceil((competing + this.#count(times, now).competing) / 2) };
       if (!times.isOvertaken(start)) this.#last = measured;
-      for (const measure of measures) measure(measured, now);
+      measure(measured, now);
       this.#running.delete(running);
       uncount();
       cancelAging();
