@@ -70,7 +70,9 @@ export class Admission {
   }
 
   callerLeft(job: Job): void {
-    this.#departures.left(job, this.#clock.monotonic());
+    const now = this.#clock.monotonic();
+    this.#departures.left(job, now);
+    this.updates.leaks.left(job, now);
   }
 
   /** Runs `task`, which makes one API call, in its turn. Rejects without running it if the caller leaves or the turn would be too late. */

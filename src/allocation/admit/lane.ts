@@ -6,6 +6,7 @@ import { Tally } from "./counts.ts";
 import { CAUTIOUS_MS, CROWDED, decideStart, FAST_MS, fits, isSimilar, type Verdict } from "./decide-start.ts";
 import type { Departures } from "./departures.ts";
 import { type Job, type Line, reserveMs } from "./job.ts";
+import { LeakLimit } from "./leak-limit.ts";
 
 /** The calls that run at once before any has been measured. */
 const INITIAL_SLOTS = 4;
@@ -59,6 +60,7 @@ export const mayBeLate = ({ call }: Pick<Job, "call">): boolean =>
 export class Lane {
   /** Called when the passing of time may have changed a verdict. */
   onTime = (): void => {};
+  readonly leaks = new LeakLimit();
   readonly #options: LaneOptions;
   readonly #clock: Clock;
   readonly #fleets = new LRUCache<string, CallTimes>({ max: MAX_FLEETS, memoMethod: () => new CallTimes() });
@@ -89,7 +91,9 @@ export class Lane {
     const { last, running, usualMs, fastestMs } = times;
     // Without a current measurement of its own, a fleet adds at most one call to what has just worked.
     const worked = running > 0 && last ? Infinity : Math.max(INITIAL_SLOTS, this.#last.concurrency + 1);
-    const slots = Math.min(this.#options.slots, worked);
+    const likelyEnd = this.#likelyEnd(job, now);
+    const share = (Math.max(usualMs, last?.ms ?? 0) * callsLeft(job)) / (likelyEnd - job.call.arrived);
+    const slots = Math.min(this.#options.slots, worked, this.leaks.slots(job.namespace, share, now));
     if (similar >= slots || (running > 0 && this.#options.yields?.(fleet))) return "wait";
     if (this.#options.isBackground && this.#options.namespaces.hasOtherThan(job.namespace, now)) {
       const share = !last || last.ms > CROWDED * fastestMs ? 1 : last.concurrency + 1;
@@ -112,7 +116,7 @@ export class Lane {
       {
         calls: callsLeft(job),
         leftMs: job.call.deadline.at - now,
-        likelyLeftMs: this.#likelyEnd(job, now) - now,
+        likelyLeftMs: likelyEnd - now,
         mayBeLate: mayBeLate(job),
       },
     );
@@ -169,6 +173,9 @@ export class Lane {
     this.#options.namespaces.called(job.namespace, start);
     const measure = times.start(start);
     const { competing } = this.#count(times, start);
+    // A fleet that is too slow in any case must not limit the others.
+    const ownMs = Math.max(times.usualMs, this.#hangingMs(times, start));
+    if (ownMs < this.#likelyEnd(job, start) - job.call.arrived) this.leaks.started(job, competing, start);
     const uncount = this.#byNamespace.add(job.namespace);
     const age = (): void => {
       cancelAging = clock.after(clock.monotonic() - start, age);
