@@ -93,7 +93,7 @@ export class Lane {
     const worked = running > 0 && last ? Infinity : Math.max(INITIAL_SLOTS, this.#last.concurrency + 1);
     const likelyEnd = this.#likelyEnd(job, now);
     const share = (Math.max(usualMs, last?.ms ?? 0) * callsLeft(job)) / (likelyEnd - job.call.arrived);
-    const slots = Math.min(this.#options.slots, worked, this.leaks.slots(job.namespace, share, now));
+    const slots = Math.min(this.#options.slots, worked, this.leaks.slots(job.namespace, fleet, share, now));
     if (similar >= slots || (running > 0 && this.#options.yields?.(fleet))) return "wait";
     if (this.#options.isBackground && this.#options.namespaces.hasOtherThan(job.namespace, now)) {
       const share = !last || last.ms > CROWDED * fastestMs ? 1 : last.concurrency + 1;
@@ -175,7 +175,7 @@ export class Lane {
     const { competing } = this.#count(times, start);
     // A fleet that is too slow in any case must not limit the others.
     const ownMs = Math.max(times.usualMs, this.#hangingMs(times, start));
-    if (ownMs < this.#likelyEnd(job, start) - job.call.arrived) this.leaks.started(job, competing, start);
+    if (ownMs < this.#likelyEnd(job, start) - job.call.arrived) this.leaks.started(job, fleet, competing, start);
     const uncount = this.#byNamespace.add(job.namespace);
     const age = (): void => {
       cancelAging = clock.after(clock.monotonic() - start, age);

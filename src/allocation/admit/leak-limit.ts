@@ -8,32 +8,45 @@ const RECOVERY_MS = 4000;
 const SAFE_SHARE = 1 / 8;
 const MAX_NAMESPACES = 4096;
 
+/** A namespace's latest leak. */
+interface Leak {
+  readonly at: number;
+  readonly slots: number;
+  readonly fleet: string;
+  /** Several fleets have leaked, so the cause is not one fleet's. */
+  readonly isShared: boolean;
+}
+
+const slotsAt = ({ slots, at }: Leak, now: number): number => Math.floor(slots + (now - at) / RECOVERY_MS);
+
 /**
  * Call times cannot tell a slow API server from one that other replicas saturate. Callers that leave during their calls can, so
- * they halve the number of calls beside which their namespace starts another. Times are monotonic.
+ * they halve the number of calls that run at once. Times are monotonic.
  */
 export class LeakLimit {
-  readonly #started = new WeakMap<Job, { readonly at: number; readonly concurrency: number }>();
-  readonly #limits = new LRUCache<string, { readonly slots: number; readonly at: number }>({ max: MAX_NAMESPACES });
-  #leakedAt = Number.NEGATIVE_INFINITY;
+  readonly #started = new WeakMap<Job, { readonly fleet: string; readonly at: number; readonly concurrency: number }>();
+  readonly #leaks = new LRUCache<string, Leak>({ max: MAX_NAMESPACES });
 
   /** For a job whose calls are expected to take `share` of its caller's time. */
-  slots(namespace: string, share: number, now: number): number {
-    const limit = share > SAFE_SHARE ? this.#limits.get(namespace) : undefined;
-    return limit ? Math.floor(limit.slots + (now - limit.at) / RECOVERY_MS) : Number.POSITIVE_INFINITY;
+  slots(namespace: string, fleet: string, share: number, now: number): number {
+    const leak = share > SAFE_SHARE ? this.#leaks.get(namespace) : undefined;
+    return leak && (leak.isShared || leak.fleet === fleet) ? slotsAt(leak, now) : Number.POSITIVE_INFINITY;
   }
 
-  started(job: Job, concurrency: number, now: number): void {
-    this.#started.set(job, { at: now, concurrency });
+  started(job: Job, fleet: string, concurrency: number, now: number): void {
+    this.#started.set(job, { fleet, at: now, concurrency });
   }
 
   /** A single or quick departure is usually a cancellation. */
   left(job: Job, now: number): void {
     const started = this.#started.get(job);
     if (!started || now - started.at < FAST_MS) return;
-    const { namespace } = job;
-    const slots = Math.min(Math.max(1, Math.floor(started.concurrency / 2)), this.slots(namespace, 1, now));
-    if (now - this.#leakedAt < RECOVERY_MS) this.#limits.set(namespace, { slots, at: now });
-    this.#leakedAt = now;
+    const { fleet, concurrency } = started;
+    const last = this.#leaks.get(job.namespace);
+    const isRepeated = last !== undefined && now - last.at < RECOVERY_MS;
+    const current = last ? slotsAt(last, now) : Number.POSITIVE_INFINITY;
+    const slots = isRepeated ? Math.min(current, Math.max(1, Math.floor(concurrency / 2))) : current;
+    const isShared = isRepeated && (last.isShared || last.fleet !== fleet);
+    this.#leaks.set(job.namespace, { at: now, slots, fleet, isShared });
   }
 }
