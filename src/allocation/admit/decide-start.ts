@@ -23,7 +23,7 @@ export interface Load {
   /** The running calls that could slow another down. */
   readonly competing: number;
   readonly slots: number;
-  /** None of the fleet's calls is running. */
+  /** No call of this fleet, or of a similar speed, is running. */
   readonly isIdle: boolean;
   /** The measurements are too old to refuse on. */
   readonly isOutdated: boolean;
@@ -58,10 +58,10 @@ export function decideStart(load: Load, { calls, leftMs, likelyLeftMs, mayBeLate
   const { isIdle, isOutdated, usualMs, anyFleetMs } = load;
   const probe = (isIdle || isOutdated) && load.isProbeDue ? "probe" : "wait";
   if (!fits(usualMs, calls, leftMs)) return isIdle && !isOutdated ? "refuse" : probe;
-  if (load.competing === 0) return "start";
+  if (load.competing === 0) return fits(usualMs, calls, likelyLeftMs) ? "start" : probe;
   // If the request is the start of a burst, the rest is still in the API server, and only a call shows how long that takes.
   if (mayBeLate && load.competing >= 2 * load.recentConcurrency) return probe;
-  const fearedMs = isSimilar(anyFleetMs, usualMs) ? usualMs : Math.max(anyFleetMs, usualMs);
+  const fearedMs = Math.max(anyFleetMs, usualMs);
   if (load.competing >= load.slots || !fits(fearedMs, calls, likelyLeftMs)) return probe;
   return hasRoom(load, calls, likelyLeftMs) ? "start" : probe;
 }

@@ -89,8 +89,11 @@ export class Lane {
     const { similar, competing } = this.#count(times, now);
     if (this.#options.isFinishing) return similar < this.#options.slots ? "start" : "wait";
     const { last, running, usualMs, fastestMs } = times;
-    // Without a current measurement of its own, a fleet adds at most one call to what has just worked.
-    const worked = running > 0 && last ? Infinity : Math.max(INITIAL_SLOTS, this.#last.concurrency + 1);
+    // Unless it has just measured fast calls of its own, a fleet adds at most one call to what has just worked.
+    const worked =
+      running > 0 && last && usualMs * callsLeft(job) < FAST_MS
+        ? Infinity
+        : Math.max(INITIAL_SLOTS, this.#last.concurrency + 1);
     const likelyEnd = this.#likelyEnd(job, now);
     const share = (Math.max(usualMs, last?.ms ?? 0) * callsLeft(job)) / (likelyEnd - job.call.arrived);
     const slots = Math.min(this.#options.slots, worked, this.leaks.slots(job.namespace, fleet, share, now));
@@ -103,7 +106,7 @@ export class Lane {
       {
         competing,
         slots,
-        isIdle: running === 0,
+        isIdle: similar === 0,
         isOutdated: times.isOutdated(now),
         isProbeDue: now >= this.#probes.nextAt,
         recentConcurrency: times.recentConcurrency,
