@@ -6,18 +6,9 @@ import type { Job } from "./job.ts";
 const RECOVERY_MS = 4000;
 /** A job whose calls take less than this share of its caller's time is not limited, so service resumes at once after a stall. */
 const SAFE_SHARE = 1 / 8;
-const MAX_NAMESPACES = 4096;
-
-/** A namespace's latest leak. */
-interface Leak {
-  readonly at: number;
-  readonly slots: number;
-  readonly fleet: string;
-  /** Several fleets have leaked, so the cause is not one fleet's. */
-  readonly isShared: boolean;
-}
-
-const slotsAt = ({ slots, at }: Leak, now: number): number => Math.floor(slots + (now - at) / RECOVERY_MS);
+const MAX_ENTRIES = 4096;
+/** The scope of a limit once several fleets of a namespace have leaked. */
+const ALL_FLEETS = "*";
 
 /**
  * Call times cannot tell a slow API server from one that other replicas saturate. Callers that leave during their calls can, so
@@ -25,12 +16,14 @@ const slotsAt = ({ slots, at }: Leak, now: number): number => Math.floor(slots +
  */
 export class LeakLimit {
   readonly #started = new WeakMap<Job, { readonly fleet: string; readonly at: number; readonly concurrency: number }>();
-  readonly #leaks = new LRUCache<string, Leak>({ max: MAX_NAMESPACES });
+  readonly #lastLeaks = new LRUCache<string, { readonly at: number; readonly scope: string }>({ max: MAX_ENTRIES });
+  readonly #limits = new LRUCache<string, { readonly at: number; readonly slots: number }>({ max: MAX_ENTRIES });
 
   /** For a job whose calls are expected to take `share` of its caller's time. */
   slots(namespace: string, fleet: string, share: number, now: number): number {
-    const leak = share > SAFE_SHARE ? this.#leaks.get(namespace) : undefined;
-    return leak && (leak.isShared || leak.fleet === fleet) ? slotsAt(leak, now) : Number.POSITIVE_INFINITY;
+    return share > SAFE_SHARE
+      ? Math.min(this.#limit(namespace, fleet, now), this.#limit(namespace, ALL_FLEETS, now))
+      : Number.POSITIVE_INFINITY;
   }
 
   started(job: Job, fleet: string, concurrency: number, now: number): void {
@@ -42,11 +35,18 @@ export class LeakLimit {
     const started = this.#started.get(job);
     if (!started || now - started.at < FAST_MS) return;
     const { fleet, concurrency } = started;
-    const last = this.#leaks.get(job.namespace);
+    const { namespace } = job;
+    const last = this.#lastLeaks.get(namespace);
     const isRepeated = last !== undefined && now - last.at < RECOVERY_MS;
-    const current = last ? slotsAt(last, now) : Number.POSITIVE_INFINITY;
-    const slots = isRepeated ? Math.min(current, Math.max(1, Math.floor(concurrency / 2))) : current;
-    const isShared = isRepeated && (last.isShared || last.fleet !== fleet);
-    this.#leaks.set(job.namespace, { at: now, slots, fleet, isShared });
+    const scope = isRepeated && last.scope !== fleet ? ALL_FLEETS : fleet;
+    this.#lastLeaks.set(namespace, { at: now, scope });
+    if (!isRepeated) return;
+    const slots = Math.min(this.#limit(namespace, scope, now), Math.max(1, Math.floor(concurrency / 2)));
+    this.#limits.set(`${namespace}/${scope}`, { at: now, slots });
+  }
+
+  #limit(namespace: string, scope: string, now: number): number {
+    const limit = this.#limits.get(`${namespace}/${scope}`);
+    return limit ? Math.floor(limit.slots + (now - limit.at) / RECOVERY_MS) : Number.POSITIVE_INFINITY;
   }
 }
