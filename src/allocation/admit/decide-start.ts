@@ -1,9 +1,16 @@
 /** The rule of admission: whether an API call starts now. ADR 12 explains the numbers. Times are milliseconds. */
+import { reserveMs } from "./job.ts";
 
 /** A job starts only if this multiple of its expected time is left, because calls vary. They vary more on a crowded API server. */
-const MARGIN = { normal: 1.5, crowded: 4 };
+const MARGIN = { normal: 1.5, crowded: 2 };
 /** The API server counts as crowded when a call takes this multiple of the fleet's fastest. */
 export const CROWDED = 2;
+/** On a crowded API server, a job's calls may take this share of its caller's whole time. */
+const CROWDED_SHARE = 1 / 4;
+/** Callers without a deadline get this share of the slots there. If they give up together, every running call leaks. */
+const NO_DEADLINE_SLOTS = 0.7;
+/** Calls that take less than this share of their caller's time keep every slot, so service resumes at once after a stall. */
+export const SAFE_SHARE = 1 / 8;
 /** Callers may leave sooner than they said, so no call is added to a crowded API server unless it suits this deadline too. */
 export const CAUTIOUS_MS = 1000;
 /** Times below this are all alike. */
@@ -46,6 +53,8 @@ export interface Need {
   readonly leftMs: number;
   /** Until the caller is expected to leave, which can be sooner. */
   readonly likelyLeftMs: number;
+  /** The same, counted from its arrival. */
+  readonly patienceMs: number;
   /** The request has spent an unknown part of its time in the API server. */
   readonly mayBeLate: boolean;
 }
@@ -54,8 +63,11 @@ export const fits = (callMs: number, calls: number, leftMs: number): boolean =>
   callMs * calls * MARGIN.normal <= leftMs;
 
 /** For a job that has a free slot. */
-export function decideStart(load: Load, { calls, leftMs, likelyLeftMs, mayBeLate }: Need): Verdict {
+export function decideStart(load: Load, need: Need): Verdict {
+  const { calls, leftMs, likelyLeftMs, patienceMs, mayBeLate } = need;
   const { isIdle, isOutdated, usualMs, anyFleetMs } = load;
+  // The end of a burst's time is used only once a call has shown that the API server has caught up.
+  if (mayBeLate && leftMs < reserveMs(patienceMs) && !fits(load.last?.ms ?? 0, calls, leftMs)) return "wait";
   const probe = (isIdle || isOutdated) && load.isProbeDue ? "probe" : "wait";
   if (!fits(usualMs, calls, leftMs)) return isIdle && !isOutdated ? "refuse" : probe;
   if (load.competing === 0) return fits(usualMs, calls, likelyLeftMs) ? "start" : probe;
@@ -63,13 +75,18 @@ export function decideStart(load: Load, { calls, leftMs, likelyLeftMs, mayBeLate
   if (mayBeLate && load.competing >= 2 * load.recentConcurrency) return probe;
   const fearedMs = Math.max(anyFleetMs, usualMs);
   if (load.competing >= load.slots || !fits(fearedMs, calls, likelyLeftMs)) return probe;
-  return hasRoom(load, calls, likelyLeftMs) ? "start" : probe;
+  return hasRoom(load, need) ? "start" : probe;
 }
 
-function hasRoom({ last, isIdle, usualMs, fastestMs, hangingMs }: Load, calls: number, leftMs: number): boolean {
+function hasRoom(load: Load, { calls, leftMs, likelyLeftMs, patienceMs }: Need): boolean {
+  const { last, isIdle, usualMs, fastestMs, hangingMs, competing, slots } = load;
   if (!last) return true;
   // A saturated API server divides its capacity among all calls, so each further one is assumed to slow the others down.
   const ms = isIdle ? usualMs : Math.max(last.ms * last.growth, hangingMs);
-  if (ms <= CROWDED * fastestMs) return fits(ms, calls, leftMs);
-  return ms * calls * MARGIN.crowded <= (!isIdle && last.growth > 1 ? Math.min(leftMs, CAUTIOUS_MS) : leftMs);
+  if (ms <= CROWDED * fastestMs) return fits(ms, calls, likelyLeftMs);
+  const neededMs = ms * calls;
+  const mayLeak = !Number.isFinite(leftMs) && neededMs > SAFE_SHARE * CAUTIOUS_MS;
+  if (mayLeak && competing >= NO_DEADLINE_SLOTS * slots) return false;
+  const wholeMs = !isIdle && last.growth > 1 ? Math.min(patienceMs, CAUTIOUS_MS) : patienceMs;
+  return neededMs * MARGIN.crowded <= likelyLeftMs && neededMs <= CROWDED_SHARE * wholeMs;
 }

@@ -1,10 +1,13 @@
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { connect, constants } from "node:http2";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
+import { Deadline } from "#runtime/deadline.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
 import { noServer } from "../failure.ts";
 import { type Allocate, refused } from "../outcome.ts";
+import { Intake, type Unread } from "./intake.ts";
 
 const PROTOCOLS = {
   REST: { headers: { ":path": "/gameserverallocation" }, body: "{}" },
@@ -76,4 +79,49 @@ test("a request that is cancelled in the queue is not started", async () => {
   await first;
   await once(send(201), "response");
   expect(calls.map(({ position }) => position).slice(-2)).toEqual([199, 201]);
+});
+
+/** Each request has a second. */
+function openIntake() {
+  let now = 0;
+  const clock = Object.assign(new FakeClock(), { monotonic: () => now });
+  const intake = new Intake(clock);
+  const counts = { started: 0, refused: 0, late: 0 };
+  const send = (count: number) => {
+    const deadline = Deadline.after(clock, 1000);
+    for (let sent = 0; sent < count; sent++)
+      intake.accept({
+        timing: { arrived: now, deadline },
+        response: new EventEmitter() as Unread["response"],
+        start: () => counts.started++,
+        refuse: () => counts[deadline.hasPassed ? "late" : "refused"]++,
+      });
+  };
+  const turn = (ms: number) => {
+    now += ms;
+    return nextTurn();
+  };
+  return { counts, send, turn };
+}
+
+test("other work runs while a burst is being refused", async () => {
+  const { counts, send, turn } = openIntake();
+  send(600);
+  await turn(0);
+  await turn(900);
+  expect(counts.refused).toBeLessThan(100);
+  for (let turns = 0; turns < 99; turns++) await turn(1);
+  expect(counts.started + counts.refused).toBe(600);
+});
+
+test("under sustained overload, every turn starts requests, and refusals come in time", async () => {
+  const { counts, send, turn } = openIntake();
+  for (let turns = 0; turns < 100; turns++) {
+    const { started } = counts;
+    send(200);
+    await turn(50);
+    expect(counts.started).toBeGreaterThan(started);
+  }
+  expect(counts.refused).toBeGreaterThan(10_000);
+  expect(counts.late).toBe(0);
 });

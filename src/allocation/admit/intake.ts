@@ -32,6 +32,8 @@ export class Intake {
   readonly #perTurn: number;
   /** In this turn. */
   #started = 0;
+  #arrived = 0;
+  #turn: NodeJS.Immediate | undefined;
 
   constructor(clock: Clock, perTurn = PER_TURN) {
     this.#perTurn = perTurn;
@@ -43,6 +45,7 @@ export class Intake {
       this.#start(request);
       return;
     }
+    this.#arrived++;
     const queued = { ...request, isClosed: false };
     request.response.once("close", () => {
       queued.isClosed = true;
@@ -51,19 +54,33 @@ export class Intake {
   }
 
   #start(request: Unread): void {
-    if (this.#started++ === 0) setImmediate(() => this.#nextTurn());
+    this.#started++;
+    this.#scheduleTurn();
     request.start();
+  }
+
+  #scheduleTurn(): void {
+    this.#turn ??= setImmediate(() => this.#nextTurn());
   }
 
   #nextTurn(): void {
     const queue = this.#queue;
     const now = this.#clock.monotonic();
+    // A whole burst runs out of time just as its last writes end. Refusals must not delay those, but must keep up with arrivals.
+    let refusals = this.#perTurn + this.#arrived;
     this.#started = 0;
+    this.#arrived = 0;
+    this.#turn = undefined;
+    if (!queue.isEmpty()) this.#scheduleTurn();
     for (let oldest = queue.peekFront(); oldest && this.#started < this.#perTurn; oldest = queue.peekFront()) {
-      const isOldestNext = isOver(oldest) || now - oldest.timing.arrived < OVERLOAD_MS;
+      const isOldestNext = isOver(oldest) ? refusals > 0 : now - oldest.timing.arrived < OVERLOAD_MS;
+      if (!isOldestNext && refusals <= 0 && isOver(queue.peekBack() as Queued)) return;
       const next = (isOldestNext ? queue.shift() : queue.pop()) as Queued;
-      if (isOver(next)) this.#drop(next);
-      else this.#start(next);
+      if (!isOver(next)) this.#start(next);
+      else if (!next.isClosed) {
+        refusals--;
+        next.refuse();
+      }
     }
   }
 

@@ -10,8 +10,8 @@ import { LeakLimit } from "./leak-limit.ts";
 
 /** The calls that run at once before any has been measured. */
 const INITIAL_SLOTS = 4;
-/** A line of this many rounds of calls is never too long, in case a stall has distorted the measurement. */
-const MIN_ROUNDS = 4;
+/** A line of this many rounds of calls is never too long, in case a stall has distorted the measurement. On the aggregated API, every burst does. */
+const MIN_ROUNDS = { direct: 4, aggregated: 8 };
 /** It takes this many hanging calls in a row to show that the next would hang too. */
 const HANGING_CALLS = 2;
 const MAX_FLEETS = 4096;
@@ -120,6 +120,7 @@ export class Lane {
         calls: callsLeft(job),
         leftMs: job.call.deadline.at - now,
         likelyLeftMs: likelyEnd - now,
+        patienceMs: likelyEnd - job.call.arrived,
         mayBeLate: mayBeLate(job),
       },
     );
@@ -142,7 +143,7 @@ export class Lane {
     for (const [fleet, { ends, length }] of lines) {
       const { last } = ends;
       const rounds = length / this.#options.slots;
-      if (rounds <= MIN_ROUNDS || !last || last.mayMove) continue;
+      if (!last || last.mayMove || rounds <= MIN_ROUNDS[mayBeLate(last) ? "aggregated" : "direct"]) continue;
       const times = this.#fleets.memo(fleet);
       const callMs = Math.max(times.usualMs, this.#hangingMs(times, this.#clock.monotonic()));
       if ((rounds - 1) * callMs * last.calls > last.startBy.remainingMs) return last;

@@ -1,11 +1,9 @@
 import { LRUCache } from "lru-cache";
-import { FAST_MS } from "./decide-start.ts";
+import { FAST_MS, SAFE_SHARE } from "./decide-start.ts";
 import type { Job } from "./job.ts";
 
 /** The limit rises by one in this time. */
 const RECOVERY_MS = 4000;
-/** A job whose calls take less than this share of its caller's time is not limited, so service resumes at once after a stall. */
-const SAFE_SHARE = 1 / 8;
 const MAX_ENTRIES = 4096;
 /** The scope of a limit once several fleets of a namespace have leaked. */
 const ALL_FLEETS = "*";

@@ -257,7 +257,8 @@ export class AllocationEngine {
       laterCalls: spec.idempotencyKey ? 1 : 0,
       mayMove:
         selectors.length > 1 && selectors.some(({ fleet }) => fleet === undefined || fleet !== selectors[0]?.fleet),
-      startBy: queueDeadline(call).earliest(retryUntil),
+      // The reserve already allows for time in the API server, so it is not deducted twice.
+      startBy: queueDeadline(received).earliest(call.deadline).earliest(retryUntil),
       retryUntil,
       waits: !call.waitUntil.hasPassed,
       outcome: Promise.withResolvers(),
