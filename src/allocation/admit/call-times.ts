@@ -2,7 +2,7 @@
 const FASTEST_DOUBLES_MS = 10_000;
 /** A measurement is out of date after this long without a call, or after it has had this many jobs refused. */
 export const OUTDATED_MS = 2000;
-const OUTDATED_REFUSALS = 10;
+const OUTDATED_REFUSALS = 100;
 
 export interface Measurement {
   readonly ms: number;

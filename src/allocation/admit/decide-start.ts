@@ -1,5 +1,4 @@
 /** The rule of admission: whether an API call starts now. ADR 12 explains the numbers. Times are milliseconds. */
-import { reserveMs } from "./job.ts";
 
 /** A job starts only if this multiple of its expected time is left, because calls vary. They vary more on a crowded API server. */
 const MARGIN = { normal: 1.5, crowded: 2 };
@@ -7,7 +6,7 @@ const MARGIN = { normal: 1.5, crowded: 2 };
 export const CROWDED = 2;
 /** On a crowded API server, a job's calls may take this share of its caller's whole time. */
 const CROWDED_SHARE = 1 / 4;
-/** Callers without a deadline get this share of the slots there. If they give up together, every running call leaks. */
+/** Long-queued callers without a deadline get this share of the slots there. If they give up together, every running call leaks. */
 const NO_DEADLINE_SLOTS = 0.7;
 /** Calls that take less than this share of their caller's time keep every slot, so service resumes at once after a stall. */
 export const SAFE_SHARE = 1 / 8;
@@ -53,8 +52,8 @@ export interface Need {
   readonly leftMs: number;
   /** Until the caller is expected to leave, which can be sooner. */
   readonly likelyLeftMs: number;
-  /** The same, counted from its arrival. */
-  readonly patienceMs: number;
+  /** Since it arrived. 0 if it has waited for a server, which is no sign of overload. */
+  readonly queuedMs: number;
   /** The request has spent an unknown part of its time in the API server. */
   readonly mayBeLate: boolean;
 }
@@ -64,12 +63,14 @@ export const fits = (callMs: number, calls: number, leftMs: number): boolean =>
 
 /** For a job that has a free slot. */
 export function decideStart(load: Load, need: Need): Verdict {
-  const { calls, leftMs, likelyLeftMs, patienceMs, mayBeLate } = need;
+  const { calls, leftMs, likelyLeftMs, queuedMs, mayBeLate } = need;
   const { isIdle, isOutdated, usualMs, anyFleetMs } = load;
-  // The end of a burst's time is used only once a call has shown that the API server has caught up.
-  if (mayBeLate && leftMs < reserveMs(patienceMs) && !fits(load.last?.ms ?? 0, calls, leftMs)) return "wait";
+  // The last third of a late request's time is used only once a call has shown that the API server has caught up.
+  if (mayBeLate && 2 * leftMs < queuedMs && !fits(load.last?.ms ?? 0, calls, leftMs)) return "wait";
   const probe = (isIdle || isOutdated) && load.isProbeDue ? "probe" : "wait";
-  if (!fits(usualMs, calls, leftMs)) return isIdle && !isOutdated ? "refuse" : probe;
+  // The burst that a request came with may have stalled the measured calls.
+  const isDoubtful = isOutdated || (mayBeLate && queuedMs > usualMs);
+  if (!fits(usualMs, calls, leftMs)) return isIdle && !isDoubtful ? "refuse" : probe;
   if (load.competing === 0) return fits(usualMs, calls, likelyLeftMs) ? "start" : probe;
   // If the request is the start of a burst, the rest is still in the API server, and only a call shows how long that takes.
   if (mayBeLate && load.competing >= 2 * load.recentConcurrency) return probe;
@@ -78,15 +79,16 @@ export function decideStart(load: Load, need: Need): Verdict {
   return hasRoom(load, need) ? "start" : probe;
 }
 
-function hasRoom(load: Load, { calls, leftMs, likelyLeftMs, patienceMs }: Need): boolean {
+function hasRoom(load: Load, { calls, leftMs, likelyLeftMs, queuedMs }: Need): boolean {
   const { last, isIdle, usualMs, fastestMs, hangingMs, competing, slots } = load;
   if (!last) return true;
   // A saturated API server divides its capacity among all calls, so each further one is assumed to slow the others down.
   const ms = isIdle ? usualMs : Math.max(last.ms * last.growth, hangingMs);
   if (ms <= CROWDED * fastestMs) return fits(ms, calls, likelyLeftMs);
   const neededMs = ms * calls;
-  const mayLeak = !Number.isFinite(leftMs) && neededMs > SAFE_SHARE * CAUTIOUS_MS;
+  const mayLeak = !Number.isFinite(leftMs) && queuedMs > CAUTIOUS_MS / 2 && neededMs > SAFE_SHARE * CAUTIOUS_MS;
   if (mayLeak && competing >= NO_DEADLINE_SLOTS * slots) return false;
+  const patienceMs = queuedMs + likelyLeftMs;
   const wholeMs = !isIdle && last.growth > 1 ? Math.min(patienceMs, CAUTIOUS_MS) : patienceMs;
   return neededMs * MARGIN.crowded <= likelyLeftMs && neededMs <= CROWDED_SHARE * wholeMs;
 }

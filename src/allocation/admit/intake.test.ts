@@ -1,13 +1,13 @@
-import { EventEmitter, once } from "node:events";
+import { once } from "node:events";
 import { connect, constants } from "node:http2";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Deadline } from "#runtime/deadline.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
 import { noServer } from "../failure.ts";
 import { type Allocate, refused } from "../outcome.ts";
-import { Intake, type Unread } from "./intake.ts";
+import { Intake } from "./intake.ts";
 
 const PROTOCOLS = {
   REST: { headers: { ":path": "/gameserverallocation" }, body: "{}" },
@@ -81,18 +81,17 @@ test("a request that is cancelled in the queue is not started", async () => {
   expect(calls.map(({ position }) => position).slice(-2)).toEqual([199, 201]);
 });
 
-/** Each request has a second. */
 function openIntake() {
   let now = 0;
   const clock = Object.assign(new FakeClock(), { monotonic: () => now });
   const intake = new Intake(clock);
   const counts = { started: 0, refused: 0, late: 0 };
-  const send = (count: number) => {
-    const deadline = Deadline.after(clock, 1000);
+  const send = (count: number, timeoutMs = 1000) => {
+    const deadline = Deadline.after(clock, timeoutMs);
     for (let sent = 0; sent < count; sent++)
       intake.accept({
         timing: { arrived: now, deadline },
-        response: new EventEmitter() as Unread["response"],
+        response: { once: vi.fn() },
         start: () => counts.started++,
         refuse: () => counts[deadline.hasPassed ? "late" : "refused"]++,
       });
@@ -112,6 +111,17 @@ test("other work runs while a burst is being refused", async () => {
   expect(counts.refused).toBeLessThan(100);
   for (let turns = 0; turns < 99; turns++) await turn(1);
   expect(counts.started + counts.refused).toBe(600);
+});
+
+test("a request between two expired bursts starts at once", async () => {
+  const { counts, send, turn } = openIntake();
+  send(300);
+  send(1, 1500);
+  send(300);
+  await turn(0);
+  const { started } = counts;
+  await turn(900);
+  expect(counts.started).toBe(started + 1);
 });
 
 test("under sustained overload, every turn starts requests, and refusals come in time", async () => {

@@ -28,6 +28,7 @@ const isOver = ({ isClosed, timing }: Queued): boolean => isClosed || queueDeadl
 /** Starts a few requests in each turn of the event loop. One whose time runs out first is refused unread, which costs little. */
 export class Intake {
   readonly #queue = new Denque<Queued>();
+  readonly #expired = new Denque<Queued>();
   readonly #clock: Clock;
   readonly #perTurn: number;
   /** In this turn. */
@@ -66,22 +67,22 @@ export class Intake {
   #nextTurn(): void {
     const queue = this.#queue;
     const now = this.#clock.monotonic();
-    // A whole burst runs out of time just as its last writes end. Refusals must not delay those, but must keep up with arrivals.
-    let refusals = this.#perTurn + this.#arrived;
     this.#started = 0;
-    this.#arrived = 0;
     this.#turn = undefined;
-    if (!queue.isEmpty()) this.#scheduleTurn();
     for (let oldest = queue.peekFront(); oldest && this.#started < this.#perTurn; oldest = queue.peekFront()) {
-      const isOldestNext = isOver(oldest) ? refusals > 0 : now - oldest.timing.arrived < OVERLOAD_MS;
-      if (!isOldestNext && refusals <= 0 && isOver(queue.peekBack() as Queued)) return;
+      const isOldestNext = isOver(oldest) || now - oldest.timing.arrived < OVERLOAD_MS;
       const next = (isOldestNext ? queue.shift() : queue.pop()) as Queued;
-      if (!isOver(next)) this.#start(next);
-      else if (!next.isClosed) {
-        refusals--;
-        next.refuse();
-      }
+      if (isOver(next)) this.#expired.push(next);
+      else this.#start(next);
     }
+    this.#refuseSome();
+  }
+
+  /** A whole burst runs out of time just as its last writes end. Refusals must not delay those, but must keep up with arrivals. */
+  #refuseSome(): void {
+    for (let left = this.#perTurn + this.#arrived; left > 0; left--) this.#drop(this.#expired.shift());
+    this.#arrived = 0;
+    if (!this.#expired.isEmpty()) this.#scheduleTurn();
   }
 
   #drop(queued: Queued | undefined): void {

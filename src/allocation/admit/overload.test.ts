@@ -253,3 +253,34 @@ test("a write that hung through an outage does not make the engine refuse reques
   const results = await world.until(Promise.allSettled(names(6).map(allocate)));
   expect(results.map(({ status }) => status)).toEqual(Array(6).fill("fulfilled"));
 });
+
+test("an API server that has become slow serves callers without a deadline at 90% of its capacity", async () => {
+  const { world, latency, call } = await slowApi(330, 10);
+  await world.until(Promise.all(names(30).map(() => call(1000, false))));
+  await world.clock.advance(6000);
+  latency.ms = 130;
+  const gapMs = latency.ms / (0.9 * DEFAULT_MAX_WRITES);
+  const calls = names(300).map((_, index) => world.clock.sleep(index * gapMs).then(() => call(1000, false)));
+  expect(count(await world.until(Promise.all(calls)), "Allocated")).toBe(300);
+});
+
+test("a burst without deadlines on a crowded API server leaks fewer servers than there are slots", async () => {
+  const { world, latency, call, taken } = await slowApi(130, 10);
+  await world.until(Promise.all(names(30).map(() => call(1000, false))));
+  latency.ms = 170;
+  const results = await world.until(Promise.all(names(200).map(() => call(1000, false))));
+  expect((await taken()) - 30 - count(results, "Allocated")).toBeLessThan(DEFAULT_MAX_WRITES);
+});
+
+test("an old stall does not refuse a request on the aggregated API whose server comes late in its wait", async () => {
+  const { world, engine, latency, call } = await slowApi(3, 10);
+  for (const ms of [10, 10, 400]) {
+    latency.ms = ms;
+    await world.until(call(1000, true));
+  }
+  latency.ms = 10;
+  const result = engine.allocate("default", requestOf({ waitSeconds: 10 }), { timeoutMs: 10_000, viaApiServer: true });
+  await world.clock.advance(9200);
+  await world.make(serverOf("late"));
+  expect(nameOf(await world.until(result))).toBe("late");
+});
