@@ -16,6 +16,8 @@ const FAILURE_WEIGHT = 2;
 const MAX_DEBT = 30;
 /** One trial would prove nothing, because an outage can be partial. */
 const TRIALS = 8;
+/** A trial usually pins its key and begins its call within this time. */
+const PIN_MS = 100;
 /** A call that is cancelled or refused earlier says nothing about the endpoint. */
 const MIN_PATIENCE_MS = 400;
 /** The time without a failure that ends an outage. It doubles with each relapse. */
@@ -61,8 +63,11 @@ export class EndpointHealth {
   /** The allocations that are needed to end the current run of failures. */
   #debt = 0;
   #passedTrials = 0;
+  /** The running calls that do not wait for a server. */
+  #promptCalls = 0;
   #holdMs = FIRST_HOLD_MS;
   /** The rest are monotonic times. */
+  #chosenAt = NEVER;
   #probeFailedAt = NEVER;
   #probePassesSince = NEVER;
   #callFailedAt = NEVER;
@@ -92,13 +97,17 @@ export class EndpointHealth {
     if (state === "Down") return this.#needsTrial && !this.#isOnlySlow ? "down" : "reserve";
     // A second place keeps a trial that waits for a server, or that follows its key elsewhere, from blocking the cluster.
     const hasPassed = this.#passedTrials > 0;
-    if (state !== "Recovering" || this.#runningTrials.length < (hasPassed ? 2 : 1)) return "available";
+    const isIdle = this.#promptCalls === 0 && this.#now - this.#chosenAt > PIN_MS;
+    const places = hasPassed && isIdle ? 2 : 1;
+    if (state !== "Recovering" || this.#runningTrials.length < places) return "available";
     return this.#isOnlySlow || hasPassed ? "reserve" : "down";
   }
 
   /** A request has chosen the endpoint. While it is Recovering, that request's call is a trial. */
   choose(): void {
-    if (this.#advance() === "Recovering") this.#trials = [...this.#runningTrials, this.#now + 2 * this.#options.slowMs];
+    if (this.#advance() !== "Recovering") return;
+    this.#chosenAt = this.#now;
+    this.#trials = [...this.#runningTrials, this.#now + 2 * this.#options.slowMs];
   }
 
   /** Runs `check`, which resolves with the round-trip time, unless the last one is still running. Never rejects. */
@@ -143,7 +152,9 @@ export class EndpointHealth {
         this.#callFailed(started, waitMs, `an allocation took more than ${ms} ms`);
       }),
     );
+    if (waitMs === 0) this.#promptCalls++;
     const outcome = await call().catch(outcomeOfError);
+    if (waitMs === 0) this.#promptCalls--;
     for (const cancel of timers) cancel();
     if (outcome.type === "allocated") {
       if (isNewAllocation(outcome.response)) this.#allocated(isSlow);

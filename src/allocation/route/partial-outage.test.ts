@@ -28,3 +28,19 @@ test.each([
   const later = results.slice(5 * PER_SECOND);
   expect(later.filter(({ error }) => error).length).toBeLessThanOrEqual(later.length / 100);
 });
+
+test("a trial that passes by luck costs only one more request", async () => {
+  const { world, clock, endpoint, start } = await openFakeClusters(["near", "far"]);
+  const near = endpoint("near");
+  let keys = 0;
+  const send = () => start({ idempotencyKey: `match-${keys++}` }, { timeoutMs: 3000 });
+  near.behavior = "unwritable";
+  await world.until(send());
+  near.behavior = "working";
+  await clock.advance(10_000);
+  expect((await world.until(send())).outcome).toBe("near");
+  near.behavior = "unwritable";
+  const calls = [send(), send(), clock.sleep(500).then(send)];
+  const results = await world.until(Promise.all(calls));
+  expect(results.filter(({ error }) => error)).toHaveLength(1);
+});
