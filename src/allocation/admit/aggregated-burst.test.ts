@@ -56,7 +56,7 @@ test.each([0.3, 0.6, 0.9, 1, 1.1, 1.2, 1.3, 1.4, 1.5, 1.7, 2])(
   },
 );
 
-test.each([0.3, 0.4])("the time after a burst is used if forwarding a request takes %f ms", async (forwardMs) => {
+test.each([0.1, 0.3, 0.4])("the time after a burst is used if forwarding a request takes %f ms", async (forwardMs) => {
   const possible = (DEADLINE_MS - CALLERS * (forwardMs + COST_MS.response)) / COST_MS.update;
   expect((await runBurst(forwardMs)).served).toBeGreaterThan(possible / 3);
 });

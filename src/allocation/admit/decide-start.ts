@@ -52,6 +52,8 @@ export interface Need {
   readonly leftMs: number;
   /** Until the caller is expected to leave, which can be sooner. */
   readonly likelyLeftMs: number;
+  /** The same, counted from its arrival. */
+  readonly patienceMs: number;
   /** Since it arrived. 0 if it has waited for a server, which is no sign of overload. */
   readonly queuedMs: number;
   /** The request has spent an unknown part of its time in the API server. */
@@ -79,7 +81,7 @@ export function decideStart(load: Load, need: Need): Verdict {
   return hasRoom(load, need) ? "start" : probe;
 }
 
-function hasRoom(load: Load, { calls, leftMs, likelyLeftMs, queuedMs }: Need): boolean {
+function hasRoom(load: Load, { calls, leftMs, likelyLeftMs, patienceMs, queuedMs }: Need): boolean {
   const { last, isIdle, usualMs, fastestMs, hangingMs, competing, slots } = load;
   if (!last) return true;
   // A saturated API server divides its capacity among all calls, so each further one is assumed to slow the others down.
@@ -88,7 +90,6 @@ function hasRoom(load: Load, { calls, leftMs, likelyLeftMs, queuedMs }: Need): b
   const neededMs = ms * calls;
   const mayLeak = !Number.isFinite(leftMs) && queuedMs > CAUTIOUS_MS / 2 && neededMs > SAFE_SHARE * CAUTIOUS_MS;
   if (mayLeak && competing >= NO_DEADLINE_SLOTS * slots) return false;
-  const patienceMs = queuedMs + likelyLeftMs;
   const wholeMs = !isIdle && last.growth > 1 ? Math.min(patienceMs, CAUTIOUS_MS) : patienceMs;
   return neededMs * MARGIN.crowded <= likelyLeftMs && neededMs <= CROWDED_SHARE * wholeMs;
 }

@@ -120,6 +120,7 @@ export class Lane {
         calls: callsLeft(job),
         leftMs: job.call.deadline.at - now,
         likelyLeftMs: likelyEnd - now,
+        patienceMs: likelyEnd - job.call.arrived,
         queuedMs: job.hasWaited ? 0 : now - job.call.arrived,
         mayBeLate: mayBeLate(job),
       },

@@ -284,3 +284,13 @@ test("an old stall does not refuse a request on the aggregated API whose server 
   await world.make(serverOf("late"));
   expect(nameOf(await world.until(result))).toBe("late");
 });
+
+test("waiting requests share the slots of a slow API server when their servers come late", async () => {
+  const { world, latency, call } = await slowApi(30, 10);
+  await world.until(Promise.all(names(30).map(() => call(1000, true))));
+  latency.ms = 200;
+  const calls = names(20).map(() => call(10_000, true, { waitSeconds: 10 }));
+  await world.clock.advance(9000);
+  await world.make(...names(20).map((name) => serverOf(`late-${name}`)));
+  expect(count(await world.until(Promise.all(calls)), "Allocated")).toBe(20);
+});
