@@ -26,7 +26,10 @@ test("a repeat with the multi-cluster setting does not take a second server", as
   const { world, endpoint, send } = await openFakeClusters(["us", "local"]);
   await world.make(serverOf("a"));
   expect(await send({ idempotencyKey: "match-1", ...LOCAL_ONLY })).toMatchObject({ outcome: "local" });
-  expect(await send({ idempotencyKey: "match-1" })).toMatchObject({ outcome: "local", status: { replayed: true } });
+  expect(await send({ idempotencyKey: "match-1" })).toMatchObject({
+    outcome: "local",
+    status: { replayed: true, region: "local" },
+  });
   expect(endpoint("us").calls).toHaveLength(0);
 });
 

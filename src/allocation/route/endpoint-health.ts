@@ -95,11 +95,10 @@ export class EndpointHealth {
     const state = this.#advance();
     if (this.#probeFails) return state === "Down" ? "down" : "reserve";
     if (state === "Down") return this.#needsTrial && !this.#isOnlySlow ? "down" : "reserve";
-    // A second place keeps a trial that waits for a server, or that follows its key elsewhere, from blocking the cluster.
+    // Once one has passed, a trial that waits for a server, or that follows its key elsewhere, does not block the cluster.
     const hasPassed = this.#passedTrials > 0;
     const isIdle = this.#promptCalls === 0 && this.#now - this.#chosenAt > PIN_MS;
-    const places = hasPassed && isIdle ? 2 : 1;
-    if (state !== "Recovering" || this.#runningTrials.length < places) return "available";
+    if (state !== "Recovering" || this.#runningTrials.length === 0 || (hasPassed && isIdle)) return "available";
     return this.#isOnlySlow || hasPassed ? "reserve" : "down";
   }
 

@@ -202,10 +202,7 @@ export class MultiClusterRequest {
   /** True if a local request has used the key, or if there is no time to find out. */
   async #mustStayLocal({ policy }: Target): Promise<boolean> {
     const { key } = this.#context;
-    const isHere =
-      endpointsOf(policy).length === 0 &&
-      policy.spec?.connectionInfo?.namespace === this.#allocation.metadata.namespace;
-    if (!key || isHere || this.#lookedAfter === key.pin.registrations) return false;
+    if (!key || leadsHere(policy, this.#allocation) || this.#lookedAfter === key.pin.registrations) return false;
     this.#lookedAfter = key.pin.registrations;
     const found = await this.#deadline
       .run(this.#call.signal, () => key.isUsedLocally(key.pin.id))
@@ -320,6 +317,10 @@ export class MultiClusterRequest {
     return this.#call.waitUntil.remainingMs;
   }
 }
+
+/** The policy names this cluster and the request's own namespace. */
+export const leadsHere = (policy: GameServerAllocationPolicy, { metadata }: GameServerAllocation): boolean =>
+  endpointsOf(policy).length === 0 && policy.spec?.connectionInfo?.namespace === metadata.namespace;
 
 const hasResponded = ({ explanation }: Target): boolean => ["NoServer", "Overloaded"].includes(explanation.result);
 

@@ -4,19 +4,19 @@ import { invalid } from "#api/meta/field.ts";
 import { labelSelectorMatcher, SelectorError } from "#api/meta/label-selector.ts";
 import { shown } from "#api/meta/quote.ts";
 import { badRequest, invalidObject } from "#api/meta/status.ts";
-import { endpointsOf, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { endpointsOf, REGION_LABEL, regionOf } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { requesterOf } from "../admit/admission.ts";
 import type { Call } from "../call.ts";
 import { badPolicy, failureOf, Refusal } from "../failure.ts";
 import { ClusterPin } from "../keys/cluster-pin.ts";
 import type { KeyContext } from "../keys/key-record.ts";
 import { ELSEWHERE, isUsedLocally } from "../keys/one-place.ts";
-import { type Allocate, type Outcome, refused, type Step } from "../outcome.ts";
+import { type Allocate, allocated, type Outcome, refused, type Step } from "../outcome.ts";
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
 import { type Choice, decideClusters } from "./decide-clusters.ts";
 import { forwardedAgeMs, isForwarded } from "./forwarded-request.ts";
-import { MultiClusterRequest } from "./multi-cluster-request.ts";
+import { leadsHere, MultiClusterRequest } from "./multi-cluster-request.ts";
 import { policyScope } from "./policy-scope.ts";
 import { routeConfirmation } from "./route-confirmation.ts";
 
@@ -84,6 +84,17 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
     return new MultiClusterRequest(context, allocation, call, targets).run();
   };
 
+  /** For a multi-cluster request whose key is already in use in this cluster. */
+  const namingRegion =
+    (local: Allocate): Allocate =>
+    async (request, call) => {
+      const policy = (await policiesOf(request, call)).find((each) => leadsHere(each, request));
+      const region = policy && regionOf(policy);
+      const outcome = await local(request, call);
+      if (!region || outcome.type !== "allocated" || !outcome.response.status) return outcome;
+      return allocated({ ...outcome.response, status: { ...outcome.response.status, region } });
+    };
+
   const route: Step = async (request, received, local) => {
     const { spec = {}, metadata } = request;
     const call = { ...received, firstArrived: received.firstArrived - forwardedAgeMs(spec) };
@@ -95,13 +106,14 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
       !call.dryRun &&
       !isForwarded(spec) &&
       (enabled || monitor.mayHavePolicies(metadata.namespace ?? ""));
+    const here = enabled ? namingRegion(local) : local;
     // A key stays where it went first, whatever a repeat asks for.
     for (let moves = 0; ; moves++) {
       // The request is where it did not ask to go, so it only fetches the key's server.
       const isFollowing = moves % 2 === 1;
       const turn = isFollowing ? { ...call, waitUntil: call.waitUntil.atMost(0), willReturn: true } : call;
       const outcome = await (enabled === isFollowing
-        ? local(request, mayBePinned ? { ...turn, mayBePinned } : turn)
+        ? here(request, mayBePinned ? { ...turn, mayBePinned } : turn)
         : acrossClusters(request, turn, local));
       if (outcome.type !== "refused") return outcome;
       const { failure } = outcome;
