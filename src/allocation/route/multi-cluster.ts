@@ -4,7 +4,7 @@ import { invalid } from "#api/meta/field.ts";
 import { labelSelectorMatcher, SelectorError } from "#api/meta/label-selector.ts";
 import { shown } from "#api/meta/quote.ts";
 import { badRequest, invalidObject } from "#api/meta/status.ts";
-import { endpointsOf, REGION_LABEL, regionOf } from "#api/multicluster/gameserverallocationpolicy.ts";
+import { endpointsOf, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { requesterOf } from "../admit/admission.ts";
 import type { Call } from "../call.ts";
 import { badPolicy, failureOf, Refusal } from "../failure.ts";
@@ -88,8 +88,8 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
   const namingRegion =
     (local: Allocate): Allocate =>
     async (request, call) => {
-      const policy = (await policiesOf(request, call)).find((each) => leadsHere(each, request));
-      const region = policy && regionOf(policy);
+      const choices = decideClusters(await policiesOf(request, call).catch(() => []), {}, random);
+      const region = choices.find(({ policy }) => leadsHere(policy, request))?.explanation.region;
       const outcome = await local(request, call);
       if (!region || outcome.type !== "allocated" || !outcome.response.status) return outcome;
       return allocated({ ...outcome.response, status: { ...outcome.response.status, region } });
