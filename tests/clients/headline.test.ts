@@ -78,8 +78,9 @@ class Incident {
 
   /** Lets the regions find each other again after their clocks have jumped. */
   async reconnect(): Promise<void> {
-    while (!(await this.entry.reachesOthers())) {
-      await sleep(10);
+    // Probes take real time, and a late one restarts the hold of 60 turns. Each further try gives them longer.
+    for (let turn = 1; !(await this.entry.reachesOthers()); turn++) {
+      await sleep(10 * Math.ceil(turn / 60));
       await this.pass(500);
     }
   }
@@ -309,8 +310,10 @@ async function play(topology: Topology, names: readonly string[]): Promise<void>
 test("the headline agrees with the most common incidents", () =>
   play("forwarding", Object.keys(INCIDENTS).slice(0, 4)));
 
-test.for(TOPOLOGIES)("the headline agrees with every incident, with %s", { tags: ["slow"] }, (topology) =>
-  play(topology, Object.keys(INCIDENTS)),
+test.for(TOPOLOGIES)(
+  "the headline agrees with every incident, with %s",
+  { tags: ["slow"], timeout: 300_000 },
+  (topology) => play(topology, Object.keys(INCIDENTS)),
 );
 
 test("a failing canary among many good matches is the headline", { tags: ["slow"] }, async () => {
