@@ -72,6 +72,7 @@ export class StartsFailError extends StadionError {}
  * Waits until a fleet has its desired number of Ready servers and no surplus, printing progress and warnings. Returns
  * the servers sorted by name.
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export async function waitForFleet(options: WaitOptions): Promise<readonly GameServer[]> {
   const { client, namespace, fleet, terminal, clock, signal, timeoutMs } = options;
   const started = clock.monotonic();

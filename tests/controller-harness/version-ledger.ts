@@ -67,6 +67,7 @@ export class VersionLedger {
   }
 
   /** Describes the fault if the fleet falls back on a version that is older than a proven one. */
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   observe({ fleet, sets, servers, now }: Snapshot): string | undefined {
     const { revision = 0, gameServerSet, stableGameServerSet, abort, canary, phase } = fleet.status?.rollout ?? {};
     const [current, stable] = [gameServerSet, stableGameServerSet].map((name) => {

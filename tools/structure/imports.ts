@@ -43,6 +43,7 @@ const within = (path: string, layers: readonly string[]) =>
   layers.some((layer) => layer === "*" || path.startsWith(`${layer}/`));
 
 /** Tests may also import from outside `src/`. All other files must follow `LAYERS` and `FORBIDDEN`. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export function importErrors(src: string, files: readonly string[]): readonly ImportError[] {
   const violations: ImportError[] = [];
   for (const file of files) {

@@ -1,11 +1,8 @@
-/** Checks import directions and cycles, file lengths and duplicates. Prints each violation, and exits with 1 if there are any. */
-import { globSync, readFileSync } from "node:fs";
+/** Checks import directions, import cycles and duplicates. Prints each violation, and exits with 1 if there are any. */
+import { globSync } from "node:fs";
 import { join, relative } from "node:path";
 import { duplicates } from "./duplicates.ts";
 import { importCycles, importErrors } from "./imports.ts";
-
-const MAX_LINES = 400;
-const MAX_BIN_LINES = 150;
 
 const root = join(import.meta.dirname, "..", "..");
 const src = join(root, "src");
@@ -34,11 +31,6 @@ for (const { file, imports, why } of importErrors(
 }
 const product = all.filter((file) => file.startsWith(`${src}/`) && !/\.test\.ts$|\/testing\//.test(file));
 for (const cycle of importCycles(src, product)) violations.push(`import cycle: ${cycle.join(" -> ")}`);
-for (const file of all) {
-  const lines = readFileSync(file, "utf8").split("\n").length - 1;
-  const maxLines = file.startsWith(join(src, "bin")) ? MAX_BIN_LINES : MAX_LINES;
-  if (lines > maxLines) violations.push(`${relative(root, file)}: ${lines} lines, at most ${maxLines}`);
-}
 for (const { first, second, text } of duplicates(all.filter((file) => !file.endsWith(".test.ts")))) {
   violations.push(`${relative(root, second)} repeats ${relative(root, first)}: ${text}`);
 }

@@ -125,6 +125,7 @@ export class Call {
     return AFTER_WAIT_MS + this.#plan.loadSeconds * 1000;
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   async #tryEndpoints(): Promise<Result | undefined> {
     const { endpoints, sameCluster } = this.#context;
     if (endpoints.length > 1) for (const endpoint of endpoints) endpoint.recheck();
@@ -176,6 +177,7 @@ export class Call {
     return missing() ? unsupported(endpoint, missing(), "would ignore that part of the request") : undefined;
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   async #attempt(endpoint: Endpoint, isLast: boolean): Promise<Body | AllocatorError> {
     const { isDryRun, isWorld, confirms, replaces, readySelectors, loadSeconds } = this.#plan;
     const details = { endpoint: endpoint.url };

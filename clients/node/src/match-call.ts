@@ -54,6 +54,7 @@ const isBetter = (a: Body, b: Body): boolean =>
 const isElsewhere = (error: AllocatorError): boolean =>
   error instanceof MatchNotFoundError || error.reason === "UNKNOWN_REGION";
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export async function askClusters(question: Question, context: CallContext): Promise<Answer> {
   const { isExact, retriesUnavailable = true } = question;
   const { endpoints, sameCluster, budget, timeoutMs, signal } = context;

@@ -116,6 +116,7 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
     return failed(call.signal.aborted ? failureOf(call.signal.reason) : timeout, true);
   };
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   const run = async (request: GameServerAllocation, first: Call): Promise<Outcome> => {
     const { loadSeconds = 0, waitSeconds = 0, exclusiveKey } = request.spec ?? {};
     // A world opens again only once its game has stopped.

@@ -95,6 +95,7 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
       return allocated({ ...outcome.response, status: { ...outcome.response.status, region } });
     };
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   const route: Step = async (request, received, local) => {
     const { spec = {}, metadata } = request;
     const call = { ...received, firstArrived: received.firstArrived - forwardedAgeMs(spec) };

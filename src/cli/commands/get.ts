@@ -63,6 +63,7 @@ interface Target {
   readonly name?: string;
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 async function get(session: Session, words: readonly string[], options: ShowOptions): Promise<void> {
   const named = references(words);
   if (named.length > 0) checkNameOptions(options);

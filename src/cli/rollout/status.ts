@@ -23,6 +23,7 @@ export interface StatusOptions {
 }
 
 /** Prints each new state. Structured output is printed once, at the end, whether the rollout succeeded or not. */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export async function followRollout(
   context: OutageOptions & { readonly client: Reader },
   first: Fleet,

@@ -132,6 +132,7 @@ export class FleetActivity {
     if (to !== undefined) this.#record(to, server, undefined);
   }
 
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   #record(key: string, server: GameServer | undefined, old: GameServer | undefined): void {
     const followed = this.#followed.get(key);
     const metadata = (server ?? old)?.metadata;

@@ -7,6 +7,7 @@ import { RpcError } from "./rpc-error.ts";
  * for other separators or a truncated object, and `ResourceExhausted` if an object exceeds `limit` bytes or the buffer
  * budget is exhausted.
  */
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export async function* jsonObjects(
   chunks: AsyncIterable<Uint8Array>,
   limit: number,

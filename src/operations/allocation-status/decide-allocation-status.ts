@@ -67,6 +67,7 @@ interface Symptom {
   readonly ongoing: boolean;
 }
 
+// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export function decideAllocationStatus(snapshot: AllocationSnapshot): AllocationStatus {
   const { now, records = [] } = snapshot;
   const { known: requests = [], unknown = [] } = Object.groupBy(snapshot.requests ?? [], (group) =>

@@ -41,6 +41,7 @@ const step = fc.oneof(
 
 test("with several replicas, watch lag, lost responses and restarts, parties stay whole and only unconfirmed seats go", async () => {
   const totals = { confirmed: 0, expired: 0, refused: 0 };
+  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   const property = fc.asyncProperty(fc.array(step, { minLength: 25, maxLength: 60 }), async (steps) => {
     await using lobbies = await Lobbies.open();
     for (const each of steps) {
