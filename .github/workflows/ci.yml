@@ -20,26 +20,13 @@ defaults:
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          # The upgrade tests read earlier releases from the history.
-          fetch-depth: 0
-          persist-credentials: false
-      - uses: actions/setup-node@v6
-        with:
-          node-version: 26
-      - uses: actions/setup-go@v6
-        with:
-          go-version: "1.26"
-          cache: false
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          init-shell: none
-      # Root installs packages and runs real Pods.
-      - run: sudo --preserve-env env "PATH=$PATH" .ci/run
+    strategy:
+      fail-fast: false
+      matrix:
+        job: [check, test, slow, sdks, package, kubernetes]
+    uses: ./.github/workflows/job.yml
+    with:
+      job: ${{ matrix.job }}
 
   build:
     runs-on: ubuntu-24.04
