@@ -1,12 +1,12 @@
 /**
  * `npm run bench [-- NAME… OPTION…]` runs all benchmarks, or those named, and prints one JSON line for each figure. Progress goes to
- * standard error. A missed target does not change the exit status. `BenchmarkOptions` lists the options.
+ * standard error. It exits with 1 if a benchmark throws, but not for a missed target. `BenchmarkOptions` lists the options.
  */
 import { globSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { bundle } from "../tools/build/bundle.ts";
-import { type Benchmark, type BenchmarkOptions, figureLine } from "./figure.ts";
+import { type Benchmark, type BenchmarkOptions, BenchmarkSkipped, figureLine } from "./figure.ts";
 
 const SUFFIX = ".bench.ts";
 const files = new Map(
@@ -51,6 +51,9 @@ for (const name of wanted.length > 0 ? wanted : known) {
     const figures = await benchmark((progress) => console.error(`${name}: ${progress}`), options);
     for (const figure of figures) console.log(figureLine(figure));
   } catch (error) {
-    console.error(`${name}: ${error instanceof Error ? error.message : error}`);
+    const isSkipped = error instanceof BenchmarkSkipped;
+    console.error(`${name}:`, isSkipped ? error.message : error);
+    // A run of all benchmarks may leave out those whose tools are missing.
+    if (!isSkipped || wanted.length > 0) process.exitCode = 1;
   }
 }

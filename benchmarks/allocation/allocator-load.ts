@@ -21,10 +21,10 @@ const allocation = (request: RequestInit): Call => ({
   body: encodeEnvelope(0, toBinary(AllocationRequestSchema, create(AllocationRequestSchema, request))),
 });
 
-export const ECHO: Call = { path: "/grpc.health.v1.Health/Check", body: encodeEnvelope(0, new Uint8Array()) };
-const READY: RequestInit = { namespace: "default", gameServerSelectors: [{ matchLabels: { group: "ready" } }] };
-export const TAKE_READY: Call = allocation(READY);
-export const startMatch = (matchId: string): Call => allocation({ ...READY, matchId } as RequestInit);
+export const TAKE_READY: Call = allocation({
+  namespace: "default",
+  gameServerSelectors: [{ matchLabels: { group: "ready" } }],
+});
 
 /** Adds a session to an Allocated server that has room. */
 export const increment = (group: Group): Call =>

@@ -1,6 +1,6 @@
 /** On GKE, the chart has no priority levels, and the API server can have a fifth of the default slots. */
 import { expect, test } from "vitest";
-import { SMALL_GKE } from "../../benchmarks/kubernetes/shortage.ts";
+import { SMALL_GKE } from "./rig/shortage.ts";
 import { expectShortageToEnd, openShortage } from "./rig/shortage-case.ts";
 
 const shortage = await openShortage(SMALL_GKE);

@@ -1,6 +1,6 @@
 /** The chart's FlowSchemas and priority levels on a real API server, with real service accounts. */
 import { expect, test } from "vitest";
-import { Account } from "../../benchmarks/kubernetes/account.ts";
+import { Account } from "./rig/account.ts";
 import { expectShortageToEnd, openShortage } from "./rig/shortage-case.ts";
 
 const shortage = await openShortage();

@@ -14,7 +14,6 @@ export type DashboardProcess = Program & { readonly url: string };
 
 export async function runDashboard(...flags: readonly string[]): Promise<DashboardProcess> {
   const program = new Program(process.execPath, [STADION, "dashboard", "--no-open", ...flags]);
-  // The benchmark runs outside Vitest, where `prints` does not work.
   while (!program.out.includes("Ctrl-C stops it")) {
     if (!program.isRunning) throw new Error(`the dashboard did not start: ${(await program.ended).err}`);
     await sleep(10);

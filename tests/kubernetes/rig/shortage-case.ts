@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { Account } from "../../../benchmarks/kubernetes/account.ts";
-import { allocate, type Queuing, type Setup, Shortage } from "../../../benchmarks/kubernetes/shortage.ts";
 import { bundle } from "../../../tools/build/bundle.ts";
 import { census, serversOf } from "../controllers/objects.ts";
+import { Account } from "./account.ts";
+import { allocate, type Queuing, type Setup, Shortage } from "./shortage.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..", "..");
 /** More than the slots and queues of any priority level can hold. */

@@ -1,6 +1,6 @@
 /**
  * A shortage of servers: callers of one service account wait for a fleet on the aggregated API. Every program, and the simulated
- * games, use the chart's service accounts, so API Priority and Fairness applies to them. The tests of flow control use this too.
+ * games, use the chart's service accounts, so API Priority and Fairness applies to them.
  */
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,11 +12,11 @@ import { createClient } from "#kube/api-client.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
-import { FEWER_PLUGINS } from "#tests/kubernetes/rig/control-plane.ts";
+import { ALLOCATIONS_PATH, Installation } from "../../../benchmarks/kubernetes/installation.ts";
+import { FLEET_NAME, GAME } from "../../../benchmarks/kubernetes/objects.ts";
+import { SimulatedNodes } from "../../../benchmarks/kubernetes/simulated-nodes.ts";
 import { Account } from "./account.ts";
-import { ALLOCATIONS_PATH, Installation } from "./installation.ts";
-import { FLEET_NAME, GAME } from "./objects.ts";
-import { SimulatedNodes } from "./simulated-nodes.ts";
+import { FEWER_PLUGINS } from "./control-plane.ts";
 
 /** From the API server's own metrics. */
 export interface Queuing {
@@ -145,34 +145,29 @@ export class Shortage implements AsyncDisposable {
     });
   }
 
-  /** Starts another workload, which reads one object ten times a second and adds each latency to `times`. */
-  startBystander(times: number[] = []): AsyncDisposable {
+  /** Starts another workload, which reads one object ten times a second. */
+  startBystander(): AsyncDisposable {
     return repeat(1, async (signal) => {
-      const started = performance.now();
       await this.#bystander.request("GET", BYSTANDER_PATH, undefined, signal);
-      times.push(performance.now() - started);
       await sleep(BYSTANDER_EVERY_MS);
     });
   }
 
-  /** Adds servers to the fleet. Returns the milliseconds until the first is Ready, and until callers have received all. */
-  async scaleUp(count: number): Promise<{ readonly firstReadyMs: number; readonly allServedMs: number }> {
+  /** Adds servers to the fleet, and waits until callers have received all. */
+  async scaleUp(count: number): Promise<void> {
     const { lister } = this.#nodes.servers;
     const hasStarted = ({ status }: GameServer): boolean => status?.state === "Ready" || status?.state === "Allocated";
     const [before, servedBefore, started] = [this.#replicas, this.served.length, performance.now()];
-    const until = async (what: string, isDone: () => boolean): Promise<number> => {
+    const until = async (what: string, isDone: () => boolean): Promise<void> => {
       for (; !isDone(); await sleep(5))
         if (performance.now() - started > TIMEOUT_MS)
           throw new Error(`${what} within ${TIMEOUT_MS / 1000} s\n${this.installation.describeReplicas()}`);
-      return performance.now() - started;
     };
     this.#replicas += count;
     const patch = { spec: { replicas: this.#replicas } };
     await this.installation.client.patch(FLEETS, "default", FLEET_NAME, { type: "merge", patch });
-    return {
-      firstReadyMs: await until("no server started", () => lister.list().filter(hasStarted).length > before),
-      allServedMs: await until("not all servers reached a caller", () => this.served.length >= servedBefore + count),
-    };
+    await until("no server started", () => lister.list().filter(hasStarted).length > before);
+    await until("not all servers reached a caller", () => this.served.length >= servedBefore + count);
   }
 
   /** How often the lease has changed hands, or how many controllers have exited if that is more. */
