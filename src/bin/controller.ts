@@ -1,10 +1,7 @@
 /** Runs the controllers in a Kubernetes cluster. With leader election, any number of replicas can run. */
 import { randomUUID } from "node:crypto";
-import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
-import { formatDuration } from "#api/meta/duration.ts";
-import { parseAdditionalRanges, portRanges } from "#controllers/ports/port-range.ts";
 import { retryApiCall } from "#kube/api-failure.ts";
 import { createLeaderElector, LeadershipLost } from "#kube/runtime/leader-election.ts";
 import { untilDeposed, WriteFence } from "#kube/runtime/write-fence.ts";
@@ -17,25 +14,19 @@ import type { Config } from "#runtime/config.ts";
 import { createLogger } from "#runtime/logger.ts";
 import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
 import { cloudProduct } from "./wiring/cloud-product.ts";
+import { CONTROLLER_LEASE, controllerOptions } from "./wiring/controller.ts";
 import { openKubernetesSurface } from "./wiring/kubernetes-surface.ts";
 import { runProgram } from "./wiring/program.ts";
 import { CONTROLLER } from "./wiring/settings-kubernetes.ts";
-import { nodeTaints } from "./wiring/settings-nodes.ts";
-import { sidecarResources } from "./wiring/sidecar-resources.ts";
 import { logStartup } from "./wiring/startup-log.ts";
-import { version } from "./wiring/version.ts";
 
-/** The same Lease as Agones uses, so that only one controller of either project leads during a migration. */
-const LEASE = "agones-controller-lock";
 const DEFINITIONS = [GAMESERVERS, GAMESERVERSETS, FLEETS, FLEETAUTOSCALERS].map(
   ({ plural, group }) => `${plural}.${group}`,
 );
 
 async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
-  const gates = parseFeatureGates(config.featureGates);
-  const additional = gates.PortRanges ? parseAdditionalRanges(config.additionalPortRanges) : undefined;
-  const ranges = portRanges({ min: config.minPort, max: config.maxPort }, additional);
-  const resources = sidecarResources(config);
+  const options = controllerOptions(config);
+  const { gates, taints } = options;
   const log = createLogger({ source: "controller", level: config.logLevel });
   logStartup(log, "starting gameServer operator...", config, gates);
   const stop = new AbortController();
@@ -52,41 +43,9 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
   const product = await retryApiCall(() => cloudProduct(config.cloudProduct, { client, log }), startup);
   const nodeSdk = config.nodeSdkHost ? serviceAddress(config.nodeSdkHost, { clock, log }) : undefined;
   const wired = wireControllers({
+    ...options,
     client,
-    gates,
-    ranges,
-    portSetting: "a wider range from --min-port to --max-port",
-    workers: config.numWorkers,
-    taints: nodeTaints(config),
-    consolidateAfterMs: config.consolidateAfter,
-    systemNamespace: config.podNamespace,
-    pod: {
-      version,
-      product,
-      sidecar: {
-        image: config.sidecarImage,
-        alwaysPull: config.alwaysPullSidecar,
-        resources,
-        runAsUser: config.sidecarRunAsUser,
-        ...(Object.keys(config.sidecarSecurityContext).length > 0 && {
-          securityContext: config.sidecarSecurityContext,
-        }),
-        stateVolume: true,
-        maxListItems: config.maxListItems,
-        requestsRateLimit: formatDuration(config.sidecarRequestsRateLimit),
-      },
-      runnerImage: config.runnerImage,
-      nodeSdkHost: nodeSdk?.current,
-      serviceAccount: config.sdkServiceAccount,
-      recordOutput: config.recordOutput,
-    },
-    limits: {
-      maxCreations: config.maxGameServerCreationsPerBatch,
-      maxDeletions: config.maxGameServerDeletionsPerBatch,
-      creationParallelism: config.maxCreationParallelism,
-      deletionParallelism: config.maxDeletionParallelism,
-      maxPending: config.maxPodPendingCount,
-    },
+    pod: { ...options.pod, product, nodeSdkHost: nodeSdk?.current },
     ...(counted && { metrics: counted }),
     clock,
     log,
@@ -95,9 +54,7 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
   if (metrics) {
     const { stateMetrics } = await import("#controllers/metrics/state-metrics.ts");
     const { informers, autoscalers, endings } = wired;
-    observers.push(
-      stateMetrics(metrics.registry, { ...informers, autoscalers, endings, taints: nodeTaints(config), gates, clock }),
-    );
+    observers.push(stateMetrics(metrics.registry, { ...informers, autoscalers, endings, taints, gates, clock }));
   }
   watchWorkers(health, wired.controllers);
 
@@ -105,7 +62,7 @@ async function main(config: Config<typeof CONTROLLER.options>): Promise<void> {
     ? [
         createLeaderElector(leases, {
           namespace: config.podNamespace,
-          name: LEASE,
+          name: CONTROLLER_LEASE,
           identity: randomUUID(),
           fence,
           clock,

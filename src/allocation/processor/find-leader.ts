@@ -23,14 +23,20 @@ export async function resolveAll(host: string, port: number): Promise<string[]> 
   return found.map(({ address, family }) => (family === 6 ? `[${address}]:${port}` : `${address}:${port}`));
 }
 
+function connectOverHttp2(address: string): ProcessorConnection {
+  const baseUrl = `http://${address}`;
+  const sessionManager = new Http2SessionManager(baseUrl, SESSION);
+  const transport = createGrpcTransport({ baseUrl, sessionManager, readMaxBytes: MAX_RESPONSE_BYTES });
+  return { address, transport, close: () => sessionManager.abort() };
+}
+
 /** Checks all addresses at once. Rejects if none is the leader. */
-export async function findLeader(addresses: readonly string[], signal: AbortSignal): Promise<ProcessorConnection> {
-  const connections = addresses.map((address): ProcessorConnection => {
-    const baseUrl = `http://${address}`;
-    const sessionManager = new Http2SessionManager(baseUrl, SESSION);
-    const transport = createGrpcTransport({ baseUrl, sessionManager, readMaxBytes: MAX_RESPONSE_BYTES });
-    return { address, transport, close: () => sessionManager.abort() };
-  });
+export async function findLeader(
+  addresses: readonly string[],
+  signal: AbortSignal,
+  connect = connectOverHttp2,
+): Promise<ProcessorConnection> {
+  const connections = addresses.map((address) => connect(address));
   const check = async (connection: ProcessorConnection): Promise<ProcessorConnection> => {
     const health = createClient(Health, connection.transport);
     const { status } = await health.check({ service: HEALTH_SERVICE }, { signal, timeoutMs: CHECK_TIMEOUT_MS });

@@ -18,6 +18,8 @@ import { Outbox, unwrap } from "./protocol.ts";
 export interface ProcessorClientOptions {
   /** The current `ip:port` of every processor. */
   readonly addresses: () => Promise<readonly string[]>;
+  /** Default: over HTTP/2. */
+  readonly connect?: (address: string) => ProcessorConnection;
   readonly clientId: string;
   readonly maxBatchSize: number;
   readonly clock: Clock;
@@ -63,11 +65,11 @@ export class ProcessorClient implements Runnable {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { addresses, clock, log } = this.#options;
+    const { addresses, connect, clock, log } = this.#options;
     let hasWarned = false;
     while (!signal.aborted) {
       try {
-        const leader = await findLeader(await addresses(), signal);
+        const leader = await findLeader(await addresses(), signal, connect);
         log.info({ address: leader.address }, "connected to the processor");
         hasWarned = false;
         await this.#stream(leader, signal);

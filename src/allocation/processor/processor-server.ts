@@ -1,9 +1,9 @@
 /** The processor: one process that allocates for all allocator and extensions replicas, so that they never conflict. */
-import { Code, ConnectError } from "@connectrpc/connect";
+import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { MAX_MESSAGE_VALUES } from "#api/meta/input-limits.ts";
 import { badRequest } from "#api/meta/status.ts";
-import { openDualProtocolServer } from "#net/connect/dual-protocol-server.ts";
+import { type DualProtocolServer, openDualProtocolServer } from "#net/connect/dual-protocol-server.ts";
 import { grpcHandler } from "#net/connect/grpc-handler.ts";
 import { GrpcHealth } from "#net/connect/grpc-health.ts";
 import { canceled } from "#net/grpc/rpc-error.ts";
@@ -47,29 +47,33 @@ const DRAIN_MS = 5000;
 export const MAX_BATCH_VALUES = 5 * MAX_MESSAGE_VALUES;
 const INPUT_ERRORS: readonly Code[] = [Code.InvalidArgument, Code.ResourceExhausted];
 
-export async function openProcessorServer(options: ProcessorOptions): Promise<ProcessorServer> {
+type Routes = (router: ConnectRouter) => void;
+
+const listenOverHttp2 = (routes: Routes, options: ProcessorOptions): Promise<DualProtocolServer> =>
+  openDualProtocolServer(grpcHandler(routes, MAX_BATCH_BYTES, MAX_BATCH_VALUES), options);
+
+export async function openProcessorServer(
+  options: ProcessorOptions,
+  listen = listenOverHttp2,
+): Promise<ProcessorServer> {
   const closing = new AbortController();
   const waitsEnd = endOfWaits(closing.signal);
   const health = new GrpcHealth(HEALTH_SERVICE);
   const streams = new Set<ClientStream>();
   let isLeader = false;
-  const handler = grpcHandler(
-    (router) => {
-      health.register(router);
-      router.service(Processor, {
-        streamBatches: (incoming) => {
-          if (!isLeader) throw new ConnectError("this processor is not the leader", Code.Unavailable);
-          const stream = new ClientStream(options, waitsEnd);
-          streams.add(stream);
-          void stream.serve(incoming).then(() => streams.delete(stream));
-          return stream.responses();
-        },
-      });
-    },
-    MAX_BATCH_BYTES,
-    MAX_BATCH_VALUES,
-  );
-  const server = await openDualProtocolServer(handler, options);
+  const routes: Routes = (router) => {
+    health.register(router);
+    router.service(Processor, {
+      streamBatches: (incoming) => {
+        if (!isLeader) throw new ConnectError("this processor is not the leader", Code.Unavailable);
+        const stream = new ClientStream(options, waitsEnd);
+        streams.add(stream);
+        void stream.serve(incoming).then(() => streams.delete(stream));
+        return stream.responses();
+      },
+    });
+  };
+  const server = await listen(routes, options);
   return {
     port: server.port,
     lead: () => {

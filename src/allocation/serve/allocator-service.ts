@@ -65,7 +65,10 @@ const FEATURES =
   "idempotency-key, wait, claim, confirm, holds, exclusive-key, latencies, dry-run, strict, exclude, world-region, matches, load, parameters";
 
 /** Rejects with `PortInUseError` or the system's error. */
-export async function openAllocatorService(options: AllocatorServiceOptions): Promise<AllocatorService> {
+export async function openAllocatorService(
+  options: AllocatorServiceOptions,
+  openServer = openDualProtocolServer,
+): Promise<AllocatorService> {
   const { httpPort, grpcPort, guard, draining, clock } = options;
   const closing = new AbortController();
   const access = new Access(options);
@@ -116,7 +119,7 @@ export async function openAllocatorService(options: AllocatorServiceOptions): Pr
       });
     };
     const onConnection = (peer: Peer): void => access.connected(peer);
-    const server = await openDualProtocolServer(guarded, { ...options, tls: access.tls, onConnection, port });
+    const server = await openServer(guarded, { ...options, tls: access.tls, onConnection, port });
     servers.push(server);
     return server.port;
   };

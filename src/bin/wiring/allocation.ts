@@ -1,23 +1,31 @@
 /** Wiring shared by the programs that allocate: allocator, extensions and processor. */
 import { randomUUID } from "node:crypto";
-import { type Pipeline, pipelineToProcessor } from "#allocation/pipeline.ts";
+import { type Pipeline, type PipelineOptions, pipelineToProcessor } from "#allocation/pipeline.ts";
 import { resolveAll } from "#allocation/processor/find-leader.ts";
-import { ProcessorClient } from "#allocation/processor/processor-client.ts";
+import { ProcessorClient, type ProcessorClientOptions } from "#allocation/processor/processor-client.ts";
 import { callMetric, createAllocationMetrics } from "#allocation/report/allocation-metrics.ts";
 import { DEFAULT_REMOTE_TIMEOUTS } from "#allocation/route/decide-time.ts";
 import { wireAllocator } from "#allocation/wire-allocator.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import type { Client } from "#kube/client.ts";
+import { createLeaderElector } from "#kube/runtime/leader-election.ts";
+import type { WriteFence } from "#kube/runtime/write-fence.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { type Config, ConfigError } from "#runtime/config.ts";
 import type { HealthChecks } from "#runtime/health.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
 import type { KubernetesSurface } from "./kubernetes-surface.ts";
+import type { PROCESSOR } from "./settings-allocation.ts";
 import { nodeTaints, type TaintSettings } from "./settings-nodes.ts";
 
 interface Context {
-  readonly surface: KubernetesSurface;
+  readonly surface: Pick<KubernetesSurface, "client" | "metrics">;
   readonly gates: FeatureGates;
   readonly isProcessor?: boolean;
+  /** These replace the connections to other clusters and to the processors. */
+  readonly endpointsOf?: PipelineOptions["endpointsOf"];
+  readonly processors?: Pick<ProcessorClientOptions, "addresses" | "connect">;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -72,6 +80,7 @@ export function configuredAllocator(config: EngineSettings & ProcessorSettings, 
   if (!gates.ProcessorAllocator || !config.processorGrpcAddress) return inProcessAllocator(config, context);
   const processor = new ProcessorClient({
     addresses: () => resolveAll(config.processorGrpcAddress, config.processorGrpcPort),
+    ...context.processors,
     clientId: process.env.POD_NAME || randomUUID(),
     maxBatchSize: config.processorMaxBatchSize,
     clock,
@@ -85,10 +94,34 @@ export function configuredAllocator(config: EngineSettings & ProcessorSettings, 
     client,
     gates,
     countCall,
+    endpointsOf: context.endpointsOf,
     maxApiWaits,
     clock,
     log,
   });
+}
+
+export function processorElector(
+  client: Client,
+  config: Config<typeof PROCESSOR.options>,
+  { fence, clock, log }: Pick<Context, "clock" | "log"> & { readonly fence: WriteFence },
+): Runnable {
+  try {
+    return createLeaderElector(client, {
+      namespace: config.podNamespace,
+      name: "agones-processor-lock",
+      identity: randomUUID(),
+      leaseMs: Math.ceil(config.leaseDuration / 1000) * 1000,
+      renewDeadlineMs: config.renewDeadline,
+      retryMs: config.retryPeriod,
+      fence,
+      clock,
+      log,
+    });
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    throw new ConfigError([`--lease-duration, --renew-deadline and --retry-period conflict: ${error.message}`]);
+  }
 }
 
 export interface ServingLifecycle {

@@ -8,6 +8,7 @@ import { fencedTransport, type WriteFence } from "#kube/runtime/write-fence.ts";
 import { EVENTS_ROUTE, routedTransport } from "#kube/transport/routed-transport.ts";
 import { throttledTransport } from "#kube/transport/throttled-transport.ts";
 import type { Transport } from "#kube/transport/transport.ts";
+import type { HttpTransport } from "#kube/transport/transport-http.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { listen } from "#net/http/listen.ts";
 import { metricsHandler } from "#net/http/metrics-handler.ts";
@@ -57,22 +58,21 @@ interface SurfaceOptions {
 /** Rejects with `AccessError` when the cluster's address or credentials cannot be read. */
 export async function openKubernetesSurface(
   config: Config<typeof kubernetesSettings>,
-  { connections, fence, clock, log }: SurfaceOptions,
+  options: SurfaceOptions,
 ): Promise<KubernetesSurface> {
+  const { clock, log } = options;
   for (const [flag, value] of Object.entries(withoutEffect(config)))
     if (value) log.warn({ flag }, "ignoring flag: logs always go to standard output, and metrics to Prometheus");
   const access = await clusterAccess(config.kubeconfig, clock, execCredentials);
-  const https = httpsTransport(access, { connections });
-  const leases = httpsTransport(access, { connections: 1 });
-  const events = httpsTransport(access, { connections: EVENT_CONNECTIONS });
-  const rate = { perSecond: config.apiServerQps, burst: config.apiServerQpsBurst };
-  const throttled = routedTransport((route) =>
-    throttledTransport(route === EVENTS_ROUTE ? events : https, rate, clock),
+  const { main, leases, close } = apiTransports(
+    (connections) => httpsTransport(access, { connections }),
+    config,
+    options,
   );
   const health = createHealthChecks();
   const measured = config.prometheusExporter ? await programMetrics(health, clock) : undefined;
   const clientOver = (transport: Transport): Client => createClient(measured?.over(transport) ?? transport);
-  const client = clientOver(fence ? fencedTransport(throttled, fence) : throttled);
+  const client = clientOver(main);
   if (measured) eventBudgetOf(client, clock).onDropped = measured.countDroppedEvent;
   const server = createTimedServer(clock, healthHandler(health, measured && metricsHandler(measured.registry)));
   const listening = listen(server, { host: config.listenAddress, port: config.httpPort });
@@ -95,8 +95,26 @@ export async function openKubernetesSurface(
     ...(measured && { metrics: measured }),
     runnables: [listener, stalls],
     port: () => (server.address() as AddressInfo).port,
+    close,
+  };
+}
+
+/** The transports behind a surface's clients. `connect` opens a pool of connections. */
+export function apiTransports(
+  connect: (connections: number, purpose: "main" | "leases" | "events") => HttpTransport,
+  config: Pick<Config<typeof kubernetesSettings>, "apiServerQps" | "apiServerQpsBurst">,
+  { connections, fence, clock }: Omit<SurfaceOptions, "log">,
+): { readonly main: Transport; readonly leases: Transport; close(): Promise<void> } {
+  const main = connect(connections, "main");
+  const leases = connect(1, "leases");
+  const events = connect(EVENT_CONNECTIONS, "events");
+  const rate = { perSecond: config.apiServerQps, burst: config.apiServerQpsBurst };
+  const throttled = routedTransport((route) => throttledTransport(route === EVENTS_ROUTE ? events : main, rate, clock));
+  return {
+    main: fence ? fencedTransport(throttled, fence) : throttled,
+    leases,
     close: async () => {
-      const closed = Promise.all([https.close(), events.close(), leases.close()]);
+      const closed = Promise.all([main.close(), events.close(), leases.close()]);
       if (!fence?.lost.aborted) await closed;
     },
   };

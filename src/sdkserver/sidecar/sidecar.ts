@@ -17,7 +17,7 @@ import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
 import { informerSource, trimGameServer } from "../game-server-source.ts";
 import { handleProbe } from "../health-probe.ts";
 import { type ListenerPair, SdkListeners } from "../listeners.ts";
-import { GameRuns } from "../runs/game-runs.ts";
+import { GameRuns, type RunsOptions } from "../runs/game-runs.ts";
 import { runnerRoute } from "../runs/runner-route.ts";
 import { detectStalledWatch } from "../stalled-watch.ts";
 import { SidecarEnd } from "./sidecar-end.ts";
@@ -73,22 +73,12 @@ export async function runSidecar(
   terminating: AbortSignal,
   forced: AbortSignal,
 ): Promise<void> {
-  const { client, namespace, name, clock, log } = options;
-  const watch = { namespace, fieldSelector: `metadata.name=${name}`, transform: trimGameServer, clock, log };
-  const informer = createInformer(client, GAMESERVERS, watch);
-  const recorder = createEventRecorder(client, { component: "gameserver-sidecar", clock, log });
-  const source = informerSource(informer);
+  const { log } = options;
   const state = await openSidecarState(options.stateFile, log);
-  const end = new SidecarEnd({ ...options, source });
   let ports: OpenPorts | undefined;
-  const runs = new GameRuns({
+  const { informer, recorder, end, runs } = wireSidecar({
     ...options,
     ...state,
-    random: options.random ?? Math.random,
-    source,
-    writer: detectStalledWatch(client, informer, clock),
-    recorder,
-    onAsked: (asked) => end.ask(asked),
     reconnect: async () => ports?.reopen(),
   });
   const serving = Promise.withResolvers<void>();
@@ -118,6 +108,35 @@ export async function runSidecar(
     },
   };
   await runGroups([[watching, recorder], [server]], terminating, log);
+}
+
+type WiringOptions = Pick<SidecarOptions, "namespace" | "name" | "intervalMs" | "client" | "clock" | "log" | "random"> &
+  Pick<RunsOptions, "resumed" | "kept" | "keep" | "reconnect">;
+
+interface WiredSidecar {
+  readonly informer: Informer<GameServer>;
+  readonly recorder: Runnable;
+  readonly end: SidecarEnd;
+  readonly runs: GameRuns;
+}
+
+/** Everything of a sidecar but its ports and its state file. */
+export function wireSidecar(options: WiringOptions): WiredSidecar {
+  const { client, namespace, name, clock, log } = options;
+  const watch = { namespace, fieldSelector: `metadata.name=${name}`, transform: trimGameServer, clock, log };
+  const informer = createInformer(client, GAMESERVERS, watch);
+  const recorder = createEventRecorder(client, { component: "gameserver-sidecar", clock, log });
+  const source = informerSource(informer);
+  const end = new SidecarEnd({ ...options, source });
+  const runs = new GameRuns({
+    ...options,
+    random: options.random ?? Math.random,
+    source,
+    writer: detectStalledWatch(client, informer, clock),
+    recorder,
+    onAsked: (asked) => end.ask(asked),
+  });
+  return { informer, recorder, end, runs };
 }
 
 /** Resolves once the GameServer is loaded. Rejects if it does not exist. */
