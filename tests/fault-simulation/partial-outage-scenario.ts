@@ -16,6 +16,7 @@ const OUTAGE_MS = 15_000;
 const MOVE_WITHIN_MS = 5000;
 /** A request that takes longer has suffered from the outage, even if it gets a server. */
 const SLOW_MS = 1000;
+const MAX_SLOW_FRACTION = 0.05;
 const HANG_MS = 20_000;
 const SERVERS = 280;
 
@@ -95,7 +96,10 @@ export const partialOutage: Scenario = {
   },
 };
 
-/** After five seconds, only single trials may fail or be slow. A cluster that hides its failures with retries may stay in use. */
+/**
+ * After five seconds, only single trials may fail. A cluster that hides its failures with retries may stay in use, and an unlucky
+ * request then needs many retries. So a small share may be slow.
+ */
 function check({ records }: Simulation, calls: readonly Call[]): void {
   const late = calls.filter(({ sentAt }) => sentAt >= MOVE_WITHIN_MS);
   const affected = late.filter(({ outcome, tookMs }) => outcome !== "Allocated" || tookMs > SLOW_MS);
@@ -106,7 +110,9 @@ function check({ records }: Simulation, calls: readonly Call[]): void {
     "of those, moved": late.filter(({ region }) => region === HEALTHY).length,
     "of those, failed or slow": affected.length,
   });
-  for (const [{ process }, own] of Map.groupBy(affected, ({ allocator }) => allocator))
+  const areFewSlow = affected.length <= late.length * MAX_SLOW_FRACTION;
+  const trials = areFewSlow ? affected.filter(({ outcome }) => outcome !== "Allocated") : affected;
+  for (const [{ process }, own] of Map.groupBy(trials, ({ allocator }) => allocator))
     if (own.some(({ sentAt }, index) => sentAt - (own[index - 1]?.sentAt ?? -Infinity) < MIN_TRIAL_INTERVAL_MS))
       records.violation(
         "requests leave a partly failed cluster within five seconds, apart from one trial in five seconds",

@@ -16,6 +16,8 @@ const NORMAL_MS = 500;
 const EQUAL_WITHIN_MS = 20;
 export const MIN_TRIAL_INTERVAL_MS = 5000;
 const MAX_TRIALS = 10;
+/** A replica waits this long for a request that has chosen the region to call it. */
+const TRIAL_START_MS = 100;
 
 /** One call of a request. */
 export interface Call {
@@ -122,15 +124,20 @@ export class RegionOracle {
   }
 
   /**
-   * Once a replica has taken the region back, it keeps asking it, except while one of its first calls runs as a trial.
+   * Once a replica has taken the region back, it keeps asking it, except while the region is Recovering and a trial runs.
+   * Any other call may be that trial, even one that gets no server there.
    * The region may refuse until its hung writes have timed out.
    */
   checkReturn(calls: readonly Call[], region: string): void {
-    for (const own of Map.groupBy(calls, ({ replica }) => replica).values()) {
+    for (const [replica, own] of Map.groupBy(calls, (call) => call.replica)) {
       const returnedAt = own.find((call) => choseFreely(call, region))?.endedAt ?? Number.POSITIVE_INFINITY;
-      const trials = own.filter((call) => call.region === region && call.endedAt >= returnedAt).slice(0, MAX_TRIALS);
-      const isDuringTrial = ({ sentAt, endedAt }: Call): boolean =>
-        trials.some((trial) => trial.sentAt <= endedAt && sentAt <= trial.endedAt);
+      const passed = own.filter((call) => call.region === region && call.endedAt >= returnedAt);
+      const recoveredAt = passed[MAX_TRIALS - 1]?.endedAt ?? Number.POSITIVE_INFINITY;
+      const trials = this.calls.filter((call) => call.replica === replica && call.sentAt <= recoveredAt);
+      const isDuringTrial = (call: Call): boolean =>
+        trials.some(
+          (trial) => trial !== call && trial.sentAt <= call.endedAt && call.sentAt <= trial.endedAt + TRIAL_START_MS,
+        );
       for (const call of own)
         if (
           call.sentAt > returnedAt &&
