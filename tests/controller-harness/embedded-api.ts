@@ -33,6 +33,8 @@ export async function openTestApi(options: {
   readonly groups?: readonly ApiGroup[];
   readonly gates?: FeatureGates;
   readonly store?: Store;
+  /** Keeps new UIDs apart from those in `store`, or in another cluster. */
+  readonly uidPrefix?: string;
 }): Promise<EmbeddedTestApi> {
   const { clock, random, groups = [] } = options;
   const admission = agonesAdmission({
@@ -53,7 +55,7 @@ export async function openTestApi(options: {
     groups,
     definitions,
     random,
-    uid: () => `uid-${++uids}`,
+    uid: () => `${options.uidPrefix ?? "uid"}-${++uids}`,
     clock,
     log: silentLogger,
     version: "0.0.0",

@@ -11,9 +11,12 @@ import type { Process, Timeline } from "./timeline.ts";
 
 /** How long a controller may act on an outdated number of replicas: the longest stall that a scenario injects, and some lag. */
 const MAX_STALENESS_MS = 25_000;
+/** Includes the rounding of timestamps to seconds. */
+const MAX_SKEW_MS = 4000;
 /** The default `maxSurge`. */
 const SURGE = 0.25;
 
+const createdAt = (object: KubeObject | undefined): number => Date.parse(object?.metadata.creationTimestamp ?? "");
 const ownerOf = (object: KubeObject | undefined): string => object?.metadata.ownerReferences?.[0]?.uid ?? "";
 
 export class ClusterOracle {
@@ -97,8 +100,12 @@ export class ClusterOracle {
     const { cordonedNode = "none" } = this.#records;
     const running = this.#serversOf(set).filter(({ stored }) => !isEnding(stored));
     const replicas = this.#recentReplicas(set);
-    // A server that has to move runs beside its replacement, within the surge.
-    const moving = running.filter(({ stored }) => stored?.status?.nodeName === cordonedNode).length;
+    // A server that has to move, or has been Ready for too long, runs beside its replacement, within the surge.
+    const maxAgeMs = (server.spec.lifetime?.maxReadySeconds ?? Number.POSITIVE_INFINITY) * 1000;
+    const moving = running.filter(
+      ({ stored }) =>
+        stored?.status?.nodeName === cordonedNode || createdAt(server) - createdAt(stored) >= maxAgeMs - MAX_SKEW_MS,
+    ).length;
     const surge = Math.ceil(this.#recentReplicas(ownerOf(this.#sets.get(set))) * SURGE);
     if (running.length > replicas + Math.min(moving, Math.max(1, surge)))
       this.#records.violation(

@@ -1,7 +1,9 @@
-/** The Pod of a game: its sidecar, and its game processes. With reuse, the node agent's `supervise` plays the runner. */
-import type { ReportRun } from "#api/core/supervision.ts";
-import { supervise } from "#cluster/node/pod/supervise.ts";
-import { HEALTH } from "./fleets.ts";
+/** The Pod of a game: its sidecar, its probes and its game processes. The node agent's `supervise` plays the runner. */
+import { type Container, DEFAULT_GRACE_SECONDS, type Pod, type PodSpec } from "#api/core/pod.ts";
+import type { Launch, ReportRun } from "#api/core/supervision.ts";
+import type { LiveContainer } from "#cluster/node/container-runtime.ts";
+import { awaitLaunch, supervise } from "#cluster/node/pod/supervise.ts";
+import { aborted } from "#runtime/runnable.ts";
 import { Game } from "./game.ts";
 import { setPodStatus } from "./kubernetes.ts";
 import { type Sidecar, type StateFile, startSidecar } from "./programs.ts";
@@ -10,45 +12,78 @@ import { checkStart } from "./run-oracle.ts";
 import type { Simulation } from "./simulation.ts";
 import { Process } from "./timeline.ts";
 
-const GRACE_MS = 10_000;
+export interface GameProcess {
+  readonly process: Process;
+  /** Resolves with the exit code, unless the Pod ends first. */
+  readonly exited: Promise<number>;
+  /** Resolves once it has opened its port. */
+  readonly listening?: Promise<void>;
+  boot(): void;
+  /** SIGTERM. */
+  stop(): Promise<void>;
+  exit(code: number): void;
+  /** Follows the GameServer, until either process ends. */
+  watch(sidecar: Sidecar): Promise<void>;
+  interfere?(): void;
+}
 
 export class GamePod {
   readonly record: ServerRecord;
+  readonly container: Container;
+  /** The container's files, which outlast its processes. */
+  readonly files = new Map<string, string>();
   sidecar: Sidecar;
-  game: Game;
+  /** The last process that was started. */
+  game: GameProcess | undefined;
   readonly #simulation: Simulation;
+  readonly #spec: PodSpec;
   /** The kubelet's and the runner's part. */
   readonly #process: Process;
   readonly #stateFile: StateFile = {};
+  #live: LiveContainer | undefined;
 
   constructor(simulation: Simulation, name: string) {
     this.#simulation = simulation;
     this.record = simulation.records.server(name);
+    const pod = simulation.api.objects.get("/pods", `default/${name}`)?.object as unknown as Pod;
+    this.#spec = pod.spec;
+    this.container = pod.spec.containers.find((each) => each.name === "game") as Container;
     this.#process = new Process(simulation.timeline, "cluster", name);
-    this.game = new Game(simulation, this);
     this.sidecar = this.#startSidecar();
     simulation.games.set(name, this);
   }
 
   boot(): void {
-    this.game.boot();
-    if (!this.record.stored?.spec.reuse) return void this.game.exited.then((code) => this.#end(code));
-    const probe = (): void => {
-      if (!this.sidecar.process.killed.aborted) this.sidecar.runs.probe();
-      this.#process.after(HEALTH.periodSeconds * 1000, probe);
-    };
-    this.#process.after(HEALTH.initialDelaySeconds * 1000, probe);
-    void this.#runGames();
+    this.#simulation.supervise(this.record.name, this.#runGames());
+    void this.#probe();
+  }
+
+  /** Adds a process without booting it, as for a server that is already Allocated. */
+  addGame(launch?: Launch): GameProcess {
+    const { workload, records } = this.#simulation;
+    if (this.game && !workload) checkStart(records, this.record);
+    this.game = workload?.newGame(this, launch) ?? new Game(this.#simulation, this);
+    void this.game.watch(this.sidecar);
+    return this.game;
+  }
+
+  /** The Pod is being deleted. */
+  async terminate(): Promise<void> {
+    if (this.#simulation.workload) {
+      this.#live?.stop();
+      await Promise.race([aborted(this.#process.killed), this.#process.sleep(this.#graceMs)]);
+    }
+    this.exit();
   }
 
   exit(): void {
     this.record.exited = true;
-    for (const process of [this.#process, this.game.process, this.sidecar.process]) process.kill();
+    for (const process of [this.#process, this.game?.process, this.sidecar.process]) process?.kill();
     this.#simulation.games.delete(this.record.name);
   }
 
   crash(): void {
-    this.game.exit(1);
+    this.game?.exit(1);
   }
 
   /** `kill -9` of the sidecar. The kubelet restarts it. */
@@ -66,25 +101,59 @@ export class GamePod {
     void setPodStatus(this.#simulation, this.record.name, exitCode);
   }
 
-  async #runGames(): Promise<void> {
-    const clock = this.#process;
-    for (let run = 1; ; run++) {
-      const { game } = this;
-      const live = {
-        id: "",
-        ended: game.exited.then((exitCode) => ({ exitCode, reason: "", finishedAt: clock.now() })),
-        stop: () => void game.stop(),
-        kill: () => game.exit(137),
-      };
-      const supervision = { run, graceMs: GRACE_MS, handler: () => this.#report, detached: clock.killed, clock };
-      const { exitCode, startsAgain } = await supervise(live, supervision).ended;
-      if (clock.killed.aborted) return;
-      if (!startsAgain) return this.#end(exitCode);
-      checkStart(this.#simulation.records, this.record);
-      this.game = new Game(this.#simulation, this);
-      void this.game.watch(this.sidecar);
-      this.game.boot();
+  get #graceMs(): number {
+    return (this.#spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000;
+  }
+
+  /** A game's own liveness probe always passes, and its startup probe passes once it listens. */
+  async #probe(): Promise<void> {
+    const { livenessProbe, startupProbe } = this.container;
+    if (livenessProbe?.httpGet?.path !== "/gshealthz") return;
+    const { initialDelaySeconds = 0, periodSeconds = 10 } = livenessProbe;
+    await this.#process.sleep(initialDelaySeconds * 1000);
+    if (startupProbe) await this.game?.listening;
+    for (;;) {
+      if (!this.sidecar.process.killed.aborted) this.sidecar.runs.probe();
+      await this.#process.sleep(periodSeconds * 1000);
     }
+  }
+
+  async #runGames(): Promise<void> {
+    for (let run = 1; ; run++) {
+      this.#live = this.#startRun(run);
+      const { exitCode, startsAgain } = await this.#live.ended;
+      if (this.#process.killed.aborted) return;
+      if (!startsAgain) return this.#end(exitCode);
+    }
+  }
+
+  #startRun(run: number): LiveContainer {
+    const clock = this.#process;
+    const { command = [], ports } = this.container;
+    const supervision = {
+      run,
+      ports,
+      graceMs: this.#graceMs,
+      handler: () => this.#report,
+      detached: clock.killed,
+      clock,
+    };
+    if (command.includes("launch"))
+      return awaitLaunch({ id: "", start: async (launch) => this.#startProcess(launch) }, supervision);
+    return command.includes("run") ? supervise(this.#startProcess(), supervision) : this.#startProcess();
+  }
+
+  #startProcess(launch?: Launch): LiveContainer {
+    const game = this.addGame(launch);
+    game.boot();
+    return {
+      id: "",
+      launch,
+      ended: game.exited.then((exitCode) => ({ exitCode, reason: "", finishedAt: this.#process.now() })),
+      stop: () => void game.stop(),
+      kill: () => game.exit(137),
+      waitForPort: async () => game.listening,
+    };
   }
 
   /** Some orders are lost, and some sidecars are killed in the middle of a change of runs. */
@@ -103,7 +172,7 @@ export class GamePod {
     const process = simulation.spawn("sidecar");
     const sidecar = startSidecar(simulation.network, process, this.record.name, this.#stateFile);
     simulation.supervise(process.name, sidecar.exited);
-    void this.game.watch(sidecar);
+    void this.game?.watch(sidecar);
     return sidecar;
   }
 }

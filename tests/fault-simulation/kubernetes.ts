@@ -28,24 +28,40 @@ export async function startKubernetes(simulation: Simulation): Promise<void> {
     if (!spec.nodeName || stopped.has(uid)) return;
     if (deletionTimestamp) {
       stopped.add(uid);
-      timeline.after(timeline.around(200), () => {
-        games.get(name)?.exit();
+      timeline.after(timeline.around(200), async () => {
+        await games.get(name)?.terminate();
         void tried(client.delete(PODS, "default", name, { gracePeriodSeconds: 0, preconditions: { uid } }));
       });
-    } else if (!started.has(uid) && status?.phase !== "Running") {
+    } else if (!started.has(uid) && status?.phase === "Pending") {
       started.add(uid);
       timeline.after(timeline.around(300), () => {
-        if (stopped.has(uid)) return;
+        const stored = simulation.api.objects.get("/pods", `default/${name}`)?.object as unknown as Pod | undefined;
+        if (stopped.has(uid) || stored?.status?.phase !== "Pending" || games.has(name)) return;
         void setPodStatus(simulation, name);
         new GamePod(simulation, name).boot();
       });
     }
   };
-  pods.addHandler({ add: sync, update: sync, delete: ({ metadata }) => games.get(metadata.name ?? "")?.exit() });
+  // A restore can bring the Pod back.
+  const forget = ({ metadata: { name = "", uid } }: Pod): void => {
+    games.get(name)?.exit();
+    started.delete(uid);
+    stopped.delete(uid);
+  };
+  pods.addHandler({ add: sync, update: sync, delete: forget });
   timeline.repeat(COLLECTION_INTERVAL_MS, () => {
     deleteOrphans(simulation, GAMESERVERS, "agones.dev/gameservers", "agones.dev/gameserversets");
     deleteOrphans(simulation, PODS, "/pods", "agones.dev/gameservers");
   });
+}
+
+/** After a restore, the kubelets report what really runs. */
+export async function reportPods(simulation: Simulation): Promise<void> {
+  for (const {
+    metadata: { name = "" },
+    spec,
+  } of simulation.stored<Pod>("/pods"))
+    if (spec.nodeName) await setPodStatus(simulation, name, simulation.games.has(name) ? undefined : 137);
 }
 
 /** The game's container runs, unless it has an `exitCode`. */

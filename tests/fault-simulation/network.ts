@@ -5,6 +5,7 @@ import type { KubeObject, WatchEvent } from "#api/meta/object.ts";
 import { statusError } from "#api/meta/status.ts";
 import { retryingTransport } from "#kube/transport/retrying-transport.ts";
 import { type Transport, TransportError, type TransportRequest } from "#kube/transport/transport.ts";
+import type { HttpTransport } from "#kube/transport/transport-http.ts";
 import { inProcessTransport } from "#kube/transport/transport-in-process.ts";
 import { Semaphore } from "#runtime/semaphore.ts";
 import { Seats } from "./seats.ts";
@@ -117,7 +118,7 @@ export class Network {
 
 /** One connection pool of a process. It stands in for `httpsTransport`. */
 export class Link {
-  readonly transport: Transport;
+  readonly transport: HttpTransport;
   /** Requests are dropped without an error until this time. */
   droppedUntil = 0;
   /** Watch events are held back until this time. */

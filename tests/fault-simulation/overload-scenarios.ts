@@ -1,5 +1,5 @@
 /** Scenarios with more callers than the API can serve. Each leaves after a second, and some announce that deadline. */
-import type { Outcome } from "./callers.ts";
+import type { Outcome, Request } from "./callers.ts";
 import { checkRecovery } from "./final-checks.ts";
 import { createPool } from "./fleets.ts";
 import { GamePod } from "./game-pod.ts";
@@ -17,7 +17,8 @@ const BURSTS = [
   { announcing: 0, aggregated: true, maxLeaked: 30 },
   { announcing: 0.5, aggregated: false, maxLeaked: 30 },
 ];
-const OVERLOAD = { factors: [2, 5, 20], durationMs: 15_000, maxLeakedFraction: 0.01, minThroughputFraction: 0.7 };
+const OVERLOAD = { durationMs: 15_000, maxLeakedFraction: 0.01, minThroughputFraction: 0.7 };
+const OVERLOADS = [2, 5, 20].flatMap((factor) => [1, 0, 0.5].map((announcing) => ({ factor, announcing })));
 const CALIBRATION = { callers: 16, warmUpMs: 1000, durationMs: 4000 };
 
 /** Either the API server or the allocators' own throttling limits the cluster to about `perSecond` requests. */
@@ -45,23 +46,33 @@ async function chooseCallers(simulation: Simulation, servers: number, announcing
   const options = timeline.pick([{}, {}, { keyed: true }, { waitSeconds: 10 }]);
   Object.assign(variant, options, { announcing, aggregated, fleets: pools.length });
   for (const pool of pools) await createPool(simulation, pool, servers / pools.length);
-  const request = () => callers.request({ ...options, fleet: timeline.pick(pools) });
+  const requests: Request[] = [];
+  const request = (): Request => {
+    requests.push(callers.request({ ...options, fleet: timeline.pick(pools) }));
+    return requests.at(-1) as Request;
+  };
   return {
+    requests,
     patient: (): Promise<Outcome> => request().send(),
     impatient: (): Promise<Outcome> =>
       request().send({ patienceMs: PATIENCE_MS, announcesDeadline: timeline.chance(announcing), aggregated }),
   };
 }
 
-/** Lets the allocators finish, and returns the number of servers that were allocated to no one. Their games then start. */
-async function countLeaked(simulation: Simulation): Promise<number> {
+/**
+ * Lets the allocators finish, and returns the number of servers that were allocated to no one. Their games then start.
+ * Those of `returning` that have a key first repeat it. A key exists for that, so a server that the repeat collects has not leaked.
+ */
+async function countLeaked(simulation: Simulation, returning: readonly Request[] = []): Promise<number> {
   const { records, timeline, callers, games } = simulation;
   await simulation.expectWithin(60_000, "every call finishes", () => callers.unfinished.values().next().value?.id);
   await timeline.sleep(5000);
+  for (const { record, send } of returning)
+    if (record.keyed && record.received.size === 0 && record.allocations.length > 0) await send();
   const leaked = [...records.requests.values()].flatMap(({ received, allocations }) =>
     received.size === 0 ? allocations : [],
   );
-  for (const { server } of leaked) if (!games.has(server.name)) new GamePod(simulation, server.name);
+  for (const { server } of leaked) if (!games.has(server.name)) new GamePod(simulation, server.name).addGame();
   records.totals.leaked = leaked.length;
   return leaked.length;
 }
@@ -106,8 +117,8 @@ export const overload: Scenario = {
   run: async (simulation) => {
     const { timeline, records } = simulation;
     simulation.matchesEnd = false;
-    const { patient, impatient } = await chooseCallers(simulation, 1300, timeline.pick([0, 0.5, 1]));
-    const factor = timeline.pick(OVERLOAD.factors);
+    const { factor, announcing } = timeline.caseOf(OVERLOADS);
+    const { patient, impatient, requests } = await chooseCallers(simulation, 1300, announcing);
     Object.assign(simulation.variant, { factor });
     const capacity = await measureCapacity(simulation, patient);
     // Let the deferred events of the calibration drain.
@@ -118,7 +129,7 @@ export const overload: Scenario = {
     stop();
     const served = (await Promise.all(calls)).filter((outcome) => outcome === "Allocated").length;
     const throughput = (served * 1000) / OVERLOAD.durationMs;
-    const leaked = await countLeaked(simulation);
+    const leaked = await countLeaked(simulation, requests);
     records.totals["percent of capacity served"] = Math.round((100 * throughput) / capacity);
     // Most leaks come at the start of an overload, however mild, so a milder one is allowed as many as a fivefold one.
     if (leaked > calls.length * Math.max(1, 5 / factor) * OVERLOAD.maxLeakedFraction)

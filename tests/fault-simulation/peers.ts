@@ -1,11 +1,12 @@
 /** The gRPC connections from one cluster's allocators to those of another, and what can go wrong with them. */
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { arrivingNow, newCall } from "#allocation/call.ts";
-import { failureOf } from "#allocation/failure.ts";
-import type { Input, Method } from "#allocation/matches/service.ts";
+import { failureOf, Refusal } from "#allocation/failure.ts";
+import { type Input, type Method, NEEDED_PERMISSION } from "#allocation/matches/service.ts";
 import { type Connection, NOT_SENT } from "#allocation/route/remote-connection.ts";
 import { Access } from "#allocation/serve/access.ts";
 import { allocateCall } from "#allocation/serve/allocate-call.ts";
+import type { Permission } from "#api/allocation/permissions.ts";
 import { timeoutMs as parseTimeout } from "#net/grpc/grpc-timeout.ts";
 import { RPC_CODES, type RpcCode } from "#net/grpc/rpc-error.ts";
 import { type AllocationRequest, AllocationService } from "#proto/gen/allocation/allocation_pb.ts";
@@ -48,6 +49,8 @@ export class Peer {
   readonly oneWayMs: number;
   readonly connections = new Set<PeerConnection>();
   faults: PeerFaults = {};
+  /** What it grants to the credentials of the policy. */
+  permissions: readonly Permission[] = ["read", "end"];
 
   constructor(cluster: Simulation, oneWayMs: number) {
     this.cluster = cluster;
@@ -159,7 +162,16 @@ class PeerConnection implements Connection {
       ...newCall({}, { timing: arrivingNow(process, timeoutMs), signal }, process),
       callerName: this.#client.name,
     };
-    return matches(method, request, call).catch((error: unknown) => {
+    const access = new Access({
+      gates,
+      clock: process,
+      log,
+      clientPermissions: new Map([["*", this.#peer.permissions]]),
+    });
+    const identity = { caller: { name: this.#client.name }, address: this.#client.name };
+    const permitted = access.permit(identity, request.namespace, NEEDED_PERMISSION[method]);
+    const reply = "code" in permitted ? Promise.reject(new Refusal(permitted)) : matches(method, request, call);
+    return reply.catch((error: unknown) => {
       const { code, message, info } = failureOf(error);
       const details = [{ desc: ErrorInfoSchema, value: { ...info, domain: "stadion.dev" } }];
       throw new ConnectError(message, RPC_CODES[code as RpcCode], {}, details);
@@ -191,7 +203,8 @@ class PeerConnection implements Connection {
     if (!error) return response;
     const { code, message, errorInfo } = error;
     const details = [{ desc: ErrorInfoSchema, value: { ...errorInfo, domain: "stadion.dev" } }];
-    throw left.signal.aborted ? deadline : new ConnectError(message, code, { "grpc-status": `${code}` }, details);
+    const trailers = { "grpc-status": `${code}`, "grpc-message": encodeURIComponent(message) };
+    throw left.signal.aborted ? deadline : new ConnectError(message, code, trailers, details);
   }
 
   #toServer(arrive: () => void): void {

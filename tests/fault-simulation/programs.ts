@@ -1,37 +1,38 @@
-/** Stadion's programs, wired as in `src/bin/`, without their listeners. */
-
-import type { Pipeline } from "#allocation/pipeline.ts";
+/** Stadion's programs, from their own flags and wiring, on the simulated network. */
+import type { ConnectRouter } from "@connectrpc/connect";
+import type { Pipeline, PipelineOptions } from "#allocation/pipeline.ts";
+import { openProcessorServer } from "#allocation/processor/processor-server.ts";
 import { RemoteEndpoint } from "#allocation/route/remote-endpoint.ts";
-import { wireAllocator } from "#allocation/wire-allocator.ts";
-import { GAMESERVERS } from "#api/agones/resources.ts";
-import { portRanges } from "#controllers/ports/port-range.ts";
+import { openAllocatorService } from "#allocation/serve/allocator-service.ts";
+import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { createClient } from "#kube/api-client.ts";
-import { createEventRecorder } from "#kube/runtime/event-recorder.ts";
 import { createLeaderElector, LeadershipLost } from "#kube/runtime/leader-election.ts";
-import { createInformer } from "#kube/runtime/shared-informer.ts";
-import { fencedTransport, untilDeposed, WriteFence } from "#kube/runtime/write-fence.ts";
-import { EVENTS_ROUTE, routedTransport } from "#kube/transport/routed-transport.ts";
-import { type RequestRate, throttledTransport } from "#kube/transport/throttled-transport.ts";
-import type { Transport } from "#kube/transport/transport.ts";
+import { untilDeposed, WriteFence } from "#kube/runtime/write-fence.ts";
+import type { RequestRate } from "#kube/transport/throttled-transport.ts";
 import { wireControllers } from "#manager/controllers.ts";
+import type { openDualProtocolServer } from "#net/connect/dual-protocol-server.ts";
+import { type Config, type Options, readConfig } from "#runtime/config.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
-import { aborted, type Runnable, runGroups } from "#runtime/runnable.ts";
-import { informerSource, trimGameServer } from "#sdkserver/game-server-source.ts";
-import { GameRuns } from "#sdkserver/runs/game-runs.ts";
-import { SIDECAR_CONNECTIONS } from "#sdkserver/sidecar/sidecar.ts";
-import { detectStalledWatch } from "#sdkserver/stalled-watch.ts";
+import { runGroups, whileOpen } from "#runtime/runnable.ts";
+import type { GameRuns } from "#sdkserver/runs/game-runs.ts";
+import { SIDECAR_CONNECTIONS, wireSidecar } from "#sdkserver/sidecar/sidecar.ts";
 import { restoredState, storedAsJson } from "#sdkserver/writes/stored-changes.ts";
-import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { configuredAllocator, inProcessAllocator, processorElector } from "../../src/bin/wiring/allocation.ts";
+import { CONTROLLER_LEASE, controllerOptions } from "../../src/bin/wiring/controller.ts";
+import { apiTransports } from "../../src/bin/wiring/kubernetes-surface.ts";
+import { ALLOCATOR, PROCESSOR } from "../../src/bin/wiring/settings-allocation.ts";
+import { CONTROLLER } from "../../src/bin/wiring/settings-kubernetes.ts";
 import { Link, type Network } from "./network.ts";
 import type { Peer } from "./peers.ts";
+import { connectToProcessor } from "./processor-connection.ts";
+import type { Simulation } from "./simulation.ts";
 import type { Process } from "./timeline.ts";
 
 /** The chart's `numWorkers`. */
 const WORKERS = 100;
-const EVENT_CONNECTIONS = 8;
-/** Fewer ports than servers in the larger scenarios, so that nodes reuse numbers. */
-const PORTS = { min: 7000, max: 7059 };
-const POD_OPTIONS = { version: "0.0.0", sidecar: { image: "sdk", requestsRateLimit: "500ms" } };
+/** The chart's limit for all replicas on a cluster without its priority levels. */
+const WAITING_ALLOCATIONS = 40;
+const NO_SOCKET = { port: 0, close: async (): Promise<void> => {} };
 
 export interface Program {
   readonly process: Process;
@@ -40,53 +41,114 @@ export interface Program {
   readonly exited: Promise<void>;
 }
 
-/** Each API group has its own rate limit, and Events also their own connections. */
-function limited(network: Network, process: Process, link: Link, rate: RequestRate): Transport {
-  const events = new Link(network, process, EVENT_CONNECTIONS);
-  return routedTransport((route) =>
-    throttledTransport((route === EVENTS_ROUTE ? events : link).transport, rate, process),
+function configOf<T extends Options>(options: T, rate: RequestRate, ...flags: string[]): Config<T> {
+  const limits = [`--api-server-qps=${rate.perSecond}`, `--api-server-qps-burst=${rate.burst}`];
+  return readConfig(options, {
+    argv: ["--pod-namespace=default", `--num-workers=${WORKERS}`, ...limits, ...flags],
+    env: {},
+  });
+}
+
+function connect(network: Network, process: Process, config: Parameters<typeof apiTransports>[1], fence?: WriteFence) {
+  const links = new Map<string, Link>();
+  const { main, leases } = apiTransports(
+    (connections, purpose) => links.getOrInsert(purpose, new Link(network, process, connections)).transport,
+    config,
+    { connections: WORKERS, fence, clock: process },
   );
+  return {
+    client: createClient(main),
+    leases: createClient(leases),
+    link: links.get("main") as Link,
+    leaseLink: links.get("leases") as Link,
+  };
+}
+
+const endpointsIn =
+  ({ peers }: Simulation, process: Process): PipelineOptions["endpointsOf"] =>
+  ({ allocationEndpoints = [] }) =>
+    allocationEndpoints.map(
+      (name) => new RemoteEndpoint(name, () => (peers.get(name) as Peer).connect(process), process),
+    );
+
+function ignoreLostLease(error: unknown): void {
+  if (!(error instanceof LeadershipLost)) throw error;
 }
 
 export interface Allocator extends Program, Pick<Pipeline, "allocate" | "matches" | "checkApi"> {
   /** True once it would pass its readiness check. */
   ready: boolean;
+  /** The handler of its HTTP listener, once it is ready. */
+  serve?: Parameters<typeof openDualProtocolServer>[0];
 }
 
-/** The chart's limit for all replicas on a cluster without its priority levels. */
-const WAITING_ALLOCATIONS = 40;
-
-/** `peers` has the cluster behind each endpoint that a policy may name. */
-export function startAllocator(
-  network: Network,
-  process: Process,
-  rate: RequestRate,
-  peers: ReadonlyMap<string, Peer>,
-  replicas: number,
-): Allocator {
-  const link = new Link(network, process, WORKERS);
-  const client = createClient(limited(network, process, link, rate));
-  const { allocate, matches, checkApi, runnables } = wireAllocator({
-    client,
-    gates,
-    maxApiWaits: Math.floor(WAITING_ALLOCATIONS / replicas),
-    endpointsOf: ({ allocationEndpoints = [] }) =>
-      allocationEndpoints.map(
-        (name) => new RemoteEndpoint(name, () => (peers.get(name) as Peer).connect(process), process),
-      ),
-    clock: process,
-    log,
-  });
-  const serving: Runnable = {
-    name: "readiness",
-    run: (signal) => {
-      allocator.ready = true;
-      return aborted(signal);
+export function startAllocator(simulation: Simulation, process: Process): Allocator {
+  const { network, settings, processors } = simulation;
+  const flags = [
+    "--client-permissions=*=read+end",
+    `--feature-gates=ProcessorAllocator=${settings.hasProcessor ?? false}`,
+  ];
+  const config = configOf(ALLOCATOR.options, settings.allocatorRate, ...flags);
+  const { client, link } = connect(network, process, config);
+  const common = { gates: parseFeatureGates(config.featureGates), clock: process, log };
+  const pipeline = configuredAllocator(
+    { ...config, maxWaitingAllocations: Math.floor(WAITING_ALLOCATIONS / settings.allocators) },
+    {
+      ...common,
+      surface: { client },
+      endpointsOf: endpointsIn(simulation, process),
+      processors: {
+        addresses: async () => Object.keys(processors),
+        connect: (index) => connectToProcessor(process, processors[Number(index)] as Processor),
+      },
     },
-  };
-  const exited = runGroups([runnables, [serving]], new AbortController().signal, log);
-  const allocator: Allocator = { process, link, exited, allocate, matches, checkApi, ready: false };
+  );
+  const listener = whileOpen("allocator service", () =>
+    openAllocatorService(
+      { ...pipeline, ...common, clientPermissions: config.clientPermissions, httpPort: 0 },
+      async (serve) => {
+        Object.assign(allocator, { serve, ready: true });
+        return NO_SOCKET;
+      },
+    ),
+  );
+  const exited = runGroups([pipeline.runnables, [listener]], new AbortController().signal, log);
+  const allocator: Allocator = { ...pipeline, process, link, exited, ready: false };
   return allocator;
+}
+
+export interface Processor extends Program {
+  readonly routes: Promise<(router: ConnectRouter) => void>;
+}
+
+export function startProcessor(simulation: Simulation, process: Process): Processor {
+  // Only Agones' clients need frequent pulls, which would take much of a run's time.
+  const config = configOf(PROCESSOR.options, simulation.settings.allocatorRate, "--pull-interval=10s");
+  const fence = new WriteFence(process);
+  const { client, leases, link } = connect(simulation.network, process, config, fence);
+  const common = { gates: parseFeatureGates(config.featureGates), clock: process, log };
+  const endpointsOf = endpointsIn(simulation, process);
+  const { allocate, runnables } = inProcessAllocator(config, {
+    ...common,
+    surface: { client },
+    endpointsOf,
+    isProcessor: true,
+  });
+  const routes = Promise.withResolvers<Awaited<Processor["routes"]>>();
+  const server = openProcessorServer(
+    { ...common, allocate, port: 0, pullIntervalMs: config.pullInterval },
+    async (served) => {
+      routes.resolve(served);
+      return NO_SOCKET;
+    },
+  );
+  const leading = whileOpen("processor", async () => {
+    (await server).lead();
+    return server;
+  });
+  const groups = [runnables, [processorElector(leases, config, { ...common, fence })], [leading]];
+  const exited = untilDeposed(fence, runGroups(groups, new AbortController().signal, log)).catch(ignoreLostLease);
+  return { process, link, exited, routes: routes.promise };
 }
 
 export interface Controller extends Program {
@@ -96,30 +158,16 @@ export interface Controller extends Program {
 }
 
 /** The process's name is its identity in the Lease. */
-export function startController(network: Network, process: Process, rate: RequestRate): Controller {
-  const [link, leaseLink] = [new Link(network, process, WORKERS), new Link(network, process, 1)];
+export function startController({ network, settings }: Simulation, process: Process): Controller {
+  // Fewer ports than servers in the larger scenarios, so that nodes reuse numbers.
+  const config = configOf(CONTROLLER.options, settings.controllerRate, "--min-port=7000", "--max-port=7059");
   const fence = new WriteFence(process);
-  const elector = createLeaderElector(createClient(leaseLink.transport), {
-    namespace: "default",
-    name: "controller",
-    identity: process.name,
-    fence,
-    clock: process,
-    log,
-  });
-  const { groups } = wireControllers({
-    client: createClient(fencedTransport(limited(network, process, link, rate), fence)),
-    gates,
-    ranges: portRanges(PORTS),
-    workers: WORKERS,
-    pod: POD_OPTIONS,
-    clock: process,
-    log,
-  });
+  const { client, leases, link, leaseLink } = connect(network, process, config, fence);
+  const lease = { namespace: config.podNamespace, name: CONTROLLER_LEASE, identity: process.name };
+  const elector = createLeaderElector(leases, { ...lease, fence, clock: process, log });
+  const { groups } = wireControllers({ ...controllerOptions(config), client, clock: process, log });
   const stop = new AbortController();
-  const exited = untilDeposed(fence, runGroups([[elector], ...groups], stop.signal, log)).catch((error: unknown) => {
-    if (!(error instanceof LeadershipLost)) throw error;
-  });
+  const exited = untilDeposed(fence, runGroups([[elector], ...groups], stop.signal, log)).catch(ignoreLostLease);
   return { process, link, leaseLink, exited, terminate: () => stop.abort() };
 }
 
@@ -135,20 +183,15 @@ export interface StateFile {
 export function startSidecar(network: Network, process: Process, name: string, file: StateFile): Sidecar {
   const { timeline } = network;
   const link = new Link(network, process, SIDECAR_CONNECTIONS);
-  const client = createClient(link.transport);
-  const common = { namespace: "default", clock: process, log };
-  const fieldSelector = `metadata.name=${name}`;
-  const informer = createInformer(client, GAMESERVERS, { ...common, fieldSelector, transform: trimGameServer });
-  const recorder = createEventRecorder(client, { ...common, component: "gameserver-sidecar" });
   const resumed = file.content !== undefined;
   const kept = restoredState(file.content);
   file.content = storedAsJson(kept);
-  const runs = new GameRuns({
-    ...common,
+  const { informer, recorder, runs } = wireSidecar({
+    namespace: "default",
     name,
-    source: informerSource(informer),
-    writer: detectStalledWatch(client, informer, process),
-    recorder,
+    client: createClient(link.transport),
+    clock: process,
+    log,
     intervalMs: 500,
     resumed,
     kept,

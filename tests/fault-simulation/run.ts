@@ -1,5 +1,6 @@
 /** Runs one scenario with one seed. */
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
+import { virtualizeGlobals } from "./globals.ts";
 import { flood, shortage, slowFleet } from "./isolation-scenarios.ts";
 import { matches } from "./match-scenario.ts";
 import { chaos, failover, steady } from "./mixed-scenarios.ts";
@@ -49,39 +50,39 @@ export interface Result {
 export const repeatCommand = (name: ScenarioName, seed: number): string =>
   `npm run test:soak -- fault-simulation --scenario ${name} --seed ${seed} --runs 1`;
 
-/** Replaces `Math.random` while it runs, because the product's jitter and names default to it. Run one at a time. */
-export async function simulate(name: ScenarioName, seed: number): Promise<Result> {
-  const scenario = SCENARIOS[name];
+/** Run one at a time, because it replaces the process's timers and randomness. */
+export async function runScenario(scenario: Scenario, seed: number): Promise<Simulation> {
   const timeline = new Timeline(seed);
   const settings = scenario.settings(timeline);
   const clock = new Process(timeline, "cluster", "cluster");
-  const { random } = Math;
-  Math.random = timeline.random;
+  const restoreGlobals = virtualizeGlobals(timeline, clock);
   try {
-    const openApi = () => openTestApi({ clock, random: timeline.random });
-    const api = await openApi();
-    const simulation = new Simulation(timeline, clock, api, settings);
-    for (const endpoint of scenario.peers?.(timeline) ?? []) simulation.addPeer(endpoint, await openApi());
-    const { records, network, digest } = simulation;
+    const openApi = (uidPrefix: string) => openTestApi({ clock, random: timeline.random, uidPrefix });
+    const simulation = new Simulation(timeline, clock, await openApi("home"), settings);
+    for (const endpoint of scenario.peers?.(timeline) ?? []) simulation.addPeer(endpoint, await openApi(endpoint));
     await timeline
       .run(simulation.start().then(() => scenario.run(simulation)))
-      .catch((error: Error) => records.violation("the scenario completes", `${error.stack}`));
-    const violations = [...records.violations].map(
-      ([rule, { first, count }]) => `Violated ${count}×: ${rule}\n${first}`,
-    );
-    const report = [
-      `Scenario ${name} failed with seed ${seed}. To repeat it: ${repeatCommand(name, seed)}`,
-      `Settings: ${JSON.stringify({ ...settings, ...simulation.variant })}`,
-      ...violations,
-    ];
-    await api.close();
+      .catch((error: Error) => simulation.records.violation("the scenario completes", `${error.stack}`));
+    await simulation.api.close();
     for (const { cluster } of simulation.peers.values()) await cluster.api.close();
-    return {
-      failure: violations.length > 0 ? report.join("\n") : undefined,
-      totals: { ...records.totals, "API requests": network.totals.requests, "API failures": network.totals.failures },
-      digest: digest.copy().digest("hex"),
-    };
+    return simulation;
   } finally {
-    Math.random = random;
+    restoreGlobals();
   }
+}
+
+export async function simulate(name: ScenarioName, seed: number): Promise<Result> {
+  const simulation = await runScenario(SCENARIOS[name], seed);
+  const { records, network, digest, settings } = simulation;
+  const violations = [...records.violations].map(([rule, { first, count }]) => `Violated ${count}×: ${rule}\n${first}`);
+  const report = [
+    `Scenario ${name} failed with seed ${seed}. To repeat it: ${repeatCommand(name, seed)}`,
+    `Settings: ${JSON.stringify({ ...settings, ...simulation.variant })}`,
+    ...violations,
+  ];
+  return {
+    failure: violations.length > 0 ? report.join("\n") : undefined,
+    totals: { ...records.totals, "API requests": network.totals.requests, "API failures": network.totals.failures },
+    digest: digest.copy().digest("hex"),
+  };
 }

@@ -84,7 +84,7 @@ test.for([1, 2])("requests leave a partly failed cluster (seed %i)", { tags: "sl
   expect((await run("partial-outage", seed))["of those, moved"]).toBeGreaterThan(100);
 });
 
-// Seed 5 has three replicas, five fleets, and callers that send no deadline.
+// Five times the capacity, from callers that send their deadline and from callers that do not.
 test.each([4, 5])(
   "sustained overload keeps the throughput and leaks few servers, seed %i",
   { tags: "slow" },

@@ -4,19 +4,30 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
 import type { Lease } from "#api/core/resources.ts";
+import type { Launch } from "#api/core/supervision.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import type { Change } from "#cluster/store/objects.ts";
+import { MemoryStore } from "#cluster/store/testing/memory-store.ts";
 import { createClient } from "#kube/api-client.ts";
 import type { Client } from "#kube/client.ts";
 import type { RequestRate } from "#kube/transport/throttled-transport.ts";
-import type { EmbeddedTestApi } from "#tests/controller-harness/embedded-api.ts";
+import { type EmbeddedTestApi, openTestApi } from "#tests/controller-harness/embedded-api.ts";
+import { CONTROLLER_LEASE } from "../../src/bin/wiring/controller.ts";
 import { Callers } from "./callers.ts";
 import { ClusterOracle } from "./cluster-oracle.ts";
-import type { GamePod } from "./game-pod.ts";
-import { startKubernetes } from "./kubernetes.ts";
+import type { GamePod, GameProcess } from "./game-pod.ts";
+import { reportPods, startKubernetes } from "./kubernetes.ts";
 import { type Conditions, Link, Network } from "./network.ts";
 import { Peer } from "./peers.ts";
-import { type Allocator, type Controller, startAllocator, startController } from "./programs.ts";
+import {
+  type Allocator,
+  type Controller,
+  type Processor,
+  type Program,
+  startAllocator,
+  startController,
+  startProcessor,
+} from "./programs.ts";
 import { Records } from "./records.ts";
 import { ServerOracle } from "./server-oracle.ts";
 import { Process, type Role, type Timeline } from "./timeline.ts";
@@ -27,12 +38,20 @@ export interface Settings extends Readonly<Conditions> {
   readonly controllerRate: RequestRate;
   /** The largest difference between two clocks. */
   readonly skewMs: number;
+  readonly hasProcessor?: boolean;
+}
+
+/** A scenario's own games, in place of `Game` and the `ServerOracle` that knows its habits. They get their Pod's grace period. */
+export interface Workload {
+  newGame(pod: GamePod, launch: Launch | undefined): GameProcess;
+  /** Called at each commit. `server` is undefined for a deletion. */
+  observe(name: string, server: GameServer | undefined): void;
 }
 
 export class Simulation {
   readonly timeline: Timeline;
   readonly settings: Settings;
-  readonly api: EmbeddedTestApi;
+  api: EmbeddedTestApi;
   readonly network: Network;
   /** The clock and the client of Kubernetes and its users. Their requests never fail. */
   readonly clock: Process;
@@ -42,6 +61,7 @@ export class Simulation {
   readonly callers = new Callers(this);
   readonly allocators: Allocator[] = [];
   readonly controllers: Controller[] = [];
+  readonly processors: Processor[] = [];
   /** The other clusters, by the endpoint that a policy names. */
   readonly peers = new Map<string, Peer>();
   readonly games = new Map<string, GamePod>();
@@ -52,7 +72,8 @@ export class Simulation {
   /** Whether games make SDK calls at random, and while they are being allocated. */
   gamesInterfere = false;
   matchesEnd = true;
-  readonly #clusterOracle: ClusterOracle;
+  workload: Workload | undefined;
+  #clusterOracle: ClusterOracle;
   readonly #spawned: Partial<Record<Role, number>>;
 
   /** `home` is the cluster that forwards requests to this one. */
@@ -62,16 +83,17 @@ export class Simulation {
     this.settings = settings;
     this.api = api;
     this.clock = clock;
-    this.network = new Network(timeline, api.handler, { ...settings, failureRates: {} });
+    this.network = new Network(timeline, (request) => this.api.handler(request), { ...settings, failureRates: {} });
     this.client = createClient(new Link(this.network, clock, 1000).transport);
     this.records = new Records(timeline, home?.records);
     this.serverOracle = new ServerOracle(this.records, timeline, settings.skewMs);
     this.#clusterOracle = new ClusterOracle(this.records, timeline);
     this.#connectOracles();
+    this.network.onWriteSent.push((sender, request) => this.#clusterOracle.observeWriteSent(sender, request));
     this.network.onWriteSent.push((sender, { path }) => {
       if (!this.gamesInterfere || sender.role !== "allocator" || !timeline.chance(0.15)) return;
       const name = /\/gameservers\/(.+)/.exec(path)?.[1] ?? "";
-      timeline.after(timeline.around(settings.writeLatencyMs), () => this.games.get(name)?.game.interfere());
+      timeline.after(timeline.around(settings.writeLatencyMs), () => this.games.get(name)?.game?.interfere?.());
     });
   }
 
@@ -85,7 +107,29 @@ export class Simulation {
     for (const { cluster } of this.peers.values()) await cluster.start();
     await startKubernetes(this);
     for (let index = 0; index < this.settings.allocators; index++) this.#startAllocator(index);
-    for (const index of [0, 1]) this.#startController(index);
+    for (const index of [0, 1]) this.#startReplica(this.controllers, index, "controller", startController);
+    if (this.settings.hasProcessor)
+      for (const index of [0, 1]) this.#startReplica(this.processors, index, "allocator", startProcessor);
+  }
+
+  /** Takes a snapshot of etcd. The function that it returns restores it, with the revision raised as Kubernetes advises. */
+  snapshot(): () => Promise<void> {
+    const { clock, timeline, api } = this;
+    const rows = api.objects.collections().flatMap((collection) =>
+      api.objects.list(collection).map((stored) => {
+        const { namespace = "", name } = (stored.object as unknown as KubeObject).metadata;
+        return { key: `${collection}/${namespace}/${name}`, revision: stored.revision, value: stored.encoded() };
+      }),
+    );
+    const store = new MemoryStore({}, rows, api.objects.revision("/pods") + 1e9);
+    return async () => {
+      this.api = await openTestApi({ clock, random: timeline.random, store, uidPrefix: `restored-${clock.now()}` });
+      // Its checks assume that no commit is lost, so from here on it only follows the leader.
+      this.#clusterOracle = new ClusterOracle(new Records(timeline), timeline);
+      this.#connectOracles();
+      await api.close();
+      await reportPods(this);
+    };
   }
 
   get leader(): Controller | undefined {
@@ -115,8 +159,7 @@ export class Simulation {
   }
 
   #startAllocator(index: number): void {
-    const { allocatorRate, allocators } = this.settings;
-    const allocator = startAllocator(this.network, this.spawn("allocator"), allocatorRate, this.peers, allocators);
+    const allocator = startAllocator(this, this.spawn("allocator"));
     this.allocators[index] = allocator;
     this.supervise(allocator.process.name, allocator.exited);
     this.#restartAfterExit(allocator.process, () => this.#startAllocator(index));
@@ -125,14 +168,19 @@ export class Simulation {
     });
   }
 
-  #startController(index: number): void {
-    const controller = startController(this.network, this.spawn("controller"), this.settings.controllerRate);
-    this.controllers[index] = controller;
+  #startReplica<T extends Program>(
+    replicas: T[],
+    index: number,
+    role: Role,
+    start: (simulation: Simulation, process: Process) => T,
+  ): void {
+    const process = this.spawn(role);
+    replicas[index] = start(this, process);
     this.supervise(
-      controller.process.name,
-      controller.exited.finally(() => controller.process.kill()),
+      process.name,
+      replicas[index].exited.finally(() => process.kill()),
     );
-    this.#restartAfterExit(controller.process, () => this.#startController(index));
+    this.#restartAfterExit(process, () => this.#startReplica(replicas, index, role, start));
   }
 
   #restartAfterExit(process: Process, start: () => void): void {
@@ -144,8 +192,9 @@ export class Simulation {
 
   #connectOracles(): void {
     const cluster = this.#clusterOracle;
-    this.network.onWriteSent.push((sender, request) => cluster.observeWriteSent(sender, request));
-    void this.#follow<Lease>("coordination.k8s.io/leases", (lease) => cluster.observeLease(lease));
+    void this.#follow<Lease>("coordination.k8s.io/leases", (lease) => {
+      if (lease.metadata.name === CONTROLLER_LEASE) cluster.observeLease(lease);
+    });
     void this.#follow<Pod>("/pods", (pod, { type }) => cluster.observePod(pod, type === "DELETED"));
     void this.#follow<Fleet>("agones.dev/fleets", (fleet) => cluster.observeFleet(fleet));
     void this.#follow<GameServerSet>("agones.dev/gameserversets", (set, { type }) =>
@@ -153,7 +202,11 @@ export class Simulation {
     );
     void this.#follow<GameServer>("agones.dev/gameservers", (server, { type, stored }, author) => {
       const { name = "" } = server.metadata;
-      this.serverOracle.observe(name, type === "DELETED" ? undefined : server, stored.revision, author);
+      const current = type === "DELETED" ? undefined : server;
+      if (this.workload) {
+        this.records.server(name).stored = current;
+        this.workload.observe(name, current);
+      } else this.serverOracle.observe(name, current, stored.revision, author);
       if (type === "ADDED") cluster.observeNewServer(server);
     });
   }

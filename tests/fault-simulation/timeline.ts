@@ -1,6 +1,7 @@
 /** Virtual time, and the processes that live in it. */
 import { setMaxListeners } from "node:events";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { crc32 } from "node:zlib";
 import type { Clock } from "#runtime/clock.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 
@@ -12,19 +13,12 @@ interface Timer {
   callback: (() => void) | undefined;
 }
 
-/** Runs one timer at a time and lets promises settle after each. All randomness comes from here, so a seed fixes the run. */
-export class Timeline {
-  /** True time, in milliseconds since the start. */
-  now = 0;
+/** A seeded sequence of random choices. */
+export class Dice {
   readonly random: () => number;
-  readonly #seed: number;
-  /** A binary heap. `FakeClock` sorts all timers for each one that it fires, which is too slow for thousands. */
-  readonly #timers: Timer[] = [];
-  #order = 0;
 
   constructor(seed: number) {
     this.random = seededRandom(seed);
-    this.#seed = seed;
   }
 
   chance(probability: number): boolean {
@@ -42,6 +36,24 @@ export class Timeline {
 
   pick<T>(values: readonly T[]): T {
     return values[Math.floor(this.random() * values.length)] as T;
+  }
+}
+
+/** A sequence of its own for one purpose, so that other choices do not shift it. */
+export const diceFor = (seed: number, purpose: string): Dice => new Dice(crc32(`${seed} ${purpose}`));
+
+/** Runs one timer at a time and lets promises settle after each. All randomness comes from here, so a seed fixes the run. */
+export class Timeline extends Dice {
+  /** True time, in milliseconds since the start. */
+  now = 0;
+  readonly #seed: number;
+  /** A binary heap. `FakeClock` sorts all timers for each one that it fires, which is too slow for thousands. */
+  readonly #timers: Timer[] = [];
+  #order = 0;
+
+  constructor(seed: number) {
+    super(seed);
+    this.#seed = seed;
   }
 
   /** The same throughout a run. Seed 1 gets the first case, and consecutive seeds cover them all. */
@@ -66,10 +78,10 @@ export class Timeline {
   }
 
   /** Calls `callback` at random times, `meanMs` apart on average, until the returned function is called. */
-  repeat(meanMs: number, callback: () => void): () => void {
+  repeat(meanMs: number, callback: () => void, dice: Dice = this): () => void {
     let cancel: () => void;
     const schedule = (): void => {
-      cancel = this.after(this.around(meanMs), () => {
+      cancel = this.after(dice.around(meanMs), () => {
         schedule();
         callback();
       });

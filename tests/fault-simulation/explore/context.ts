@@ -1,0 +1,61 @@
+/** What the games, backends, operators and faults of one run share. */
+import type { Entry, Observation } from "../judge/history.ts";
+import type { Simulation } from "../simulation.ts";
+import { type Dice, diceFor, type Timeline } from "../timeline.ts";
+import type { Feature } from "./features.ts";
+
+export const FLEET = "arena";
+export const [HOME, FAR] = ["eu", "us"];
+/** For this long, parties arrive and faults occur. */
+export const TRAFFIC_MS = 70_000;
+
+export class Context {
+  readonly timeline: Timeline;
+  /** By region. */
+  readonly clusters: ReadonlyMap<string, Simulation>;
+  readonly home: Simulation;
+  readonly history: Entry[];
+  /** The fraction of the backends' requests to each region that go wrong. */
+  readonly requestLoss = new Map<string, number>();
+  readonly #seed: number;
+  readonly #features: readonly Feature[];
+
+  constructor(home: Simulation, seed: number, features: readonly Feature[], history: Entry[]) {
+    this.timeline = home.timeline;
+    this.home = home;
+    this.clusters = new Map([
+      [HOME, home],
+      ...[...home.peers].map(([region, { cluster }]) => [region, cluster] as const),
+    ]);
+    this.history = history;
+    this.#seed = seed;
+    this.#features = features;
+  }
+
+  /** True if the run has any of them. */
+  readonly has = (...features: Feature[]): boolean => features.some((each) => this.#features.includes(each));
+
+  readonly record = (observation: Observation): void =>
+    void this.history.push({ ...observation, at: this.timeline.now });
+
+  dice(purpose: string): Dice {
+    return diceFor(this.#seed, purpose);
+  }
+
+  /** Runs `action` at random times while the traffic lasts. */
+  during(purpose: string, meanMs: number, action: (dice: Dice) => unknown): void {
+    const dice = this.dice(purpose);
+    const act = (): void => this.home.supervise(purpose, Promise.try(action, dice).then());
+    this.timeline.after(TRAFFIC_MS, this.timeline.repeat(meanMs, act, this.dice(`times of ${purpose}`)));
+  }
+
+  /** Resolves with false if the time runs out first. */
+  async waitUntil(limitMs: number, condition: () => unknown, intervalMs = 500): Promise<boolean> {
+    const deadline = this.timeline.now + limitMs;
+    while (!condition()) {
+      if (this.timeline.now >= deadline) return false;
+      await this.timeline.sleep(intervalMs);
+    }
+    return true;
+  }
+}

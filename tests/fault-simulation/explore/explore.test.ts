@@ -1,0 +1,46 @@
+import { expect, test } from "vitest";
+import { select } from "../judge/history.ts";
+import { describeFailure, explore } from "./explore.ts";
+import { type Feature, featuresOf, missingPairs, reduce } from "./features.ts";
+
+async function expectToPass(seed: number): Promise<void> {
+  const { history, failures } = await explore(seed);
+  const failure = failures.find(({ known }) => !known);
+  if (failure)
+    expect.fail(`${describeFailure(failure)}\nTo reduce it: npm run test:explore -- --runs 1 --seed ${seed}`);
+  expect(select(history, "finished").length).toBeGreaterThan(3);
+}
+
+test.for([3, 7])("players get good matches with the features of seed %i", expectToPass);
+
+test.for([1, 2, 4, 5, 6, 8])("players get good matches with the features of seed %i", { tags: "slow" }, expectToPass);
+
+test("a seed determines the whole history", { tags: "slow" }, async () => {
+  const features: Feature[] = [
+    "reuse",
+    "launch",
+    "regions",
+    "processor",
+    "lost-responses",
+    "allocator-kills",
+    "restore",
+  ];
+  expect(await explore(1, features)).toEqual(await explore(1, features));
+});
+
+test("seeds reach every allowed pair of features, and only allowed pairs count as missing", () => {
+  const missing = missingPairs([["reuse", "launch"]]);
+  expect(missing).toContainEqual(["reuse", "canary"]);
+  expect(missing).not.toContainEqual(["reuse", "launch"]);
+  expect(missing).not.toContainEqual(["liveness-probe", "writes-file"]);
+  expect(missingPairs(Array.from({ length: 1000 }, (_, seed) => featuresOf(seed)))).toEqual([]);
+});
+
+test("a failure is reduced to the features that cause it, and those that they need", async () => {
+  const fails = async (features: readonly Feature[]) => features.includes("canary") && features.includes("reuse");
+  expect(await reduce(["reuse", "keys", "release", "canary", "repeats", "crashes"], fails)).toEqual([
+    "reuse",
+    "release",
+    "canary",
+  ]);
+});

@@ -1,0 +1,118 @@
+/** What a seed can choose, and which choices go together. */
+import { diceFor } from "../timeline.ts";
+
+interface Choice<Name> {
+  /** The probability that a run has it, if it fits the choices above it. */
+  readonly chance: number;
+  readonly needs?: readonly Name[];
+  readonly excludes?: readonly Name[];
+}
+
+const table = <Name extends string>(choices: Record<Name, Choice<NoInfer<Name>>>) => choices;
+
+const CHOICES = table({
+  // Stadion's features
+  reuse: { chance: 0.5 },
+  launch: { chance: 0.45 },
+  "load-seconds": { chance: 0.4 },
+  keys: { chance: 0.75 },
+  claims: { chance: 0.5 },
+  seats: { chance: 0.4 },
+  worlds: { chance: 0.3 },
+  regions: { chance: 0.3 },
+  "default-permissions": { chance: 0.4, needs: ["regions"] },
+  processor: { chance: 0.25 },
+  autoscaler: { chance: 0.4 },
+  "adaptive-buffer": { chance: 0.5, needs: ["autoscaler"] },
+  lifetime: { chance: 0.2 },
+
+  // Operators
+  scaling: { chance: 0.3, excludes: ["autoscaler"] },
+  release: { chance: 0.45 },
+  canary: { chance: 0.5, needs: ["release"] },
+  pause: { chance: 0.3, needs: ["release"] },
+  "broken-build": { chance: 0.3, needs: ["release"] },
+  drain: { chance: 0.25 },
+
+  // Games
+  "slow-load": { chance: 0.25 },
+  "slow-save": { chance: 0.25 },
+  "outlasts-sigterm": { chance: 0.15, excludes: ["slow-save"] },
+  "hangs-on-second-start": { chance: 0.12 },
+  // A server that waits for its launch has no process to answer a probe.
+  "liveness-probe": { chance: 0.25, excludes: ["launch"] },
+  "startup-probe": { chance: 0.25, excludes: ["launch"] },
+  // Reuse does not promise to clean files.
+  "writes-file": { chance: 0.5, needs: ["launch"], excludes: ["reuse"] },
+  "crashes-on-parameter": { chance: 0.35, needs: ["launch"] },
+  "watches-last-allocated": { chance: 0.25 },
+  "ready-again": { chance: 0.3, excludes: ["launch"] },
+  "no-sdk": { chance: 0.5, needs: ["launch"], excludes: ["seats", "worlds", "watches-last-allocated"] },
+
+  // Callers
+  failover: { chance: 0.3, excludes: ["regions"] },
+  repeats: { chance: 0.6, needs: ["keys"] },
+  replaces: { chance: 0.6 },
+  rejoins: { chance: 0.6, needs: ["keys"] },
+  "end-match": { chance: 0.5 },
+  backfill: { chance: 0.6, needs: ["seats"] },
+  echoes: { chance: 0.25 },
+  "typed-server-updates": { chance: 0.15 },
+  "typed-fleet-updates": { chance: 0.15 },
+
+  // Faults
+  crashes: { chance: 0.45 },
+  freezes: { chance: 0.3 },
+  "lost-responses": { chance: 0.25 },
+  "api-errors": { chance: 0.15 },
+  "api-outages": { chance: 0.15 },
+  "slow-api": { chance: 0.15 },
+  stalls: { chance: 0.15 },
+  "clock-skew": { chance: 0.25 },
+  "allocator-kills": { chance: 0.15 },
+  "leader-changes": { chance: 0.15 },
+  "sidecar-kills": { chance: 0.15 },
+  // The design record on restores names these as not covered.
+  restore: { chance: 0.2, excludes: ["sidecar-kills", "stalls", "typed-server-updates"] },
+});
+
+export type Feature = keyof typeof CHOICES;
+export const FEATURES = Object.keys(CHOICES) as Feature[];
+
+/** Drops each feature that does not fit those above it in the table. */
+export function consistent(features: readonly Feature[]): Feature[] {
+  const kept: Feature[] = [];
+  for (const feature of FEATURES.filter((each) => features.includes(each))) {
+    const { needs = [], excludes = [] } = CHOICES[feature];
+    if (needs.every((each) => kept.includes(each)) && !excludes.some((each) => kept.includes(each))) kept.push(feature);
+  }
+  return kept;
+}
+
+export const featuresOf = (seed: number): Feature[] =>
+  consistent(FEATURES.filter((feature) => diceFor(seed, `has ${feature}`).chance(CHOICES[feature].chance)));
+
+const withNeeds = (feature: Feature): Feature[] => [feature, ...(CHOICES[feature].needs ?? []).flatMap(withNeeds)];
+
+/** The allowed pairs of features that none of the runs had. */
+export function missingPairs(runs: readonly (readonly Feature[])[]): Feature[][] {
+  return FEATURES.flatMap((first, index) => FEATURES.slice(index + 1).map((second) => [first, second])).filter(
+    (pair) => {
+      const isIn = (features: readonly Feature[]): boolean => pair.every((each) => features.includes(each));
+      return isIn(consistent(pair.flatMap(withNeeds))) && !runs.some(isIn);
+    },
+  );
+}
+
+/** Removes features for as long as the run still fails. None of those that remain can be left out. */
+export async function reduce(
+  features: readonly Feature[],
+  fails: (features: readonly Feature[]) => Promise<boolean>,
+): Promise<readonly Feature[]> {
+  let fewest = features;
+  for (const feature of features.toReversed()) {
+    const fewer = consistent(fewest.filter((each) => each !== feature));
+    if (fewer.length < fewest.length && (await fails(fewer))) fewest = fewer;
+  }
+  return fewest === features ? fewest : reduce(fewest, fails);
+}

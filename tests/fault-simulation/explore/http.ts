@@ -1,0 +1,106 @@
+/** Carries the Node.js client's requests to an allocator's REST handler, in place of sockets and a load balancer. */
+import { EventEmitter } from "node:events";
+import http from "node:http";
+import type { HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
+import type { Peer } from "#net/connect/peer.ts";
+import { replaceMembers } from "../globals.ts";
+import type { Allocator } from "../programs.ts";
+import type { Context } from "./context.ts";
+
+const LATENCY_MS = 5;
+const PEER = { address: "backend", accepted: () => {}, rejected: () => {} } as unknown as Peer;
+
+export const urlOf = (region: string): string => `http://${region}.invalid`;
+
+/** Returns a function that undoes it. */
+export const carryRequests = (context: Context): (() => void) =>
+  replaceMembers(http, {
+    request: (url: string, options: http.RequestOptions) => new Exchange(context, new URL(url), options),
+  });
+
+/** As much of a `ClientRequest` as the client uses. */
+class Exchange extends EventEmitter {
+  readonly reusedSocket = false;
+  readonly #context: Context;
+  readonly #url: URL;
+  readonly #options: http.RequestOptions;
+  readonly #response = new EventEmitter();
+  readonly #closed = new AbortController();
+
+  constructor(context: Context, url: URL, options: http.RequestOptions) {
+    super();
+    this.#context = context;
+    this.#url = url;
+    this.#options = options;
+  }
+
+  end(body = ""): void {
+    const { timeline, clusters, requestLoss } = this.#context;
+    const [region = ""] = this.#url.hostname.split(".");
+    const socket = new EventEmitter();
+    this.emit("socket", socket);
+    this.#later(() => {
+      const allocator = timeline.pick(clusters.get(region)?.allocators.filter(({ ready }) => ready) ?? []);
+      if (!allocator) return this.#break();
+      socket.emit("connect");
+      const loss = timeline.chance(requestLoss.get(region) ?? 0) && timeline.pick(["503", "reset", "silence"]);
+      if (loss === "503") return this.#respond(503, {}, "no healthy upstream");
+      allocator.process.killed.addEventListener("abort", () => this.#break(), { signal: this.#closed.signal });
+      this.#serve(allocator, body, (...response) => {
+        if (loss === "reset") this.#break();
+        else if (!loss) this.#respond(...response);
+      });
+    });
+  }
+
+  destroy(): void {
+    this.#closed.abort();
+    this.#context.timeline.after(LATENCY_MS, () => this.#response.emit("close"));
+  }
+
+  #serve({ serve }: Allocator, body: string, respond: (status: number, headers: object, text: string) => void): void {
+    const req = {
+      ...this.#options,
+      url: this.#url.pathname + this.#url.search,
+      complete: true,
+      async *[Symbol.asyncIterator]() {
+        yield Buffer.from(body);
+      },
+    };
+    const headers = new Headers();
+    const response = Object.assign(this.#response, {
+      req,
+      statusCode: 0,
+      writableEnded: false,
+      setHeader: (name: string, value: string): void => headers.set(name, value),
+      writeHead: (status: number, more: Record<string, string>): void => {
+        response.statusCode = status;
+        for (const [name, value] of Object.entries(more)) headers.set(name, value);
+      },
+      end: (text: string): void => {
+        response.writableEnded = true;
+        respond(response.statusCode, Object.fromEntries(headers), text);
+      },
+    });
+    serve?.(req as unknown as HttpRequest, response as unknown as HttpResponse, PEER);
+  }
+
+  #respond(statusCode: number, headers: object, text: string): void {
+    this.#later(() => {
+      const message = Object.assign(new EventEmitter(), { statusCode, headers });
+      this.emit("response", message);
+      message.emit("data", Buffer.from(text));
+      message.emit("end");
+      this.destroy();
+    });
+  }
+
+  #break(): void {
+    this.#later(() => this.emit("error", new Error("connection reset")));
+  }
+
+  #later(arrive: () => void): void {
+    const { timeline } = this.#context;
+    timeline.after(timeline.around(LATENCY_MS), () => this.#closed.signal.aborted || arrive());
+  }
+}

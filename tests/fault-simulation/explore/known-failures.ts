@@ -1,0 +1,320 @@
+/**
+ * Bugs that the simulation finds and that are not fixed yet. The list must be empty at a release.
+ * An entry needs evidence of its cause in the history, so that it cannot hide another bug. Delete it with the fix.
+ */
+import { Facts } from "../judge/facts.ts";
+import { between, type Entry, type History, select } from "../judge/history.ts";
+import type { Rule, Violation } from "../judge/judge.ts";
+import type { Feature } from "./features.ts";
+
+interface Evidence {
+  /** The entry that breaks the rule. */
+  readonly entry: Entry;
+  /** The history up to then: all of it, that of the entry's server, and that of its match. */
+  readonly past: History;
+  readonly ofServer: History;
+  readonly ofMatch: History;
+  readonly facts: Facts;
+}
+
+interface KnownFailure {
+  /** The symptom. */
+  readonly name: string;
+  readonly rules: readonly Rule[];
+  /** The run has all of these. */
+  readonly features: readonly Feature[];
+  shows(evidence: Evidence): unknown;
+}
+
+const hasLost = (history: History, kind: string, field: RegExp): boolean =>
+  select(history, "updated", { kind }).some(({ lost }) => lost.some((path) => field.test(path)));
+
+/** The entries of a server since its last process started, unless that is its first. */
+function laterRun(ofServer: History): History {
+  const started = select(ofServer, "started").at(-1);
+  return started && started.number > 1 ? ofServer.slice(ofServer.indexOf(started)) : [];
+}
+
+/** A settled fleet has a server that is still Scheduled, and whose game did this last. */
+const isStuckAfter = ({ past, facts }: Evidence, type: "hung" | "signalled"): boolean =>
+  select(past, "settled").some(({ servers, at }) =>
+    servers.some(
+      ({ server, state }) =>
+        state === "Scheduled" &&
+        facts.ofServer(server, at).findLast((each) => "game" in each && each.type !== "began")?.type === type,
+    ),
+  );
+
+/** How many servers have been allocated for a match. */
+const serversOf = (ofMatch: History): number => select(ofMatch, "became", { state: "Allocated" }).length;
+const isCall = (entry: Entry, ...calls: string[]): boolean => entry.type === "called" && calls.includes(entry.call);
+const hasReplaced = (ofMatch: History): boolean => ofMatch.some((each) => isCall(each, "replace"));
+
+export const KNOWN_FAILURES: readonly KnownFailure[] = [
+  // Programs written for Agones
+  {
+    name: "a typed Update erases Stadion's fields",
+    rules: ["an Update changes only what its author changed"],
+    features: [],
+    shows: ({ entry }) =>
+      entry.type === "updated" &&
+      entry.lost.every((path) => /\.(reuse|launch|lifetime|paused|canary|behavior)$/.test(path)),
+  },
+  {
+    name: "a typed Update of a GameServerSet is refused",
+    rules: ["an Update that adds an annotation is accepted"],
+    features: ["typed-fleet-updates"],
+    shows: ({ entry }) => entry.type === "updated" && entry.error?.includes("template cannot be updated"),
+  },
+  {
+    name: "a launched game goes to a second caller after a typed Update",
+    rules: ["no game serves two matches", "players get the settings that they asked for", "no match is cut short"],
+    features: ["launch", "typed-server-updates"],
+    shows: ({ ofServer }) => hasLost(ofServer, "GameServer", /launch/),
+  },
+  {
+    name: "a server ends in place of launching after a typed Update",
+    rules: [
+      "an idle server is not replaced without a reason",
+      "players reach the game that they were given",
+      "a working game is not called Unhealthy",
+    ],
+    features: ["launch", "typed-server-updates"],
+    shows: ({ ofServer }) => hasLost(ofServer, "GameServer", /launch/),
+  },
+  {
+    name: "launch parameters are refused after a typed Update",
+    rules: [
+      "a valid request is not called invalid",
+      "no request is refused while a server is Ready",
+      "each request is served once the faults have stopped",
+    ],
+    features: ["launch"],
+    shows: ({ entry, past }) =>
+      entry.type === "called" &&
+      /INVALID_REQUEST|NO_SERVER/.test(`${entry.reason}`) &&
+      (hasLost(past, "GameServer", /launch/) || hasLost(past, "Fleet", /launch/)),
+  },
+  {
+    name: "a typed Update of a Fleet releases its held build",
+    rules: ["no player gets a build that is held back"],
+    features: ["pause", "typed-fleet-updates"],
+    shows: ({ past }) => hasLost(past, "Fleet", /paused/),
+  },
+  {
+    name: "a typed Update of a Fleet rolls out a template without Stadion's fields",
+    rules: [
+      "an idle server is not replaced without a reason",
+      "players get the settings that they asked for",
+      "each request is served once the faults have stopped",
+      "each fleet refills",
+      "a release finishes",
+    ],
+    features: ["typed-fleet-updates"],
+    shows: ({ past }) => hasLost(past, "Fleet", /template/),
+  },
+
+  // The state of a match
+  {
+    name: "a later run is shown the last match's allocation",
+    rules: ["a game inherits nothing from the last match"],
+    features: ["reuse", "watches-last-allocated"],
+    shows: ({ entry, ofServer }) =>
+      entry.type === "began" && entry.state !== "Allocated" && laterRun(ofServer).length > 0,
+  },
+  {
+    name: "a confirmation outlives its match",
+    rules: ["a game inherits nothing from the last match"],
+    features: ["claims", "ready-again"],
+    shows: ({ entry }) => entry.type === "began" && entry.isConfirmed && !entry.game.endsWith(".1"),
+  },
+  {
+    name: "a request that sends a response's annotations back loses its claim timeout",
+    rules: ["no server leaks"],
+    features: ["claims", "echoes"],
+    shows: ({ ofMatch }) =>
+      select(ofMatch, "requested", { echoes: true, hasClaim: true }).length > 0 &&
+      !ofMatch.some((each) => isCall(each, "confirm")),
+  },
+
+  // Reuse and launch
+  {
+    name: "a second run that hangs is never replaced",
+    rules: [
+      "each fleet refills",
+      "a release finishes",
+      "a drain finishes",
+      "each request is served once the faults have stopped",
+    ],
+    features: ["reuse", "hangs-on-second-start"],
+    shows: (evidence) => isStuckAfter(evidence, "hung"),
+  },
+  {
+    name: "a game that is slow to stop holds its place in the fleet",
+    rules: [
+      "each fleet refills",
+      "a release finishes",
+      "a drain finishes",
+      "each request is served once the faults have stopped",
+    ],
+    features: ["reuse", "outlasts-sigterm"],
+    shows: (evidence) => isStuckAfter(evidence, "signalled"),
+  },
+  {
+    name: "players are given a launch that hangs because its Pod has run the game before",
+    rules: [
+      "players reach the game that they were given",
+      "no server leaks",
+      "each request is served once the faults have stopped",
+    ],
+    features: ["launch", "hangs-on-second-start"],
+    shows: ({ entry, ofMatch, facts }) =>
+      (entry.server ? [entry] : ofMatch).some(
+        ({ server }) => select(facts.ofServer(server, entry.at), "hung").length > 0,
+      ),
+  },
+  {
+    name: "a later run of a game with its own liveness probe must send pings",
+    rules: [
+      "a working game is not called Unhealthy",
+      "no match is cut short",
+      "players reach the game that they were given",
+      "each request is served once the faults have stopped",
+    ],
+    features: ["reuse", "liveness-probe"],
+    shows: ({ ofServer }) => select(laterRun(ofServer), "became", { state: "Unhealthy" }).length > 0,
+  },
+  {
+    name: "a startup probe does not protect a later run",
+    rules: ["a working game is not called Unhealthy"],
+    features: ["reuse", "startup-probe"],
+    shows: ({ ofServer }) =>
+      laterRun(ofServer).length > 0 && select(laterRun(ofServer), "became", { state: "Ready" }).length === 0,
+  },
+  {
+    name: "an API outage turns a finished match into a health failure",
+    rules: ["a working game is not called Unhealthy"],
+    features: [],
+    shows: ({ entry, ofServer, facts }) => {
+      const [quit, closed] = ofServer.filter((each) => "game" in each).slice(-2);
+      return quit?.type === "quit" && closed?.type === "closed" && facts.isDisturbed(quit.at, entry.at);
+    },
+  },
+  {
+    name: "a test run is shown the real allocation",
+    rules: ["one process sees each allocation"],
+    features: ["launch"],
+    shows: ({ entry, ofServer }) =>
+      entry.type === "began" &&
+      select(ofServer, "started", { isTestRun: true }).some(
+        ({ game }) => select(ofServer, "began", { game, allocation: entry.allocation }).length > 0,
+      ),
+  },
+  {
+    name: "players reach the test run in place of their match",
+    rules: ["players get the settings that they asked for", "no match is cut short"],
+    features: ["launch"],
+    shows: ({ ofServer }) => select(ofServer, "started").at(-1)?.isTestRun,
+  },
+  {
+    name: "a match plays the map that the test run has left in a file",
+    rules: ["players get the settings that they asked for"],
+    features: ["writes-file"],
+    shows: ({ entry, ofServer, facts }) =>
+      entry.type === "joined" &&
+      entry.settings?.MAP !== facts.request(entry.match)?.settings?.MAP &&
+      select(ofServer, "started")[0]?.isTestRun,
+  },
+
+  // Match IDs
+  {
+    name: "a backfill that leaves a parameter out enters a match with another value",
+    rules: ["players get the settings that they asked for"],
+    features: ["launch", "backfill"],
+    shows: ({ entry, facts }) => {
+      const { kind, settings } = facts.request(entry.match) ?? {};
+      return kind === "backfill" && entry.type === "joined" && [entry.settings?.MAP, "harbor"].includes(settings?.MAP);
+    },
+  },
+  {
+    name: "returning players are sent to the server that was replaced",
+    rules: ["all players of a match meet on one server"],
+    features: ["replaces"],
+    shows: ({ entry, ofMatch }) =>
+      hasReplaced(ofMatch) && ofMatch.some(({ type, server }) => /cut|stranded/.test(type) && server === entry.server),
+  },
+  {
+    name: "a repeat after a replacement takes another server",
+    rules: ["all players of a match meet on one server"],
+    features: ["repeats", "replaces"],
+    shows: ({ entry, ofMatch }) => isCall(entry, "repeat") && hasReplaced(ofMatch),
+  },
+  {
+    name: "a repeat with another region takes a second server",
+    rules: ["all players of a match meet on one server"],
+    features: ["repeats", "regions"],
+    shows: ({ entry, facts }) =>
+      isCall(entry, "repeat") &&
+      select(facts.ofMatch(entry.match), "called").some(({ region, since }) => region && since <= entry.at),
+  },
+  {
+    name: "returning players are sent to an unused server with the same match ID",
+    rules: ["all players of a match meet on one server"],
+    features: ["rejoins"],
+    shows: ({ entry, ofMatch }) =>
+      isCall(entry, "get", "rejoin") && select(ofMatch, "became", { server: entry.server }).length > 0,
+  },
+  {
+    name: "a confirmation by ID keeps an unused server",
+    rules: ["no server leaks"],
+    features: ["keys", "claims"],
+    shows: ({ ofMatch }) => serversOf(ofMatch) > 1 && ofMatch.some((each) => isCall(each, "confirm")),
+  },
+  {
+    name: "a confirmation or an end by ID succeeds on another server than the players'",
+    rules: ["no match is cut short", "a running match is not reported as over"],
+    features: ["keys"],
+    shows: ({ entry, ofMatch, facts }) =>
+      new Set(select(ofMatch, "became").map(({ region }) => region)).size > 1 &&
+      facts.isDisturbed(ofMatch[0]?.at ?? 0, entry.at) &&
+      (entry.type === "cut" ? ofMatch.some((each) => isCall(each, "confirm")) : isCall(entry, "end")),
+  },
+  {
+    name: "a match that goes on in a cluster without permissions is reported as ended",
+    rules: ["a running match is not reported as over"],
+    features: ["default-permissions"],
+    shows: ({ entry, ofMatch }) =>
+      isCall(entry, "get", "end") && new Set(select(ofMatch, "became").map(({ region }) => region)).size > 1,
+  },
+  {
+    name: "with loadSeconds, a match cannot leave the region of its failed server",
+    rules: ["no request is refused while a server is Ready"],
+    features: ["load-seconds", "regions"],
+    shows: ({ ofMatch }) => serversOf(ofMatch) > 0,
+  },
+  {
+    name: "a replacement is refused because a repeat has used its key",
+    rules: ["a valid request is not called invalid"],
+    features: ["keys", "replaces"],
+    shows: ({ entry, ofMatch }) => entry.type === "called" && entry.reason === "KEY_REUSED" && hasReplaced(ofMatch),
+  },
+];
+
+export function knownFailureOf(
+  { rule, entry }: Violation,
+  history: History,
+  features: readonly Feature[],
+): string | undefined {
+  const facts = new Facts(history);
+  const evidence = {
+    entry,
+    facts,
+    past: between(history, 0, entry.at),
+    ofServer: facts.ofServer(entry.server, entry.at),
+    ofMatch: between(facts.ofMatch(entry.match), 0, entry.at),
+  };
+  return KNOWN_FAILURES.find(
+    (known) =>
+      known.rules.includes(rule) && known.features.every((each) => features.includes(each)) && known.shows(evidence),
+  )?.name;
+}

@@ -1,0 +1,170 @@
+/** The operator of one cluster, who installs the fleet, changes it under traffic, and finally looks at it. */
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
+import { FLEETS } from "#api/agones/resources.ts";
+import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import type { Node } from "#api/core/node.ts";
+import { CONFIG_MAPS } from "#api/core/resources.ts";
+import type { JsonObject } from "#api/meta/json.ts";
+import { RESTORE_MARKER } from "#kube/restore-marker.ts";
+import { fleetOf, versionOf } from "#tests/controller-harness/changes.ts";
+import { cordon } from "#tests/controller-harness/node-changes.ts";
+import { patchFleet } from "../fleets.ts";
+import type { Observation } from "../judge/history.ts";
+import { stateOf } from "../server-oracle.ts";
+import type { Simulation } from "../simulation.ts";
+import { BROKEN_BUILD, DEFAULT_SETTINGS, HEALTH } from "./awkward-game.ts";
+import { type Context, FLEET, TRAFFIC_MS } from "./context.ts";
+
+const PORT = 7777;
+const BUFFER = 3;
+/** In all clusters together. */
+const REPLICAS = 8;
+
+function podOf({ has }: Context, build: string): GameServerSpec["template"] {
+  const probe = { tcpSocket: { port: PORT }, periodSeconds: 5, failureThreshold: 12 };
+  const game = {
+    name: "game",
+    image: `game:${build}`,
+    command: ["game"],
+    ...(has("liveness-probe") && { livenessProbe: probe }),
+    ...(has("startup-probe") && { startupProbe: probe }),
+  };
+  return { spec: { containers: [game], terminationGracePeriodSeconds: has("outlasts-sigterm") ? 600 : 30 } };
+}
+
+function serverOf(context: Context): GameServerSpec {
+  const { has } = context;
+  const parameters = Object.entries(DEFAULT_SETTINGS).map(([name, value]) => ({ name, default: value }));
+  return {
+    ports: [{ name: "play", containerPort: PORT, protocol: "TCP" }],
+    template: podOf(context, "1"),
+    ...(!has("no-sdk") && { health: HEALTH }),
+    ...(has("reuse") && { reuse: { maxMatches: context.dice("maxMatches").pick([3, 100]) } }),
+    ...(has("launch") && { launch: { when: "Allocated", parameters, ...(has("no-sdk") && { readyOnPort: "play" }) } }),
+    ...(has("seats") && { lists: { players: { capacity: 6n, values: [] } } }),
+    ...(has("lifetime") && { lifetime: { maxReadySeconds: 90, maxAllocatedSeconds: 3600 } }),
+  };
+}
+
+export class Operator {
+  readonly #context: Context;
+  readonly #region: string;
+  readonly #cluster: Simulation;
+  readonly #replicas: number;
+
+  constructor(context: Context, region: string, cluster: Simulation) {
+    this.#context = context;
+    this.#region = region;
+    this.#cluster = cluster;
+    this.#replicas = context.has("autoscaler") ? BUFFER : REPLICAS / context.clusters.size;
+  }
+
+  async install(): Promise<void> {
+    const { has, record } = this.#context;
+    const { client } = this.#cluster;
+    const dice = this.#context.dice("fleet");
+    await client.create(CONFIG_MAPS, {
+      apiVersion: "v1",
+      kind: "ConfigMap",
+      metadata: { name: RESTORE_MARKER, namespace: "default" },
+    });
+    const fleet = fleetOf(FLEET, this.#replicas, "1", {
+      template: { spec: serverOf(this.#context) },
+      scheduling: dice.pick(["Packed", "Distributed"] as const),
+      ...(has("canary") && {
+        strategy: { type: "RollingUpdate", canary: { steps: [{ weight: 50, minSeconds: 20 }] } },
+      }),
+    });
+    await client.create(FLEETS, fleet);
+    if (has("autoscaler", "lifetime")) record({ type: "operated", change: "installs an autoscaler or a lifetime" });
+    if (!has("autoscaler")) return;
+    await client.create(FLEETAUTOSCALERS, {
+      apiVersion: "autoscaling.agones.dev/v1",
+      kind: "FleetAutoscaler",
+      metadata: fleet.metadata,
+      spec: {
+        fleetName: FLEET,
+        policy: { type: "Buffer", buffer: { bufferSize: BUFFER, minReplicas: 0, maxReplicas: 14 } },
+        sync: { type: "FixedInterval", fixedInterval: { seconds: 5 } },
+        ...(has("adaptive-buffer") && { behavior: { adaptiveBuffer: { targetMissPercent: 5, maxBufferSize: 6 } } }),
+      },
+    });
+  }
+
+  /** Makes the changes that the seed has chosen, while the traffic lasts. */
+  async operate(): Promise<void> {
+    const { has, timeline } = this.#context;
+    const later = (purpose: string): Promise<void> =>
+      timeline.sleep(this.#context.dice(purpose).between(0.1, 0.7) * TRAFFIC_MS);
+    if (has("scaling"))
+      this.#context.during(`scaling in ${this.#region}`, 20_000, (dice) =>
+        this.#scale(dice.pick([0, 1, this.#replicas, this.#replicas + 3])),
+      );
+    await Promise.all([
+      has("release") &&
+        later("release").then(() => this.#release(has("broken-build") ? BROKEN_BUILD : "2", has("pause"))),
+      has("drain") && later("drain").then(() => this.#drain()),
+    ]);
+  }
+
+  /** Resumes or undoes the release, and gives the fleet its size back. */
+  async finish(): Promise<void> {
+    if (this.#context.has("scaling")) await this.#scale(this.#replicas);
+    if (this.#context.has("release")) await this.#release(this.#finalBuild, false);
+  }
+
+  inspect(): Observation & { type: "settled" } {
+    const [fleet] = this.#cluster.stored<Fleet>("agones.dev/fleets");
+    const drained = this.#cluster.stored<Node>("/nodes").find(({ spec }) => spec?.unschedulable);
+    const { phase, reason } = fleet?.status?.rollout ?? {};
+    // Games that fail for no reason that Stadion can see count against their build.
+    const mayBeBlamed = this.#context.has("crashes", "freezes", "restore") && /Blocked|Aborted/.test(`${phase}`);
+    return {
+      type: "settled",
+      region: this.#region,
+      replicas: this.#replicas,
+      build: mayBeBlamed ? undefined : this.#finalBuild,
+      rollout: `${phase}/${reason}`,
+      servers: this.#servers().map((server) => ({
+        server: server.metadata.name ?? "",
+        state: stateOf(server) ?? "",
+        build: versionOf(server),
+        ...(drained && server.status?.nodeName === drained.metadata.name && { isOnDrainedNode: true }),
+      })),
+    };
+  }
+
+  get #finalBuild(): string {
+    return this.#context.has("release") && !this.#context.has("broken-build") ? "2" : "1";
+  }
+
+  #servers(): GameServer[] {
+    return this.#cluster.stored<GameServer>("agones.dev/gameservers").filter((server) => stateOf(server) !== "Deleted");
+  }
+
+  #scale(replicas: number): Promise<void> {
+    this.#context.record({ type: "operated", change: `scales ${this.#region} to ${replicas}` });
+    return patchFleet(this.#cluster, FLEET, { replicas });
+  }
+
+  #release(build: string, paused: boolean): Promise<void> {
+    this.#context.record({
+      type: "operated",
+      change: `applies build ${build} in ${this.#region}`,
+      [paused ? "held" : "allowed"]: build,
+    });
+    const template = podOf(this.#context, build) as unknown as JsonObject;
+    return patchFleet(this.#cluster, FLEET, {
+      ...(this.#context.has("pause") && { paused }),
+      template: { spec: { template } },
+    });
+  }
+
+  async #drain(): Promise<void> {
+    const node = this.#servers()[0]?.status?.nodeName || "node-0";
+    this.#context.record({ type: "operated", change: `cordons ${node} in ${this.#region}` });
+    this.#cluster.records.cordonedNode = node;
+    await cordon(this.#cluster.client, node);
+  }
+}

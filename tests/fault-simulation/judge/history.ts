@@ -1,0 +1,198 @@
+/**
+ * What players, games, backends and an operator saw, as plain data in the order of time. Times are milliseconds on one clock.
+ * Nothing in this folder imports the product or the simulation, so that it can also judge a real cluster.
+ */
+export type Settings = Readonly<Record<string, string>>;
+
+/** A party wants a game. `match` names this wish, whether or not its backend sends a match ID. */
+interface Requested {
+  readonly type: "requested";
+  readonly match: string;
+  /** A private match has its game to itself, apart from backfills. */
+  readonly kind: "private" | "backfill" | "world";
+  readonly world?: string | undefined;
+  /** The launch parameters that the party expects, with their defaults. */
+  readonly settings?: Settings | undefined;
+  readonly hasClaim?: boolean;
+  /** The request carries the annotations of an earlier response. */
+  readonly echoes?: boolean;
+  /** How its calls reach other clusters, if they can. */
+  readonly routing?: "urls" | "policies" | undefined;
+}
+
+/** A backend's call has returned. */
+interface Called {
+  readonly type: "called";
+  readonly call: "allocate" | "repeat" | "replace" | "rejoin" | "get" | "confirm" | "end";
+  readonly match: string;
+  readonly backend: string;
+  readonly since: number;
+  /** The call is limited to this region. */
+  readonly region?: string | undefined;
+  /** The server that the response names. For `confirm` and `end`, the one that the request names. */
+  readonly server?: string | undefined;
+  /** The state from `get`, or the result of `end`. */
+  readonly result?: string | undefined;
+  /** The class of the client's error. */
+  readonly error?: string | undefined;
+  readonly reason?: string | undefined;
+  readonly message?: string | undefined;
+}
+
+interface OfParty {
+  readonly match: string;
+  readonly server: string;
+}
+
+interface Joined extends OfParty {
+  readonly type: "joined";
+  /** Names the process, and which of its matches this is if it calls `Ready()` between them. */
+  readonly game: string;
+  readonly build?: string;
+  readonly settings?: Settings;
+}
+
+/** The party has played to the end, or has lost its game. */
+interface Left extends OfParty {
+  readonly type: "finished" | "cut";
+}
+
+/** The party has given up connecting. `since` is the start of the call that gave it the server. */
+interface Stranded extends OfParty {
+  readonly type: "stranded";
+  readonly since: number;
+}
+
+interface OfGame {
+  readonly server: string;
+  readonly game: string;
+}
+
+interface Started extends OfGame {
+  readonly type: "started";
+  /** How many processes its Pod has had, with this one. */
+  readonly number: number;
+  readonly isTestRun?: boolean;
+}
+
+/** The game takes what the SDK shows for the start of a match. */
+interface Began extends OfGame {
+  readonly type: "began";
+  readonly state: string;
+  /** Differs between the allocations of a server. */
+  readonly allocation: string;
+  readonly match?: string | undefined;
+  readonly world?: string | undefined;
+  readonly isConfirmed?: boolean;
+}
+
+/**
+ * - `quit`: it has decided that its match is over.
+ * - `signalled`: it has received SIGTERM.
+ * - `closed`: it has exited, or goes on to another match.
+ */
+interface GameStep extends OfGame {
+  readonly type: "loaded" | "hung" | "quit" | "signalled" | "closed";
+}
+
+/** A GameServer has a new state, or `Deleted`. */
+interface Became {
+  readonly type: "became";
+  readonly server: string;
+  readonly state: string;
+  readonly region?: string;
+  readonly match?: string | undefined;
+}
+
+/** Without a server, it may affect everything. With one, that server's game is lost through no fault of Stadion. */
+interface Fault {
+  readonly type: "fault";
+  readonly fault: string;
+  readonly server?: string;
+  readonly until?: number;
+  /** Stored objects were rolled back. */
+  readonly losesData?: boolean;
+}
+
+/** The operator has changed something for which idle servers may be replaced. */
+interface Operated {
+  readonly type: "operated";
+  readonly change: string;
+  /** No player may get this build until it is `allowed`. */
+  readonly held?: string | undefined;
+  readonly allowed?: string;
+}
+
+/** A program has read an object, added an annotation and written it back. */
+interface Updated {
+  readonly type: "updated";
+  readonly kind: string;
+  readonly server?: string | undefined;
+  /** The fields that it had before, and not afterwards. */
+  readonly lost: readonly string[];
+  /** Why the API server refused the Update. */
+  readonly error?: string;
+}
+
+/** A fleet, after the faults have stopped, all players have left, and it has had time to recover. Later requests must be served. */
+interface Settled {
+  readonly type: "settled";
+  readonly region: string;
+  readonly replicas: number;
+  /** The build that its servers must have. Absent if a release may rightly have been stopped. */
+  readonly build?: string | undefined;
+  readonly rollout?: string;
+  readonly servers: readonly {
+    readonly server: string;
+    readonly state: string;
+    readonly build: string;
+    readonly isOnDrainedNode?: boolean;
+  }[];
+}
+
+export type Observation =
+  | Requested
+  | Called
+  | Joined
+  | Left
+  | Stranded
+  | Started
+  | Began
+  | GameStep
+  | Became
+  | Fault
+  | Operated
+  | Updated
+  | Settled;
+export type Entry = Observation & {
+  readonly at: number;
+  readonly server?: string | undefined;
+  readonly match?: string | undefined;
+};
+export type History = readonly Entry[];
+export type EntryOf<T extends Entry["type"]> = Entry & { readonly type: T };
+
+/** The entries of one type that have all of the given values. */
+export const select = <T extends Entry["type"]>(
+  history: History,
+  type: T,
+  values: Partial<EntryOf<T>> = {},
+): EntryOf<T>[] =>
+  history.filter(
+    (entry): entry is EntryOf<T> =>
+      entry.type === type && Object.entries(values).every(([key, value]) => entry[key as keyof Entry] === value),
+  );
+
+export const between = (history: History, from: number, until: number): History =>
+  history.filter(({ at }) => at >= from && at <= until);
+
+const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)}s`;
+
+export function describeEntry({ at, type, match, server, ...rest }: Entry): string {
+  const details = Object.entries(rest).flatMap(([key, value]) => {
+    const text = typeof value === "object" ? JSON.stringify(value) : value;
+    if (!text || text === "{}") return [];
+    return `${key}=${key === "since" || key === "until" ? seconds(Number(value)) : text}`;
+  });
+  return [seconds(at).padStart(9), type.padEnd(9), match, server, ...details].filter(Boolean).join(" ");
+}
