@@ -4,7 +4,7 @@ import { convertSelectors, defaultAllocation } from "#api/allocation/defaults.ts
 import { GROUP } from "#api/allocation/gameserverallocation.ts";
 import { validateAllocation } from "#api/allocation/validate.ts";
 import { invalidObject } from "#api/meta/status.ts";
-import { withMatchId } from "#rules/allocation/match-ids.ts";
+import { withMatchId } from "#rules/allocation/request-match-id.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { limitRequests, type RequestLimitOptions } from "./admit/request-limits.ts";
 import type { RestorePause } from "./admit/restore-pause.ts";

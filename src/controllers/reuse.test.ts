@@ -6,9 +6,10 @@ import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { gameServerFromSet } from "#rules/fleet/children.ts";
 import { STUCK_MS, timeLeft } from "#rules/fleet/start-problems.ts";
-import { resetForNextRun } from "#rules/gameserver/reset.ts";
-import { FAILED_STOP, LAST_RUN_ANNOTATION, whyLastRun } from "#rules/gameserver/reuse.ts";
+import { FAILED_STOP, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
+import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
 import { decideBehavior } from "./fleetautoscaler/decide-behavior.ts";
 import { decideOverflow } from "./gameserverset/decide-overflow.ts";
 import { StartFailures } from "./gameserverset/start-failures.ts";
@@ -18,7 +19,7 @@ import { buildFleet, buildGameServer, buildSet } from "./testing/fixtures.ts";
 const reuse = { maxMatches: 9 };
 const NOW = Date.parse("2030-01-02T00:00:00Z");
 const first = buildGameServer("a", "Allocated", { spec: { reuse, lifetime: { maxStartingSeconds: 60 } } });
-const second = resetForNextRun(first, NOW);
+const second = transition(first, { type: "Reset", now: NOW });
 const template = { spec: first.spec };
 const inState = (server: GameServer, state: GameServerState, annotations = {}): GameServer => ({
   ...server,
@@ -35,14 +36,14 @@ test("every run starts with the template's values of the keys that a game can se
     const played = inState(server, "Ready", { [MAP]: "desert" });
     const byGame = { ...played.metadata, labels: { ...labels, [OPEN]: "false", [WINNER]: "ana" } };
     const { gameServer } = applyAllocation({ ...played, metadata: byGame }, { metadata: request }, NOW, featureGates());
-    server = resetForNextRun(gameServer, NOW);
+    server = transition(gameServer, { type: "Reset", now: NOW });
     expect([server.metadata.labels, server.metadata.annotations?.[MAP]]).toEqual([labels, "harbor"]);
   }
 });
 
 test("each run has the whole of maxStartingSeconds", () => {
   expect(periodOf(second)).toMatchObject({ kind: "starting", storedStart: NOW });
-  expect(periodOf(resetForNextRun(second, NOW))?.id).not.toBe(periodOf(second)?.id);
+  expect(periodOf(transition(second, { type: "Reset", now: NOW }))?.id).not.toBe(periodOf(second)?.id);
 });
 
 test("the time that a process may take to save does not count against the next one's start", () => {

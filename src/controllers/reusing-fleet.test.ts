@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
-import { resetForNextRun } from "#rules/gameserver/reset.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
+import { transition } from "#rules/match/transition.ts";
 import { inState, withFleet } from "#tests/controller-harness/arena.ts";
 import { askForState, changeObject, fleetOf, templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { cordon } from "#tests/controller-harness/node-changes.ts";
@@ -68,7 +68,7 @@ test("minReadySeconds starts again with each run, however quick the restart", as
   await traffic.idle(3000);
   // The fleet's controller may make no pass between the two.
   await changeObject(world.api.client, GAMESERVERS, name, (server) =>
-    withState(resetForNextRun(server, world.clock.now()), "Ready"),
+    withState(transition(server, { type: "Reset", now: world.clock.now() }), "Ready"),
   );
   await traffic.idle(12_000);
   expect((await traffic.rollout()).availableReplicas).toBe(0);

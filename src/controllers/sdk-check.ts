@@ -1,5 +1,6 @@
-import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
+import { SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 
 /** How long one attempt waits for the reply, and how long that reply stays valid. */
@@ -27,7 +28,7 @@ export class SdkCheck {
     update: (server: GameServer) => Promise<unknown>,
   ): Promise<"replied" | "silent" | { readonly requeueAfterMs: number }> {
     const { resourceVersion: version = "" } = server.metadata;
-    const { [SDK_REPLY_ANNOTATION]: reply, ...others } = server.metadata.annotations ?? {};
+    const reply = server.metadata.annotations?.[SDK_REPLY_ANNOTATION];
     const last = this.#last;
     // The version that the attempt replaced can still show an earlier reply.
     const hasReplied = reply !== undefined && version !== last?.version;
@@ -35,8 +36,7 @@ export class SdkCheck {
     if (leftMs > 0) return hasReplied ? "replied" : { requeueAfterMs: leftMs };
     const unanswered = last && !hasReplied ? last.attempt : 0;
     if (unanswered >= this.#maxAttempts) return "silent";
-    const annotations = { ...others, [SDK_CHECK_ANNOTATION]: version };
-    await update({ ...server, metadata: { ...server.metadata, annotations } });
+    await update(transition(server, { type: "CheckSdk" }));
     this.#last = { version, attempt: unanswered + 1, expiresAt: this.#clock.monotonic() + ATTEMPT_MS };
     return { requeueAfterMs: ATTEMPT_MS };
   }

@@ -1,8 +1,8 @@
 /** The names by which a matchmaker knows a server: its world and its match ID. */
 import { WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { MATCH_LABEL, matchIdIn, matchLabelOf, matchLabelsOf } from "#rules/allocation/match-ids.ts";
-import { isBetweenMatches, worldLabelOf, worldOf } from "#rules/allocation/match-marks.ts";
+import { MATCH_LABEL, matchIdIn, matchLabelOf, worldLabelOf } from "#rules/match/names.ts";
+import { isBetweenMatches, readMatch } from "#rules/match/read.ts";
 import type { ServerRow } from "./protocol.ts";
 import { shorten } from "./summaries.ts";
 
@@ -12,12 +12,15 @@ type Names = Pick<ServerRow, "world" | "matchId">;
 /** Of its current or last match. An idle server can still have the label of an earlier one. */
 export function namesOf(server: GameServer): Names {
   if (isBetweenMatches(server)) return {};
-  return { world: worldOf(server), matchId: matchIdIn(server.metadata) ?? server.metadata.labels?.[MATCH_LABEL] };
+  return {
+    world: readMatch(server).world,
+    matchId: matchIdIn(server.metadata) ?? server.metadata.labels?.[MATCH_LABEL],
+  };
 }
 
 /** Every match that the server hosts, as the label would name it. The label itself has only the latest. */
 export const hostedLabels = (server: GameServer): string[] =>
-  isBetweenMatches(server) ? [] : matchLabelsOf(server).map((value) => `${MATCH_LABEL}=${value}`);
+  isBetweenMatches(server) ? [] : readMatch(server).idLabels.map((value) => `${MATCH_LABEL}=${value}`);
 
 /** Tests whether a server hosts the match with exactly this ID. */
 export function hostMatcher(matchId: string): (server: GameServer) => boolean {

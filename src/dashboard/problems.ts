@@ -7,11 +7,12 @@ import type { Pod } from "#api/core/pod.ts";
 import type { Condition } from "#api/meta/conditions.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { AllocationStatus, CauseReason } from "#rules/allocation/allocation-status.ts";
-import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/claim.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import { diagnoseFleet, diagnoseServer } from "#rules/fleet/diagnose.ts";
 import { describeServing } from "#rules/fleet/rollout.ts";
 import { describeRetry } from "#rules/fleet/start-messages.ts";
+import { ABANDONED_LABEL } from "#rules/match/keys.ts";
+import { readMatch } from "#rules/match/read.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { describeEnding, type EndedServer, endedFleetKey, endedServer } from "./endings.ts";
 import type { Lifecycle } from "./lifecycles.ts";
@@ -128,7 +129,7 @@ export function serverProblems(cache: ClusterCache, server: GameServer, now: num
 
 function serverFinding(cache: ClusterCache, lifecycle: Lifecycle, now: number): Finding | undefined {
   const { server } = lifecycle;
-  if (isAbandoned(server))
+  if (readMatch(server).isAbandoned)
     return warning(
       "Server was allocated to a caller that had left",
       `It has the label ${ABANDONED_LABEL}, and keeps running because a match may have started anyway. Only a request with claimTimeoutSeconds gets its server reclaimed.`,

@@ -5,10 +5,10 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import type { EligibilityOf } from "#operations/eligibility.ts";
 import { clausesFor, joinClauses, type SelectorTrace, traceSelectors } from "#rules/allocation/explain.ts";
 import { byWorldClaim, joinRefusal, worldNotFound, worldRequest } from "#rules/allocation/join-world.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
 import { nameTest, type Peers } from "#rules/allocation/named-match.ts";
 import { findByPrecedence } from "#rules/allocation/precedence.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
+import { readMatch } from "#rules/match/read.ts";
 
 export interface Selection {
   readonly selectors: readonly SelectorTrace[];
@@ -27,7 +27,7 @@ export function explainSelection(
   eligibilityOf: EligibilityOf,
 ): Selection {
   const { exclusiveKey: key, selectors = [] } = spec;
-  const [host] = key ? servers.filter((server) => worldOf(server) === key).sort(byWorldClaim) : [];
+  const [host] = key ? servers.filter((server) => readMatch(server).world === key).sort(byWorldClaim) : [];
   if (key && host) {
     const eligibility = eligibilityOf(host);
     const refusal = joinRefusal(spec, worldRequest(key, spec, gates), { server: host, eligibility, isLiving: true });

@@ -7,7 +7,7 @@ import { semanticEqual } from "#api/meta/equality.ts";
 import { restrictionOf } from "#operations/eligibility.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import { fallbackRevision, revisionsOf, revisionWith } from "#rules/fleet/rollout.ts";
-import { matchStart } from "#rules/gameserver/state-times.ts";
+import { readMatch } from "#rules/match/read.ts";
 import type { EndedServer, EndingGroup } from "./endings.ts";
 import { namesInLabels, namesOf, shortNames } from "./match-names.ts";
 import type { NodeNotice, ServerRow } from "./protocol.ts";
@@ -41,7 +41,7 @@ export function serverRows(
     ...releaseOf(server),
     phase: phaseOf(server, eligibilityOf),
     players: playersOf(server),
-    matchStart: phaseOf(server) === "Allocated" ? matchStart(server) : undefined,
+    matchStart: phaseOf(server) === "Allocated" ? readMatch(server).startedAt : undefined,
     drain: drainOf(server),
     restriction: restrictionOf(server, eligibilityOf),
     nodeNotice: notices.get(server.status?.nodeName ?? ""),

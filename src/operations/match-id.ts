@@ -1,6 +1,6 @@
 /** The match ID of `stadion allocate` and `start()`. It sets the same key, label and annotation as the clients' `matchId`. */
 import { isJsonObject, type JsonObject } from "#api/meta/json.ts";
-import { MATCH_LABEL, matchKeyOf, matchMetadata } from "#rules/allocation/match-ids.ts";
+import { MATCH_LABEL, matchKeyOf, matchMetadata } from "#rules/match/names.ts";
 import { StadionError } from "./errors.ts";
 
 export interface Match {

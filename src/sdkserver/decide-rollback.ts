@@ -2,19 +2,10 @@
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeforePod, isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
-import { isNewerVersion } from "#api/meta/object-order.ts";
-import { CLAIMED_ANNOTATION, pendingClaim } from "#rules/allocation/claim.ts";
-import { resetForNextRun } from "#rules/gameserver/reset.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
-import {
-  ALLOCATION_WRITES_ANNOTATION,
-  allocationIdOf,
-  lastSdkWrite,
-  SDK_ALLOCATION_ANNOTATION,
-} from "#rules/gameserver/write-ids.ts";
-
-/** Holds the resource version that was written back. A patch that changed nothing would leave the object at its older version. */
-const RECOVERED_ANNOTATION = "stadion.dev/recovered-version";
+import { ALLOCATION_WRITES_ANNOTATION, CLAIMED_ANNOTATION, SDK_ALLOCATION_ANNOTATION } from "#rules/match/keys.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { allocationIdOf, lastSdkWrite } from "#rules/match/write-ids.ts";
 
 /** What an SDK server knows about its GameServer. */
 export interface Memory {
@@ -56,7 +47,7 @@ export function isRolledBack(stored: GameServer, memory: Memory): boolean {
   if (order < 0 || (stored.spec.reuse && runOf(stored) < runOf(seen))) return true;
   if (seen.status?.state !== "Allocated") return false;
   if (!isSameAllocation) return id === (memory.idleId ?? id) || isEarlierAllocation(stored, memory, order);
-  return pendingClaim(stored) !== undefined && seen.metadata.annotations?.[CLAIMED_ANNOTATION] !== undefined;
+  return readMatch(stored).pendingClaim !== undefined && seen.metadata.annotations?.[CLAIMED_ANNOTATION] !== undefined;
 }
 
 /** Negative if the SDK server's last write in `stored` is earlier than the one that it has seen, and positive if it is later. */
@@ -80,17 +71,4 @@ function isEarlierAllocation(stored: GameServer, { seen, allocators }: Memory, s
   // Agones' allocator leaves the marks as they are.
   if (replica === lastSeen?.[0] && serial === lastSeen[1]) return sdkOrder < 0;
   return serial <= (allocators.get(replica) ?? -1);
-}
-
-/** `stored` with the labels, annotations and status of `seen`. Entries that other tools may have added since the restore are kept. */
-export function recovered(stored: GameServer, seen: GameServer): GameServer {
-  // An earlier run's allocations may have set entries with any key.
-  const { metadata } = runOf(stored) < runOf(seen) ? resetForNextRun(stored, 0) : stored;
-  const merged = (field: "labels" | "annotations"): Record<string, string> => {
-    const entries = isNewerVersion(stored, seen) ? Object.entries(metadata[field] ?? {}) : [];
-    const foreign = entries.filter(([key]) => !/^([^/]+\.)?(agones|stadion)\.dev\//.test(key));
-    return { ...Object.fromEntries(foreign), ...seen.metadata[field] };
-  };
-  const annotations = { ...merged("annotations"), [RECOVERED_ANNOTATION]: seen.metadata.resourceVersion ?? "" };
-  return { ...stored, metadata: { ...stored.metadata, labels: merged("labels"), annotations }, status: seen.status };
 }

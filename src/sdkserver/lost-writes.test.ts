@@ -1,8 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { LAST_ALLOCATED_ANNOTATION, SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer, GameServerState, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
-import { CLAIM_WINDOW_ANNOTATION, CLAIMED_ANNOTATION } from "#rules/allocation/claim.ts";
-import { ALLOCATION_WRITES_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { ALLOCATION_WRITES_ANNOTATION, CLAIM_WINDOW_ANNOTATION, CLAIMED_ANNOTATION } from "#rules/match/keys.ts";
 import { FakeGameServerApi, gameServer } from "./testing/fake-gameserver-api.ts";
 import { startSession } from "./testing/session-fixture.ts";
 

@@ -7,10 +7,11 @@ import { isNewerVersion } from "#api/meta/object-order.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import { Backoff } from "#kube/backoff.ts";
 import type { Writer } from "#kube/client.ts";
-import { allocationIdOf } from "#rules/gameserver/write-ids.ts";
+import { transition } from "#rules/match/transition.ts";
+import { allocationIdOf } from "#rules/match/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { allocatorWrites, isRolledBack, recovered } from "./decide-rollback.ts";
+import { allocatorWrites, isRolledBack } from "./decide-rollback.ts";
 import { NewestGameServer } from "./newest-game-server.ts";
 
 export interface RecoveryOptions {
@@ -75,7 +76,10 @@ export class RecoveringGameServer extends NewestGameServer {
       const [stored, seen] = [this.#rolledBack, this.current];
       const { namespace = "", name = "", resourceVersion = "" } = stored.metadata;
       const guard = { op: "test", path: "/metadata/resourceVersion", value: resourceVersion } as const;
-      const changes = diffJson(stored as unknown as JsonValue, recovered(stored, seen) as unknown as JsonValue);
+      const changes = diffJson(
+        stored as unknown as JsonValue,
+        transition(stored, { type: "Recover", seen }) as unknown as JsonValue,
+      );
       try {
         const written = await writer.patch(GAMESERVERS, namespace, name, {
           type: "json",

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { CLAIMED_ANNOTATION } from "#rules/allocation/claim.ts";
+import { CLAIMED_ANNOTATION } from "#rules/match/keys.ts";
 import { TestNode } from "#tests/controller-harness/sdk-node.ts";
 import { startSession } from "./testing/session-fixture.ts";
 

@@ -3,6 +3,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerSchema } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
+import { annotationsForGame } from "#rules/match/game-view.ts";
 
 export type SdkGameServer = MessageInitShape<typeof GameServerSchema>;
 
@@ -10,7 +11,8 @@ export type SdkGameServer = MessageInitShape<typeof GameServerSchema>;
 const ZERO_TIME = -62135596800n;
 
 /** Players only with PlayerTracking, counters and lists only with CountsAndLists. */
-export function toSdkGameServer({ metadata, spec, status }: GameServer, gates: FeatureGates): SdkGameServer {
+export function toSdkGameServer(server: GameServer, gates: FeatureGates): SdkGameServer {
+  const { metadata, spec, status } = server;
   const { health } = spec;
   const players = gates.PlayerTracking ? status?.players : undefined;
   return {
@@ -22,7 +24,7 @@ export function toSdkGameServer({ metadata, spec, status }: GameServer, gates: F
       generation: BigInt(metadata.generation ?? 0),
       creationTimestamp: seconds(metadata.creationTimestamp) ?? ZERO_TIME,
       deletionTimestamp: seconds(metadata.deletionTimestamp) ?? 0n,
-      annotations: { ...metadata.annotations },
+      annotations: annotationsForGame(server),
       labels: { ...metadata.labels },
     },
     spec: {

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { pendingClaim } from "#rules/allocation/claim.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { names } from "#tests/controller-harness/allocation.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 import { Cluster, POLL } from "./clusters.ts";
@@ -74,7 +74,7 @@ test("no match is lost, doubled or ended by mistake when a matchmaker is killed"
   const ids = servers.map(({ metadata }) => metadata.annotations?.match ?? "");
   expect([new Set(ids).size, ids.filter((id) => ended.has(id))]).toEqual([ids.length, []]);
   // A replica that dies during an allocation leaves a claim, which times out.
-  const confirmed = servers.filter((server) => !pendingClaim(server));
+  const confirmed = servers.filter((server) => !readMatch(server).pendingClaim);
   expect(new Map(confirmed.map(({ metadata }) => [metadata.annotations?.match, metadata.name]))).toEqual(running);
   await expect.poll(async () => (await send("GET", "/matches")).matches, POLL).toHaveLength(servers.length);
 });

@@ -9,9 +9,9 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import { type RolloutRequest, requestPatch } from "#rules/fleet/rollout.ts";
-import { resetForNextRun } from "#rules/gameserver/reset.ts";
 import { whyNotReused } from "#rules/gameserver/reuse.ts";
-import { currentAllocation } from "#rules/gameserver/write-ids.ts";
+import { transition } from "#rules/match/transition.ts";
+import { currentAllocation } from "#rules/match/write-ids.ts";
 import { templateOf, versionOf } from "./changes.ts";
 import { tried } from "./nodes.ts";
 import { seededRandom } from "./random.ts";
@@ -218,7 +218,7 @@ export class Traffic {
   async #shutDown(server: GameServer): Promise<unknown> {
     const { nodes, clock, api } = this.#world;
     if (whyNotReused(server, currentAllocation(server))) return nodes.setState(server, "Shutdown");
-    const reset = api.client.update(GAMESERVERS, resetForNextRun(server, clock.now()));
+    const reset = api.client.update(GAMESERVERS, transition(server, { type: "Reset", now: clock.now() }));
     if (!(await tried(reset))) return;
     this.#times.set(server.metadata.uid, { scheduled: clock.now() });
     this.#matches.delete(server.metadata.uid);

@@ -14,7 +14,8 @@ const FOLDER = "build/mutation";
 const SUBJECTS = [
   "src/**/decide-*.ts",
   "src/allocation/select/{precedence,select,ranking,candidate-index,bucket,version-weights,tie-breaker}.ts",
-  "src/rules/allocation/match.ts",
+  "src/rules/allocation/selectors.ts",
+  "src/rules/match/{allocate,edit,reset,transition}.ts",
 ];
 
 /** Tests that are quick enough to run for every mutant. */
@@ -22,7 +23,8 @@ const QUICK_TESTS = [
   "src/**/decide-*.test.ts",
   "src/controllers/fleetautoscaler/{adaptive-buffer,evaluate}.test.ts",
   "src/allocation/select/{select,select.prop,version-weights,tie-breaker}.test.ts",
-  "src/rules/allocation/match.test.ts",
+  "src/rules/allocation/selectors.test.ts",
+  "src/rules/match/*.test.ts",
   "src/sdkserver/writes/{allocation-race,change-journal,change-writer,match-start}.test.ts",
   "src/sdkserver/counts/{counters,lists,players}.test.ts",
   "src/sdkserver/game-server-session.test.ts",

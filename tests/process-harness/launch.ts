@@ -1,7 +1,7 @@
 /** Fleets whose game starts on allocation, on a local cluster. */
 import { join } from "node:path";
 import { expect } from "vitest";
-import { LOADED_ANNOTATION } from "#rules/allocation/load.ts";
+import { LOADED_ANNOTATION } from "#rules/match/keys.ts";
 import { askUdp } from "./ask.ts";
 import { type Cluster, ROOT } from "./cluster.ts";
 import { eventually } from "./eventually.ts";

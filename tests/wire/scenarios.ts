@@ -2,7 +2,7 @@
 
 import { MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
 import { statusError } from "#api/meta/status.ts";
-import { ALLOCATION_WRITES_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { ALLOCATION_WRITES_ANNOTATION } from "#rules/match/keys.ts";
 import { type Caller, isRemote, type Policy, type Route } from "./caller.ts";
 import { OTHER_TOKEN, UNKNOWN_TOKEN } from "./deployment.ts";
 import { type Protocol, type Response, SENDERS } from "./protocols.ts";

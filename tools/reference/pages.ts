@@ -12,6 +12,7 @@ import { withBlocks } from "./markdown.ts";
 import { metricReference } from "./metrics.ts";
 import { componentReference, programSection } from "./program-flags.ts";
 import { COMPONENTS } from "./programs.ts";
+import { serverKeyBlocks } from "./server-keys.ts";
 import { ROOT, type Source } from "./sources.ts";
 
 export const pagePath = (name: string): string => join(ROOT, "docs/reference", `${name}.md`);
@@ -40,6 +41,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
     ["local-cluster", localClusterBlocks()],
     ["metrics", metrics],
     ["limits", limitBlocks()],
+    ["labels-and-annotations", serverKeyBlocks()],
     ["errors", resultBlocks()],
   ]);
   return new Map([...blocks].map(([name, each]) => [name, withBlocks(readPage(name), each)]));

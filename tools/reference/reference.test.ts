@@ -7,6 +7,7 @@ import * as constants from "#api/agones/constants.ts";
 import { FEATURE_GATES } from "#api/agones/feature-gates.ts";
 import { portEnvironment } from "#cluster/node/environment/container-environment.ts";
 import { EXIT_CODES } from "#operations/errors.ts";
+import { KEYS } from "#rules/match/keys.ts";
 import { brokenLinks } from "./links.ts";
 import { exitCodes, objectKeys } from "./literals.ts";
 import { plain, type Row, rowsWith } from "./markdown.ts";
@@ -76,8 +77,18 @@ test("labels and annotations: every key in the sources and the chart is listed o
   );
   const page = readPage("labels-and-annotations");
   const grouped = rowsWith(page, "Keys").flatMap(({ Keys = "" }) => Keys.split(", ").map(plain));
-  const listed = [...column(rowsWith(page, "Key"), "Key"), ...grouped];
+  const described = column(rowsWith(page, "Key"), "Key");
+  const internal = [...KEYS.annotations.keys()].filter((key) => !described.includes(key));
+  const listed = [...described, ...grouped, ...internal];
   expect(listed.toSorted()).toEqual([...new Set([...keys, ...chartKeys, ...objectKeys(sources)])].sort());
+});
+
+test("labels and annotations: every annotation of game servers has a rule in rules/match/keys.ts", () => {
+  const rows = rowsWith(readPage("labels-and-annotations"), "Key");
+  const ofServers = rows.filter(
+    ({ Kind = "annotation", On = "GameServer" }) => /annotation$/.test(Kind) && /\bGameServer\b/.test(On),
+  );
+  expect(column(ofServers, "Key").filter((key) => !KEYS.annotations.has(key))).toEqual([]);
 });
 
 describe("links", () => {

@@ -79,4 +79,9 @@ export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; r
     to: /^allocation\/(?!protocol\/)[^/]+\//,
     why: "is in another folder, which allocation/protocol may not import",
   },
+  {
+    from: /^(?!rules\/match\/)/,
+    to: /^rules\/match\/(allocate|edit|reset)\.ts$/,
+    why: "changes the state of a match, which other modules do through transition()",
+  },
 ];

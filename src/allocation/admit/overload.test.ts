@@ -3,7 +3,8 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
-import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/claim.ts";
+import { ABANDONED_LABEL } from "#rules/match/keys.ts";
+import { readMatch } from "#rules/match/read.ts";
 import {
   failing,
   nameOf,
@@ -49,7 +50,7 @@ async function slowApi(servers: number, ms: number, options: Partial<EngineOptio
   };
   const stored = async () => (await world.api.client.list(GAMESERVERS)).items;
   const taken = async () => (await stored()).filter(({ status }) => status?.state === "Allocated").length;
-  const abandoned = async () => (await stored()).filter(isAbandoned).length;
+  const abandoned = async () => (await stored()).filter((server) => readMatch(server).isAbandoned).length;
   return { world, engine, latency, counts, call, taken, abandoned };
 }
 
@@ -223,7 +224,7 @@ describe("the abandoned label", () => {
       const engine = await world.engine(unreachable, lagging);
       await world.until(engine.allocate("default", requestOf(), { signal: caller.signal }).catch(() => {}));
       await world.clock.advance(1000);
-      expect(isAbandoned(await world.get("a"))).toBe(expected);
+      expect(readMatch(await world.get("a")).isAbandoned).toBe(expected);
     },
   );
 

@@ -4,8 +4,8 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONKEYS, EXPIRES_LABEL } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
-import { pendingClaim } from "#rules/allocation/claim.ts";
-import { currentAllocation } from "#rules/gameserver/write-ids.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { currentAllocation } from "#rules/match/write-ids.ts";
 import {
   atCall,
   change,
@@ -44,7 +44,7 @@ test("a confirmation ends the claim in one write, is no second allocation, and c
   expect(await send({ ...first, confirm: true })).toMatchObject(confirmed);
   expect(await send({ idempotencyKey: "match-1", confirm: true })).toMatchObject(confirmed);
   const after = await world.get("a");
-  expect([pendingClaim(after), currentAllocation(after)]).toEqual([undefined, currentAllocation(before)]);
+  expect([readMatch(after).pendingClaim, currentAllocation(after)]).toEqual([undefined, currentAllocation(before)]);
   expect(writes).toEqual(["gameservers"]);
 });
 
@@ -62,7 +62,7 @@ test("a confirmation finds an allocation whose replica died before it stored the
   const dying = await world.engine(atCall(3, { type: "delay", until: new Promise(() => {}) }));
   void dying.allocate("default", requestOf(first));
   expect(await send({ ...first, confirm: true })).toMatchObject(confirmed);
-  expect(pendingClaim(await world.get("a"))).toBeUndefined();
+  expect(readMatch(await world.get("a")).pendingClaim).toBeUndefined();
 });
 
 test("that confirmation stores the result, so a repeat after the match takes no second server", async () => {

@@ -2,8 +2,8 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Reason } from "#api/allocation/error-info.ts";
 import { quoted } from "#api/meta/quote.ts";
-import { confirmed, pendingClaim } from "#rules/allocation/claim.ts";
-import { isSameMatch } from "#rules/allocation/match-marks.ts";
+import { isSameMatch, readMatch } from "#rules/match/read.ts";
+import { transition } from "#rules/match/transition.ts";
 import { Refusal, statusFailure } from "../failure.ts";
 import type { Ticket } from "../write/ticket.ts";
 import { type KeyContext, KeyRecord, retrying } from "./key-record.ts";
@@ -35,8 +35,8 @@ export function confirmClaim(context: KeyContext, ticket: Ticket): Promise<GameS
         "SERVER_ENDED",
         `the match of the idempotency key ${key} on game server ${allocated.metadata.name} has ended, or its claim has timed out`,
       );
-    if (call.dryRun || !pendingClaim(server)) return server;
-    return record.updateServer(confirmed(server), "confirm");
+    if (call.dryRun || !readMatch(server).pendingClaim) return server;
+    return record.updateServer(transition(server, { type: "Confirm" }), "confirm");
   };
   return retrying(context.clock, retryUntil, call.signal, confirm);
 }

@@ -12,10 +12,9 @@
 import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
-import { pendingClaim } from "#rules/allocation/claim.ts";
-import { keyTag } from "#rules/allocation/decide-key.ts";
-import { isInMatch, isSameMatch } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
+import { keyTag } from "#rules/match/names.ts";
+import { isInMatch, isSameMatch, readMatch } from "#rules/match/read.ts";
 import type { Ticket } from "../write/ticket.ts";
 import { attemptId } from "../write/write-marks.ts";
 import type { Key } from "./key-record.ts";
@@ -57,7 +56,7 @@ export class IdempotencyKey implements Key {
       const { result, server } = state;
       // This is how a request tries another server after one that did not load.
       if (this.#ticket.spec.loadSeconds && !isSameMatch(result, server)) return undefined;
-      if (pendingClaim(result) && this.#isReclaimed(result, server)) return undefined;
+      if (readMatch(result).pendingClaim && this.#isReclaimed(result, server)) return undefined;
       return { state: "Allocated", gameServer: result, replayed, ended: replayed && !isSameMatch(result, server) };
     }
     if (state.type !== "held") return void (await record.free(state));
@@ -110,7 +109,8 @@ export class IdempotencyKey implements Key {
 
   /** Avoids returning a server that is about to be shut down. */
   #awaitClaimCheck(server: GameServer): void {
-    const isChecked = pendingClaim(server) && server.metadata.annotations?.[SDK_CHECK_ANNOTATION] !== undefined;
+    const isChecked =
+      readMatch(server).pendingClaim && server.metadata.annotations?.[SDK_CHECK_ANNOTATION] !== undefined;
     if (isChecked && ++this.#claimChecks < READS_DURING_CLAIM_CHECK)
       throw this.#record.stale("the claim has timed out");
   }

@@ -19,9 +19,10 @@ import { isDns1123Label } from "#api/meta/names.ts";
 import { quoted } from "#api/meta/quote.ts";
 import { isAlreadyExists, isConflict, isNotFound, isRejected, statusError, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
-import { decideKey, fenced, type KeyState } from "#rules/allocation/decide-key.ts";
-import { matchIdIn } from "#rules/allocation/match-ids.ts";
+import { decideKey, type KeyState } from "#rules/allocation/decide-key.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
+import { matchIdIn } from "#rules/match/names.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
@@ -162,7 +163,7 @@ export class KeyRecord {
     if (!this.#attempt || this.#attempt.id !== id) this.#attempt = { id, endsAt: now + ATTEMPT_MS, isOwn: false };
     if (state.type === "pending" && now < this.#attempt.endsAt)
       throw this.stale("another request with this key is in progress");
-    await this.updateServer(fenced(state.server));
+    await this.updateServer(transition(state.server, { type: "Fence" }));
   }
 
   async write(state: Omit<AllocationKeySpec, "key" | keyof RequestHashes>, kind: CallKind = "record"): Promise<void> {

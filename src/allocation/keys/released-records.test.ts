@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
-import { CLAIMED_ANNOTATION } from "#rules/allocation/claim.ts";
+import { CLAIMED_ANNOTATION } from "#rules/match/keys.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
 import { interrupting, KEY_REQUESTS, type StoredKeys, writeKeys } from "#tests/controller-harness/key-records.ts";

@@ -7,7 +7,7 @@ import { createExpirySweeper } from "#controllers/allocation/expiry-sweeper.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
-import { withoutMatchMarks } from "#rules/allocation/match-marks.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import {
@@ -136,7 +136,7 @@ async function run(seed: number): Promise<void> {
     if (state !== "Allocated") return removeServer(world, server.metadata.name ?? "").then(addServer);
     const next = pick(["Ready", "Reserved", "Shutdown", "Unhealthy"] as const);
     if (next === "Shutdown" || next === "Unhealthy") return move(next);
-    return move(next, EMPTY, pick([server, withoutMatchMarks(server)]));
+    return move(next, EMPTY, pick([server, transition(server, { type: "CloseWorld" })]));
   };
 
   for (let step = 0; step < 25; step++) {

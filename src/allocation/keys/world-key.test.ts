@@ -7,10 +7,10 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import { statusError } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import { withFaults } from "#kube/testing/fault-injection.ts";
-import { isAbandoned, pendingClaim } from "#rules/allocation/claim.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
-import { seatHolds } from "#rules/allocation/seats.ts";
 import { retired, withDrainWarning } from "#rules/gameserver/drain.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { seatHolds } from "#rules/match/seats.ts";
 import {
   atCall,
   blind,
@@ -287,7 +287,8 @@ test("a second player cancels the first one's claim timeout, and its server is n
   gate.resolve();
   await first;
   await world.clock.advance(10);
-  const state = async () => world.get("a").then((server) => [isAbandoned(server), pendingClaim(server) !== undefined]);
+  const state = async () =>
+    world.get("a").then((server) => [readMatch(server).isAbandoned, readMatch(server).pendingClaim !== undefined]);
   expect(await state()).toEqual([true, true]);
   await join("p2", { claimTimeoutSeconds: 10 });
   expect(await state()).toEqual([false, false]);

@@ -9,8 +9,8 @@
  * The record has no result, so a world never has two servers however far a cache lags, and joining needs no record.
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
+import { readMatch } from "#rules/match/read.ts";
 import type { Ticket, World } from "../write/ticket.ts";
 import type { Key } from "./key-record.ts";
 import { KeyRecord } from "./key-record.ts";
@@ -55,7 +55,7 @@ export class WorldKey implements Key {
   /** A write in flight does not count, because it may lose to the attempt in the record. */
   get #isHosted(): boolean {
     const host = this.#context.cache.hosts.of(this.#world.id);
-    return host !== undefined && worldOf(host.server) === this.#world.key;
+    return host !== undefined && readMatch(host.server).world === this.#world.key;
   }
 
   /** Finds the key to be free, or puts its server in the cache. Otherwise throws `StaleRecord`. */

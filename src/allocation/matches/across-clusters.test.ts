@@ -4,7 +4,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { parseClientPermissions } from "#api/allocation/permissions.ts";
 import { NAMESPACES, SECRETS } from "#api/core/resources.ts";
 import { GAMESERVERALLOCATIONPOLICIES, REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
-import { isAbandoned, pendingClaim } from "#rules/allocation/claim.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
@@ -87,7 +87,7 @@ test("a match in another region is found, confirmed and ended from here", async 
   await expect(call("getMatch", { ...match, region: "asia" })).rejects.toThrow("MATCH_NOT_FOUND");
   await expect(call("getMatch", { ...match, region: "mars" })).rejects.toThrow("UNKNOWN_REGION");
   await call("confirmMatch", match);
-  expect(pendingClaim(await us.get(gameServerName))).toBeUndefined();
+  expect(readMatch(await us.get(gameServerName)).pendingClaim).toBeUndefined();
   expect(await call("endMatch", match)).toMatchObject({ result: "Ended", gameServerName });
   expect(await call("getMatch", match)).toMatchObject({
     state: "Ended",
@@ -232,5 +232,5 @@ test("a caller that leaves during a load in another region abandons the server t
   caller.abort();
   await expect(allocating).rejects.toThrow("OUTCOME_UNKNOWN");
   const { gameServerName } = await asia.call("getMatch", match);
-  await eventually(async () => expect(isAbandoned(await asia.get(gameServerName))).toBe(true), { every: 5 });
+  await eventually(async () => expect(readMatch(await asia.get(gameServerName)).isAbandoned).toBe(true), { every: 5 });
 });

@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { isAbandoned } from "#rules/allocation/claim.ts";
 import { matchOutcome } from "#rules/endings/classify.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { names, removeServer } from "#tests/controller-harness/allocation.ts";
@@ -122,9 +122,9 @@ test.each(["leaves", "runs out of time"])(
     caller.abort();
     await clock.advance(3000);
     await edit("a", {}, LOADED);
-    expect(isAbandoned(await world.get("a"))).toBe(true);
+    expect(readMatch(await world.get("a")).isAbandoned).toBe(true);
     const repeat = await begin(LOAD, {}, (await replica()).start);
-    expect([repeat.result, isAbandoned(await world.get("a"))]).toMatchObject([{ loaded: true }, false]);
+    expect([repeat.result, readMatch(await world.get("a")).isAbandoned]).toMatchObject([{ loaded: true }, false]);
   },
 );
 
@@ -141,7 +141,7 @@ test.each<[string, (it: Opened, caller: AbortController) => Promise<unknown>]>([
   await meanwhile(it, caller);
   caller.abort();
   await it.clock.advance(1000);
-  expect(isAbandoned(await it.world.get("a"))).toBe(false);
+  expect(readMatch(await it.world.get("a")).isAbandoned).toBe(false);
 });
 
 test("a repeat that leaves does not abandon the server that the first request waits for", async () => {

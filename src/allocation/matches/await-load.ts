@@ -3,9 +3,9 @@ import { create } from "@bufbuild/protobuf";
 import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import { DEFAULT_MAX_API_WAITS, MAX_WAIT_SECONDS, MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
 import { type Match, MatchRequestSchema } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
-import { isLoaded, stayWithLoad } from "#rules/allocation/load.ts";
-import { STAY_ANNOTATION } from "#rules/allocation/match-marks.ts";
 import { hasParameters } from "#rules/allocation/parameters.ts";
+import { MATCH_UID_ANNOTATION } from "#rules/match/keys.ts";
+import { beganWithLoad, isLoaded } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -54,7 +54,11 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
     if (places.length === 0) throw new Error(`no policy leads to ${source}`);
     const deadline = call.deadline.atMost(2 * LOAD_WAIT_MS);
     const replies = places.map((place) => {
-      const fields = { namespace: place.namespace, gameServerName, matchUid: metadata?.annotations?.[STAY_ANNOTATION] };
+      const fields = {
+        namespace: place.namespace,
+        gameServerName,
+        matchUid: metadata?.annotations?.[MATCH_UID_ANNOTATION],
+      };
       const request = create(MatchRequestSchema, fields) as Input<M>;
       return deadline.run(call.signal, (signal) =>
         place.serve(method, request, { ...call, deadline, signal, callerName: "" }),
@@ -98,7 +102,7 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
       return allocated({ ...response, status: { ...status, metadata, loaded } });
     };
     // It joined a match that was not waited for, or its cluster does not know `loadSeconds`.
-    if (!stayWithLoad(status.metadata?.annotations)) return finish(false);
+    if (!beganWithLoad(status.metadata?.annotations)) return finish(false);
     if (isLoaded(status.metadata?.annotations)) return finish(true);
     const due = Deadline.after(clock, (request.spec?.loadSeconds ?? 0) * 1000);
     const limited = { ...call, deadline: call.deadline.earliest(due.minus(-OVERDUE_MS)) };

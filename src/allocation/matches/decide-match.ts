@@ -3,11 +3,10 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { type EndReason, matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
-import { matchIdOf, matchLabelOf, matchLabelsOf } from "#rules/allocation/match-ids.ts";
-import { isInMatch, stayOf, worldOf } from "#rules/allocation/match-marks.ts";
 import { shutdownReason, unusedMatch } from "#rules/endings/classify.ts";
-import { inRunOf } from "#rules/gameserver/reset.ts";
-import { matchStart } from "#rules/gameserver/state-times.ts";
+import { matchLabelOf } from "#rules/match/names.ts";
+import { isInMatch, readMatch } from "#rules/match/read.ts";
+import { inRunOf } from "#rules/match/transition.ts";
 
 /** Everything by which a request can name a match. */
 export interface Names {
@@ -41,15 +40,16 @@ export interface EndedMatch {
 
 export function namesOf(server: GameServer): Names {
   const { namespace = "", name = "", uid, labels } = server.metadata;
-  const [stay, byTime] = [stayOf(server), `${uid}/t${matchStart(server) ?? 0}`];
+  const match = readMatch(server);
+  const byTime = `${uid}/t${match.startedAt ?? 0}`;
   return {
     namespace,
     fleet: labels?.[FLEET_LABEL] ?? "",
     gameServerName: name,
-    matchUids: stay ? [stay, byTime] : [byTime],
-    matchId: matchIdOf(server) ?? "",
-    matchLabels: matchLabelsOf(server),
-    world: worldOf(server) ?? "",
+    matchUids: match.uid ? [match.uid, byTime] : [byTime],
+    matchId: match.id ?? "",
+    matchLabels: match.idLabels,
+    world: match.world ?? "",
   };
 }
 
@@ -68,21 +68,21 @@ export function isNamedBy(names: Names, query: Query): boolean {
 /** Whether the match goes on in a later version of its server. */
 export function goesOn({ names, server }: RunningMatch, later: GameServer | undefined): boolean {
   if (!later || !isInMatch(later) || later.metadata.uid !== server.metadata.uid) return false;
-  return stayOf(server)
-    ? stayOf(server) === stayOf(later)
-    : namesOf(later).matchUids.includes(names.matchUids[0] ?? "");
+  const { uid } = readMatch(server);
+  return uid ? uid === readMatch(later).uid : namesOf(later).matchUids.includes(names.matchUids[0] ?? "");
 }
 
 /** `later` is the first version of the server without the match, if any is left. */
 export function endOf({ names, server }: RunningMatch, later: GameServer | undefined, endedAt?: number): EndedMatch {
   const own = later && later.metadata.uid === server.metadata.uid ? inRunOf(server, later) : undefined;
+  const { uid, startedAt } = readMatch(server);
   // After a gap in the watch, the server may have ended in a later match.
-  const isOfMatch = own !== undefined && (stayOf(own) ?? stayOf(server)) === stayOf(server);
+  const isOfMatch = own !== undefined && (readMatch(own).uid ?? uid) === uid;
   return {
     names,
     reason: own ? reasonOf(server, isOfMatch ? own : undefined) : "Unknown",
     endedBy: isOfMatch ? matchEndedBy(own) : undefined,
-    startedAt: matchStart(server),
+    startedAt,
     endedAt,
   };
 }

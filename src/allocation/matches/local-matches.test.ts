@@ -2,9 +2,9 @@ import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
-import { pendingClaim } from "#rules/allocation/claim.ts";
 import { matchOutcome } from "#rules/endings/classify.ts";
 import { withDrainWarning } from "#rules/gameserver/drain.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { blind, names, serverOf } from "#tests/controller-harness/allocation.ts";
 import { JOIN, lobbyServer, matchCaller, openMatches } from "#tests/controller-harness/matches.ts";
 import { ENDED_MS } from "./match-index.ts";
@@ -59,7 +59,7 @@ test("a replica whose watch has stalled finds, confirms and ends what another ha
   expect(await call("getMatch", match)).toMatchObject({ state: "Running", gameServerName });
   expect(await call("getMatch", { world: "castle/1" })).toMatchObject({ state: "Running", world: "castle/1" });
   expect(await call("confirmMatch", match)).toMatchObject({ gameServerName });
-  expect(pendingClaim(await world.get(gameServerName))).toBeUndefined();
+  expect(readMatch(await world.get(gameServerName)).pendingClaim).toBeUndefined();
   expect(await call("endMatch", match)).toMatchObject({ result: "Ended" });
   expect(await stateOf(gameServerName)).toBe("Shutdown");
 });
@@ -77,7 +77,7 @@ test("a confirmation reaches the replacement that the cache has not seen", async
   const stalled = await replica(blind);
   const { gameServerName } = await allocate({ matchId: "m-1", idempotencyKey: "second", claimTimeoutSeconds: 30 });
   await stalled.call("confirmMatch", match);
-  expect(pendingClaim(await world.get(gameServerName))).toBeUndefined();
+  expect(readMatch(await world.get(gameServerName)).pendingClaim).toBeUndefined();
   expect(gameServerName).not.toBe(lost.gameServerName);
   expect(await call("getMatch", match)).toMatchObject({ gameServerName });
 });

@@ -17,13 +17,9 @@ import {
   type Match,
   type MatchRequest,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
-import { confirmed, isAbandoned, pendingClaim, withAbandoned } from "#rules/allocation/claim.ts";
-import { isLoaded, stayWithLoad } from "#rules/allocation/load.ts";
-import { hostsSeveral } from "#rules/allocation/match-ids.ts";
-import { isInMatch } from "#rules/allocation/match-marks.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
-import { endedByCaller } from "#rules/gameserver/reset.ts";
-import { wasAllocatedAgain } from "#rules/gameserver/state-times.ts";
+import { beganWithLoad, isInMatch, isLoaded, readMatch } from "#rules/match/read.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { Admission } from "../admit/admission.ts";
@@ -112,7 +108,7 @@ export class LocalMatches implements Handlers {
 
   async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
     const found = await this.#update(request, this.#confirmations, call, ({ server }) =>
-      pendingClaim(server) || isAbandoned(server) ? confirmed(server) : undefined,
+      readMatch(server).needsConfirmation ? transition(server, { type: "Confirm" }) : undefined,
     );
     const { state, endReason, gameServerName } = this.#best(request, found);
     if (state === "Ended") throw refusal("Gone", "SERVER_ENDED", `${describeMatch(request)} has ended: ${endReason}`);
@@ -122,13 +118,13 @@ export class LocalMatches implements Handlers {
   async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
     const { running, ended } = await this.#update(request, this.#endings, call, ({ names, server }) => {
       // A world is one match, but the ID of one of its visits does not name it.
-      if (!(names.world && (request.world || !request.matchId)) && hostsSeveral(server))
+      if (!(names.world && (request.world || !request.matchId)) && readMatch(server).isShared)
         throw refusal(
           "Gone",
           "SERVER_SHARED",
           `${describeMatch(request)} was not ended, because game server ${names.gameServerName} may host other matches`,
         );
-      return endedByCaller(server, call.callerName, this.#clock.now());
+      return transition(server, { type: "EndByCaller", caller: call.callerName, now: this.#clock.now() });
     });
     const [match] = [...running, ...ended];
     const result = running.length > 0 ? "Ended" : match ? "AlreadyEnded" : "NotFound";
@@ -148,7 +144,7 @@ export class LocalMatches implements Handlers {
     const cached = this.#cached(request);
     const found =
       cached.running.length + cached.ended.length > 0 ? cached : await this.#read(request, this.#misses, call);
-    const running = found.running.filter(({ server }) => stayWithLoad(server.metadata.annotations));
+    const running = found.running.filter(({ server }) => beganWithLoad(server.metadata.annotations));
     return this.#best(request, { ...found, running }, false);
   }
 
@@ -156,9 +152,9 @@ export class LocalMatches implements Handlers {
     if (!request.gameServerName || !request.matchUid) throw notFound(request);
     const labelled = ({ server }: RunningMatch): GameServer | undefined => {
       // A request that has joined has a caller of its own.
-      if (!stayWithLoad(server.metadata.annotations) || wasAllocatedAgain(server)) return undefined;
-      const next = withAbandoned(server, true);
-      return next !== server && isAbandoned(next) ? next : undefined;
+      if (!beganWithLoad(server.metadata.annotations) || readMatch(server).wasJoined) return undefined;
+      const next = transition(server, { type: "SetAbandoned", abandoned: true });
+      return next !== server && readMatch(next).isAbandoned ? next : undefined;
     };
     const { running } = await this.#update(request, this.#abandonments, call, labelled);
     if (running.some(labelled)) this.#onAbandoned();

@@ -3,9 +3,9 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { order } from "#api/meta/object-order.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
-import { matchLabelOf } from "#rules/allocation/match-ids.ts";
-import { isInMatch, stayOf } from "#rules/allocation/match-marks.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
+import { matchLabelOf } from "#rules/match/names.ts";
+import { isInMatch, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import { deleteFrom } from "../select/selector-watches.ts";
@@ -143,7 +143,7 @@ export class MatchIndex implements InformerHandler<GameServer> {
 
   #remember(match: RunningMatch, later: GameServer | undefined): void {
     // Requests with only Agones' fields cost no memory.
-    if (!stayOf(match.server)) return;
+    if (!readMatch(match.server).uid) return;
     const ended = endOf(match, later, this.#clock.now());
     for (const key of keysOf(match.names))
       this.#ended.set(key, [ended, ...(this.#ended.peek(key) ?? [])].slice(0, MAX_ENDED_PER_KEY));

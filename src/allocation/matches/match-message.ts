@@ -3,10 +3,8 @@ import { create } from "@bufbuild/protobuf";
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import { order } from "#api/meta/object-order.ts";
 import { type Match, MatchSchema } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
-import { pendingLoad } from "#rules/allocation/load.ts";
-import { hostsSeveral } from "#rules/allocation/match-ids.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
-import { matchStart } from "#rules/gameserver/state-times.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { mapValues } from "../protocol/fields.ts";
 import type { EndedMatch, Names, RunningMatch } from "./decide-match.ts";
 
@@ -25,7 +23,7 @@ const fieldsOf = ({ fleet, gameServerName, matchId, matchUids, world }: Names) =
 
 export function runningMessage({ names, server }: RunningMatch, includeValues: boolean): Match {
   const { metadata, status = {} } = server;
-  const isLoading = pendingLoad(server) !== undefined;
+  const isLoading = readMatch(server).pendingLoad !== undefined;
   return create(MatchSchema, {
     ...fieldsOf(names),
     state: isLoading ? "Loading" : "Running",
@@ -43,9 +41,9 @@ export function runningMessage({ names, server }: RunningMatch, includeValues: b
       capacity: Number(capacity),
       values: includeValues ? values?.slice() : [],
     })),
-    shared: !names.world && hostsSeveral(server),
+    shared: !names.world && readMatch(server).isShared,
     draining: drainWarning(server) !== undefined,
-    startedAt: timeOf(matchStart(server)),
+    startedAt: timeOf(readMatch(server).startedAt),
     lastAllocatedAt: metadata.annotations?.[LAST_ALLOCATED_ANNOTATION],
   });
 }

@@ -3,8 +3,9 @@ import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { matchOutcome } from "#rules/endings/classify.ts";
-import { resetForNextRun } from "#rules/gameserver/reset.ts";
-import { LAST_RUN_ANNOTATION, runOf } from "#rules/gameserver/reuse.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
+import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
 import { blind } from "#tests/controller-harness/allocation.ts";
 import { JOIN, LOADED, lobbyServer, openMatches } from "#tests/controller-harness/matches.ts";
 
@@ -21,7 +22,7 @@ async function open(...servers: GameServer[]) {
   const rig = await openMatches(...servers);
   const { world, client, clock } = rig;
   const shutDown = async (name: string): Promise<void> => {
-    await client.update(GAMESERVERS, resetForNextRun(await world.get(name), clock.now()));
+    await client.update(GAMESERVERS, transition(await world.get(name), { type: "Reset", now: clock.now() }));
     await world.settle();
   };
   return { ...rig, shutDown };

@@ -9,8 +9,8 @@ import { withFaults } from "#kube/testing/fault-injection.ts";
 import { parseCertificates } from "#net/tls/pem.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { ClientTrust } from "#net/tls/trust-anchors.ts";
-import { pendingClaim } from "#rules/allocation/claim.ts";
-import { selectorMatcher } from "#rules/allocation/match.ts";
+import { selectorMatcher } from "#rules/allocation/selectors.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
@@ -331,7 +331,7 @@ test("a confirmation follows its key to the other cluster, with or without the m
   for (const enabled of [false, true]) {
     const status = await allocate({ ...first, confirm: true, multiClusterSetting: { enabled } });
     expect(status).toMatchObject({ gameServerName: name, replayed: true });
-    expect(pendingClaim(await far.client.get(GAMESERVERS, "default", name))).toBeUndefined();
+    expect(readMatch(await far.client.get(GAMESERVERS, "default", name)).pendingClaim).toBeUndefined();
   }
   await far.client.delete(GAMESERVERS, "default", name);
   const failure = (reason: string) => ({ code: "FailedPrecondition", reported: { reason } });

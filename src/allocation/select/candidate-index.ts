@@ -80,9 +80,12 @@ export class CandidateIndex {
     return this.#lastResorts.get(server) ?? ELIGIBILITY.normal;
   }
 
-  /** The servers that have a label other than the fleet's. */
   *withLabel(namespace: string | undefined, key: string, value: string): Generator<GameServer> {
-    for (const state of STATES) yield* this.#byLabel.get(labelTerm(scopeName(namespace, state), key, value)) ?? [];
+    for (const state of STATES) {
+      const scope = scopeName(namespace, state);
+      if (key !== FLEET_LABEL) yield* this.#byLabel.get(labelTerm(scope, key, value)) ?? [];
+      else for (const each of ALLOCATABLE) yield* this.#scopes.get(bucketsKey(scope, each))?.get(value)?.all ?? [];
+    }
   }
 
   /** Considers only normal servers. */

@@ -1,7 +1,7 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { SelectorExplanation } from "#api/allocation/gameserverallocation.ts";
 import { clausesFor, explainSelectors, joinClauses } from "#rules/allocation/explain.ts";
-import type { Clause } from "#rules/allocation/match.ts";
+import type { Clause } from "#rules/allocation/selectors.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
 import { fits, type Ticket } from "../write/ticket.ts";
 import type { AllocationCache } from "./allocation-cache.ts";

@@ -52,6 +52,52 @@ test("a world opens on a server whose name the request selects", async () => {
   expect(await send({ selectors: [{ ...RUNNING, matchLabels: { server: "a" } }], exclusiveKey: "guild" })).toBe("a");
 });
 
+const byLabel = (matchLabels: Record<string, string>) => ({ ...RUNNING, matchLabels: { ...FLEET, ...matchLabels } });
+const ROOM = { room: "r1" };
+const WITH_ROOM = { lists: { players: { minAvailable: 1n } } };
+
+test.each<GameServerAllocationSpec>([
+  { exclusiveKey: "r1", selectors: [byLabel(ROOM), {}] },
+  { exclusiveKey: "r1", selectors: [byLabel(ROOM)] },
+  { exclusiveKey: "r1", selectors: [{ ...byLabel(ROOM), ...WITH_ROOM }, {}], metadata: { labels: ROOM } },
+  { exclusiveKey: "castle", selectors: [byLabel(ROOM), {}] },
+])("a world opens on the one match that has the caller's own label (%#)", async (spec) => {
+  const { send } = await open();
+  await send({ metadata: { labels: { room: "r0" } } });
+  const host = await send({ metadata: { labels: ROOM } });
+  expect([host, await send(spec)]).toEqual(["b", "b"]);
+});
+
+test("a world opens on its room while a Ready server still has the label from an earlier match", async () => {
+  const { world, send } = await open();
+  await send({ metadata: { labels: ROOM } });
+  await world.make(serverOf("d", {}, { ...FLEET, ...ROOM }));
+  expect(await send({ exclusiveKey: "r1", selectors: [byLabel(ROOM), {}] })).toBe("a");
+});
+
+test.each<[string, GameServerAllocationSpec]>([
+  ["the fleet that the world is named after", { exclusiveKey: "arena", selectors: [RUNNING, {}] }],
+  ["a search for room", { selectors: [{ ...byLabel({ mode: "duel" }), ...WITH_ROOM }, {}] }],
+  [
+    "a label that a new server needs too",
+    { selectors: [byLabel({ mode: "duel" }), { matchLabels: { mode: "duel" } }, {}] },
+  ],
+  ["a flag", { selectors: [byLabel({ open: "true" }), {}] }],
+  ["a label of the game", { selectors: [byLabel({ "agones.dev/sdk-map": "dunes" }), {}] }],
+])("a world does not take over a lobby through %s", async (_, spec) => {
+  const { send } = await open();
+  await send({ metadata: { labels: { mode: "duel", open: "true", "agones.dev/sdk-map": "dunes" } } });
+  expect(await send({ exclusiveKey: "guild", ...spec })).toBe("b");
+});
+
+test("a world does not take over one of several matches with a label, or a fleet's only server", async () => {
+  const { world, send } = await open();
+  for (const _ of "ab") await send({ metadata: { labels: ROOM } });
+  await world.make(serverOf("d", { state: "Allocated" }, { "agones.dev/fleet": "duel", tier: "small" }));
+  const selectors = [byLabel(ROOM), { ...RUNNING, matchLabels: { tier: "small" } }, {}];
+  expect(await send({ exclusiveKey: "r1", selectors })).toBe("c");
+});
+
 test("a room code joins its world, also through a replica that has not seen it, and a wrong code joins nothing", async () => {
   const { world, send } = await open();
   const late = await world.engine(blind);

@@ -5,11 +5,11 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
-import { selectorMatcher } from "#rules/allocation/match.ts";
-import { avoidsWorlds, worldOf } from "#rules/allocation/match-marks.ts";
 import { nameTest } from "#rules/allocation/named-match.ts";
 import { parametersMatcher } from "#rules/allocation/parameters.ts";
+import { avoidsWorlds, selectorMatcher } from "#rules/allocation/selectors.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
+import { readMatch } from "#rules/match/read.ts";
 import type { Bucket, Query } from "./bucket.ts";
 import { type CandidateIndex, type CompiledSelector, labelTerms, scopeName } from "./candidate-index.ts";
 import { type Candidate, type Matcher, Ranking } from "./ranking.ts";
@@ -40,7 +40,7 @@ export function compileSelectors(
   const selectors = (spec.selectors ?? []).map((selector) => {
     const state: CompiledSelector["state"] = selector.gameServerState === "Allocated" ? "Allocated" : "Ready";
     const isMatch = selectorMatcher({ ...selector, gameServerState: state }, gates);
-    const matches: Matcher = avoidsWorlds(selector) ? (server) => isMatch(server) && !worldOf(server) : isMatch;
+    const matches: Matcher = avoidsWorlds(selector) ? (server) => isMatch(server) && !readMatch(server).world : isMatch;
     return { selector, state, matches };
   });
   // A named world is joined whatever the selectors say.

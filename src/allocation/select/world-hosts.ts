@@ -1,6 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { byWorldClaim } from "#rules/allocation/join-world.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { deleteFrom } from "./selector-watches.ts";
 
 export const worldId = (namespace: string | undefined, key: string): string => `${namespace}/${key}`;
@@ -22,7 +22,7 @@ export class WorldHosts<Entry extends { readonly server: GameServer }> {
 
   /** `server` is undefined once it has been deleted. */
   update(entry: Entry, server: GameServer | undefined): void {
-    const key = server && worldOf(server);
+    const key = server && readMatch(server).world;
     const [before, after] = [this.#worlds.get(entry), key && worldId(server.metadata.namespace, key)];
     if (before && before !== after) {
       this.#worlds.delete(entry);

@@ -2,8 +2,8 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { isConflict, unlessDeleted } from "#api/meta/status.ts";
-import { withAbandoned } from "#rules/allocation/claim.ts";
-import { currentAllocation } from "#rules/gameserver/write-ids.ts";
+import { transition } from "#rules/match/transition.ts";
+import { currentAllocation } from "#rules/match/write-ids.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { AllocationCache, Entry } from "../select/allocation-cache.ts";
 import { retryDelayMs, type WriteContext } from "./guarded-write.ts";
@@ -77,7 +77,7 @@ export class AbandonedServers {
       const { namespace, name } = server.metadata;
       log?.warn({ gsKey: `${namespace}/${name}` }, "allocated a game server, but its caller did not get the response");
     }
-    if (withAbandoned(server, verdict.abandoned) === server) {
+    if (transition(server, { type: "SetAbandoned", abandoned: verdict.abandoned }) === server) {
       // The label is added only once, so that a user or another replica can remove it.
       if (verdict.abandoned) this.#verdicts.delete(entry);
       return;
@@ -108,7 +108,7 @@ export class AbandonedServers {
     const verdict = this.#verdictFor(entry, server);
     if (!verdict || cache.entryOf(server) !== entry) return undefined;
     const { namespace = "", name = "" } = server.metadata;
-    const wanted = withAbandoned(server, verdict.abandoned);
+    const wanted = transition(server, { type: "SetAbandoned", abandoned: verdict.abandoned });
     if (wanted === server) return server;
     verdict.tries++;
     try {

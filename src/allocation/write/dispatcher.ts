@@ -4,10 +4,10 @@ import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { canOpen } from "#rules/allocation/decide-world.ts";
 import { joinRefusal, worldNotFound } from "#rules/allocation/join-world.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import type { Eligibility } from "#rules/gameserver/eligibility.ts";
+import { readMatch } from "#rules/match/read.ts";
 import type { Admission } from "../admit/admission.ts";
 import type { Verdict } from "../admit/decide-start.ts";
 import { overloadFor } from "../admit/job.ts";
@@ -291,7 +291,7 @@ export class Dispatcher {
     const { cache } = this.#options;
     const host = ticket.world && cache.hosts.of(ticket.world.id);
     // The write that opens the world may fail too.
-    if (host && this.#busy.has(host) && worldOf(host.server) === undefined) return true;
+    if (host && this.#busy.has(host) && readMatch(host.server).world === undefined) return true;
     return this.#busy
       .keys()
       .some(

@@ -3,8 +3,8 @@ import type { SelectorExplanation } from "#api/allocation/gameserverallocation.t
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
 import { canOpen } from "#rules/allocation/decide-world.ts";
 import type { WorldRequest } from "#rules/allocation/join-world.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
+import { readMatch } from "#rules/match/read.ts";
 import type { Deadline } from "#runtime/deadline.ts";
 import type { Requester } from "../admit/admission.ts";
 import type { Job } from "../admit/job.ts";
@@ -65,7 +65,7 @@ export const isWanted = ({ call, retryUntil }: Ticket): boolean =>
 export function matchesTicket(ticket: Ticket, server: GameServer): boolean {
   const { namespace, selectors, world } = ticket;
   if (server.metadata.namespace !== namespace) return false;
-  if (world && !world.opens) return worldOf(server) === world.key && world.hasRoom(server);
+  if (world && !world.opens) return readMatch(server).world === world.key && world.hasRoom(server);
   return selectors.some(({ matches }) => matches(server)) && canOpen(ticket.spec, server);
 }
 

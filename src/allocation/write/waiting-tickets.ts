@@ -1,6 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { keyTag } from "#rules/allocation/decide-key.ts";
-import { isInMatch } from "#rules/allocation/match-marks.ts";
+import { keyTag } from "#rules/match/names.ts";
+import { isInMatch } from "#rules/match/read.ts";
 import type { DemandPublisher } from "../report/demand-publisher.ts";
 import type { AllocationCache } from "../select/allocation-cache.ts";
 import { deleteFrom } from "../select/selector-watches.ts";

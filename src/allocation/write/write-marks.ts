@@ -1,8 +1,9 @@
 /** Annotations that show whether a write was applied after its response was lost or its process died. */
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { ATTEMPTS_ANNOTATION, marksOf } from "#rules/allocation/decide-key.ts";
-import { ALLOCATION_WRITES_ANNOTATION as WRITES_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { ALLOCATION_WRITES_ANNOTATION, ATTEMPTS_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
+import { marksOf } from "#rules/match/write-ids.ts";
 
 const MAX_WRITERS = 16;
 
@@ -23,35 +24,34 @@ export function newKeyTags(server: GameServer, old: GameServer | undefined): str
 export const liveAttempts = (server: GameServer, now: number): string[] =>
   marksOf(server, ATTEMPTS_ANNOTATION).filter((id) => Number.parseInt(prefixOf(id), 36) * 1000 > now);
 
-/** Adds the marks of a write. Earlier marks are taken from `base`, so a request's annotations cannot replace them. */
+/** Adds the marks of a write. Earlier marks are kept only if `base` is in the same match. */
 export function withMarks(
   base: GameServer,
   wanted: GameServer,
   write: string,
   attempts: readonly string[],
 ): GameServer {
-  const others = marksOf(base, WRITES_ANNOTATION).filter((mark) => prefixOf(mark) !== prefixOf(write));
-  const annotations: Record<string, string> = {
-    ...wanted.metadata.annotations,
-    [WRITES_ANNOTATION]: [...others, write].slice(-MAX_WRITERS).join(),
-  };
-  if (attempts.length > 0) annotations[ATTEMPTS_ANNOTATION] = attempts.join();
-  else delete annotations[ATTEMPTS_ANNOTATION];
-  return { ...wanted, metadata: { ...wanted.metadata, annotations } };
+  const others = marksOf(base, ALLOCATION_WRITES_ANNOTATION).filter((mark) => prefixOf(mark) !== prefixOf(write));
+  return transition(wanted, { type: "MarkAllocatorWrite", writes: [...others, write].slice(-MAX_WRITERS), attempts });
 }
 
 /** Whether `current`, a later version than `base`, includes the write. Undefined if other writers may have displaced its mark. */
 export function includesWrite(current: GameServer, base: GameServer, write: string): boolean | undefined {
-  const marks = marksOf(current, WRITES_ANNOTATION);
+  const marks = marksOf(current, ALLOCATION_WRITES_ANNOTATION);
   if (marks.includes(write)) return true;
-  return marks.length < MAX_WRITERS || marksOf(base, WRITES_ANNOTATION).includes(marks[0] ?? "") ? false : undefined;
+  return marks.length < MAX_WRITERS || marksOf(base, ALLOCATION_WRITES_ANNOTATION).includes(marks[0] ?? "")
+    ? false
+    : undefined;
 }
 
 /** The replica that allocated the server between two versions, if any. */
 export function newWriter(server: GameServer, old: GameServer): string | undefined {
-  if (server.metadata.annotations?.[WRITES_ANNOTATION] === old.metadata.annotations?.[WRITES_ANNOTATION])
+  if (
+    server.metadata.annotations?.[ALLOCATION_WRITES_ANNOTATION] ===
+    old.metadata.annotations?.[ALLOCATION_WRITES_ANNOTATION]
+  )
     return undefined;
-  const last = marksOf(server, WRITES_ANNOTATION).at(-1);
+  const last = marksOf(server, ALLOCATION_WRITES_ANNOTATION).at(-1);
   return last && prefixOf(last);
 }
 

@@ -17,8 +17,9 @@ import { isDown } from "#operations/allocation-status/decide-request-cause.ts";
 import { listDetails, listOptional, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import { StadionError } from "#operations/errors.ts";
 import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
-import { ABANDONED_LABEL, isAbandoned } from "#rules/allocation/claim.ts";
 import { MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
+import { ABANDONED_LABEL } from "#rules/match/keys.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { formatted, type OutputFormat, oneLine, textTable } from "../output.ts";
 import type { Session } from "../session.ts";
@@ -120,7 +121,7 @@ async function statusOfCluster(session: Session, output: OutputFormat): Promise<
     .filter(isDown)
     .map(({ namespace, cluster, region, state, lastError = "" }) => ({ namespace, cluster, region, state, lastError }));
   const abandoned = servers
-    .filter(isAbandoned)
+    .filter((server) => readMatch(server).isAbandoned)
     .map(({ metadata: { namespace = "", name = "" } }) => ({ namespace, name }));
   const leaving = nodes.flatMap((node) => {
     const departure = nodeDeparture(node);

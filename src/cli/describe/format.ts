@@ -14,8 +14,8 @@ import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts
 import { controllerOf, type KubeObject } from "#api/meta/object.ts";
 import { printable } from "#api/meta/printable.ts";
 import { imagesOf } from "#operations/images.ts";
-import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#rules/allocation/seats.ts";
 import { describeReuse } from "#rules/gameserver/reuse.ts";
+import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#rules/match/seats.ts";
 import { oneLine, textTable } from "../output.ts";
 import { describeLaunch } from "./launch.ts";
 import type { Related } from "./related.ts";

@@ -10,7 +10,7 @@ import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage, type OutageOptions } from "#operations/outage.ts";
 import { nodeDeparture } from "#rules/gameserver/leaving-node.ts";
-import { matchStart } from "#rules/gameserver/state-times.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { formatted, type OutputFormat, textTable } from "../output.ts";
 
 const POLL_MS = 1000;
@@ -117,7 +117,7 @@ async function readReport({ client, clock }: Context, name: string, servers: Ser
   const matches = live
     .filter((server) => !isDeletable(server))
     .map((server) => {
-      const since = matchStart(server);
+      const since = readMatch(server).startedAt;
       const isKnown = server.status?.state === "Allocated" && since !== undefined;
       return {
         ...listed(server),

@@ -14,8 +14,8 @@ import type { AgentEndedPod } from "#local/agent.ts";
 import { undoMayHelp } from "#operations/allocation-status/decide-match-cause.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
-import { matchStart } from "#rules/gameserver/state-times.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { describeLaunch } from "../describe/launch.ts";
 import { adviceFor } from "./advice.ts";
 import { isLogOf } from "./ended-servers.ts";
@@ -127,7 +127,7 @@ function timelineOf(
   const fromEvents = events.flatMap(({ lastTimestamp, reason, message }) =>
     entry(lastTimestamp, `${reason}: ${message}`),
   );
-  const started = server?.status?.state === "Allocated" && matchStart(server);
+  const started = server?.status?.state === "Allocated" && readMatch(server).startedAt;
   return [
     ...entry(server?.metadata.creationTimestamp ?? ending?.createdAt, "Created"),
     // Events have whole seconds, so the order of the lifecycle decides within one.

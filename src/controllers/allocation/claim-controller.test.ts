@@ -4,7 +4,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { statusError } from "#api/meta/status.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { type Fault, withFaults } from "#kube/testing/fault-injection.ts";
-import { CLAIMED_ANNOTATION } from "#rules/allocation/claim.ts";
+import { CLAIMED_ANNOTATION } from "#rules/match/keys.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { runGroups } from "#runtime/runnable.ts";

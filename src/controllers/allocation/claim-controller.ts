@@ -10,7 +10,8 @@ import { type Controller, createController, type Outcome } from "#kube/runtime/c
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
-import { CLAIM_KEY_ANNOTATION, type PendingClaim, pendingClaim } from "#rules/allocation/claim.ts";
+import { CLAIM_KEY_ANNOTATION } from "#rules/match/keys.ts";
+import { type PendingClaim, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
@@ -79,7 +80,7 @@ class ClaimReconciler {
 
   /** Returns true if the server has a pending claim. `isChange`: an earlier version of the server was known. */
   observe(server: GameServer, isChange: boolean): boolean {
-    const claim = pendingClaim(server);
+    const claim = readMatch(server).pendingClaim;
     if (!claim) {
       this.forget(server);
       return false;

@@ -11,7 +11,8 @@ import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { isConflict, isNotFound, unlessDeleted } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
-import { decideKey, fenced } from "#rules/allocation/decide-key.ts";
+import { decideKey } from "#rules/allocation/decide-key.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
@@ -37,7 +38,8 @@ export function createExpirySweeper({ client, clock, log }: ExpirySweeperOptions
     const name = spec.attempt?.gameServerName;
     const server = name ? await unlessDeleted(client.get(GAMESERVERS, metadata.namespace ?? "", name)) : undefined;
     const state = decideKey("world", spec, server);
-    if (state.type === "pending" || state.type === "stale") await client.update(GAMESERVERS, fenced(state.server));
+    if (state.type === "pending" || state.type === "stale")
+      await client.update(GAMESERVERS, transition(state.server, { type: "Fence" }));
     if (state.type !== "held") return false;
     const ageMs = clock.now() - Date.parse(metadata.creationTimestamp ?? "") || 0;
     const labels = expiryLabels(clock.now() + Math.min(MAX_RENEWAL_MS, Math.max(KEY_RETENTION_MS, ageMs)));

@@ -4,14 +4,14 @@ import { endedBy } from "#api/endings/end-reason.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
-import { pendingLoad } from "#rules/allocation/load.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import { SdkCheck } from "../sdk-check.ts";
 import type { ClaimControllerOptions } from "./claim-controller.ts";
 
 interface Loading {
   server: GameServer;
-  readonly stay: string;
+  readonly matchUid: string;
   readonly seconds: number;
   readonly due: Deadline;
   /** Only if the match was not seen to begin. A restore may have removed `loaded` from a match that has players. */
@@ -43,10 +43,10 @@ export function createLoadController(options: ClaimControllerOptions): Controlle
   });
 
   const observe = (server: GameServer, old?: GameServer): void => {
-    const [key, load] = [objectKey(server), pendingLoad(server)];
+    const [key, load] = [objectKey(server), readMatch(server).pendingLoad];
     const known = loading.get(key);
     if (!load) return void loading.delete(key);
-    if (known?.stay === load.stay) known.server = server;
+    if (known?.matchUid === load.matchUid) known.server = server;
     else {
       const check = old?.status?.state === "Ready" ? undefined : new SdkCheck(clock, 1);
       loading.set(key, { ...load, server, check, due: Deadline.after(clock, load.seconds * 1000) });

@@ -4,7 +4,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
-import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { serverOf } from "#tests/controller-harness/allocation.ts";
 import { warnOfKeptSeats } from "./seat-warnings.ts";

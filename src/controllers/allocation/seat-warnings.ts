@@ -2,8 +2,9 @@ import { LRUCache } from "lru-cache";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
-import { HELD_SEATS_ANNOTATION, whySeatsAreKept } from "#rules/allocation/seats.ts";
 import { fleetKey, fleetOf } from "#rules/fleet/children.ts";
+import { HELD_SEATS_ANNOTATION } from "#rules/match/keys.ts";
+import { whySeatsAreKept } from "#rules/match/seats.ts";
 import type { Clock } from "#runtime/clock.ts";
 
 export interface SeatWarningOptions {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
-import { withMatchMarks } from "#rules/allocation/match-marks.ts";
+import { transition } from "#rules/match/transition.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { change, nameOf, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { runDuringTest } from "#tests/process-harness/allocator-fixtures.ts";
@@ -21,7 +21,7 @@ test("a world on two servers is reported once, and old and new replicas join the
 
   await world.make(serverOf("a", { state: "Allocated" }));
   const late = await world.get("a");
-  await api.client.update(GAMESERVERS, withMatchMarks(late, late, HARBOUR));
+  await api.client.update(GAMESERVERS, transition(late, { type: "Allocate", request: HARBOUR, now: 0 }));
   await world.settle();
   const engines = [earlier, await world.engine()];
   const joined = async () => {

@@ -2,7 +2,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { quoted } from "#api/meta/quote.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
-import { isInMatch, worldOf } from "#rules/allocation/match-marks.ts";
+import { isInMatch, readMatch } from "#rules/match/read.ts";
 
 export interface SplitWorldOptions {
   readonly informers: { readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "addIndex" | "lister"> };
@@ -12,7 +12,7 @@ export interface SplitWorldOptions {
 const BY_WORLD = "world";
 
 function runningWorldOf(server: GameServer): string | undefined {
-  const key = isInMatch(server) && worldOf(server);
+  const key = isInMatch(server) && readMatch(server).world;
   return key ? `${server.metadata.namespace}/${key}` : undefined;
 }
 
@@ -26,7 +26,7 @@ export function warnOfSplitWorlds({ informers: { gameServers }, recorder }: Spli
       .byIndex(BY_WORLD, world)
       .find(({ metadata }) => metadata.uid !== server.metadata.uid);
     if (!other) return;
-    const message = `World ${quoted(worldOf(server) ?? "")} also runs on game server ${other.metadata.name}`;
+    const message = `World ${quoted(readMatch(server).world ?? "")} also runs on game server ${other.metadata.name}`;
     recorder.event(server, "Warning", "WorldSplit", message);
   };
   gameServers.addHandler({ add: check, update: check });

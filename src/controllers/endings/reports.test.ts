@@ -5,7 +5,8 @@ import { controllerReference, type KubeObject, objectKey } from "#api/meta/objec
 import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { matchOutcome } from "#rules/endings/classify.ts";
-import { FAILED_STOP, LAST_RUN_ANNOTATION, RUN_ANNOTATION } from "#rules/gameserver/reuse.ts";
+import { FAILED_STOP } from "#rules/gameserver/reuse.ts";
+import { LAST_RUN_ANNOTATION, RUN_ANNOTATION } from "#rules/match/keys.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { endingMetrics } from "../metrics/ending-metrics.ts";

@@ -4,7 +4,7 @@ import type { EarlierRevision, RevisionMatches, RolloutStatus } from "#api/agone
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { classifyEnding, hasEnded, matchOutcome, type Surroundings } from "#rules/endings/classify.ts";
 import { gameExit, previousExit } from "#rules/endings/game-exit.ts";
-import { matchStart } from "#rules/gameserver/state-times.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { earlierRevisionOf } from "./decide-outcomes.ts";
 import type { Revisions } from "./decide-revision.ts";
 
@@ -38,7 +38,7 @@ export function countsAs(
   if (outcome !== "Failed" || reason === "LoadTimeout") return undefined;
   // Without sidecar containers, even an exit with 0 makes a server Unhealthy.
   const exit = gameExit(after, around.pod) ?? previousExit(after, around.pod);
-  const isLong = now - (matchStart(before) ?? Infinity) >= LONG_MATCH_MS;
+  const isLong = now - (readMatch(before).startedAt ?? Infinity) >= LONG_MATCH_MS;
   return isLong || (reason === "Crashed" && exit?.exitCode === 0) ? "completed" : "failed";
 }
 

@@ -6,13 +6,13 @@ import type { Node } from "#api/core/node.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { byAge } from "#api/meta/object-order.ts";
-import { isLoaded, loadLimit } from "#rules/allocation/load.ts";
 import { classifyEnding, isDisrupted, matchOutcome, type Surroundings } from "#rules/endings/classify.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isInCanary } from "#rules/fleet/rollout.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
 import { runOf, runStart } from "#rules/gameserver/reuse.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
+import { isLoaded, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_OWNER, type ControllerInformers, serversOfFleet, surroundingsOf } from "../informers.ts";
 import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, type Observation, probationMs } from "./decide-health.ts";
@@ -175,7 +175,7 @@ export class RolloutObserver {
     if (!watch) return;
     const { name, annotations } = after.metadata;
     if (set === watch.stable && isLoaded(annotations))
-      watch.metLoadSeconds = Math.min(watch.metLoadSeconds, loadLimit(after)?.seconds ?? Infinity);
+      watch.metLoadSeconds = Math.min(watch.metLoadSeconds, readMatch(after).loadLimit?.seconds ?? Infinity);
     if (before.status?.state === after.status?.state) return;
     // Otherwise no server would grow older than `lifetime.maxReadySeconds`.
     const inherited = isActive(after) ? watch.upSince.get(annotations?.[REPLACES_ANNOTATION]) : undefined;
@@ -220,7 +220,7 @@ function whyFailed(before: GameServer, after: GameServer, around: Surroundings):
 
 /** The caller chooses the limit, and may choose one that no build can meet. */
 const missedUnprovenLimit = ({ metLoadSeconds }: Watch, server: GameServer): boolean =>
-  storedEndReason(server) === "LoadTimeout" && (loadLimit(server)?.seconds ?? 0) < metLoadSeconds;
+  storedEndReason(server) === "LoadTimeout" && (readMatch(server).loadLimit?.seconds ?? 0) < metLoadSeconds;
 
 function hasSurvived({ probationMs, servingSince, earlyFailure, hasOutlived, upSince }: Watch, now: number): boolean {
   const before = now - probationMs;

@@ -4,10 +4,10 @@ import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
 import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
+import { readMatch } from "#rules/match/read.ts";
 
 export interface FleetView {
   readonly fleet: Fleet;
@@ -32,7 +32,8 @@ export interface Fill {
 export const avoidedServers = ({ servers, eligibilityOf }: FleetView): readonly GameServer[] =>
   servers().filter(
     (server) =>
-      ((eligibilityOf && eligibilityOf(server).rank !== "Normal") || worldOf(server)) && !isBeingDeleted(server),
+      ((eligibilityOf && eligibilityOf(server).rank !== "Normal") || readMatch(server).world) &&
+      !isBeingDeleted(server),
   );
 
 /**

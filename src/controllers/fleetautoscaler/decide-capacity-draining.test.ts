@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
-import { withMatchMarks } from "#rules/allocation/match-marks.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
+import { withWorld } from "#rules/match/testing/world-fixture.ts";
 import { buildSet, IN_SET } from "../testing/fixtures.ts";
 import { decideCapacity } from "./decide-capacity.ts";
 import type { Size } from "./decide-size.ts";
@@ -67,7 +67,7 @@ test.each<[string, Situation, number]>([
 
 test("the free slots of a named world are no buffer", () => {
   const view = viewOf("list", [0, 10], [match, match]);
-  const worlds = view.servers().map((server, at) => withMatchMarks(server, server, { exclusiveKey: `world-${at}` }));
+  const worlds = view.servers().map((server, at) => withWorld(server, `world-${at}`));
   const policy = { key: "key", bufferSize: 15, maxCapacity: 1000n };
   expect(decideCapacity("list", policy, view)).toEqual({ replicas: 2 });
   expect(decideCapacity("list", policy, { ...view, servers: () => worlds })).toEqual({ replicas: 4 });

@@ -8,8 +8,8 @@ import { validateSelector } from "#api/allocation/validate-selector.ts";
 import type { BufferUnit } from "#api/autoscaling/buffers.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { seatsMatcher } from "#rules/allocation/hold-seats.ts";
-import { selectorMatcher } from "#rules/allocation/match.ts";
 import { forNewServer, newServer } from "#rules/allocation/new-server.ts";
+import { selectorMatcher } from "#rules/allocation/selectors.ts";
 
 export interface ScalableFleet {
   readonly fleet: Fleet;

@@ -10,7 +10,7 @@ import { restartsAfter } from "#api/core/container-exit.ts";
 import type { ContainerStatus, Pod } from "#api/core/pod.ts";
 import { containerFailure } from "#api/core/pod-failure.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
-import { readySince } from "#rules/gameserver/state-times.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
 import { type PodRules, withState } from "./decide-step.ts";
 
@@ -60,7 +60,7 @@ const gameOf = ({ metadata, status }: Pod): ContainerStatus | undefined =>
 function hasStartedAgain(gameServer: GameServer, pod: Pod): boolean {
   if (gameServer.status?.state !== "Allocated" || !hasOtherPodAddresses(gameServer, pod)) return false;
   // After an allocation by a direct update, the stored time is that of an earlier match.
-  if (readySince(gameServer) !== undefined) return false;
+  if (readMatch(gameServer).readySince !== undefined) return false;
   const { state, lastState } = gameOf(pod) ?? {};
   const allocatedAt = Date.parse(gameServer.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "");
   return !lastState?.terminated && Date.parse(state?.running?.startedAt ?? "") > allocatedAt + MIN_RESTORE_MS;

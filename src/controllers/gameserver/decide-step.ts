@@ -8,8 +8,8 @@ import { isDevelopment, isInSet } from "#api/agones/gameserver/predicates.ts";
 import type { EventType } from "#api/core/event.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { withoutMatchMarks } from "#rules/allocation/match-marks.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
+import { transition } from "#rules/match/transition.ts";
 
 /** An event to record on the GameServer once its write succeeded. */
 export interface Note {
@@ -63,8 +63,8 @@ export const withState = (gameServer: GameServer, state: GameServerState): GameS
   status: { ...gameServer.status, state },
 });
 
-/** An older SDK server, or Agones', leaves the marks of the last match in place. */
-const asReady = (gameServer: GameServer): GameServer => withState(withoutMatchMarks(gameServer), "Ready");
+/** An older SDK server, or Agones', leaves the keys of the last match in place. */
+const asReady = (gameServer: GameServer): GameServer => transition(gameServer, { type: "End", state: "Ready" });
 
 /**
  * Decides the next step in a GameServer's lifecycle: ports, Pod, address, Ready, deletion. The caller writes the result

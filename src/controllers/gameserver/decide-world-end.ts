@@ -1,7 +1,8 @@
 import { READY_CONTAINER_ID_ANNOTATION } from "#api/agones/constants.ts";
 import { isBeingDeleted, isDevelopment, isInSet, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { quoted } from "#api/meta/quote.ts";
-import { withoutMatchMarks, worldOf } from "#rules/allocation/match-marks.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { transition } from "#rules/match/transition.ts";
 import { ownPod, type PodSnapshot, type PodVerdict } from "./decide-pod-health.ts";
 
 /**
@@ -11,10 +12,13 @@ import { ownPod, type PodSnapshot, type PodVerdict } from "./decide-pod-health.t
 export function decideWorldEnd(snapshot: PodSnapshot): PodVerdict {
   const { gameServer } = snapshot;
   if (!isTerminal(gameServer) || isBeingDeleted(gameServer) || isInSet(gameServer)) return undefined;
-  const key = worldOf(gameServer);
+  const key = readMatch(gameServer).world;
   if (!key || !(isDevelopment(gameServer) || hasStopped(snapshot))) return undefined;
   const message = `The game has stopped, so the world ${quoted(key)} can open on another server`;
-  return { gameServer: withoutMatchMarks(gameServer), note: { type: "Normal", reason: "WorldEnded", message } };
+  return {
+    gameServer: transition(gameServer, { type: "CloseWorld" }),
+    note: { type: "Normal", reason: "WorldEnded", message },
+  };
 }
 
 function hasStopped(snapshot: PodSnapshot): boolean {

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { WORLD_LABEL } from "#api/agones/constants.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { containerOf, GameServerRig } from "#tests/controller-harness/gameserver-rig.ts";
 
@@ -12,7 +12,7 @@ async function hosting() {
   const { gameServer } = applyAllocation(await rig.ready(), { exclusiveKey: "castle" }, 0, gates);
   await rig.api.client.update(GAMESERVERS, gameServer);
   await rig.settle();
-  return { rig, key: () => rig.get().then(worldOf) };
+  return { rig, key: () => rig.get().then((server) => readMatch(server).world) };
 }
 
 test("a server that returns to Ready loses its label, even if its SDK server left it in place", async () => {

@@ -3,7 +3,7 @@ import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { deletionOrder, type NodeServerCounts } from "#rules/fleet/deletion-order.ts";
-import { LAST_RUN_ANNOTATION } from "#rules/gameserver/reuse.ts";
+import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
 
 const carries = (
   have: Readonly<Record<string, string>> | undefined,

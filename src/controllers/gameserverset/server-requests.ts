@@ -8,7 +8,8 @@ import { isAlreadyExists, isRejected, isThrottled, unlessDeleted } from "#api/me
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { gameServerFromSet } from "#rules/fleet/children.ts";
-import { launchesOnAllocation, TEST_RUN_ANNOTATION } from "#rules/gameserver/launch.ts";
+import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
+import { TEST_RUN_ANNOTATION } from "#rules/match/keys.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { probationMs } from "../fleet/decide-health.ts";
 import type { OwnWrites } from "../own-writes.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
-import { PARAMETERS_ANNOTATION } from "#rules/gameserver/launch.ts";
+import { PARAMETERS_ANNOTATION } from "#rules/match/keys.ts";
 import { buildGameServer } from "../testing/fixtures.ts";
 import { StartFailures } from "./start-failures.ts";
 

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
-import { allocationTimes } from "#rules/gameserver/state-times.ts";
+import { transition } from "#rules/match/transition.ts";
 import { inState, withFleet } from "#tests/controller-harness/arena.ts";
 import { changeObject, templateOf } from "#tests/controller-harness/changes.ts";
 import type { World } from "#tests/controller-harness/world.ts";
@@ -20,15 +20,13 @@ const first = async (world: World) => (await world.servers())[0] as GameServer;
 const warning = async (world: World) => (await first(world)).metadata.annotations?.["stadion.dev/drain-reason"];
 
 async function allocate(world: World, skewMs = 0) {
-  await changeObject(world.api.client, GAMESERVERS, (await first(world)).metadata.name ?? "", (server) => ({
-    ...server,
-    metadata: {
-      ...server.metadata,
-      labels: { ...server.metadata.labels, match: "m1" },
-      annotations: { ...server.metadata.annotations, ...allocationTimes(server, world.clock.now() + skewMs) },
-    },
-    status: { ...server.status, state: "Allocated" as const },
-  }));
+  await changeObject(world.api.client, GAMESERVERS, (await first(world)).metadata.name ?? "", (server) =>
+    transition(server, {
+      type: "Allocate",
+      request: { metadata: { labels: { match: "m1" } } },
+      now: world.clock.now() + skewMs,
+    }),
+  );
 }
 
 test("maxAllocatedSeconds warns and then ends a match, counting from its first allocation despite a slow allocator clock", async () => {

@@ -7,7 +7,7 @@ import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { drainWarning, withDrainWarning } from "#rules/gameserver/drain.ts";
 import { isMarkedForAge, withoutAgeMark } from "#rules/gameserver/lifetime.ts";
 import { lastStopMs, runOf, runStart } from "#rules/gameserver/reuse.ts";
-import { matchStart, readySince } from "#rules/gameserver/state-times.ts";
+import { readMatch } from "#rules/match/read.ts";
 
 /** The share of `maxReadySeconds` by which a server's limit can be extended, so that a fleet is not replaced at once. */
 const JITTER = 0.1;
@@ -35,7 +35,7 @@ export function periodOf(server: GameServer): Period | undefined {
     return { kind: "starting", id: `starting ${runOf(server)}`, limitMs, storedStart: runStart(server) };
   }
   if (server.status?.state === "Allocated") {
-    const storedStart = matchStart(server);
+    const storedStart = readMatch(server).startedAt;
     const limitMs = maxAllocatedSeconds && maxAllocatedSeconds * 1000;
     return { kind: "match", id: `match ${storedStart}`, limitMs, storedStart };
   }
@@ -43,7 +43,7 @@ export function periodOf(server: GameServer): Period | undefined {
     kind: "idle",
     id: `idle ${annotations?.[LAST_ALLOCATED_ANNOTATION]}`,
     limitMs: maxReadySeconds && maxReadySeconds * 1000 * (1 + JITTER * fractionOf(uid)),
-    storedStart: readySince(server),
+    storedStart: readMatch(server).readySince,
   };
 }
 

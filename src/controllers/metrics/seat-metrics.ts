@@ -3,7 +3,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
-import { countSeats, expiredSeats, seatHolds } from "#rules/allocation/seats.ts";
+import { countSeats, expiredSeats, seatHolds } from "#rules/match/seats.ts";
 import { metricFleetOf } from "./game-server-samples.ts";
 
 interface SeatSources {

@@ -4,7 +4,6 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type AllocationDemand, EXPIRES_LABEL, type ExpiringCredential } from "#api/allocation/coordination.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { validateSelector } from "#api/allocation/validate-selector.ts";
-import { selectorMatcher } from "#rules/allocation/match.ts";
 import { forNewServer, newServer } from "#rules/allocation/new-server.ts";
 import {
   BUCKET_MS,
@@ -14,6 +13,7 @@ import {
   resultOf,
   targetOf,
 } from "#rules/allocation/recent-requests.ts";
+import { selectorMatcher } from "#rules/allocation/selectors.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
 import type { FleetFacts } from "./decide-fleet-cause.ts";
 

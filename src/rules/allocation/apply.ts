@@ -10,16 +10,9 @@ import {
   updateListCapacity,
 } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { keyRecordName } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { withReplacedMetadata } from "../gameserver/reset.ts";
-import { allocationTimes } from "../gameserver/state-times.ts";
-import { claimAnnotations, isAbandoned, withAbandoned } from "./claim.ts";
+import { transition } from "../match/transition.ts";
 import { withRequestedHolds } from "./hold-seats.ts";
-import { withLoadLimit } from "./load.ts";
-import { hasStaleMatchId, matchIdIn, withHostedMatches, withoutMatchIds } from "./match-ids.ts";
-import { withMatchMarks } from "./match-marks.ts";
-import { withParameters } from "./parameters.ts";
 
 /** Messages of the actions that failed. The allocation still succeeds. */
 export interface ActionErrors {
@@ -42,32 +35,7 @@ export function applyAllocation(
   gates: FeatureGates,
   maxListItems?: number,
 ): { readonly gameServer: GameServer; readonly errors: ActionErrors } {
-  const base = hasStaleMatchId(gameServer) ? withoutMatchIds(gameServer) : gameServer;
-  const { metadata, status } = withAbandoned(base, false);
-  const { claimTimeoutSeconds, idempotencyKey } = spec;
-  const keyRecord = claimTimeoutSeconds && idempotencyKey ? keyRecordName("server", idempotencyKey) : undefined;
-  const labels = spec.metadata?.labels;
-  const changed: GameServer = {
-    ...gameServer,
-    metadata: {
-      ...metadata,
-      ...(labels && { labels: { ...metadata.labels, ...labels } }),
-      annotations: {
-        ...claimAnnotations(base, claimTimeoutSeconds, now, keyRecord),
-        ...spec.metadata?.annotations,
-        // No match has begun on an abandoned server.
-        ...allocationTimes(isAbandoned(gameServer) ? undefined : gameServer, now),
-      },
-    },
-    status: { ...status, state: "Allocated" },
-  };
-  const marked = withMatchMarks(
-    base,
-    withParameters(base, withReplacedMetadata(base, changed, spec), spec),
-    spec,
-    matchIdIn(spec.metadata) !== undefined,
-  );
-  const taken = withLoadLimit(base, withHostedMatches(base, marked, spec), spec.loadSeconds);
+  const taken = transition(gameServer, { type: "Allocate", request: spec, now });
   if (!gates.CountsAndLists) return { gameServer: taken, errors: { counters: [], lists: [] } };
   const counted = run(taken, counterActions(spec));
   const listed = run(counted.gameServer, listActions(spec, maxListItems));

@@ -5,13 +5,13 @@ import { INT64_MAX } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { quoted } from "#api/meta/quote.ts";
+import { readMatch } from "../match/read.ts";
 import { seatsMatcher } from "./hold-seats.ts";
-import { own, selectorMatcher } from "./match.ts";
-import { worldOf } from "./match-marks.ts";
+import { own, selectorMatcher } from "./selectors.ts";
 
 /** A server hosts at most one world, and must have room for its first request. True for a request without a world. */
 export const canOpen = (spec: GameServerAllocationSpec, server: GameServer): boolean =>
-  !spec.exclusiveKey || (worldOf(server) === undefined && takesAll(server, spec));
+  !spec.exclusiveKey || (readMatch(server).world === undefined && takesAll(server, spec));
 
 /** False if a counter or list of the server would drop some of what the request adds. Held seats have a test of their own. */
 function takesAll({ status }: GameServer, { counters = {}, lists = {} }: GameServerAllocationSpec): boolean {

@@ -9,12 +9,12 @@ import type {
 } from "#api/allocation/gameserverallocation.ts";
 import { MAX_EXPLAIN_TESTS } from "#api/allocation/limits.ts";
 import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "../gameserver/eligibility.ts";
+import { readMatch } from "../match/read.ts";
 import { canOpen } from "./decide-world.ts";
 import { seatClauses } from "./hold-seats.ts";
-import { type Clause, selectorMatcher } from "./match.ts";
-import { avoidsWorlds, worldOf } from "./match-marks.ts";
 import { mayOpenWorld, type Peers } from "./named-match.ts";
 import { parametersMatcher } from "./parameters.ts";
+import { avoidsWorlds, type Clause, selectorMatcher } from "./selectors.ts";
 
 /** The conditions of one way to get a server, in the order in which they are reported. */
 export interface Clauses {
@@ -52,7 +52,7 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
     return {
       own: splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) })),
       implied: [
-        ...when(avoidsWorlds(selector), "hosts no named world", (server) => !worldOf(server)),
+        ...when(avoidsWorlds(selector), "hosts no named world", (server) => !readMatch(server).world),
         ...ofRequest,
         ...when(isUnusable, "has no match, or one that the request names", () => false),
         ...extra,

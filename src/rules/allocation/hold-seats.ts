@@ -3,8 +3,10 @@ import { LIST_MAX_ITEMS } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
-import type { Clause } from "./match.ts";
-import { allHolds, type SeatHold, withoutHeld, withSeatHolds } from "./seats.ts";
+import { readMatch } from "../match/read.ts";
+import { type SeatHold, withoutHeld } from "../match/seats.ts";
+import { transition } from "../match/transition.ts";
+import type { Clause } from "./selectors.ts";
 
 type Request = Pick<GameServerAllocationSpec, "lists" | "metadata">;
 
@@ -97,7 +99,7 @@ function roomClause({ name, seats, own, capacity }: ListNeed): Clause {
  * `holdSeconds` confirms it.
  */
 export function withRequestedHolds(before: GameServer, after: GameServer, { lists }: Request): GameServer {
-  let holds = allHolds(before);
+  let holds = readMatch(before).holds;
   // An update replaces one version, and merged requests continue each other's numbers.
   const prefix = `${before.metadata.resourceVersion ?? ""}.`;
   let serial = Math.max(0, ...holds.map(({ id }) => (id.startsWith(prefix) && Number(id.slice(prefix.length))) || 0));
@@ -107,7 +109,7 @@ export function withRequestedHolds(before: GameServer, after: GameServer, { list
     const added = groups.map((hold) => ({ id: prefix + ++serial, list, ...hold }));
     holds = [...withoutHeld(holds, list, addValues), ...added];
   }
-  return withSeatHolds(after, holds);
+  return transition(after, { type: "SetSeats", holds });
 }
 
 /**

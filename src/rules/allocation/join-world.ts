@@ -8,9 +8,9 @@ import { byName } from "#api/meta/object-order.ts";
 import { quoted, shown } from "#api/meta/quote.ts";
 import { fleetOf } from "../fleet/children.ts";
 import type { Eligibility } from "../gameserver/eligibility.ts";
+import { isInMatch } from "../match/read.ts";
 import { roomMatcher, whyNeverRoom } from "./decide-world.ts";
-import { fleetsNamedBy } from "./match.ts";
-import { isInMatch } from "./match-marks.ts";
+import { fleetsNamedBy } from "./selectors.ts";
 
 /** What a request asks of its world's server. */
 export interface WorldRequest {

@@ -1,13 +1,14 @@
 /** Tells selectors that name one running match from those that describe a kind of server. */
-import { FLEET_LABEL } from "#api/agones/constants.ts";
+import { FLEET_LABEL, GROUP } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type {
   CounterSelector,
   GameServerAllocationSpec,
   GameServerSelector,
 } from "#api/allocation/gameserverallocation.ts";
-import { own } from "./match.ts";
-import { MATCH_LABEL } from "./match-ids.ts";
+import { MATCH_LABEL } from "../match/names.ts";
+import { isInMatch } from "../match/read.ts";
+import { own } from "./selectors.ts";
 
 type Bounds = Partial<Record<keyof CounterSelector, unknown>>;
 
@@ -64,7 +65,7 @@ export function nameTest(selector: GameServerSelector, spec: GameServerAllocatio
 
 /**
  * Whether the request alone shows that a selector names a match: by the match ID, or by a player. A label that only one server
- * has could still be a game mode, which is no reason to go to a far region, or to open a world among strangers.
+ * has could still be a game mode, which is no reason to go to a far region.
  */
 export function surelyNamesMatch(selector: GameServerSelector, spec: GameServerAllocationSpec): boolean {
   if (selector.gameServerState !== "Allocated") return false;
@@ -78,13 +79,44 @@ export function surelyNamesMatch(selector: GameServerSelector, spec: GameServerA
   );
 }
 
-/** A world opens on a running match only if the request names the match, or the server in a label that no other has. */
+/** A world closes its server to strangers, so it opens on a running match only if the request names that match. */
 export function mayOpenWorld(selector: GameServerSelector, spec: GameServerAllocationSpec, peers: Peers): boolean {
   if (selector.gameServerState !== "Allocated" || surelyNamesMatch(selector, spec)) return true;
+  const { labels: names } = namesIn(selector, spec);
   return Object.entries(selector.matchLabels ?? {}).some(([key, value]) => {
-    const [first, second] = peers.withLabel(key, value).take(2);
-    return first?.metadata.name === value && !second;
+    if (key === FLEET_LABEL) return false;
+    const isWorldName = value === spec.exclusiveKey && !selectsReadyBy(spec, key);
+    // A server that has returned to Ready still has the labels of its last match.
+    const [server, other] = peers
+      .withLabel(key, value)
+      .filter((each) => !isWorldName || isInMatch(each))
+      .take(2);
+    if (!server || other) return false;
+    if (isWorldName || value === server.metadata.name) return true;
+    return names.some(([name]) => name === key) && isCallersLabel(key, spec) && !isAloneInFleet(server, peers);
   });
+}
+
+const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServerSelector[] =>
+  selectors.filter(({ gameServerState }) => gameServerState !== "Allocated");
+
+const selectsReadyBy = (spec: GameServerAllocationSpec, key: string): boolean =>
+  readySelectors(spec).some(({ matchLabels }) => own(matchLabels, key) !== undefined);
+
+/**
+ * Tells a label such as a room from one such as a game mode. A request for a mode wants it on a new server too, so it selects or
+ * sets it there. A request that takes no Ready server shows neither, and may have a mistyped room code.
+ */
+const isCallersLabel = (key: string, spec: GameServerAllocationSpec): boolean =>
+  !key.startsWith(`${GROUP}/`) &&
+  readySelectors(spec).length > 0 &&
+  !selectsReadyBy(spec, key) &&
+  own(spec.metadata?.labels, key) === undefined;
+
+/** Even the labels of the template are unique to such a server. */
+function isAloneInFleet({ metadata }: GameServer, peers: Peers): boolean {
+  const fleet = metadata.labels?.[FLEET_LABEL];
+  return fleet !== undefined && peers.withLabel(FLEET_LABEL, fleet).drop(1).next().done === true;
 }
 
 /** The leading selectors that surely name a match. Every cluster is asked for them before any takes a fallback. */

@@ -1,8 +1,8 @@
-/** Which servers take a request's launch parameters, and how an allocation records them. */
+/** Which servers take a request's launch parameters. */
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { type FieldError, key } from "#api/meta/field.ts";
-import { PARAMETERS_ANNOTATION, parametersOf } from "../gameserver/launch.ts";
+import { parametersOf } from "../gameserver/launch.ts";
 import { valueProblem } from "../gameserver/parameter-values.ts";
 
 type Parameters = Readonly<Record<string, string>>;
@@ -44,16 +44,4 @@ export function parametersMatcher(spec: GameServerAllocationSpec): ((server: Gam
     const running = new Map(Object.entries(parametersOf(server)));
     return given.every(([name, value]) => running.get(name) === value);
   };
-}
-
-/** Only the request that starts the game sets its parameters. No request's own metadata can. */
-export function withParameters(base: GameServer, allocated: GameServer, spec: GameServerAllocationSpec): GameServer {
-  if (!base.spec.launch) return allocated;
-  const { [PARAMETERS_ANNOTATION]: _, ...annotations } = allocated.metadata.annotations ?? {};
-  const value =
-    base.status?.state === "Allocated"
-      ? base.metadata.annotations?.[PARAMETERS_ANNOTATION]
-      : hasParameters(spec) && JSON.stringify(spec.parameters);
-  const recorded = { ...annotations, ...(value && { [PARAMETERS_ANNOTATION]: value }) };
-  return { ...allocated, metadata: { ...allocated.metadata, annotations: recorded } };
 }

@@ -2,7 +2,7 @@
 import type { RecentRequests } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { stringifyJson } from "#api/meta/json.ts";
-import { namedFleets } from "./match.ts";
+import { namedFleets } from "./selectors.ts";
 
 export const RECENT_MS = 300_000;
 export const BUCKET_MS = 30_000;

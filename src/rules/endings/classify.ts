@@ -7,10 +7,10 @@ import type { Node } from "#api/core/node.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { END_REASONS, type EndReason, type Outcome, storedEndReason } from "#api/endings/end-reason.ts";
 import { isControlledBy } from "#api/meta/object.ts";
-import { isAbandoned, pendingClaim } from "../allocation/claim.ts";
 import { isLaunching } from "../gameserver/launch.ts";
-import { inRunOf } from "../gameserver/reset.ts";
 import { hasFailedToStop } from "../gameserver/reuse.ts";
+import { readMatch } from "../match/read.ts";
+import { inRunOf } from "../match/transition.ts";
 import { gameExit, isStop, previousExit } from "./game-exit.ts";
 
 /** A server's Pod and node when it changed. Undefined if they no longer exist. */
@@ -71,8 +71,8 @@ export const isBeforeReadyCall = (server: GameServer): boolean =>
 
 /** Set if the server is Allocated, but no players came. */
 export function unusedMatch(server: GameServer): EndReason | undefined {
-  if (server.metadata.annotations?.[SDK_CHECK_ANNOTATION] && pendingClaim(server)) return "ClaimTimeout";
-  return isAbandoned(server) ? "Abandoned" : undefined;
+  if (server.metadata.annotations?.[SDK_CHECK_ANNOTATION] && readMatch(server).pendingClaim) return "ClaimTimeout";
+  return readMatch(server).isAbandoned ? "Abandoned" : undefined;
 }
 
 /** The condition that records why Kubernetes is removing a Pod. */

@@ -5,7 +5,7 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { controllerReference, type KubeObject, type ObjectMeta } from "#api/meta/object.ts";
-import { withInitialMetadata } from "../gameserver/reset.ts";
+import { transition } from "../match/transition.ts";
 
 const apiVersion = `${GROUP}/${VERSION}`;
 
@@ -23,12 +23,13 @@ export function gameServerFromSet(set: GameServerSet, name?: string): GameServer
   const metadata = childMetadata(set, labels, name);
   // Every replacement would inherit the mark, and be replaced in turn.
   const { [REPLACE_ANNOTATION]: mark, ...annotations } = metadata.annotations ?? {};
-  return withInitialMetadata({
+  const server: GameServer = {
     apiVersion,
     kind: "GameServer",
     metadata: mark === undefined ? metadata : { ...metadata, annotations },
     spec: { ...spec, ...(scheduling && { scheduling }) },
-  });
+  };
+  return transition(server, { type: "Create" });
 }
 
 export interface SetOptions {

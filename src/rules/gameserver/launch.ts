@@ -1,12 +1,8 @@
 /** A server with `launch.when: Allocated` is Ready without a game. An allocation records its parameters, and the SDK server starts the game. */
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { isJsonObject } from "#api/meta/json.ts";
-import { isLoaded } from "../allocation/load.ts";
-
-/** JSON: the parameters of the allocation that started the match. Only the allocator sets it, after checking them. */
-export const PARAMETERS_ANNOTATION = "stadion.dev/launch-parameters";
-/** On a server of an unproved revision: for how many seconds after Ready a test run of the game continues. */
-export const TEST_RUN_ANNOTATION = "stadion.dev/test-run-seconds";
+import { PARAMETERS_ANNOTATION, TEST_RUN_ANNOTATION } from "../match/keys.ts";
+import { isLoaded } from "../match/read.ts";
 
 export const launchesOnAllocation = ({ launch }: GameServerSpec): boolean => launch?.when === "Allocated";
 

@@ -1,8 +1,9 @@
 /** The annotations behind `spec.lifetime`. */
 import { REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { readMatch } from "../match/read.ts";
+import { transition } from "../match/transition.ts";
 import { withDrainWarning } from "./drain.ts";
-import { matchStart, readySince, readyTime } from "./state-times.ts";
 
 /** True if the server is to be replaced because of `maxReadySeconds`. */
 export const isMarkedForAge = ({ metadata }: GameServer): boolean =>
@@ -20,8 +21,7 @@ export function withoutAgeMark(server: GameServer): GameServer {
  * before the last match. Other servers are returned unchanged.
  */
 export function withReadyStamp(server: GameServer, now: number): GameServer {
-  if (server.status?.state !== "Ready" || readySince(server) !== undefined) return server;
-  if (!server.spec.lifetime?.maxReadySeconds && matchStart(server) === undefined) return server;
-  const { metadata } = withoutAgeMark(withDrainWarning(server, "lifetime", undefined));
-  return { ...server, metadata: { ...metadata, annotations: { ...metadata.annotations, ...readyTime(server, now) } } };
+  if (server.status?.state !== "Ready" || readMatch(server).readySince !== undefined) return server;
+  if (!server.spec.lifetime?.maxReadySeconds && readMatch(server).startedAt === undefined) return server;
+  return transition(withoutAgeMark(withDrainWarning(server, "lifetime", undefined)), { type: "MarkReady", now });
 }

@@ -1,18 +1,12 @@
 /** Reuse gives a server a new game process after each match. One process is a *run*. */
-import { END_REASON_ANNOTATION, LAST_ALLOCATED_ANNOTATION, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
+import { END_REASON_ANNOTATION, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
-import { allHolds } from "../allocation/seats.ts";
+import { LAST_RUN_ANNOTATION, RUN_ANNOTATION, RUN_START_ANNOTATION } from "../match/keys.ts";
+import { readMatch } from "../match/read.ts";
+import { hasUnseenAllocation } from "../match/write-ids.ts";
 import { drainWarning } from "./drain.ts";
-import { hasUnseenAllocation } from "./write-ids.ts";
-
-/** The number of the current run, from the second on. */
-export const RUN_ANNOTATION = "stadion.dev/run";
-/** `TIME/LAST_ALLOCATED`: when the last run ended, and `agones.dev/last-allocated` at that time. */
-export const RUN_START_ANNOTATION = "stadion.dev/run-start";
-/** With any value, the current run is the last. The value is shown as the reason. */
-export const LAST_RUN_ANNOTATION = "stadion.dev/last-run";
 
 /** Counted from 1. */
 export function runOf({ metadata, spec }: GameServer): number {
@@ -43,9 +37,6 @@ export const FAILED_STOP = "FailedStop";
 export const hasFailedToStop = ({ metadata }: GameServer): boolean =>
   metadata.annotations?.[LAST_RUN_ANNOTATION] === FAILED_STOP;
 
-const hasHadMatch = ({ metadata: { annotations } }: GameServer): boolean =>
-  annotations?.[LAST_ALLOCATED_ANNOTATION] !== annotations?.[RUN_START_ANNOTATION]?.split("/")[1];
-
 /** Why the current run is the server's last, however it ends. Undefined if another may follow. */
 export function whyLastRun(server: GameServer): string | undefined {
   const { reuse } = server.spec;
@@ -66,9 +57,9 @@ export function whyNotReused(server: GameServer, seenAllocation: string | undefi
   const why = whyLastRun(server);
   if (why) return why;
   // A game that exits by itself would otherwise restart in a loop, without the set's back-off.
-  if (!(isActive(server) || server.status?.state === "RequestReady") || !hasHadMatch(server))
+  if (!(isActive(server) || server.status?.state === "RequestReady") || !readMatch(server).isOfThisRun)
     return "its run had no match";
-  if (hasUnseenAllocation(server, seenAllocation) || allHolds(server).length > 0)
+  if (hasUnseenAllocation(server, seenAllocation) || readMatch(server).holds.length > 0)
     return "players are still on their way to it";
   return undefined;
 }

@@ -1,7 +1,7 @@
 /** Relative changes to counters, lists and players, which can be applied to any later version of the GameServer. */
 
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
-import { expiredSeats } from "#rules/allocation/seats.ts";
+import { expiredSeats } from "#rules/match/seats.ts";
 import { applyWithSeats } from "../seats/decide-seats.ts";
 import { applyToCounter, type CounterChange, counterOf, mergeCounterChanges } from "./decide-counter.ts";
 import { applyToList, type ListChange, listOf, mergeListChanges } from "./decide-list.ts";

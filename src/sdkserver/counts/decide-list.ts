@@ -4,7 +4,8 @@ import type { ListStatus } from "#api/agones/common.ts";
 import { LIST_MAX_ITEMS } from "#api/agones/constants.ts";
 import { withoutValues, withValues } from "#api/agones/gameserver/counters-and-lists.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { allHolds, type SeatHold } from "#rules/allocation/seats.ts";
+import { readMatch } from "#rules/match/read.ts";
+import type { SeatHold } from "#rules/match/seats.ts";
 import { mergeValuesChanges, NO_VALUES, type ValuesChange, valuesChange } from "./decide-values.ts";
 
 export interface ListChange extends ValuesChange {
@@ -67,7 +68,7 @@ function seatsOf(holds: readonly SeatHold[], name: string, values: readonly stri
 
 /** Deleting a held value cancels its seat, unless the deletion may be meant for an earlier visit. */
 function cancellation(gameServer: GameServer, name: string, values: readonly string[]): Pick<ListChange, "release"> {
-  const firstVisits = allHolds(gameServer).filter(({ earlierVisit }) => !earlierVisit);
+  const firstVisits = readMatch(gameServer).holds.filter(({ earlierVisit }) => !earlierVisit);
   const release = seatsOf(firstVisits, name, values);
   return release.length > 0 ? { release } : {};
 }
@@ -83,7 +84,7 @@ export function decideAddition(
 ): { readonly change: ListChange } | Refusal {
   const list = listOf(gameServer, name);
   if (!list) return { refused: `list not found: ${name}` };
-  const release = seatsOf(allHolds(gameServer), name, [value]);
+  const release = seatsOf(readMatch(gameServer).holds, name, [value]);
   if (release.length > 0) return { change: { ...confirmation(name, [value]), release } };
   const { capacity = 0n, values = [] } = list;
   if (BigInt(values.length) >= capacity) return { refused: noRoom(capacity, values.length) };

@@ -4,7 +4,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { MAX_HOLD_SECONDS } from "#api/allocation/limits.ts";
 import type { Page } from "#net/grpc/rest.ts";
 import { seatClauses, withRequestedHolds } from "#rules/allocation/hold-seats.ts";
-import { allocationTimes } from "#rules/gameserver/state-times.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { LocalGameServer } from "./local-game-server.ts";
 
@@ -36,6 +36,5 @@ function decideHold(
   const failed = seatClauses(spec).find(({ matches }) => !matches(server));
   if (failed) return { code: 409, message: `the server does not meet this condition: ${failed.clause}` };
   const held = withRequestedHolds(server, appendListValues(server, name, addValues).gameServer, spec);
-  const annotations = { ...held.metadata.annotations, ...allocationTimes(server, now) };
-  return { ...held, metadata: { ...held.metadata, annotations }, status: { ...held.status, state: "Allocated" } };
+  return transition(held, { type: "Allocate", request: spec, now });
 }

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
+import { annotationsForGame } from "#rules/match/game-view.ts";
 import { exampleGameServer } from "./example-game-server.ts";
 import { LocalGameServer } from "./local-game-server.ts";
 
@@ -39,10 +40,10 @@ test("a patch whose test fails changes nothing", async () => {
   expect(versions).toEqual([]);
 });
 
-test("does not store the sdk-write annotation, because there is no other writer", async () => {
+test("the game does not see the sdk-write annotation", async () => {
   const { server, patch } = open();
   await patch({ op: "add", path: "/metadata/annotations/stadion.dev~1sdk-write", value: "life.1" }, state("Allocated"));
-  expect(server.current.metadata.annotations).toEqual({ annotation: "true" });
+  expect(annotationsForGame(server.current)).toEqual({ annotation: "true" });
 });
 
 test("replace swaps the object but keeps its UID", () => {

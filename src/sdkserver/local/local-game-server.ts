@@ -9,7 +9,6 @@ import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { applyJsonPatch, JsonPatchError } from "#api/meta/patch/json-patch.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { Patch, Writer } from "#kube/client.ts";
-import { SDK_ALLOCATION_ANNOTATION, SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
 import type { GameServerListener, GameServerSource } from "../game-server-source.ts";
 
 export class LocalGameServer implements GameServerSource, Pick<Writer, "patch"> {
@@ -72,14 +71,13 @@ function patched(gameServer: GameServer, operations: Extract<Patch, { type: "jso
   }
 }
 
-/** Emulates the controller's reaction to a write. The SDK server's marks are unnecessary, because there are no other writers. */
+/** Emulates the controller's reaction to a write. */
 function withController(gameServer: GameServer, before: GameServer): GameServer {
   const { metadata, spec, status } = gameServer;
-  const { [SDK_WRITE_ANNOTATION]: _, [SDK_ALLOCATION_ANNOTATION]: __, ...annotations } = metadata.annotations ?? {};
   const changed = spec !== before.spec || status !== before.status;
   return {
     ...gameServer,
-    metadata: { ...metadata, annotations, generation: (metadata.generation ?? 0) + (changed ? 1 : 0) },
+    metadata: { ...metadata, generation: (metadata.generation ?? 0) + (changed ? 1 : 0) },
     ...(status && { status: status.state === "RequestReady" ? { ...status, state: "Ready" } : status }),
   };
 }

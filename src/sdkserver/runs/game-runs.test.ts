@@ -1,9 +1,10 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
 import { withDrainWarning } from "#rules/gameserver/drain.ts";
-import { LAST_RUN_ANNOTATION, runOf } from "#rules/gameserver/reuse.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
+import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { readMatch } from "#rules/match/read.ts";
 import type { Fault } from "../testing/fake-gameserver-api.ts";
 import { ReusingServer, TEMPLATE_LABELS } from "../testing/runs-fixture.ts";
 
@@ -147,7 +148,7 @@ test.each(["waits for SIGTERM", "exits"])(
 test("a world stays taken until its process has exited, and the next process does not see it through a slow watch", async () => {
   const server = await inMatch({ exclusiveKey: "castle" });
   await server.until(server.runs.session.shutdown());
-  expect([server.stored.status?.state, worldOf(server.stored)]).toEqual(["Scheduled", "castle"]);
+  expect([server.stored.status?.state, readMatch(server.stored).world]).toEqual(["Scheduled", "castle"]);
   server.api.live = false;
   server.clock.after(5000, () => server.api.show());
   expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");

@@ -12,8 +12,10 @@ import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
-import { hasMatchMarks, withoutMatchMarks } from "#rules/allocation/match-marks.ts";
-import { FAILED_STOP, LAST_RUN_ANNOTATION, whyLastRun } from "#rules/gameserver/reuse.ts";
+import { FAILED_STOP, whyLastRun } from "#rules/gameserver/reuse.ts";
+import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { transition } from "#rules/match/transition.ts";
 import { GameServerSession, type SessionOptions } from "../game-server-session.ts";
 import { RecoveringGameServer } from "../lost-writes.ts";
 import { NOT_REUSED } from "../writes/decide-write.ts";
@@ -113,8 +115,8 @@ export class GameRuns {
   async #withoutProcess(view: RunView, signal: AbortSignal): Promise<RunOrder> {
     if (view.isOver) return this.#leave(view);
     const stored = this.#stored.current as GameServer;
-    if (stored.status?.state === "Scheduled" && hasMatchMarks(stored))
-      return this.#write(stored, withoutMatchMarks(stored));
+    if (stored.status?.state === "Scheduled" && readMatch(stored).hasWorldKeys)
+      return this.#write(stored, transition(stored, { type: "CloseWorld" }));
     return this.#launcher.idle(view.run ?? 1, signal);
   }
 
@@ -156,7 +158,7 @@ export class GameRuns {
       });
     }
     if (stored.spec.launch) return "hold";
-    if (hasMatchMarks(stored)) return this.#write(stored, withoutMatchMarks(stored));
+    if (readMatch(stored).hasWorldKeys) return this.#write(stored, transition(stored, { type: "CloseWorld" }));
     this.#health.startAfterDelay(stored.spec.health);
     return "start";
   }

@@ -2,9 +2,8 @@ import { expect, test } from "vitest";
 import { defaultGameServerSpec } from "#api/agones/defaults.ts";
 import type { Launch as LaunchSpec } from "#api/agones/gameserver/launch.ts";
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
-import { isLoaded } from "#rules/allocation/load.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
-import { TEST_RUN_ANNOTATION } from "#rules/gameserver/launch.ts";
+import { TEST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { isLoaded, readMatch } from "#rules/match/read.ts";
 import { ReusingServer } from "../testing/runs-fixture.ts";
 
 /** The first order that is neither `wait` nor `hold`, if one comes within a few holds. */
@@ -95,7 +94,7 @@ test("a match that is ended before its game has started frees the server and its
   server.allocate({ exclusiveKey: "island" });
   server.endMatch();
   expect(await orderFor(server)).toBe("hold");
-  expect([server.stored.status?.state, worldOf(server.stored)]).toEqual(["Ready", undefined]);
+  expect([server.stored.status?.state, readMatch(server.stored).world]).toEqual(["Ready", undefined]);
   server.allocate();
   expect(await orderFor(server)).toMatchObject({ run: 2 });
 });

@@ -5,7 +5,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Writer } from "#kube/client.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
-import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
 import type { SessionOptions } from "../game-server-session.ts";
 import type { GameServerSource } from "../game-server-source.ts";
 import type { RecoveringGameServer } from "../lost-writes.ts";

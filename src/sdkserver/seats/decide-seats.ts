@@ -1,13 +1,8 @@
 /** How a game's changes and the end of a hold affect the record of held seats. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { CLAIMED_ANNOTATION, isAbandoned, pendingClaim, withAbandoned } from "#rules/allocation/claim.ts";
-import {
-  allHolds,
-  EXPIRED_SEATS_ANNOTATION,
-  expiredSeats,
-  type SeatHold,
-  withSeatHolds,
-} from "#rules/allocation/seats.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { expiredSeats, type SeatHold } from "#rules/match/seats.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { ListChange } from "../counts/decide-list.ts";
 
 /** What becomes of a held value. The first three end its hold, and the others are its `earlierVisit` from now on. */
@@ -28,7 +23,7 @@ export function applyWithSeats(
   const holds: SeatHold[] = [];
   const held = new Set<string>();
   let expired = expiredSeats(gameServer);
-  for (const hold of allHolds(gameServer)) {
+  for (const hold of readMatch(gameServer).holds) {
     if (hold.list !== change.key) {
       holds.push(hold);
       continue;
@@ -44,12 +39,11 @@ export function applyWithSeats(
       }
     }
   }
-  const listed = withSeatHolds(changeList([...remove]), holds);
-  const changed = held.size > 0 ? annotated(listed, EXPIRED_SEATS_ANNOTATION, String(expired)) : listed;
+  const changed = transition(changeList([...remove]), { type: "SetSeats", holds, ...(held.size > 0 && { expired }) });
   const { add, confirm = [] } = change;
   // A player who comes after the expiry is added as a new value.
   const hasArrival = [...confirm, ...add].some((value) => held.has(value)) || (add.length > 0 && expired > 0);
-  return hasArrival ? withMatchConfirmed(changed) : changed;
+  return hasArrival && readMatch(changed).needsConfirmation ? transition(changed, { type: "Confirm" }) : changed;
 }
 
 /**
@@ -71,14 +65,3 @@ function decideFates(
     return earlierVisit || removed.has(value) ? "ended" : "first";
   };
 }
-
-/** A player has arrived, so a claim timeout must not end the server. */
-const withMatchConfirmed = (gameServer: GameServer): GameServer =>
-  pendingClaim(gameServer) || isAbandoned(gameServer)
-    ? annotated(withAbandoned(gameServer, false), CLAIMED_ANNOTATION, "true")
-    : gameServer;
-
-const annotated = (gameServer: GameServer, key: string, value: string): GameServer => ({
-  ...gameServer,
-  metadata: { ...gameServer.metadata, annotations: { ...gameServer.metadata.annotations, [key]: value } },
-});

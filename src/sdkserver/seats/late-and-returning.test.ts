@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { worldOf } from "#rules/allocation/match-marks.ts";
-import { HELD_SEATS_ANNOTATION } from "#rules/allocation/seats.ts";
+import { HELD_SEATS_ANNOTATION } from "#rules/match/keys.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { decideList } from "../counts/decide-list.ts";
 import { openLobby, signal } from "../testing/lobby-fixture.ts";
 
@@ -65,7 +65,7 @@ describe.each(["unreachable", "held", "lost-response"] as const)(
       await clock.advance(35_000);
       expect(await append("a")).toContain(response);
       await sdk.endErrors();
-      expect([sdk.state, worldOf(stored()), seats()]).toEqual(end);
+      expect([sdk.state, readMatch(stored()).world, seats()]).toEqual(end);
     });
   },
 );

@@ -1,8 +1,8 @@
 /** Times each hold from the moment this process first sees it. A restart therefore gives it its full time again. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { pendingLoad } from "#rules/allocation/load.ts";
-import { allHolds, hasHadSeats, seatHolds } from "#rules/allocation/seats.ts";
-import { lastSdkWrite, SEATS_WRITER_PREFIX } from "#rules/gameserver/write-ids.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { hasHadSeats, seatHolds } from "#rules/match/seats.ts";
+import { lastSdkWrite, SEATS_WRITER_PREFIX } from "#rules/match/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { confirmation, type ListChange } from "../counts/decide-list.ts";
 import { NO_VALUES } from "../counts/decide-values.ts";
@@ -53,7 +53,7 @@ export class SeatTimers {
     for (const { list, values } of kept) submit(confirmation(list, values));
     this.#timers = new Map();
     // No player has the address of a match that is loading.
-    for (const { id, list, seconds } of pendingLoad(gameServer) ? [] : allHolds(gameServer)) {
+    for (const { id, list, seconds } of readMatch(gameServer).pendingLoad ? [] : readMatch(gameServer).holds) {
       const expiry: ListChange = { type: "list", key: list, ...NO_VALUES, expire: [id] };
       const start = () => clock.after(Math.min(seconds * 1000, MAX_MS), () => submit(expiry));
       this.#timers.getOrInsertComputed(id, () => before.get(id) ?? start());

@@ -1,7 +1,7 @@
 /** @module-tag slow */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { HELD_SEATS_ANNOTATION } from "#rules/allocation/seats.ts";
+import { HELD_SEATS_ANNOTATION } from "#rules/match/keys.ts";
 import { LOBBIES, LOBBY_CAPACITY, Lobbies, playersOf, REPLICAS } from "#tests/controller-harness/lobbies.ts";
 
 const which = fc.nat(20);

@@ -2,10 +2,9 @@ import { describe, expect, test } from "vitest";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
-import { pendingClaim } from "#rules/allocation/claim.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
-import { expiredSeats, HELD_SEATS_ANNOTATION, whySeatsAreKept } from "#rules/allocation/seats.ts";
-import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { HELD_SEATS_ANNOTATION, SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { expiredSeats, whySeatsAreKept } from "#rules/match/seats.ts";
 import { decideList } from "../counts/decide-list.ts";
 import { openLobby, signal } from "../testing/lobby-fixture.ts";
 
@@ -115,9 +114,9 @@ describe("a confirmation holds", () => {
   test("against the claim timeout of the same allocation", async () => {
     const { stored, allocate, append } = await openLobby();
     allocate({ addValues: ["a"], holdSeconds: 30 }, { claimTimeoutSeconds: 60 });
-    expect(pendingClaim(stored())).toBeDefined();
+    expect(readMatch(stored()).pendingClaim).toBeDefined();
     await append("a");
-    expect(pendingClaim(stored())).toBeUndefined();
+    expect(readMatch(stored()).pendingClaim).toBeUndefined();
   });
 });
 
@@ -126,9 +125,9 @@ test("a server whose seats all expire stays Allocated, and its claim timeout run
   allocate({ addValues: ["a"], holdSeconds: 30 }, { claimTimeoutSeconds: 60 });
   await clock.advance(30_000);
   expect([sdk.state, seats()]).toEqual(["Allocated", []]);
-  expect(pendingClaim(stored())).toBeDefined();
+  expect(readMatch(stored()).pendingClaim).toBeDefined();
   expect(await append("a")).toBe("ok");
-  expect(pendingClaim(stored())).toBeUndefined();
+  expect(readMatch(stored()).pendingClaim).toBeUndefined();
 });
 
 test("a late expiry does not remove a newer hold of the same value", async () => {
@@ -205,7 +204,7 @@ describe("leaving the match while seats are held", () => {
     lobby.allocate({ addValues: ["a", "b"], holdSeconds: 30 }, { exclusiveKey: "castle" });
     await lobby.call(lobby.sdk.session.ready());
     await lobby.clock.advance(1000);
-    return { ...lobby, summary: () => [lobby.sdk.state, worldOf(lobby.stored()), lobby.seats()] };
+    return { ...lobby, summary: () => [lobby.sdk.state, readMatch(lobby.stored()).world, lobby.seats()] };
   }
 
   test("is cancelled by a player who arrives", async () => {

@@ -3,7 +3,7 @@ import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec, ListAction } from "#api/allocation/gameserverallocation.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
-import { heldValues, seatHolds } from "#rules/allocation/seats.ts";
+import { heldValues, seatHolds } from "#rules/match/seats.ts";
 import { decideRemoval } from "../counts/decide-list.ts";
 import { RestartableSdkServer } from "./restart-fixture.ts";
 

@@ -5,8 +5,8 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
-import { endedByCaller } from "#rules/gameserver/reset.ts";
-import { ALLOCATION_WRITES_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { ALLOCATION_WRITES_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import type { SessionOptions } from "../game-server-session.ts";
@@ -79,7 +79,7 @@ export class ReusingServer {
   }
 
   endMatch(): void {
-    this.api.create(endedByCaller(this.stored, "token:backend", this.clock.now()));
+    this.api.create(transition(this.stored, { type: "EndByCaller", caller: "token:backend", now: this.clock.now() }));
   }
 
   /** Repeats the report as the runner does. `between` runs before each repeat. */

@@ -5,9 +5,10 @@ import { featureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { seatsMatcher } from "#rules/allocation/hold-seats.ts";
-import { worldOf } from "#rules/allocation/match-marks.ts";
-import { allHolds, hasHadSeats, heldValues, seatHolds } from "#rules/allocation/seats.ts";
-import { ALLOCATION_WRITES_ANNOTATION, allocationIdOf } from "#rules/gameserver/write-ids.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { hasHadSeats, heldValues, seatHolds } from "#rules/match/seats.ts";
+import { transition } from "#rules/match/transition.ts";
+import { allocationIdOf } from "#rules/match/write-ids.ts";
 import { decideCounter } from "../counts/decide-counter.ts";
 import { decideList, decideRemoval } from "../counts/decide-list.ts";
 import type { Fault } from "./fake-gameserver-api.ts";
@@ -52,7 +53,7 @@ const playersOf = ({ status }: GameServer): readonly string[] => status?.lists?.
 
 const observe = (server: GameServer): Observed => ({
   isAllocated: server.status?.state === "Allocated",
-  hasWorld: worldOf(server) !== undefined,
+  hasWorld: readMatch(server).world !== undefined,
   players: playersOf(server),
   score: Number(server.status?.counters?.score?.count),
   map: server.metadata.labels?.["agones.dev/sdk-map"],
@@ -107,7 +108,7 @@ class Evening {
     this.#recover();
     await this.#sdk.endErrors();
     this.broken.push(...this.#rules.brokenAtEnd(observe(this.#stored)));
-    if (allHolds(this.#stored).length > 0) this.broken.push("a hold never ended");
+    if (readMatch(this.#stored).holds.length > 0) this.broken.push("a hold never ended");
     if (this.#sdk.waiting.length + this.#appending.size > 0) this.broken.push("a call never finished");
   }
 
@@ -161,10 +162,8 @@ class Evening {
     const before = this.#stored;
     const lists = { players: { addValues, holdSeconds } };
     if (this.#isRestoring || !seatsMatcher({ lists })?.(before)) return;
-    const metadata = {
-      annotations: { [ALLOCATION_WRITES_ANNOTATION]: `replica.${this.#sdk.clock.monotonic().toString(36)}` },
-    };
-    const spec = { lists, metadata, exclusiveKey: "castle", counters: { score: { action: "Increment", amount: 1n } } };
+    const writes = [`replica.${this.#sdk.clock.monotonic().toString(36)}`];
+    const spec = { lists, exclusiveKey: "castle", counters: { score: { action: "Increment", amount: 1n } } };
     const held = heldValues(seatHolds(before), "players");
     this.#rules.scored();
     for (const each of addValues) {
@@ -172,7 +171,8 @@ class Evening {
       const isHere = this.#appending.has(each) || this.#rules.player(each).isIn !== "no";
       if (this.#appending.has(each) || (isHere && this.#unwritten.has(each))) this.#rules.countsAsArrived(each);
     }
-    const { gameServer } = applyAllocation(before, spec, this.#sdk.clock.now(), featureGates());
+    const allocated = applyAllocation(before, spec, this.#sdk.clock.now(), featureGates()).gameServer;
+    const gameServer = transition(allocated, { type: "MarkAllocatorWrite", writes, attempts: [] });
     this.#allocation = allocationIdOf(gameServer.metadata.annotations);
     this.#sdk.api.create(gameServer);
   }

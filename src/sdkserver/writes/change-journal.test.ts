@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
 import type { Fault } from "../testing/fake-gameserver-api.ts";
 import { RestartableSdkServer } from "../testing/restart-fixture.ts";
 

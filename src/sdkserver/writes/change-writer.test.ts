@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { invalidObject, statusError } from "#api/meta/status.ts";
-import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
 import { FakeGameServerApi, gameServer, NAME } from "../testing/fake-gameserver-api.ts";
 import { startSession } from "../testing/session-fixture.ts";
 

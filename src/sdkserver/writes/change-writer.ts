@@ -15,7 +15,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Writer } from "#kube/client.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
-import { currentAllocation, lastSdkWrite } from "#rules/gameserver/write-ids.ts";
+import { currentAllocation, lastSdkWrite } from "#rules/match/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { applyCounts, isCountsChange } from "../counts/decide-counts.ts";

@@ -6,22 +6,20 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { ANNOTATIONS_MAX_BYTES, entriesBytes } from "#api/meta/object.ts";
-import { SDK_WRITE_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
 import { applyCounts, isCountsChange } from "../counts/decide-counts.ts";
 import type { Change, StateChange } from "./decide-types.ts";
-import { allocationStamp, entries } from "./decide-write.ts";
+import { entries, stateEvents } from "./decide-write.ts";
 
 /** The fields that a game can grow, with the changes applied. */
 function contentOf(stored: GameServer | undefined, changes: readonly Change[], mark: string) {
   const { lists, players } = (stored && applyCounts(stored, changes.filter(isCountsChange)).status) ?? {};
   const labels = { ...stored?.metadata.labels, ...entries(changes, "label") };
+  const events = stateEvents(changes.findLast((change) => change.type === "state"));
   const annotations = {
-    ...stored?.metadata.annotations,
+    ...(stored && events.reduce(transition, stored).metadata.annotations),
     ...entries(changes, "annotation"),
-    ...allocationStamp(
-      stored,
-      changes.findLast((change) => change.type === "state"),
-    ),
     [SDK_WRITE_ANNOTATION]: mark,
   };
   return { labels, annotations, values: [...Object.values(lists ?? {}).map(({ values }) => values), players?.ids] };

@@ -8,14 +8,12 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { formatDuration } from "#api/meta/duration.ts";
-import { allHolds } from "#rules/allocation/seats.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
-import { hasUnseenAllocation } from "#rules/gameserver/write-ids.ts";
+import { POSTPONED_STATE_ANNOTATION } from "#rules/match/keys.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { hasUnseenAllocation } from "#rules/match/write-ids.ts";
 import { lastAddition, type Ordered } from "../counts/decide-list.ts";
 import type { Change, StateChange, WriteEvent } from "./decide-types.ts";
-
-/** `STATE,RESERVED_MS,ALLOCATION_ID,LISTS`: a postponed call. `LISTS` is a JSON array of the lists that have had holds since. */
-export const POSTPONED_STATE_ANNOTATION = "stadion.dev/postponed-state";
 
 interface StateDecision {
   readonly state?: StateChange;
@@ -50,7 +48,8 @@ export function decideState(
   if (frees && objection)
     return { event: { type: "Warning", reason: "SDKChangeDropped", message: `${call} was ignored: ${objection}` } };
   if (!endless && (isBeingDeleted(gameServer) || stored === "Unhealthy")) return {};
-  const waits = (stored === "Allocated" && allHolds(gameServer).length > 0) || (!requested && later.some(isState));
+  const waits =
+    (stored === "Allocated" && readMatch(gameServer).holds.length > 0) || (!requested && later.some(isState));
   if (!frees || !waits) {
     const endsMatch = (frees || asked.startsMatch === true) && !objection && !waits;
     return { state: asked, endsMatch, event: eventOf(asked) };
@@ -64,7 +63,7 @@ export function decideState(
 
 /** True if a postponed call has no hold left to wait for, so the next write decides it. */
 export const isPostponedCallDue = (gameServer: GameServer): boolean =>
-  postponedCall(gameServer) !== undefined && allHolds(gameServer).length === 0;
+  postponedCall(gameServer) !== undefined && readMatch(gameServer).holds.length === 0;
 
 /** True if it is too late for a player to cancel a postponed call, because its write may be on its way. */
 export function isClosedToPlayers(gameServer: GameServer, pending: readonly Ordered<Change>[], list: string): boolean {
@@ -94,7 +93,9 @@ function objectionTo(
 /** The lists in which an addition is a player's arrival. */
 function seatLists(gameServer: GameServer): string[] {
   if (gameServer.status?.state !== "Allocated") return [];
-  return [...new Set([...(postponedCall(gameServer)?.lists ?? []), ...allHolds(gameServer).map(({ list }) => list)])];
+  return [
+    ...new Set([...(postponedCall(gameServer)?.lists ?? []), ...readMatch(gameServer).holds.map(({ list }) => list)]),
+  ];
 }
 
 function postponedCall({ metadata, status }: GameServer): { call: StateChange; lists: readonly string[] } | undefined {

@@ -5,7 +5,7 @@ import { storedEndReason } from "#api/endings/end-reason.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { ANNOTATIONS_MAX_BYTES } from "#api/meta/object.ts";
 import { applyJsonPatch } from "#api/meta/patch/json-patch.ts";
-import { SDK_ALLOCATION_ANNOTATION } from "#rules/gameserver/write-ids.ts";
+import { SDK_ALLOCATION_ANNOTATION } from "#rules/match/keys.ts";
 import type { Change, StateChange } from "./decide-types.ts";
 import { decideWrite } from "./decide-write.ts";
 

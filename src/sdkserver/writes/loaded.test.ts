@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { pendingLoad } from "#rules/allocation/load.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { openLobby } from "../testing/lobby-fixture.ts";
 
 test("a game that takes back `loaded`, as for its next map, does not start the load limit again", async () => {
@@ -8,12 +8,12 @@ test("a game that takes back `loaded`, as for its next map, does not start the l
     void sdk.session.setAnnotation("loaded", value);
     await clock.advance(1000);
     expect(stored().metadata.annotations?.["agones.dev/sdk-loaded"]).toBe(value);
-    return pendingLoad(stored())?.seconds;
+    return readMatch(stored()).pendingLoad?.seconds;
   };
   allocate({}, { loadSeconds: 30 });
   expect(await limitAfter("false")).toBe(30);
   expect(await limitAfter("true")).toBeUndefined();
   expect(await limitAfter("false")).toBeUndefined();
   allocate({}, { loadSeconds: 30 }, 5000);
-  expect(pendingLoad(stored())).toBeUndefined();
+  expect(readMatch(stored()).pendingLoad).toBeUndefined();
 });

@@ -3,15 +3,15 @@ import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { buildGameServer } from "#controllers/testing/fixtures.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
-import { withAbandoned } from "#rules/allocation/claim.ts";
-import { allocationTimes, matchStart, readyTime } from "#rules/gameserver/state-times.ts";
-import { currentAllocation } from "#rules/gameserver/write-ids.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { transition } from "#rules/match/transition.ts";
+import { currentAllocation } from "#rules/match/write-ids.ts";
 import type { StateChange } from "#sdkserver/writes/decide-types.ts";
-import { allocationStamp, decideWrite } from "#sdkserver/writes/decide-write.ts";
+import { decideWrite, stateEvents } from "#sdkserver/writes/decide-write.ts";
 import { PendingChanges } from "#sdkserver/writes/pending-changes.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 
-const first = buildGameServer("a", "Allocated", { metadata: { annotations: allocationTimes(undefined, 1000) } });
+const first = applyAllocation(buildGameServer("a", "Ready"), {}, 1000, gates).gameServer;
 const annotated = (annotations: Readonly<Record<string, string>>): GameServer => ({
   ...first,
   metadata: { ...first.metadata, annotations: { ...first.metadata.annotations, ...annotations } },
@@ -25,16 +25,18 @@ test.each<[StateChange["state"][], number]>([
   const pending = new PendingChanges([]);
   for (const [serial, state] of states.entries())
     pending.put(pending.merged({ type: "state", state, at: 9000, serial }));
-  expect(matchStart(annotated(allocationStamp(first, pending.state)))).toBe(start);
+  expect(readMatch(stateEvents(pending.state).reduce(transition, first)).startedAt).toBe(start);
 });
 
 test("an abandoned server's match starts with its next allocation", () => {
-  const starts = [first, withAbandoned(first, true)].map((each) => applyAllocation(each, {}, 9000, gates).gameServer);
-  expect(starts.map(matchStart)).toEqual([1000, 9000]);
+  const starts = [first, transition(first, { type: "SetAbandoned", abandoned: true })].map(
+    (each) => applyAllocation(each, {}, 9000, gates).gameServer,
+  );
+  expect(starts.map((server) => readMatch(server).startedAt)).toEqual([1000, 9000]);
 });
 
-test("the start is unknown if a direct update allocated a reused server", () => {
-  expect(matchStart(annotated(readyTime(first, 5000)))).toBeUndefined();
+test("the start is unknown if a direct update started the server's next match", () => {
+  expect(readMatch(transition(first, { type: "MarkReady", now: 5000 })).startedAt).toBeUndefined();
 });
 
 test.each<[Partial<StateChange>, boolean]>([

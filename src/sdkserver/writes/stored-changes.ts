@@ -1,7 +1,7 @@
 /** The on-disk format of the change journal. */
 
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
-import { SEATS_WRITER_PREFIX } from "#rules/gameserver/write-ids.ts";
+import { SEATS_WRITER_PREFIX } from "#rules/match/write-ids.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Change, StateChange } from "./decide-types.ts";
 import type { PendingChange } from "./pending-changes.ts";

@@ -1,6 +1,6 @@
 /** Finding, listing, confirming and ending matches, from any process. */
 import { expect } from "vitest";
-import { pendingClaim } from "#rules/allocation/claim.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { names } from "#tests/controller-harness/allocation.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { arenaServer, Cluster, POLL } from "../clusters.ts";
@@ -21,7 +21,7 @@ export const MATCH_CALLS: Scenarios = {
     const { matchUid } = await (await open({ url })).allocate(request);
     const other = await open({ url });
     await other.confirm(match);
-    expect(pendingClaim(await cluster.get("a"))).toBeUndefined();
+    expect(readMatch(await cluster.get("a")).pendingClaim).toBeUndefined();
     expect(await other.getMatch(match)).toMatchObject({
       ...match,
       state: "Running",
@@ -54,7 +54,7 @@ export const MATCH_CALLS: Scenarios = {
     const [client, other] = [await open({ url }), await open({ url, namespace: "other" })];
     const plain = await client.allocate(CLAIM);
     await other.confirm(plain);
-    expect(pendingClaim(await cluster.get(plain.name))).toBeUndefined();
+    expect(readMatch(await cluster.get(plain.name)).pendingClaim).toBeUndefined();
     expect(await other.endMatch(await other.getMatch(plain))).toBe("Ended");
     const lost = await client.allocate(match);
     expect(lost).toMatchObject({ ...match, namespace: "default", world: "", loaded: false });
@@ -91,7 +91,7 @@ export const MATCH_CALLS: Scenarios = {
       await expect(client.confirm(vague)).rejects.toMatchObject({ kind: "InvalidRequest" });
     endpoint.always = { status: 200, body: "{}", headers: { "stadion-features": "matches" } };
     await expect(client.confirm(match, BRIEFLY)).rejects.toMatchObject({ kind: "OutcomeUnknown" });
-    expect(pendingClaim(await cluster.get("a"))).toBeDefined();
+    expect(readMatch(await cluster.get("a")).pendingClaim).toBeDefined();
   },
 
   async "match calls are repeated after lost responses and overload, at any replica, and can be cancelled"(open) {
@@ -162,7 +162,10 @@ export const MATCH_CALLS: Scenarios = {
     const other = await open({ url });
     expect(await other.getMatch(match)).toMatchObject({ name: "far", endpoint: url[1] });
     await other.confirm(match);
-    expect([pendingClaim(await near.get("near")), pendingClaim(await far.get("far"))]).toEqual([undefined, undefined]);
+    expect([readMatch(await near.get("near")).pendingClaim, readMatch(await far.get("far")).pendingClaim]).toEqual([
+      undefined,
+      undefined,
+    ]);
     await expect(other.endMatch({ matchId: "m" })).rejects.toMatchObject({ kind: "InvalidRequest" });
     expect(await other.endMatch(match)).toBe("Ended");
     expect([await near.allocated(), await far.allocated()]).toEqual([[], []]);

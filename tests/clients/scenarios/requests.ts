@@ -1,6 +1,6 @@
 /** What a client asks of a healthy allocator, and what it returns. */
 import { expect } from "vitest";
-import { pendingClaim } from "#rules/allocation/claim.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { names, serverOf } from "#tests/controller-harness/allocation.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { arenaServer, Cluster, latencies, POLL } from "../clusters.ts";
@@ -102,10 +102,10 @@ export const REQUESTS: Scenarios = {
     });
     const result = await client.allocate({ latencies: latencies(90, 0), claimTimeoutSeconds: 60 });
     expect(result).toMatchObject({ name: "us-1", region: "us" });
-    expect(pendingClaim(await us.get("us-1"))).toBeDefined();
+    expect(readMatch(await us.get("us-1")).pendingClaim).toBeDefined();
     await result.confirm();
     await result.confirm();
-    expect(pendingClaim(await us.get("us-1"))).toBeUndefined();
+    expect(readMatch(await us.get("us-1")).pendingClaim).toBeUndefined();
     const policySelector = { matchLabels: { "topology.kubernetes.io/region": "eu" } };
     expect(await client.allocate({ policySelector })).toMatchObject({ name: "eu-1" });
   },
@@ -136,7 +136,7 @@ export const REQUESTS: Scenarios = {
     const client = await open({ url: [empty.url, await other.serve()] });
     const kept = await client.allocate({ claimTimeoutSeconds: 60, waitSeconds: 30 });
     await kept.confirm();
-    expect(pendingClaim(await other.get(kept.name))).toBeUndefined();
+    expect(readMatch(await other.get(kept.name)).pendingClaim).toBeUndefined();
     expect(empty.posts.map(({ body }) => body.waitSeconds)).toEqual([undefined]);
     const lost = await client.allocate({ claimTimeoutSeconds: 60 });
     await other.end(lost.name);

@@ -1,7 +1,7 @@
 /** A match from its load to its end, with a real game, the Node.js client and tokens. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { pendingClaim } from "#rules/allocation/claim.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { AllocatorClient } from "../../../clients/node/src/index.ts";
 import { PodCluster } from "../pod-cluster/cluster.ts";
@@ -54,7 +54,7 @@ test("one client waits for the load, and others confirm, find and end the match 
   const { hostPort, ...result } = await allocating;
   expect(result).toMatchObject({ name, loaded: true });
 
-  const claim = async () => pendingClaim(await cluster.client.get(GAMESERVERS, "default", name));
+  const claim = async () => readMatch(await cluster.client.get(GAMESERVERS, "default", name)).pendingClaim;
   expect(await claim()).toBeDefined();
   await browser.confirm(match);
   expect(await claim()).toBeUndefined();

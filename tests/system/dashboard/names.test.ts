@@ -7,8 +7,9 @@ import { expiryLabels } from "#api/allocation/coordination.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { CLUSTERHEALTHREPORTS } from "#api/multicluster/health-report.ts";
-import { matchMetadata, withHostedMatches } from "#rules/allocation/match-ids.ts";
-import { withMatchMarks, worldLabelOf } from "#rules/allocation/match-marks.ts";
+import { matchMetadata, worldLabelOf } from "#rules/match/names.ts";
+import { withWorld } from "#rules/match/testing/world-fixture.ts";
+import { transition } from "#rules/match/transition.ts";
 import { storedServer } from "#tests/process-harness/dashboard.ts";
 import { setUp } from "./fixture.ts";
 
@@ -51,7 +52,7 @@ test("finds running and ended servers by a world or match ID that is no label va
   const labels = { match: hash("sha256", matchId).slice(0, 32) };
   const metadata = { labels, annotations: { match: matchId } };
   const host = await client.create(GAMESERVERS, storedServer({ name: "host", ...metadata }, { state: "Allocated" }));
-  await client.update(GAMESERVERS, withMatchMarks(host, host, { exclusiveKey: world }));
+  await client.update(GAMESERVERS, withWorld(host, world));
   await client.create(GAMESERVERS, storedServer({ name: "idle-again", ...metadata }));
   for (const [name, own] of Object.entries({ crashed: { ...labels, [WORLD_LABEL]: worldLabelOf(world) }, other: {} })) {
     const ending = { reason: "Crashed", inMatch: true, endedAt: "2030-01-01T00:00:00Z", labels: own } as const;
@@ -75,9 +76,7 @@ test("finds a server by each of the matches that it hosts", async () => {
   let host = await client.create(GAMESERVERS, storedServer({ name: "host" }));
   for (const id of ids) {
     const spec = { metadata: matchMetadata(host.metadata.labels, host.metadata.annotations, id) };
-    const metadata = { ...host.metadata, ...spec.metadata };
-    const joined = { ...host, metadata, status: { ...host.status, state: "Allocated" as const } };
-    host = await client.update(GAMESERVERS, withHostedMatches(host, withMatchMarks(host, joined, spec, true), spec));
+    host = await client.update(GAMESERVERS, transition(host, { type: "Allocate", request: spec, now: Date.now() }));
   }
   const finds = (q: string, ...items: object[]) =>
     expectFrame(`view=servers&q=${encodeURIComponent(q)}`, { view: { servers: { items } } });

@@ -7,8 +7,8 @@ import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocati
 import { NODES } from "#api/core/resources.ts";
 import { explainSelection } from "#dashboard/selection.ts";
 import { observedEligibility } from "#operations/eligibility.ts";
-import { withMatchMarks } from "#rules/allocation/match-marks.ts";
 import { retired } from "#rules/gameserver/drain.ts";
+import { withWorld } from "#rules/match/testing/world-fixture.ts";
 import { openAllocationWorld, removeServer, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { cordon, setReady } from "#tests/controller-harness/node-changes.ts";
@@ -77,7 +77,7 @@ test("the dashboard and the engine agree on whether a request gets a server, on 
     for (const { metadata } of await list()) await removeServer(world, metadata.name ?? "");
     for (const [position, each] of all.entries()) {
       const made = await client.create(GAMESERVERS, serverWith(each, `s${position}`));
-      const marked = withMatchMarks(made, made, { exclusiveKey: each.world });
+      const marked = each.world ? withWorld(made, each.world) : made;
       await client.update(GAMESERVERS, each.isRetired ? retired(marked) : marked);
     }
     await world.settle();

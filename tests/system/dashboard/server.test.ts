@@ -7,8 +7,8 @@ import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { statusError } from "#api/meta/status.ts";
 import type { DryRun } from "#dashboard/allocation-protocol.ts";
 import { MAX_DIFF_LINES } from "#dashboard/protocol.ts";
-import { withMatchMarks } from "#rules/allocation/match-marks.ts";
 import { pendingRequest } from "#rules/fleet/rollout.ts";
+import { withWorld } from "#rules/match/testing/world-fixture.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { autoscalerManifest } from "#tests/cli-harness/command-line.ts";
 import { recordRevision, reportRollout } from "#tests/cli-harness/rollouts.ts";
@@ -319,7 +319,7 @@ test("a dry run follows the rules of seats and named worlds", async () => {
   const lists = { players: { capacity: 2n, values: [] } };
   await client.create(GAMESERVERS, storedServer({ name: "idle" }, { lists }));
   const host = await client.create(GAMESERVERS, storedServer({ name: "host" }, { state: "Allocated", lists }));
-  await client.update(GAMESERVERS, withMatchMarks(host, host, { exclusiveKey: "castle" }));
+  await client.update(GAMESERVERS, withWorld(host, "castle"));
   await expectFrame("view=servers", { view: { servers: { total: 2 } } });
   const matches = async (spec: string) => {
     const { text } = await call("/api/dry-run", { namespace: "default", manifest: `spec: {${spec}}` });

@@ -25,7 +25,7 @@ import * as session from "#net/grpc/session-options.ts";
 import * as anchors from "#net/tls/trust-anchors.ts";
 import * as trust from "#net/tls/trust-limits.ts";
 import * as seats from "#rules/allocation/hold-seats.ts";
-import * as matchIds from "#rules/allocation/match-ids.ts";
+import * as matchIds from "#rules/match/names.ts";
 import * as client from "../../../clients/node/src/client.ts";
 import { count, type LimitTables, size, time } from "./format.ts";
 

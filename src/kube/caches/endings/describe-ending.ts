@@ -10,8 +10,8 @@ import { disruptionTarget } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, signalOf } from "#rules/endings/game-exit.ts";
 import { templateHash } from "#rules/fleet/rollout.ts";
 import { hasFailedToStop, runOf } from "#rules/gameserver/reuse.ts";
-import { matchStart } from "#rules/gameserver/state-times.ts";
 import { describeObstacle, obstacleOf } from "#rules/gameserver/why-not-ready.ts";
+import { readMatch } from "#rules/match/read.ts";
 
 export const MAX_MESSAGE_LENGTH = 512;
 /** Of all keys and values together. */
@@ -38,7 +38,7 @@ export interface EndingSnapshot {
 export function describeEnding(snapshot: EndingSnapshot): Ending {
   const { reason, before, server, pod, set, fleet, now } = snapshot;
   const { name = "", uid = "", labels, creationTimestamp } = server.metadata;
-  const [started, caller] = [matchStart(server), matchEndedBy(server)];
+  const [started, caller] = [readMatch(server).startedAt, matchEndedBy(server)];
   const inMatch = before ? before.status?.state === "Allocated" : wasInMatch(server);
   // A game that exited while no controller was running ended before this was noticed.
   const exited = Date.parse(gameExit(server, pod)?.finishedAt ?? "");
@@ -84,7 +84,7 @@ export function outputOf({ spec }: GameServer, exit: GameExit | undefined): stri
 
 /** For a server whose previous state was not seen. */
 const wasInMatch = (server: GameServer): boolean =>
-  server.status?.state === "Allocated" || matchStart(server) !== undefined;
+  server.status?.state === "Allocated" || readMatch(server).startedAt !== undefined;
 
 export function endingMessage(server: GameServer, pod: Pod | undefined): string | undefined {
   const obstacle = obstacleOf(server, pod);

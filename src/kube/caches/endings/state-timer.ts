@@ -2,7 +2,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { runStart } from "#rules/gameserver/reuse.ts";
-import { matchStart, readySince } from "#rules/gameserver/state-times.ts";
+import { readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 
 type StateSeconds = NonNullable<Ending["stateSeconds"]>;
@@ -27,8 +27,8 @@ function phaseOf(server: GameServer): Phase {
 function storedStart(server: GameServer): number | undefined {
   const phase = phaseOf(server);
   if (phase === "starting") return runStart(server);
-  if (phase === "allocated") return matchStart(server);
-  return phase === "ready" ? readySince(server) : undefined;
+  if (phase === "allocated") return readMatch(server).startedAt;
+  return phase === "ready" ? readMatch(server).readySince : undefined;
 }
 
 /** Measures how long servers spend in each state. */

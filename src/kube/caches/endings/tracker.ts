@@ -18,8 +18,8 @@ import {
   unusedMatch,
 } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, previousExit } from "#rules/endings/game-exit.ts";
-import { inRunOf } from "#rules/gameserver/reset.ts";
 import { hasFailedToStop, runOf } from "#rules/gameserver/reuse.ts";
+import { inRunOf } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";

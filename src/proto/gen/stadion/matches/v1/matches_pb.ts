@@ -2,7 +2,7 @@
 // @generated from file stadion/matches/v1/matches.proto (package stadion.matches.v1, syntax proto3)
 /* eslint-disable */
 
-// Finds, confirms and ends matches. A match is one stay of a game server in Allocated.
+// Finds, confirms and ends matches. A match lasts while its game server is Allocated.
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";

@@ -1,6 +1,6 @@
 /** Matches game servers against selectors. */
 import type { CounterStatus, ListStatus } from "#api/agones/common.ts";
-import { FLEET_LABEL } from "#api/agones/constants.ts";
+import { FLEET_LABEL, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { CounterSelector, GameServerSelector, ListSelector } from "#api/allocation/gameserverallocation.ts";
@@ -85,3 +85,9 @@ export interface Clause {
   readonly clause: string;
   readonly matches: (server: GameServer) => boolean;
 }
+
+/** True if the selector would put strangers into a named world. To reach one, a selector must mention the world's label. */
+export const avoidsWorlds = ({ gameServerState, matchLabels, matchExpressions }: GameServerSelector): boolean =>
+  gameServerState === "Allocated" &&
+  matchLabels?.[WORLD_LABEL] === undefined &&
+  !matchExpressions?.some(({ key }) => key === WORLD_LABEL);

@@ -3,7 +3,7 @@ import { featureGates } from "#api/agones/feature-gates.ts";
 import { stored } from "#api/agones/testing/gameserver-fixture.ts";
 import { SelectorError } from "#api/meta/label-selector.ts";
 import { titled } from "#api/meta/testing/contract-case.ts";
-import { selectorMatcher } from "./match.ts";
+import { selectorMatcher } from "./selectors.ts";
 import { matching } from "./testing/match-cases.ts";
 
 const server = stored(

@@ -1,11 +1,7 @@
 /** Identifies the writes of allocators and SDK servers, so that each can order its own against the others without a clock. */
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-
-/** Holds the ID of an allocation that the game made itself, with `Allocate()`. */
-export const SDK_ALLOCATION_ANNOTATION = "stadion.dev/sdk-allocation";
-/** `REPLICA.SERIAL,…`: the last write of each replica that allocated the server, oldest first. It distinguishes equal timestamps. */
-export const ALLOCATION_WRITES_ANNOTATION = "stadion.dev/allocation-writes";
+import { ALLOCATION_WRITES_ANNOTATION, SDK_ALLOCATION_ANNOTATION, SDK_WRITE_ANNOTATION } from "./keys.ts";
 
 type Annotations = Readonly<Record<string, string>> | undefined;
 
@@ -25,12 +21,6 @@ export function hasUnseenAllocation(gameServer: GameServer, seen: string | undef
   return id !== undefined && id !== seen && id !== gameServer.metadata.annotations?.[SDK_ALLOCATION_ANNOTATION];
 }
 
-/**
- * `WRITER.SERIAL` of the last SDK write. After a lost response or a restart it shows which changes were applied, so
- * that none is applied twice.
- */
-export const SDK_WRITE_ANNOTATION = "stadion.dev/sdk-write";
-
 /** Starts the ID of every writer that handles held seats, so that announcing this costs no write. */
 export const SEATS_WRITER_PREFIX = "2-";
 
@@ -40,4 +30,10 @@ export function lastSdkWrite({
 }: GameServer): { readonly writer: string; readonly serial: number } | undefined {
   const [, writer, serial] = /^(.*)\.(\d+)$/.exec(metadata.annotations?.[SDK_WRITE_ANNOTATION] ?? "") ?? [];
   return writer === undefined ? undefined : { writer, serial: Number(serial) };
+}
+
+/** Marks from an earlier match do not count once the server has left the Allocated state. */
+export function marksOf({ metadata, status }: GameServer, annotation: string): string[] {
+  const value = status?.state === "Allocated" && metadata.annotations?.[annotation];
+  return value ? value.split(",") : [];
 }

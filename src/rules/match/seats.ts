@@ -4,17 +4,9 @@
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
-import { lastSdkWrite, SEATS_WRITER_PREFIX } from "../gameserver/write-ids.ts";
-
-/** A JSON array of `SeatHold`. Absent if no seat is held. */
-export const HELD_SEATS_ANNOTATION = "stadion.dev/held-seats";
-/**
- * The same for values that are still confirmed from an earlier visit. It is separate because an SDK server of 0.3.0 removes
- * every value in the other record when its time is up.
- */
-export const RETURNING_SEATS_ANNOTATION = "stadion.dev/returning-seats";
-/** How many seats have expired on the server since it started. It is 0 after the first confirmation. */
-export const EXPIRED_SEATS_ANNOTATION = "stadion.dev/expired-seats";
+import type { Changes } from "./edit.ts";
+import { EXPIRED_SEATS_ANNOTATION, HELD_SEATS_ANNOTATION, RETURNING_SEATS_ANNOTATION } from "./keys.ts";
+import { lastSdkWrite, SEATS_WRITER_PREFIX } from "./write-ids.ts";
 
 /** Values of one list that expire together. A value is in at most one hold. */
 export interface SeatHold {
@@ -67,20 +59,15 @@ function isSeatHold(value: Partial<SeatHold> | null): value is SeatHold {
   );
 }
 
-/** Replaces all holds, leaving out values that are not in their list. Returns the same object if nothing changes. */
-export function withSeatHolds(server: GameServer, holds: readonly SeatHold[]): GameServer {
+/** The annotations that record these holds, leaving out values that are not in their list. */
+export function seatRecords(server: GameServer, holds: readonly SeatHold[]): Changes {
   const { open, other } = Object.groupBy(stillListed(server, holds), ({ earlierVisit }) =>
     earlierVisit === "open" ? "open" : "other",
   );
-  return withRecord(withRecord(server, HELD_SEATS_ANNOTATION, other), RETURNING_SEATS_ANNOTATION, open);
-}
-
-function withRecord(server: GameServer, annotation: string, holds: readonly SeatHold[] | undefined): GameServer {
-  const text = holds && JSON.stringify(holds);
-  if (text === server.metadata.annotations?.[annotation]) return server;
-  const { [annotation]: _, ...others } = server.metadata.annotations ?? {};
-  const annotations = text ? { ...others, [annotation]: text } : others;
-  return { ...server, metadata: { ...server.metadata, annotations } };
+  return {
+    [HELD_SEATS_ANNOTATION]: other && JSON.stringify(other),
+    [RETURNING_SEATS_ANNOTATION]: open && JSON.stringify(open),
+  };
 }
 
 function stillListed({ status }: GameServer, holds: readonly SeatHold[]): SeatHold[] {

@@ -1,0 +1,130 @@
+/** The transitions to Allocated. On a server that is already Allocated, they join its match. */
+import {
+  LAST_ALLOCATED_ANNOTATION,
+  SDK_CHECK_ANNOTATION,
+  SDK_REPLY_ANNOTATION,
+  WORLD_LABEL,
+} from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { keyRecordName } from "#api/allocation/coordination.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { annotate, type Changes, type Entries, edit, endScope, pick, withoutMatchIds } from "./edit.ts";
+import {
+  CLAIM_KEY_ANNOTATION,
+  CLAIM_WINDOW_ANNOTATION,
+  HOSTED_ANNOTATION,
+  KEYS,
+  type Kind,
+  LOAD_ANNOTATION,
+  LOADED_ANNOTATION,
+  MATCH_START_ANNOTATION,
+  MATCH_UID_ANNOTATION,
+  PARAMETERS_ANNOTATION,
+  SDK_ALLOCATION_ANNOTATION,
+  WORLD_ANNOTATION,
+} from "./keys.ts";
+import { MATCH_LABEL, MAX_HOSTED_LENGTH, matchIdIn, matchLabelOf, UNNAMED, worldLabelOf } from "./names.ts";
+import { readMatch } from "./read.ts";
+import { replacedRecord } from "./reset.ts";
+import { allocationIdOf } from "./write-ids.ts";
+
+type Request = GameServerAllocationSpec;
+
+const isAllocated = ({ status }: GameServer): boolean => status?.state === "Allocated";
+const timestamp = (ms: number): string => new Date(ms).toISOString();
+
+export function allocate(server: GameServer, request: Request, now: number): GameServer {
+  const isJoin = isAllocated(server);
+  const base = withoutLastAllocation(hasInheritedId(server) ? withoutMatchIds(server) : server);
+  const match = readMatch(base);
+  const given = { labels: permitted(request, "labels"), annotations: permitted(request, "annotations") };
+  const matchId = matchIdIn(given);
+  const world = match.world ?? (request.exclusiveKey || undefined);
+  const needsUid = world || matchId || request.idempotencyKey || request.loadSeconds;
+  const uid = match.uid ?? (needsUid ? `${server.metadata.uid}/${server.metadata.resourceVersion}` : undefined);
+  const hosted = hostedAfter(base, matchId, request);
+  // A join that does not wait cancels the limit, because its players have the address.
+  const loadSeconds = isJoin ? request.loadSeconds && match.pendingLoad?.seconds : request.loadSeconds;
+  const stamp = timestamp(now);
+  return edit(asAllocated(base), {
+    labels: { ...given.labels, [WORLD_LABEL]: world && worldLabelOf(world) },
+    annotations: {
+      ...given.annotations,
+      ...replacedRecord(base, given),
+      ...(!isJoin && { ...claim(request, now), ...parameters(server, request) }),
+      // No match has begun on an abandoned server.
+      ...times(base, stamp, readMatch(server).isAbandoned),
+      [MATCH_UID_ANNOTATION]: uid,
+      [WORLD_ANNOTATION]: world,
+      ...(hosted.length > 0 && { [HOSTED_ANNOTATION]: [uid, stamp, ...hosted].join() }),
+      ...(loadSeconds && { [LOAD_ANNOTATION]: [uid, stamp, loadSeconds].join(), [LOADED_ANNOTATION]: undefined }),
+      // An earlier check would make this claim look as if it had timed out.
+      [SDK_CHECK_ANNOTATION]: undefined,
+      [SDK_REPLY_ANNOTATION]: undefined,
+    },
+  });
+}
+
+export function allocateByGame(server: GameServer, now: number, restartsClock: boolean): GameServer {
+  const allocated = annotate(asAllocated(withoutLastAllocation(server)), times(server, timestamp(now), restartsClock));
+  return annotate(allocated, { [SDK_ALLOCATION_ANNOTATION]: allocationIdOf(allocated.metadata.annotations) });
+}
+
+/** A new match also ends the last one, because not every writer that makes a server Ready does. */
+const withoutLastAllocation = (server: GameServer): GameServer =>
+  isAllocated(server) ? endScope(server, "allocation") : withoutMatchIds(endScope(server, "match"));
+
+/** An SDK server of 0.3.0 leaves the last match's ID in place when its game calls `Allocate()`. */
+const hasInheritedId = (server: GameServer): boolean =>
+  server.metadata.annotations?.[SDK_ALLOCATION_ANNOTATION] !== undefined && !readMatch(server).uid;
+
+const asAllocated = (server: GameServer): GameServer => ({
+  ...server,
+  status: { ...server.status, state: "Allocated" },
+});
+
+function times(server: GameServer, stamp: string, restartsClock: boolean): Changes {
+  const start = isAllocated(server) && !restartsClock && readMatch(server).startedAt;
+  return {
+    [LAST_ALLOCATED_ANNOTATION]: stamp,
+    [MATCH_START_ANNOTATION]: start ? `${timestamp(start)}/${stamp}` : undefined,
+  };
+}
+
+/** Other entries are dropped and not refused, because callers pass on the metadata of earlier responses. */
+const permitted = ({ metadata }: Request, kind: Kind): Entries =>
+  pick(metadata?.[kind], (key, value) => {
+    const rule = KEYS[kind].get(key);
+    if (!rule || rule.setBy === "anyone") return true;
+    return rule.reservedValue !== undefined && value !== rule.reservedValue;
+  });
+
+function claim({ claimTimeoutSeconds, idempotencyKey }: Request, now: number): Changes {
+  if (!claimTimeoutSeconds) return {};
+  return {
+    [CLAIM_WINDOW_ANNOTATION]: `${timestamp(now)}/${timestamp(now + claimTimeoutSeconds * 1000)}`,
+    ...(idempotencyKey && { [CLAIM_KEY_ANNOTATION]: keyRecordName("server", idempotencyKey) }),
+  };
+}
+
+const parameters = ({ spec }: GameServer, { parameters: given }: Request): Changes =>
+  spec.launch && Object.keys(given ?? {}).length > 0 ? { [PARAMETERS_ANNOTATION]: JSON.stringify(given) } : {};
+
+/** The IDs to record. A server's first match needs no record until it is joined. */
+function hostedAfter(server: GameServer, matchId: string | undefined, request: Request): string[] {
+  const match = readMatch(server);
+  const own = matchId ? [matchLabelOf(matchId)] : [];
+  if (!isAllocated(server)) return match.followsAnother ? own : [];
+  const { labels: earlier, isComplete } = match.hosted;
+  if (earlier.length + own.length === 0) return [];
+  const hasUnnamed = earlier.length === 0 || !isComplete || (own.length === 0 && takesRoom(request));
+  const labels = [...new Set([...earlier, ...(hasUnnamed ? [UNNAMED] : []), ...own])];
+  // The first ID names a lobby for as long as it runs.
+  while (labels.join().length > MAX_HOSTED_LENGTH) labels.splice(1, 1);
+  return labels;
+}
+
+/** Seats add players to the running match, but a counter may stand for rooms, unless the request names the match. */
+const takesRoom = ({ counters, selectors = [] }: Request): boolean =>
+  Object.values(counters ?? {}).some(({ action }) => action === "Increment") &&
+  selectors.some((each) => each.gameServerState === "Allocated" && each.matchLabels?.[MATCH_LABEL] === undefined);

@@ -1,0 +1,177 @@
+/** Every label and annotation that carries state on a GameServer: how long it lasts, who sets it, and whether the game sees it. */
+import {
+  DEV_ADDRESS_ANNOTATION,
+  DRAIN_DEADLINE_ANNOTATION,
+  DRAIN_REASON_ANNOTATION,
+  END_REASON_ANNOTATION,
+  ERROR_MESSAGE_ANNOTATION,
+  ERRORED_AT_ANNOTATION,
+  LAST_ALLOCATED_ANNOTATION,
+  READY_CONTAINER_ID_ANNOTATION,
+  REPLACE_ANNOTATION,
+  REPLACES_ANNOTATION,
+  SDK_CHECK_ANNOTATION,
+  SDK_REPLY_ANNOTATION,
+  SDK_VERSION_ANNOTATION,
+  WORLD_LABEL,
+} from "#api/agones/constants.ts";
+import { HEALTH_PAUSED_UNTIL_ANNOTATION } from "#api/core/health-pause.ts";
+import { ENDED_BY_ANNOTATION } from "#api/endings/end-reason.ts";
+
+/** With the value `true`: the server was taken from Ready, but its caller had left. */
+export const ABANDONED_LABEL = "stadion.dev/abandoned";
+/** `LAST_ALLOCATED/DEADLINE` in RFC 3339. */
+export const CLAIM_WINDOW_ANNOTATION = "stadion.dev/claim-window";
+/** The name of the AllocationKey of a claim that also has an idempotency key. */
+export const CLAIM_KEY_ANNOTATION = "stadion.dev/claim-key";
+/** Confirms the match, with any value. A game sets it by calling `SetAnnotation("claimed", "true")`. */
+export const CLAIMED_ANNOTATION = "agones.dev/sdk-claimed";
+
+/**
+ * Despite its key, this is the match UID: `SERVER_UID/RESOURCE_VERSION` at the first request that needs one. The server's UID keeps
+ * a copy of the server from sharing it.
+ */
+export const MATCH_UID_ANNOTATION = "stadion.dev/match-id";
+/** The world's whole name, which may not fit in the label of the same key. */
+export const WORLD_ANNOTATION = WORLD_LABEL;
+/** `MATCH_UID,LAST_ALLOCATED,LABEL,…`: the IDs of a match that was joined or is not its server's first, oldest first. */
+export const HOSTED_ANNOTATION = "stadion.dev/hosted-matches";
+/** `TIME/LAST_ALLOCATED`: when the match began. It is set by a join, which moves `agones.dev/last-allocated`. */
+export const MATCH_START_ANNOTATION = "stadion.dev/match-start";
+/** `TIME/LAST_ALLOCATED`. It is set when a server becomes Ready after a match, or with `maxReadySeconds`. */
+export const READY_SINCE_ANNOTATION = "stadion.dev/ready-since";
+
+/** `MATCH_UID,LAST_ALLOCATED,SECONDS`, or only `MATCH_UID` without a limit. */
+export const LOAD_ANNOTATION = "stadion.dev/load-timeout";
+/** With the value `true`, the match is playable. A game sets it by calling `SetAnnotation("loaded", "true")`. */
+export const LOADED_ANNOTATION = "agones.dev/sdk-loaded";
+/** JSON: the launch parameters of the allocation that started the match. */
+export const PARAMETERS_ANNOTATION = "stadion.dev/launch-parameters";
+/** On a server of an unproved revision: for how many seconds after Ready a test run of the game continues. */
+export const TEST_RUN_ANNOTATION = "stadion.dev/test-run-seconds";
+
+/** A JSON array of `SeatHold`. Absent if no seat is held. */
+export const HELD_SEATS_ANNOTATION = "stadion.dev/held-seats";
+/**
+ * The same for values that are still confirmed from an earlier visit. It is separate because an SDK server of 0.3.0 removes
+ * every value in the other record when its time is up.
+ */
+export const RETURNING_SEATS_ANNOTATION = "stadion.dev/returning-seats";
+/** How many seats have expired in this run. It is 0 after the first confirmation. */
+export const EXPIRED_SEATS_ANNOTATION = "stadion.dev/expired-seats";
+/** `STATE,RESERVED_MS,ALLOCATION_ID,LISTS`: a postponed SDK call. `LISTS` is a JSON array of the lists that have had holds since. */
+export const POSTPONED_STATE_ANNOTATION = "stadion.dev/postponed-state";
+
+/** The number of the current run, from the second on. */
+export const RUN_ANNOTATION = "stadion.dev/run";
+/** `TIME/LAST_ALLOCATED`: when the last run ended. */
+export const RUN_START_ANNOTATION = "stadion.dev/run-start";
+/** With any value, the current run is the last. The value is shown as the reason. */
+export const LAST_RUN_ANNOTATION = "stadion.dev/last-run";
+/**
+ * JSON: for each label and annotation that this run's allocations have set, the value before, or null. For the keys that a game
+ * can set, it has only the template's values, which each reset records again.
+ */
+export const REPLACED_ANNOTATION = "stadion.dev/replaced-metadata";
+
+/** `REPLICA.SERIAL,…`: the last write of each replica that allocated the server, oldest first. It distinguishes equal timestamps. */
+export const ALLOCATION_WRITES_ANNOTATION = "stadion.dev/allocation-writes";
+/** `EXPIRY.ID,…`: attempts for idempotency keys whose result may not be recorded yet. */
+export const ATTEMPTS_ANNOTATION = "stadion.dev/allocation-attempts";
+/** Changed only to give a server a new resource version. */
+export const FENCE_ANNOTATION = "stadion.dev/allocation-fence";
+/** The ID of an allocation that the game made itself, with `Allocate()`. */
+export const SDK_ALLOCATION_ANNOTATION = "stadion.dev/sdk-allocation";
+/** `WRITER.SERIAL` of the last SDK write. After a lost response or a restart, it keeps changes from being applied twice. */
+export const SDK_WRITE_ANNOTATION = "stadion.dev/sdk-write";
+/** The resource version that was written back after a restore. A patch that changed nothing would leave the object at its older version. */
+export const RECOVERED_ANNOTATION = "stadion.dev/recovered-version";
+
+/** Shortest first. The end of one scope also ends the shorter ones. */
+export const SCOPES = ["allocation", "match", "run", "server"] as const;
+export type Scope = (typeof SCOPES)[number];
+
+export const KINDS = ["labels", "annotations"] as const;
+export type Kind = (typeof KINDS)[number];
+
+export interface KeyRule {
+  readonly lasts: Scope;
+  /**
+   * - `transition`: only `transition()`.
+   * - `game`: the game, through the SDK.
+   * - `other`: the server's template, or another part of Stadion.
+   * - `anyone`: also the metadata of an allocation request.
+   */
+  readonly setBy: "transition" | "game" | "other" | "anyone";
+  /** Only this value means something to Stadion, so a request may set any other. */
+  readonly reservedValue?: string;
+  /** When the SDK leaves the annotation out. `inherited`: while its value is from an earlier run. */
+  readonly hidden?: "always" | "inherited";
+}
+
+const LABELS: Readonly<Record<string, KeyRule>> = {
+  [ABANDONED_LABEL]: { lasts: "allocation", setBy: "transition" },
+  [WORLD_LABEL]: { lasts: "match", setBy: "transition" },
+};
+
+const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
+  [CLAIM_WINDOW_ANNOTATION]: { lasts: "allocation", setBy: "transition" },
+  [CLAIM_KEY_ANNOTATION]: { lasts: "allocation", setBy: "transition" },
+
+  [MATCH_UID_ANNOTATION]: { lasts: "match", setBy: "transition" },
+  [WORLD_ANNOTATION]: { lasts: "match", setBy: "transition" },
+  // The Godot SDK reads it.
+  [MATCH_START_ANNOTATION]: { lasts: "match", setBy: "transition" },
+  [LOAD_ANNOTATION]: { lasts: "match", setBy: "transition" },
+  [PARAMETERS_ANNOTATION]: { lasts: "match", setBy: "transition" },
+  [HOSTED_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
+  [ATTEMPTS_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
+  [SDK_ALLOCATION_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
+  [POSTPONED_STATE_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
+  // It is set after the reset, and so remains until the next process is Ready.
+  [ENDED_BY_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "inherited" },
+  [CLAIMED_ANNOTATION]: { lasts: "match", setBy: "game" },
+
+  // A game written for Agones may set it once, for its own purposes. A request that waits for a load removes it.
+  [LOADED_ANNOTATION]: { lasts: "run", setBy: "game", reservedValue: "true" },
+  // Seats belong to their lists, which outlast a match.
+  [HELD_SEATS_ANNOTATION]: { lasts: "run", setBy: "transition" },
+  [RETURNING_SEATS_ANNOTATION]: { lasts: "run", setBy: "transition" },
+  [EXPIRED_SEATS_ANNOTATION]: { lasts: "run", setBy: "transition" },
+  [SDK_CHECK_ANNOTATION]: { lasts: "run", setBy: "transition" },
+  [SDK_REPLY_ANNOTATION]: { lasts: "run", setBy: "transition" },
+  [RUN_ANNOTATION]: { lasts: "run", setBy: "transition" },
+  [RUN_START_ANNOTATION]: { lasts: "run", setBy: "transition", hidden: "always" },
+  [READY_SINCE_ANNOTATION]: { lasts: "run", setBy: "transition", hidden: "always" },
+  [REPLACED_ANNOTATION]: { lasts: "run", setBy: "transition", hidden: "always" },
+  [REPLACES_ANNOTATION]: { lasts: "run", setBy: "other" },
+  [TEST_RUN_ANNOTATION]: { lasts: "run", setBy: "other" },
+
+  // These three order writes across matches and runs.
+  [LAST_ALLOCATED_ANNOTATION]: { lasts: "server", setBy: "transition", hidden: "inherited" },
+  [ALLOCATION_WRITES_ANNOTATION]: { lasts: "server", setBy: "transition", hidden: "always" },
+  [SDK_WRITE_ANNOTATION]: { lasts: "server", setBy: "transition", hidden: "always" },
+  [FENCE_ANNOTATION]: { lasts: "server", setBy: "transition", hidden: "always" },
+  [RECOVERED_ANNOTATION]: { lasts: "server", setBy: "transition", hidden: "always" },
+  [DRAIN_REASON_ANNOTATION]: { lasts: "server", setBy: "other" },
+  [DRAIN_DEADLINE_ANNOTATION]: { lasts: "server", setBy: "other" },
+  "stadion.dev/drain-other-warnings": { lasts: "server", setBy: "other" },
+  [END_REASON_ANNOTATION]: { lasts: "server", setBy: "other" },
+  [ERROR_MESSAGE_ANNOTATION]: { lasts: "server", setBy: "other" },
+  [ERRORED_AT_ANNOTATION]: { lasts: "server", setBy: "other" },
+  [READY_CONTAINER_ID_ANNOTATION]: { lasts: "server", setBy: "other" },
+  [SDK_VERSION_ANNOTATION]: { lasts: "server", setBy: "other" },
+  [DEV_ADDRESS_ANNOTATION]: { lasts: "server", setBy: "other" },
+  "stadion.dev/dev-process": { lasts: "server", setBy: "other" },
+  "stadion.dev/sdk-server": { lasts: "server", setBy: "other" },
+  "stadion.dev/merge-allocations": { lasts: "server", setBy: "anyone" },
+  [LAST_RUN_ANNOTATION]: { lasts: "server", setBy: "anyone" },
+  [REPLACE_ANNOTATION]: { lasts: "server", setBy: "anyone" },
+  [HEALTH_PAUSED_UNTIL_ANNOTATION]: { lasts: "server", setBy: "anyone" },
+};
+
+/** Any other key is the user's own. That includes `match`, which is a match ID only as a pair of label and annotation. */
+export const KEYS: Readonly<Record<Kind, ReadonlyMap<string, KeyRule>>> = {
+  labels: new Map(Object.entries(LABELS)),
+  annotations: new Map(Object.entries(ANNOTATIONS)),
+};

@@ -1,0 +1,216 @@
+/**
+ * Reads the state of a match from its server.
+ *
+ * Earlier versions and Agones' components leave keys behind. So a value includes the match UID or the `agones.dev/last-allocated`
+ * for which it was written, and counts only while that is current. No clocks are compared.
+ */
+import { FLEET_LABEL, LAST_ALLOCATED_ANNOTATION, WORLD_LABEL } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { Entries } from "./edit.ts";
+import {
+  ABANDONED_LABEL,
+  ATTEMPTS_ANNOTATION,
+  CLAIM_WINDOW_ANNOTATION,
+  CLAIMED_ANNOTATION,
+  HOSTED_ANNOTATION,
+  LOAD_ANNOTATION,
+  LOADED_ANNOTATION,
+  MATCH_START_ANNOTATION,
+  MATCH_UID_ANNOTATION,
+  READY_SINCE_ANNOTATION,
+  RUN_START_ANNOTATION,
+  SDK_ALLOCATION_ANNOTATION,
+  WORLD_ANNOTATION,
+} from "./keys.ts";
+import { keyTag, MATCH_LABEL, matchIdIn, matchKeyOf, UNNAMED, worldLabelOf } from "./names.ts";
+import { allHolds, type SeatHold } from "./seats.ts";
+import { currentAllocation } from "./write-ids.ts";
+
+export interface PendingClaim {
+  readonly window: string;
+  /** Milliseconds since the epoch. */
+  readonly start: number;
+  readonly deadline: number;
+}
+
+interface LoadLimit {
+  readonly matchUid: string;
+  readonly seconds: number;
+}
+
+/** The server's current match, or the one in which it ended. Each property is computed when it is read. */
+export const readMatch = (server: GameServer): MatchState => new MatchState(server);
+
+class MatchState {
+  readonly #server: GameServer;
+  readonly #annotations: Entries;
+
+  constructor(server: GameServer) {
+    this.#server = server;
+    this.#annotations = server.metadata.annotations ?? {};
+  }
+
+  /** Undefined until a request needs one. */
+  get uid(): string | undefined {
+    const uid = this.#annotations[MATCH_UID_ANNOTATION];
+    return uid?.startsWith(`${this.#server.metadata.uid}/`) && !isBetweenMatches(this.#server) ? uid : undefined;
+  }
+
+  /** The name of its world. An ending server keeps it, because its game may still be saving. */
+  get world(): string | undefined {
+    const name = this.#annotations[WORLD_ANNOTATION];
+    return name && this.#server.metadata.labels?.[WORLD_LABEL] === worldLabelOf(name) && this.uid ? name : undefined;
+  }
+
+  /** True if the server has the keys of a world or a match UID, even if they no longer count. */
+  get hasWorldKeys(): boolean {
+    const label = this.#server.metadata.labels?.[WORLD_LABEL];
+    return (label ?? this.#annotations[WORLD_ANNOTATION] ?? this.#annotations[MATCH_UID_ANNOTATION]) !== undefined;
+  }
+
+  /** The latest match ID. */
+  get id(): string | undefined {
+    const id = this.uid && matchIdIn(this.#server.metadata);
+    return id && (!this.followsAnother || this.#isOwnId(id)) ? id : undefined;
+  }
+
+  /** The label value of every match ID that it answers to. */
+  get idLabels(): string[] {
+    return this.hosted.labels.filter((each) => each !== UNNAMED);
+  }
+
+  /** `idLabels`, with `UNNAMED` for matches without an ID. It is incomplete after a join that was not recorded. */
+  get hosted(): { readonly labels: readonly string[]; readonly isComplete: boolean } {
+    const [uid, stamp, ...recorded] = this.#annotations[HOSTED_ANNOTATION]?.split(",") ?? [];
+    const isCurrent = uid !== undefined && uid === this.uid;
+    const latest = this.id ? [this.#server.metadata.labels?.[MATCH_LABEL] as string] : [];
+    const labels = isCurrent ? [...new Set([...recorded, ...latest])] : latest;
+    // Requests without an ID are recorded only beside one that has an ID. Allocators of 0.3.0 record nothing.
+    const isRecorded = isCurrent && stamp === this.#lastAllocated;
+    const isGamesOwn =
+      labels.length > 0 && currentAllocation(this.#server) === this.#annotations[SDK_ALLOCATION_ANNOTATION];
+    return { labels, isComplete: isRecorded || isGamesOwn || !this.wasJoined };
+  }
+
+  /** True if ending the server might end another caller's match. */
+  get isShared(): boolean {
+    const { labels, isComplete } = this.hosted;
+    return labels.length > 1 || !isComplete;
+  }
+
+  /** True if it has had more than one allocation. */
+  get wasJoined(): boolean {
+    return this.#time(MATCH_START_ANNOTATION) !== undefined;
+  }
+
+  /** True once the server has returned to Ready after a match, with or without reuse. */
+  get followsAnother(): boolean {
+    return Boolean(this.#annotations[READY_SINCE_ANNOTATION]?.split("/")[1]);
+  }
+
+  /** True if the server's last allocation was in its current run. */
+  get isOfThisRun(): boolean {
+    return this.#lastAllocated !== this.#annotations[RUN_START_ANNOTATION]?.split("/")[1];
+  }
+
+  /**
+   * Milliseconds since the epoch, by the allocator's clock. Undefined if the server has been Ready since its last allocation, as
+   * when a direct update starts its next match.
+   */
+  get startedAt(): number | undefined {
+    return this.readySince === undefined
+      ? parseTime(this.#time(MATCH_START_ANNOTATION) ?? this.#lastAllocated)
+      : undefined;
+  }
+
+  /** When the server became Ready, if that was stored and it has not been allocated since. */
+  get readySince(): number | undefined {
+    return parseTime(this.#time(READY_SINCE_ANNOTATION));
+  }
+
+  /** The claim timeout that is running, if any. */
+  get pendingClaim(): PendingClaim | undefined {
+    const window = this.#annotations[CLAIM_WINDOW_ANNOTATION];
+    if (!window || !this.#isUnconfirmed) return undefined;
+    const [start = "", end = ""] = window.split("/");
+    const deadline = Date.parse(end);
+    if (start !== this.#lastAllocated || Number.isNaN(deadline)) return undefined;
+    return { window, start: Date.parse(start), deadline };
+  }
+
+  /** False once the match is confirmed, because the game may have found its players by other means. */
+  get isAbandoned(): boolean {
+    return this.#server.metadata.labels?.[ABANDONED_LABEL] !== undefined && this.#isUnconfirmed;
+  }
+
+  get needsConfirmation(): boolean {
+    return this.pendingClaim !== undefined || this.isAbandoned;
+  }
+
+  /** Its `loadSeconds`, unless the limit was cancelled. It remains after the game has loaded. */
+  get loadLimit(): LoadLimit | undefined {
+    const [matchUid, stamp, seconds] = this.#annotations[LOAD_ANNOTATION]?.split(",") ?? [];
+    if (!matchUid || matchUid !== this.uid || stamp !== this.#lastAllocated) return undefined;
+    return Number(seconds) > 0 ? { matchUid, seconds: Number(seconds) } : undefined;
+  }
+
+  /** The limit of a match that is still loading, and whose address no caller has. */
+  get pendingLoad(): LoadLimit | undefined {
+    return isInMatch(this.#server) && !isLoaded(this.#annotations) ? this.loadLimit : undefined;
+  }
+
+  /** The held seats, including those of players who are confirmed from an earlier visit. */
+  get holds(): readonly SeatHold[] {
+    return allHolds(this.#server);
+  }
+
+  get #lastAllocated(): string | undefined {
+    return this.#annotations[LAST_ALLOCATED_ANNOTATION];
+  }
+
+  get #isUnconfirmed(): boolean {
+    return isInMatch(this.#server) && this.#annotations[CLAIMED_ANNOTATION] === undefined;
+  }
+
+  /** The time in a `TIME/LAST_ALLOCATED` value that is still current. */
+  #time(key: string): string | undefined {
+    const [time, stamp] = this.#annotations[key]?.split("/") ?? [];
+    return stamp === (this.#lastAllocated ?? "") ? time : undefined;
+  }
+
+  /** An allocator of 0.3.0 leaves the last match's ID in place and records none, so only its request's key shows that an ID is new. */
+  #isOwnId(id: string): boolean {
+    if (this.#annotations[HOSTED_ANNOTATION]?.startsWith(`${this.uid},`)) return true;
+    const { namespace = "", labels } = this.#server.metadata;
+    const attempts = this.#annotations[ATTEMPTS_ANNOTATION]?.split(",") ?? [];
+    return [labels?.[FLEET_LABEL] ?? "", ""].some((fleet) => {
+      const tag = keyTag(namespace, matchKeyOf(namespace, fleet, id));
+      return attempts.some((attempt) => attempt.endsWith(`.${tag}`));
+    });
+  }
+}
+
+const parseTime = (text: string | undefined): number | undefined => Date.parse(text ?? "") || undefined;
+
+/** Allocated, and not being deleted. */
+export const isInMatch = ({ metadata, status }: GameServer): boolean =>
+  status?.state === "Allocated" && !metadata.deletionTimestamp;
+
+export const isBetweenMatches = ({ status }: GameServer): boolean =>
+  status?.state === "Ready" || status?.state === "RequestReady" || status?.state === "Reserved";
+
+/** Whether the match of `allocated` goes on in `current`, a later read of its name. Results stored by 0.2.0 have no match UID. */
+export function isSameMatch(allocated: GameServer, current: GameServer | undefined): current is GameServer {
+  if (!current || current.metadata.uid !== allocated.metadata.uid || !isInMatch(current)) return false;
+  const { uid } = readMatch(allocated);
+  return uid === undefined || uid === readMatch(current).uid;
+}
+
+/** Takes the annotations of a server or of a response. */
+export const isLoaded = (annotations: Entries | undefined): boolean => annotations?.[LOADED_ANNOTATION] === "true";
+
+/** True if the match's first request had `loadSeconds`. Takes the annotations of a server or of a response. */
+export function beganWithLoad(annotations: Entries | undefined): boolean {
+  const uid = annotations?.[MATCH_UID_ANNOTATION];
+  return Boolean(uid) && uid === annotations?.[LOAD_ANNOTATION]?.split(",")[0];
+}

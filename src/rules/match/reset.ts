@@ -1,0 +1,88 @@
+/** The transition to a server's next run, and the record of replaced metadata that it needs. */
+import { LAST_ALLOCATED_ANNOTATION, SDK_PREFIX, SDK_VERSION_ANNOTATION, WORLD_LABEL } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isJsonObject } from "#api/meta/json.ts";
+import { runOf } from "../gameserver/reuse.ts";
+import { type Changes, type Entries, edit, endScope, pick, removal, withoutMatchIds } from "./edit.ts";
+import {
+  KEYS,
+  KINDS,
+  type Kind,
+  MATCH_UID_ANNOTATION,
+  REPLACED_ANNOTATION,
+  RUN_ANNOTATION,
+  RUN_START_ANNOTATION,
+  WORLD_ANNOTATION,
+} from "./keys.ts";
+import { worldLabelOf } from "./names.ts";
+import { readMatch } from "./read.ts";
+
+type Replaced = Readonly<Record<Kind, Readonly<Record<string, unknown>>>>;
+
+const isFromGame = (key: string): boolean => key.startsWith(SDK_PREFIX) && key !== SDK_VERSION_ANNOTATION;
+
+function replacedIn({ metadata }: GameServer): Replaced {
+  try {
+    const { labels, annotations } = JSON.parse(metadata.annotations?.[REPLACED_ANNOTATION] ?? "{}");
+    return { labels: isJsonObject(labels) ? labels : {}, annotations: isJsonObject(annotations) ? annotations : {} };
+  } catch {
+    return { labels: {}, annotations: {} };
+  }
+}
+
+/** The record at the start of a run: those of `values` that a game can change. */
+export function initialRecord(values: Partial<Replaced>): Changes {
+  const [labels, annotations] = KINDS.map((kind) => pick(values[kind], isFromGame));
+  const isEmpty = Object.keys({ ...labels, ...annotations }).length === 0;
+  return isEmpty ? {} : { [REPLACED_ANNOTATION]: JSON.stringify({ labels, annotations }) };
+}
+
+/** The record after an allocation has set `given`. */
+export function replacedRecord(server: GameServer, given: Readonly<Record<Kind, Entries>>): Changes {
+  if (!server.spec.reuse || KINDS.every((kind) => Object.keys(given[kind]).length === 0)) return {};
+  const earlier = replacedIn(server);
+  const replaced = KINDS.map((kind) => {
+    const before = new Map(Object.entries(server.metadata[kind] ?? {}));
+    const keys = Object.keys(given[kind]).filter((key) => !isFromGame(key));
+    return [kind, { ...Object.fromEntries(keys.map((key) => [key, before.get(key) ?? null])), ...earlier[kind] }];
+  });
+  return { [REPLACED_ANNOTATION]: JSON.stringify(Object.fromEntries(replaced)) };
+}
+
+/** Undoes what the game and the requests have set. */
+function undoing({ metadata }: GameServer, replaced: Replaced, kind: Kind): Changes {
+  const earlier = Object.entries(replaced[kind])
+    // An allocator of 0.4.0 also records Stadion's own keys, if a request has them.
+    .filter(([key]) => KEYS[kind].get(key)?.setBy !== "transition")
+    .map(([key, value]) => [key, typeof value === "string" ? value : undefined]);
+  return { ...removal(metadata[kind], isFromGame), ...Object.fromEntries(earlier) };
+}
+
+export function reset(server: GameServer, now: number): GameServer {
+  const { metadata, spec, status = {} } = server;
+  const { world, uid } = readMatch(server);
+  const replaced = replacedIn(server);
+  const lastAllocated = metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "";
+  const next = edit(withoutMatchIds(endScope(server, "run")), {
+    labels: { ...undoing(server, replaced, "labels"), ...(world && { [WORLD_LABEL]: worldLabelOf(world) }) },
+    annotations: {
+      ...undoing(server, replaced, "annotations"),
+      ...initialRecord(replaced),
+      ...(world && { [WORLD_ANNOTATION]: world, [MATCH_UID_ANNOTATION]: uid }),
+      [LAST_ALLOCATED_ANNOTATION]: lastAllocated,
+      [RUN_ANNOTATION]: String(runOf(server) + 1),
+      [RUN_START_ANNOTATION]: `${new Date(now).toISOString()}/${lastAllocated}`,
+    },
+  });
+  const { reservedUntil: _, ...kept } = status;
+  return {
+    ...next,
+    status: {
+      ...kept,
+      state: "Scheduled",
+      ...(status.counters && { counters: spec.counters ?? {} }),
+      ...(status.lists && { lists: spec.lists ?? {} }),
+      ...(status.players && { players: { count: 0n, capacity: spec.players?.initialCapacity ?? 0n, ids: [] } }),
+    },
+  };
+}

@@ -1,0 +1,165 @@
+/** The one function that changes the state of a match on its server. */
+import {
+  LAST_ALLOCATED_ANNOTATION,
+  SDK_CHECK_ANNOTATION,
+  SDK_REPLY_ANNOTATION,
+  WORLD_LABEL,
+} from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { ENDED_BY_ANNOTATION, endedBy } from "#api/endings/end-reason.ts";
+import { isNewerVersion } from "#api/meta/object-order.ts";
+import { runOf, whyNotReused } from "../gameserver/reuse.ts";
+import { allocate, allocateByGame } from "./allocate.ts";
+import { annotate, type Entries, edit, endScope, pick } from "./edit.ts";
+import {
+  ABANDONED_LABEL,
+  ALLOCATION_WRITES_ANNOTATION,
+  ATTEMPTS_ANNOTATION,
+  CLAIMED_ANNOTATION,
+  EXPIRED_SEATS_ANNOTATION,
+  FENCE_ANNOTATION,
+  type Kind,
+  LOAD_ANNOTATION,
+  MATCH_UID_ANNOTATION,
+  POSTPONED_STATE_ANNOTATION,
+  READY_SINCE_ANNOTATION,
+  RECOVERED_ANNOTATION,
+  SDK_WRITE_ANNOTATION,
+  WORLD_ANNOTATION,
+} from "./keys.ts";
+import { beganWithLoad, isBetweenMatches, isLoaded } from "./read.ts";
+import { initialRecord, reset } from "./reset.ts";
+import { type SeatHold, seatRecords } from "./seats.ts";
+import { currentAllocation } from "./write-ids.ts";
+
+/** `now` is in milliseconds since the epoch. */
+export type MatchEvent = Readonly<
+  /** A set creates the server. */
+  | { type: "Create" }
+  /** The server has become Ready, and the time is needed later. */
+  | { type: "MarkReady"; now: number }
+  /** A request starts a match, or joins the running one. Its counters and lists are left to the caller. */
+  | { type: "Allocate"; request: GameServerAllocationSpec; now: number }
+  /** The game calls `Allocate()`. With `restartsClock`, even a running match counts from now. */
+  | { type: "AllocateByGame"; now: number; restartsClock?: boolean }
+  /** Says whether the caller left without its response. */
+  | { type: "SetAbandoned"; abandoned: boolean }
+  | { type: "Confirm" }
+  /** The SDK server writes entries for its game. */
+  | { type: "SetMetadata"; labels: Entries; annotations: Entries }
+  /** Replaces all holds, leaving out values that are not in their list. `expired` is the run's total. */
+  | { type: "SetSeats"; holds: readonly SeatHold[]; expired?: number }
+  /** Stores the `Ready()` or `Reserve()` that waits for seats, or removes it. */
+  | { type: "Postpone"; call: string | undefined }
+  /** The match ends and its process goes on. The match ID remains until the next match, because programs watch for it. */
+  | { type: "End"; state: "RequestReady" | "Ready" | "Reserved" }
+  /** A backend ends the match. The server is reset if it can be reused, and otherwise shut down. */
+  | { type: "EndByCaller"; caller: string; now: number }
+  /** The next run begins. A world remains until `CloseWorld`, because the last process may still be saving it. */
+  | { type: "Reset"; now: number }
+  | { type: "CloseWorld" }
+  /** A controller asks the SDK server to write every call that it has acknowledged. */
+  | { type: "CheckSdk" }
+  | { type: "MarkSdkWrite"; mark: string }
+  | { type: "MarkAllocatorWrite"; writes: readonly string[]; attempts: readonly string[] }
+  /** Cancels every write that is conditional on the server's version. */
+  | { type: "Fence" }
+  /** Brings back the metadata and status of `seen`, which an etcd restore has undone. */
+  | { type: "Recover"; seen: GameServer }
+>;
+
+/**
+ * Returns the server after the event. Write it conditionally on its resource version. An event that only concerns metadata returns
+ * `server` itself if nothing changes.
+ */
+export function transition(server: GameServer, event: MatchEvent): GameServer {
+  const { annotations, resourceVersion = "" } = server.metadata;
+  switch (event.type) {
+    case "Create":
+      return server.spec.reuse ? annotate(server, initialRecord(server.metadata)) : server;
+    case "MarkReady":
+      return annotate(server, {
+        [READY_SINCE_ANNOTATION]: `${new Date(event.now).toISOString()}/${annotations?.[LAST_ALLOCATED_ANNOTATION] ?? ""}`,
+      });
+    case "Allocate":
+      return allocate(server, event.request, event.now);
+    case "AllocateByGame":
+      return allocateByGame(server, event.now, event.restartsClock ?? false);
+    case "SetAbandoned":
+      return edit(server, { labels: { [ABANDONED_LABEL]: event.abandoned ? "true" : undefined } });
+    case "Confirm":
+      return setMetadata(server, {}, { [CLAIMED_ANNOTATION]: "true" });
+    case "SetMetadata":
+      return setMetadata(server, event.labels, event.annotations);
+    case "SetSeats":
+      return annotate(server, {
+        ...seatRecords(server, event.holds),
+        ...(event.expired !== undefined && { [EXPIRED_SEATS_ANNOTATION]: String(event.expired) }),
+      });
+    case "Postpone":
+      return annotate(server, { [POSTPONED_STATE_ANNOTATION]: event.call });
+    case "End":
+      return { ...endScope(server, "match"), status: { ...server.status, state: event.state } };
+    case "EndByCaller":
+      return whyNotReused(server, currentAllocation(server))
+        ? shutDownBy(server, event.caller)
+        : annotate(reset(server, event.now), { [ENDED_BY_ANNOTATION]: event.caller });
+    case "Reset":
+      return reset(server, event.now);
+    case "CloseWorld":
+      return closeWorld(server);
+    case "CheckSdk":
+      return annotate(server, { [SDK_CHECK_ANNOTATION]: resourceVersion, [SDK_REPLY_ANNOTATION]: undefined });
+    case "MarkSdkWrite":
+      return annotate(server, { [SDK_WRITE_ANNOTATION]: event.mark });
+    case "MarkAllocatorWrite":
+      return annotate(server, {
+        [ALLOCATION_WRITES_ANNOTATION]: event.writes.join(),
+        [ATTEMPTS_ANNOTATION]: event.attempts.join() || undefined,
+      });
+    case "Fence":
+      return annotate(isBetweenMatches(server) ? closeWorld(server) : server, { [FENCE_ANNOTATION]: resourceVersion });
+    case "Recover":
+      return recover(server, event.seen);
+  }
+}
+
+function setMetadata(server: GameServer, labels: Entries, annotations: Entries): GameServer {
+  const stored = server.metadata.annotations;
+  // A match that was loaded has players, so its limit must not start again.
+  const endsLimit = beganWithLoad(stored) && isLoaded(stored) && !isLoaded({ ...stored, ...annotations });
+  return edit(server, {
+    labels: { ...labels, ...(CLAIMED_ANNOTATION in annotations && { [ABANDONED_LABEL]: undefined }) },
+    annotations: { ...annotations, ...(endsLimit && { [LOAD_ANNOTATION]: stored?.[MATCH_UID_ANNOTATION] }) },
+  });
+}
+
+const closeWorld = (server: GameServer): GameServer =>
+  edit(server, {
+    labels: { [WORLD_LABEL]: undefined },
+    annotations: { [WORLD_ANNOTATION]: undefined, [MATCH_UID_ANNOTATION]: undefined },
+  });
+
+const shutDownBy = (server: GameServer, caller: string): GameServer =>
+  annotate(endedBy(server, "Shutdown", "MatchEnded"), { [ENDED_BY_ANNOTATION]: caller });
+
+/** Keeps the entries that other tools may have added since the restore. */
+function recover(stored: GameServer, seen: GameServer): GameServer {
+  // An earlier run's allocations may have set entries with any key.
+  const { metadata } = runOf(stored) < runOf(seen) ? reset(stored, 0) : stored;
+  const merged = (kind: Kind): Entries => ({
+    ...(isNewerVersion(stored, seen) && pick(metadata[kind], (key) => !/^([^/]+\.)?(agones|stadion)\.dev\//.test(key))),
+    ...seen.metadata[kind],
+  });
+  const annotations = { ...merged("annotations"), [RECOVERED_ANNOTATION]: seen.metadata.resourceVersion ?? "" };
+  return { ...stored, metadata: { ...stored.metadata, labels: merged("labels"), annotations }, status: seen.status };
+}
+
+/** `later`, a later version of `last`. If that is in another run, the version that would have ended `last` without reuse. */
+export function inRunOf(last: GameServer, later: GameServer): GameServer {
+  if (runOf(later) <= runOf(last)) return later;
+  const caller = runOf(later) === runOf(last) + 1 ? later.metadata.annotations?.[ENDED_BY_ANNOTATION] : undefined;
+  const ended = { ...last, metadata: { ...last.metadata, resourceVersion: later.metadata.resourceVersion } };
+  return caller === undefined ? { ...ended, status: { ...last.status, state: "Shutdown" } } : shutDownBy(ended, caller);
+}
