@@ -114,29 +114,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     shows: ({ past }) => hasLost(past, "Fleet", /template/),
   },
 
-  // The state of a match
-  {
-    name: "a later run is shown the last match's allocation",
-    rules: ["a game inherits nothing from the last match"],
-    features: ["reuse", "watches-last-allocated"],
-    shows: ({ entry, ofServer }) =>
-      entry.type === "began" && entry.state !== "Allocated" && laterRun(ofServer).length > 0,
-  },
-  {
-    name: "a confirmation outlives its match",
-    rules: ["a game inherits nothing from the last match"],
-    features: ["claims", "ready-again"],
-    shows: ({ entry }) => entry.type === "began" && entry.isConfirmed && !entry.game.endsWith(".1"),
-  },
-  {
-    name: "a request that sends a response's annotations back loses its claim timeout",
-    rules: ["no server leaks"],
-    features: ["claims", "echoes"],
-    shows: ({ ofMatch }) =>
-      select(ofMatch, "requested", { echoes: true, hasClaim: true }).length > 0 &&
-      !ofMatch.some((each) => isCall(each, "confirm")),
-  },
-
   // Reuse and launch
   {
     name: "a second run that hangs is never replaced",
