@@ -6,7 +6,7 @@ import { conditionOf } from "#api/meta/conditions.ts";
 import { statusError } from "#api/meta/status.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { conditionOfFleet, settled, update, withFleet } from "#tests/controller-harness/arena.ts";
-import { fleetOf } from "#tests/controller-harness/changes.ts";
+import { askForState, fleetOf } from "#tests/controller-harness/changes.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import type { World, WorldOptions } from "#tests/controller-harness/world.ts";
 import { decideConditions } from "./gameserverset/decide-conditions.ts";
@@ -200,7 +200,8 @@ describe("a set", () => {
     for (let match = 0; match < 20; match++) {
       const [server] = (await world.servers()).filter(({ status }) => status?.state === "Ready");
       if (!server) throw new Error(`no server is Ready for match ${match}`);
-      if (match % 2 === 0) await world.nodes.setState(server, "Shutdown");
+      await world.nodes.setState(server, "Allocated");
+      if (match % 2 === 0) await askForState(world.api.client, server.metadata.name ?? "", "Shutdown");
       else {
         const pod = await world.api.client.get(PODS, "default", server.metadata.name ?? "");
         await world.nodes.setStatus(pod, { phase: "Succeeded" });

@@ -30,7 +30,7 @@ import { decideScale } from "./decide-scale.ts";
 import { decideStatus } from "./decide-status.ts";
 import { PassPacer } from "./pass-pacer.ts";
 import { ServerRequests, testRunSeconds } from "./server-requests.ts";
-import { StartFailures } from "./start-failures.ts";
+import { type StartFailure, StartFailures } from "./start-failures.ts";
 
 export interface GameServerSetLimits {
   /** The maximum creations and deletions per pass. */
@@ -153,6 +153,11 @@ export function createGameServerSetController(options: GameServerSetOptions): Co
 
 const isRegular = (server: GameServer): boolean => !isReplacement(server);
 
+const causeOf = ({ server, calledReady }: StartFailure, { why }: PodEvidence): string =>
+  calledReady && server.status?.state === "Shutdown"
+    ? "the game keeps exiting or calling Shutdown without a match"
+    : why(server);
+
 class SetReconciler {
   readonly #options: GameServerSetOptions;
   readonly #own: OwnWrites<GameServerSet>;
@@ -177,7 +182,7 @@ class SetReconciler {
   }
 
   serverChanged(server: GameServer): void {
-    this.#failuresOf(server)?.onChanged(server);
+    this.#failuresOf(server)?.onChanged(server, this.#options.clock.now());
   }
 
   serverGone(server: GameServer): void {
@@ -203,12 +208,12 @@ class SetReconciler {
     const isExempt = (server: GameServer): boolean => endedWithNode(server, podOf(server));
     const [regular, replacements] = [servers.filter(isRegular), servers.filter(isReplacement)];
     const failedReplacement = replacementFailures.observe(replacements, now, isExempt);
-    if (failedReplacement) memory.replacementFailure = why.why(failedReplacement.server);
+    if (failedReplacement) memory.replacementFailure = causeOf(failedReplacement, why);
     const failure = failures.observe(regular, now, isExempt);
     if (failure) {
       const { server, calledReady } = failure;
       memory.failure = {
-        cause: why.why(server),
+        cause: causeOf(failure, why),
         afterReady: calledReady,
         podRefused: server.status?.state === "Error",
       };

@@ -216,7 +216,7 @@ describe("StartFailures", () => {
   test("changes and deletions between two observations are counted", () => {
     const failures = new StartFailures();
     failures.track([buildGameServer("a", "Creating"), buildGameServer("b", "Creating")]);
-    failures.onChanged(buildGameServer("b", "Ready"));
+    failures.onChanged(buildGameServer("b", "Ready"), 0);
     failures.onDeleted(buildGameServer("b", "Shutdown"));
     expect(failures.observe([buildGameServer("a", "Creating")], 0)).toBeUndefined();
     failures.onDeleted(buildGameServer("a", "Shutdown"));

@@ -2,6 +2,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive } from "#api/agones/gameserver/predicates.ts";
 import { hasUntestedParameters } from "#rules/gameserver/launch.ts";
 import { hasFailedToStop, runOf, runStart } from "#rules/gameserver/reuse.ts";
+import { type Life, ShortLives } from "./short-lives.ts";
 
 const FIRST_DELAY_MS = 1_000;
 const MAX_FAILURE_DELAY_MS = 600_000;
@@ -17,6 +18,7 @@ interface TrackedServer {
   readonly round: number;
   /** Each run of a reusing server is a start of its own. */
   readonly run: number;
+  readonly life: Life;
   /** `settled`: the outcome has been counted or does not matter. */
   start: "starting" | "calledReady" | "settled";
 }
@@ -34,6 +36,7 @@ export interface StartFailure {
  * - Failed starts. A start fails if the server ends before it calls Ready, or becomes Unhealthy or Error within `STABLE_AFTER_MS`
  *   of its creation. The servers created since the last counted failure form a round. Only the first failure of a round doubles
  *   the delay, so a batch that crashes together counts once. One successful start resets the delay.
+ *   A start also fails if it continues a series of `ShortLives`, and no start succeeds until that series ends.
  * - Rejected creations, for example by a quota. Each doubles the delay, and an accepted creation resets it.
  *
  * The controller reports events through the `on…` methods, calls `observe` once per reconcile, and creates at most `budget` servers.
@@ -54,6 +57,7 @@ export class StartFailures {
   readonly #servers = new Map<string, TrackedServer>();
   /** The final state of servers deleted since the last `observe`. */
   #deleted: GameServer[] = [];
+  readonly #shortLives = new ShortLives();
 
   /**
    * Checks all servers of the set and returns the failure that began a new round, if any. `isExempt` excludes servers
@@ -90,20 +94,25 @@ export class StartFailures {
         this.#servers.set(nameOf(server), {
           round: this.#round,
           run: runOf(server),
+          life: this.#shortLives.begin(),
           start: isShutdown(server) ? "settled" : "starting",
         });
   }
 
   /** Records a Ready call, which `observe` would miss if the server ended between two reconciles. */
-  onChanged(server: GameServer): void {
+  onChanged(server: GameServer, now: number): void {
     let tracked = this.#servers.get(nameOf(server));
     if (tracked && runOf(server) > tracked.run) {
       // Like a clean shutdown after Ready, the end of a run shows that the build works.
       if (tracked.start !== "settled") this.#resetFailures();
-      tracked = { round: this.#round, run: runOf(server), start: "starting" };
+      tracked = { round: this.#round, run: runOf(server), life: this.#shortLives.begin(), start: "starting" };
       this.#servers.set(nameOf(server), tracked);
     }
-    if (tracked?.start !== "starting" || !hasCalledReady(server)) return;
+    if (!tracked || !hasCalledReady(server)) return;
+    const wasRepeating = this.#shortLives.isRepeating;
+    this.#shortLives.onUp(tracked.life, server, now);
+    if (wasRepeating) this.#resetFailures();
+    if (tracked.start !== "starting") return;
     tracked.start = "calledReady";
     if (!this.#failedAfterReady) this.#resetFailures();
   }
@@ -162,14 +171,17 @@ export class StartFailures {
   /** Milliseconds until a Ready server becomes stable and resets the delay; undefined if none will. */
   recheckAfter(servers: readonly GameServer[], now: number): number | undefined {
     if (!this.#failedAfterReady) return undefined;
-    const candidates = servers.filter((server) => this.#servers.get(nameOf(server))?.start === "calledReady");
-    return candidates.length === 0
-      ? undefined
-      : Math.max(0, Math.min(...candidates.map((server) => STABLE_AFTER_MS - ageOf(server, now))));
+    const waits = servers.flatMap((server) => {
+      const tracked = this.#servers.get(nameOf(server));
+      if (tracked?.start !== "calledReady") return [];
+      if (!this.#shortLives.isRepeating) return STABLE_AFTER_MS - ageOf(server, now);
+      return this.#shortLives.endsAfter(tracked.life, now) ?? [];
+    });
+    return waits.length === 0 ? undefined : Math.max(0, Math.min(...waits));
   }
 
   #checkStart(server: GameServer, now: number, isExempt: (server: GameServer) => boolean): StartFailure | undefined {
-    this.onChanged(server);
+    this.onChanged(server, now);
     const tracked = this.#servers.get(nameOf(server));
     if (!tracked || tracked.start === "settled") return undefined;
     const calledReady = tracked.start === "calledReady";
@@ -180,7 +192,8 @@ export class StartFailures {
     tracked.start = "settled";
     if (isExempt(server) || hasFailedToStop(server)) return undefined;
     const succeeded = calledReady && (isShutdown(server) || isStable(server, now));
-    if (!succeeded) return tracked.round === this.#round ? { server, calledReady } : undefined;
+    if (!succeeded || this.#shortLives.onEnded(tracked.life, server, now))
+      return tracked.round === this.#round ? { server, calledReady } : undefined;
     // A clean shutdown after Ready shows that the build works. A late crash counts neither way.
     if (isShutdown(server)) this.#resetFailures();
     return undefined;
@@ -189,7 +202,12 @@ export class StartFailures {
   #checkRunning(server: GameServer, tracked: TrackedServer, now: number): void {
     if (server.metadata.deletionTimestamp) tracked.start = "settled";
     // The age is checked last, so a healthy set does not parse thousands of timestamps.
-    else if (tracked.start === "calledReady" && this.#failedRounds > 0 && isStable(server, now)) {
+    else if (
+      tracked.start === "calledReady" &&
+      this.#failedRounds > 0 &&
+      !this.#shortLives.isRepeating &&
+      isStable(server, now)
+    ) {
       tracked.start = "settled";
       this.#resetFailures();
     }
@@ -209,6 +227,7 @@ export class StartFailures {
   }
 
   #resetFailures(): void {
+    if (this.#shortLives.isRepeating) return;
     if (this.#failedRounds > 0) this.#notBefore = 0;
     this.#failedRounds = 0;
     this.#failedAfterReady = false;

@@ -1,0 +1,72 @@
+/** Servers that end without a match. */
+import { expect, test } from "vitest";
+import type { GameServerState } from "#api/agones/gameserver/gameserver.ts";
+import { withFleet } from "#tests/controller-harness/arena.ts";
+import { fleetOf } from "#tests/controller-harness/changes.ts";
+import { buildGameServer } from "../testing/fixtures.ts";
+import { StartFailures } from "./start-failures.ts";
+
+/** The states of a server, by its age in seconds. */
+type Script = Readonly<Record<number, GameServerState>>;
+
+/** Runs batches of 5 servers, one after another, beside a long match. Returns the delay after each batch. */
+function delaysAfter(scripts: readonly Script[]): number[] {
+  const failures = new StartFailures();
+  const match = buildGameServer("match", "Allocated", {
+    metadata: { name: "match", creationTimestamp: "1970-01-01T00:00:00Z" },
+  });
+  let now = 60_000;
+  return scripts.map((script, batch) => {
+    const start = now + failures.delay(now);
+    const creationTimestamp = new Date(start).toISOString();
+    for (const [age, state] of Object.entries<GameServerState>({ 0: "Scheduled", ...script })) {
+      now = start + Number(age) * 1000;
+      const names = [..."abcde"].map((each) => `${each}${batch}`);
+      failures.observe(
+        [match, ...names.map((name) => buildGameServer(name, state, { metadata: { name, creationTimestamp } }))],
+        now,
+      );
+    }
+    return failures.pauseMs ?? 0;
+  });
+}
+
+const repeated = (script: Script): Script[] => Array(10).fill(script);
+const quits: Script = { 1: "Ready", 2: "Shutdown" };
+
+test.each<[string, Script]>([
+  ["shut down just after Ready", quits],
+  ["start slowly, then shut down", { 30: "Ready", 31: "Ready", 32: "Shutdown" }],
+  ["start slowly, then crash", { 30: "Ready", 31: "Ready", 32: "Unhealthy" }],
+])("servers that always %s back off, but not the first time", (_, script) => {
+  const delays = delaysAfter(repeated(script));
+  expect(delays[0]).toBe(0);
+  expect(delays.at(-1)).toBeGreaterThan(60_000);
+});
+
+test.each<[string, Script]>([
+  ["recycle themselves after 10 idle seconds", { 1: "Ready", 11: "Shutdown" }],
+  ["host a very short match", { 1: "Ready", 2: "Allocated", 3: "Shutdown" }],
+  ["return to Ready before they shut down", { 1: "Ready", 2: "Allocated", 3: "Ready", 4: "Shutdown" }],
+])("servers that %s cause no back-off, and end one", (_, script) => {
+  expect(Math.max(...delaysAfter(repeated(script)))).toBe(0);
+  expect(Math.max(...delaysAfter(repeated(script).flatMap((each) => [each, quits])))).toBe(0);
+  expect(delaysAfter([...repeated(quits), script, quits]).slice(-2)).toEqual([0, 0]);
+});
+
+test("a fleet whose games shut down when Ready slows down, says why, and recovers", async () => {
+  const world = await withFleet(fleetOf("arena", 2));
+  const problems = async () => (await world.sets())[0]?.status?.startProblems;
+  const ready = async () => (await world.servers()).filter(({ status }) => status?.state === "Ready");
+  let ended = 0;
+  for (let turn = 0; turn < 120; turn++) {
+    for (const server of await ready()) if (await world.nodes.setState(server, "Shutdown")) ended++;
+    await world.pass(500, 500);
+  }
+  expect(ended).toBeLessThan(20);
+  expect(await problems()).toMatchObject([
+    { reason: "FailsAfterReady", detail: expect.stringContaining("without a match") },
+  ]);
+  await world.pass(80_000, 2000);
+  expect([(await ready()).length, await problems()]).toEqual([2, undefined]);
+});
