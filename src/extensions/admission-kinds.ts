@@ -123,8 +123,12 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
       validated: ["CREATE", "UPDATE"],
       read: readFleet,
       // A Fleet without a spec passes its schema. Validation then reports the missing fields.
-      complete: (object, operation) =>
-        operation === "CREATE" && object.spec ? json(defaultFleet(object as unknown as Fleet, version)) : object,
+      complete: (object, operation) => {
+        if (!object.spec) return object;
+        const fleet = object as unknown as Fleet;
+        const defaulted = defaultFleet(fleet, version);
+        return json(operation === "CREATE" ? defaulted : { ...fleet, spec: defaulted.spec });
+      },
       createErrors: fleetErrors,
       updateErrors: fleetErrors,
       warnings: (object) => {

@@ -1,5 +1,11 @@
 /** Adapts admission plugins to AdmissionReview (admission.k8s.io/v1). */
-import type { AdmissionPlugin, AdmissionRequest, AdmissionResponse, Admit } from "#api/meta/admission.ts";
+import {
+  type AdmissionPlugin,
+  type AdmissionRequest,
+  type AdmissionResponse,
+  type Admit,
+  hasRuleFor,
+} from "#api/meta/admission.ts";
 import { isJsonObject, type JsonObject, type JsonValue, stringifyJson } from "#api/meta/json.ts";
 import { statusError } from "#api/meta/status.ts";
 import { messageOf } from "#runtime/describe-error.ts";
@@ -18,19 +24,7 @@ export async function handleReview(
   body: JsonValue | undefined,
 ): Promise<JsonObject> {
   const request = requestOf(body);
-  const { resource, operation, subResource } = request;
-  const admit = subResource
-    ? undefined
-    : plugins
-        .flatMap(({ [step]: found }) => found ?? [])
-        .find(({ rules }) =>
-          rules.some(
-            (rule) =>
-              rule.group === resource.group &&
-              rule.resource === resource.resource &&
-              rule.operations.includes(operation),
-          ),
-        )?.admit;
+  const admit = plugins.flatMap(({ [step]: found }) => found ?? []).find((each) => hasRuleFor(each, request))?.admit;
   return {
     apiVersion: API_VERSION,
     kind: KIND,

@@ -93,7 +93,7 @@ const at = (value: JsonValue, ...path: (string | number)[]): JsonValue =>
   path.reduce((inner, step) => (inner as Record<string | number, JsonValue>)[step] ?? null, value);
 
 describe("the plugin", () => {
-  test("handles creates of all kinds, and updates of all but GameServers", () => {
+  test("always handles creates of all kinds, and updates of all but GameServers", () => {
     const [group, both] = ["agones.dev", ["CREATE", "UPDATE"]];
     const rules = [
       { group, resource: "gameservers", operations: ["CREATE"] },
@@ -102,7 +102,10 @@ describe("the plugin", () => {
       { group: "autoscaling.agones.dev", resource: "fleetautoscalers", operations: both },
     ];
     expect(plugin.validate?.rules).toEqual(rules);
-    expect(plugin.mutate?.rules).toEqual([...rules, { group: "", resource: "pods", operations: ["CREATE"] }]);
+    expect(plugin.mutate?.rules.filter(({ condition }) => !condition)).toEqual([
+      ...rules,
+      { group: "", resource: "pods", operations: ["CREATE"] },
+    ]);
   });
 
   test("allows a request unchanged when it does not handle the group, kind or operation", async () => {
@@ -151,9 +154,10 @@ describe("defaulting", () => {
     expect(at(completed, "spec", "template")).toEqual({ spec: { template: pod() } });
   });
 
-  test("only normalizes quantities on a Fleet update", async () => {
+  test("gives a replaced Fleet the spec of a new one", async () => {
     const sized = fleet({ replicas: 2 });
-    expect(await mutated(request(sized, "UPDATE", sized))).toEqual(sized);
+    const created = await mutated(request(sized));
+    expect(await mutated(request(sized, "UPDATE", sized))).toEqual({ ...sized, spec: at(created, "spec") });
   });
 
   test.each([

@@ -11,6 +11,7 @@ import { DecodeError } from "./admission-decode.ts";
 import { type AgonesAdmissionOptions, createKinds, type KindAdmission, kindKey } from "./admission-kinds.ts";
 import { clearingPatch } from "./field-tracking.ts";
 import { lacksReplicas, withReplicas } from "./fleet-replicas.ts";
+import { restoreFields, typedUpdateRules } from "./typed-updates.ts";
 
 export type { AgonesAdmissionOptions } from "./admission-kinds.ts";
 
@@ -24,11 +25,14 @@ export function agonesAdmission(options: AgonesAdmissionOptions): AdmissionPlugi
     [...kinds.values()].flatMap(({ group, resource, [when]: operations }) =>
       operations.length > 0 ? [{ group, resource, operations }] : [],
     );
+  const typedUpdates = [...kinds.values()].flatMap(({ group, resource, mutated }) =>
+    typedUpdateRules(group, resource, mutated.includes("UPDATE")),
+  );
   return {
     name: "agones",
     mutate: {
       webhook: "mutations.agones.dev",
-      rules: rules("mutated"),
+      rules: [...rules("mutated"), ...typedUpdates],
       admit: (request) => {
         const response = mutate(request, kindOf(request), options);
         return response.allowed && lacksReplicas(request) ? withReplicas(response, request, options.client) : response;
@@ -42,18 +46,23 @@ export function agonesAdmission(options: AgonesAdmissionOptions): AdmissionPlugi
   };
 }
 
-/** Applies defaults and canonicalizes quantities. Undecodable objects pass unchanged: schema validation gives better errors. */
+/**
+ * Restores what a typed update dropped, applies defaults and canonicalizes quantities. Undecodable objects pass unchanged:
+ * schema validation gives better errors.
+ */
 function mutate(
   request: AdmissionRequest,
   kind: KindAdmission | undefined,
   { clearManagedFields = true }: AgonesAdmissionOptions,
 ): AdmissionResponse {
-  const { object, operation } = request;
-  if (!object || !kind?.mutated.includes(operation)) return allowed;
+  const { object, operation, subResource } = request;
+  if (!object || !kind) return allowed;
   try {
-    const completed = kind.complete(kind.read(object), operation);
+    const { object: restored, warnings } = restoreFields(request, object);
+    const getsDefaults = !subResource && kind.mutated.includes(operation);
+    const completed = getsDefaults ? kind.complete(kind.read(restored), operation) : restored;
     const patch = [...diffJson(object, completed), ...(clearManagedFields ? clearingPatch(request) : [])];
-    return patch.length === 0 ? allowed : { allowed: true, patch };
+    return patch.length === 0 ? allowed : { ...withWarnings(warnings), patch };
   } catch (error) {
     if (error instanceof DecodeError) return allowed;
     if (error instanceof CloudProductError) return internalError(request, object, error.message);

@@ -3,6 +3,7 @@
  * records of a new object, the API server keeps none for it until its first server-side apply.
  */
 import { GROUP, VERSION } from "#api/agones/constants.ts";
+import type { FieldPath } from "#api/definitions/stadion-fields.ts";
 import type { AdmissionPlugin, AdmissionRequest, AdmissionResponse } from "#api/meta/admission.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 
@@ -29,3 +30,42 @@ export const podFieldTracking: AdmissionPlugin = {
     admit: (request) => ({ allowed: true, patch: clearingPatch(request) }),
   },
 };
+
+/**
+ * Gives the fields at `paths` the owners that they have in `old`. The API server assigns owners before admission, so a
+ * restored field would have none, and no server-side apply could remove it.
+ */
+export function withOwnersOf(old: JsonObject, paths: readonly FieldPath[], object: JsonObject): JsonObject {
+  const [before, after] = [recordsOf(old), recordsOf(object)];
+  if (before.size === 0) return object;
+  const isRestored = (field: FieldPath): boolean =>
+    paths.some((path) => path.every((name, depth) => field[depth] === `f:${name}`));
+  const managedFields = [...new Map([...before, ...after])].flatMap(([owner, record]) => {
+    const owned = [
+      ...ownedFields(before.get(owner)?.fieldsV1).filter(isRestored),
+      ...ownedFields(after.get(owner)?.fieldsV1).filter((field) => !isRestored(field)),
+    ];
+    return owned.length > 0 ? [{ ...record, fieldsV1: fieldsV1(owned) }] : [];
+  });
+  return { ...object, metadata: { ...(object.metadata as JsonObject), managedFields } };
+}
+
+/** By owner. */
+function recordsOf({ metadata }: JsonObject): ReadonlyMap<string, JsonObject> {
+  const records = objectsOf(isJsonObject(metadata) ? metadata.managedFields : undefined);
+  return new Map(records.map((each) => [JSON.stringify([each.manager, each.operation, each.subresource]), each]));
+}
+
+/** In the FieldsV1 format, a field is owned if it is empty or has the member `.`. */
+const ownedFields = (tree: JsonValue | undefined): FieldPath[] =>
+  Object.entries(isJsonObject(tree) ? tree : {}).flatMap(([name, child]) => {
+    if (name === ".") return [[]];
+    const below = ownedFields(child);
+    return below.length === 0 ? [[name]] : below.map((path) => [name, ...path]);
+  });
+
+function fieldsV1(owned: readonly FieldPath[]): JsonObject {
+  if (owned.every((path) => path.length === 0)) return {};
+  const children = [...Map.groupBy(owned, ([name = "."]) => name)];
+  return Object.fromEntries(children.map(([name, paths]) => [name, fieldsV1(paths.map((path) => path.slice(1)))]));
+}

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
+import { defaultFleet } from "#api/agones/defaults.ts";
 import { featureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
@@ -43,7 +44,13 @@ test.each([
 test("the size is kept, with a warning, if autoscalers cannot be listed", async () => {
   const client = { list: () => Promise.reject(new Error("forbidden")) };
   const { mutate } = agonesAdmission({ gates: featureGates(), version: "1", client });
-  const request = { kind: FLEETS, operation: "UPDATE", object: withoutReplicas, oldObject: fleetOf("arena", 5) };
+  const request = {
+    kind: FLEETS,
+    resource: { resource: FLEETS.plural },
+    operation: "UPDATE",
+    object: defaultFleet(withoutReplicas, "1"),
+    oldObject: fleetOf("arena", 5),
+  };
   expect(await mutate?.admit(request as unknown as AdmissionRequest)).toEqual({
     allowed: true,
     patch: [{ op: "add", path: "/spec/replicas", value: 5 }],

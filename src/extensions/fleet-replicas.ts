@@ -12,7 +12,8 @@ import type { Reader } from "#kube/client.ts";
 /** Well within the 10 seconds for which the API server waits for a webhook. */
 const LOOKUP_MS = 3000;
 
-export const lacksReplicas = ({ kind, object }: AdmissionRequest): boolean =>
+export const lacksReplicas = ({ kind, subResource, object }: AdmissionRequest): boolean =>
+  !subResource &&
   kind.group === FLEETS.group &&
   kind.kind === FLEETS.kind &&
   isJsonObject(object?.spec) &&
@@ -41,7 +42,10 @@ export async function withReplicas(
     const reason = error instanceof Error ? error.message : String(error);
     return {
       ...sized(stored),
-      warnings: [`spec.replicas stays at ${stored}: cannot look for an autoscaler: ${reason}`],
+      warnings: [
+        ...(response.warnings ?? []),
+        `spec.replicas stays at ${stored}: cannot look for an autoscaler: ${reason}`,
+      ],
     };
   }
 }

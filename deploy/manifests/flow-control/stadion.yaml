@@ -1327,6 +1327,15 @@ webhooks:
         namespace: agones-system
         path: /mutate
     failurePolicy: Fail
+    matchConditions:
+    - expression: |-
+        request.operation != 'UPDATE' ? true :
+        request.resource.resource == 'gameservers' && request.?subResource.orValue('') == '' ? (oldObject.?spec.?lifetime.hasValue() || oldObject.?spec.?reuse.hasValue() || oldObject.?spec.?launch.hasValue()) != (object.?spec.?lifetime.hasValue() || object.?spec.?reuse.hasValue() || object.?spec.?launch.hasValue()) :
+        request.resource.resource == 'gameserversets' && request.?subResource.orValue('') == 'status' ? !(object.?status.?conditions.hasValue() || object.?status.?startProblems.hasValue()) && (oldObject.?status.?conditions.hasValue() || oldObject.?status.?startProblems.hasValue()) :
+        request.resource.resource == 'fleets' && request.?subResource.orValue('') == 'status' ? !(object.?status.?conditions.hasValue() || object.?status.?rollout.hasValue()) && (oldObject.?status.?conditions.hasValue() || oldObject.?status.?rollout.hasValue()) :
+        request.resource.resource == 'fleetautoscalers' && request.?subResource.orValue('') == 'status' ? !(object.?status.?adaptiveBuffer.hasValue() || object.?status.?conditions.hasValue()) && (oldObject.?status.?adaptiveBuffer.hasValue() || oldObject.?status.?conditions.hasValue()) :
+        true
+      name: stadion-fields
     name: mutations.agones.dev
     rules:
     - apiGroups:
@@ -1358,6 +1367,26 @@ webhooks:
       - UPDATE
       resources:
       - fleetautoscalers
+      scope: '*'
+    - apiGroups:
+      - agones.dev
+      apiVersions:
+      - v1
+      operations:
+      - UPDATE
+      resources:
+      - gameservers
+      - gameserversets/status
+      - fleets/status
+      scope: '*'
+    - apiGroups:
+      - autoscaling.agones.dev
+      apiVersions:
+      - v1
+      operations:
+      - UPDATE
+      resources:
+      - fleetautoscalers/status
       scope: '*'
     sideEffects: None
 ---

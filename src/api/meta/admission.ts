@@ -19,6 +19,8 @@ export interface AdmissionRequest {
   readonly object: JsonObject | null;
   readonly oldObject: JsonObject | null;
   readonly dryRun?: boolean;
+  /** `fieldManager` is set only if the client named one. */
+  readonly options?: { readonly fieldManager?: string } | null;
 }
 
 /** The `response` of an AdmissionReview; `patch` is applied before schema validation. */
@@ -31,13 +33,34 @@ export interface AdmissionResponse {
 
 export type Admit = (request: AdmissionRequest) => AdmissionResponse | Promise<AdmissionResponse>;
 
-/** Which writes a plugin sees: main resources only, as the webhook rules of Agones say. */
+/** Which writes a plugin sees. */
 export interface AdmissionRule {
   readonly group: string;
   /** Plural name. */
   readonly resource: string;
+  /** Default: the main resource. Only a mutating step can have one. */
+  readonly subresource?: "status";
   readonly operations: readonly AdmissionOperation[];
+  readonly condition?: UpdateCondition;
 }
+
+/** Limits a rule for updates. Kubernetes evaluates `expression`, in CEL, and the local API server calls `holds`. */
+interface UpdateCondition {
+  readonly expression: string;
+  readonly holds: (object: JsonObject, old: JsonObject) => boolean;
+}
+
+type Write = Pick<AdmissionRequest, "resource" | "subResource" | "operation" | "object" | "oldObject">;
+
+export const hasRuleFor = ({ rules }: AdmissionStep, write: Write): boolean =>
+  rules.some(
+    ({ group, resource, subresource, operations, condition }) =>
+      group === write.resource.group &&
+      resource === write.resource.resource &&
+      subresource === (write.subResource || undefined) &&
+      operations.includes(write.operation) &&
+      (!condition || condition.holds(write.object ?? {}, write.oldObject ?? {})),
+  );
 
 /** The mutating or validating step of a plugin. */
 export interface AdmissionStep {

@@ -38,14 +38,20 @@ export const registrations: readonly RegistrationCase[] = [
     },
   },
   {
-    name: "mutates GameServers on create, and other kinds on create and update",
+    name: "mutates each kind on create and update, and its status",
     object: "agones-mutation-webhook",
     shows: {
       kind: "MutatingWebhookConfiguration",
       ...strict,
       "webhooks.0.name": "mutations.agones.dev",
       "webhooks.0.clientConfig.service": at("/mutate"),
-      "webhooks.0.rules": [servers, sets, autoscalers],
+      "webhooks.0.rules": [
+        servers,
+        sets,
+        autoscalers,
+        { ...servers, resources: ["gameservers", "gameserversets/status", "fleets/status"], operations: ["UPDATE"] },
+        { ...autoscalers, resources: ["fleetautoscalers/status"], operations: ["UPDATE"] },
+      ],
     },
   },
   {

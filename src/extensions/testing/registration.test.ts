@@ -33,8 +33,10 @@ test("includes the CA certificate in base64 when it is known", () => {
 
 test("registers exactly the operations that the plugin has rules for", () => {
   const wanted = [plugin.mutate, plugin.validate].flatMap((step) =>
-    (step?.rules ?? []).flatMap(({ group, resource, operations }) =>
-      operations.map((operation) => `${step?.webhook} ${group}/${resource} ${operation}`),
+    (step?.rules ?? []).flatMap(({ group, resource, subresource, operations }) =>
+      operations.map(
+        (operation) => `${step?.webhook} ${group}/${resource}${subresource ? "/status" : ""} ${operation}`,
+      ),
     ),
   );
   const asked = webhookConfigurations(plugin, { service }).flatMap(({ webhooks }) =>

@@ -47,6 +47,7 @@ export function webhookConfigurations(
     sideEffects: "None",
     failurePolicy: "Fail",
     rules: webhookRules(rules),
+    ...matchConditions(rules),
     clientConfig: { ...clientAddress(address, path), ...bundle(trusted) },
   });
   return [
@@ -103,12 +104,25 @@ function webhookRules(rules: readonly AdmissionRule[]): JsonObject[] {
           {
             apiGroups: [first.group],
             apiVersions: ["v1"],
-            resources: [first, ...others].map(({ resource }) => resource),
+            resources: [first, ...others].map(({ resource, subresource }) =>
+              subresource ? `${resource}/${subresource}` : resource,
+            ),
             operations: [...first.operations],
           },
         ]
       : [],
   );
+}
+
+/** A webhook's conditions apply to all of its rules. One expression holds them all, because each has a fixed cost. */
+function matchConditions(rules: readonly AdmissionRule[]): JsonObject {
+  const cases = rules.flatMap(({ resource, subresource = "", condition }) =>
+    condition
+      ? `request.resource.resource == '${resource}' && request.?subResource.orValue('') == '${subresource}' ? ${condition.expression}`
+      : [],
+  );
+  const expression = ["request.operation != 'UPDATE' ? true", ...cases, "true"].join(" :\n");
+  return cases.length > 0 ? { matchConditions: [{ name: "stadion-fields", expression }] } : {};
 }
 
 const clientAddress = (address: WebhookAddress, path: string): JsonObject =>

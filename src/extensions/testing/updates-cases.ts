@@ -54,10 +54,10 @@ const updates: readonly ApiCase[] = [
     shows: { spec: { template: { spec: { health: { periodSeconds: 7 } } } } },
   },
   {
-    name: "a Fleet update is fully validated but not defaulted",
+    name: "a Fleet update gets the defaults",
     requests: [fleet(), merge("Fleet", { spec: { strategy: null } })],
-    code: 422,
-    message: 'spec.strategy.type: Unsupported value: "": supported values: "RollingUpdate", "Recreate"',
+    code: 200,
+    shows: { spec: rolling("25%") },
   },
   {
     name: "a JSON patch that tests a stale resourceVersion returns 422 Invalid",

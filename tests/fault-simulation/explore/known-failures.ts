@@ -26,9 +26,6 @@ interface KnownFailure {
   shows(evidence: Evidence): unknown;
 }
 
-const hasLost = (history: History, kind: string, field: RegExp): boolean =>
-  select(history, "updated", { kind }).some(({ lost }) => lost.some((path) => field.test(path)));
-
 /** The entries of a server since its last process started, unless that is its first. */
 function laterRun(ofServer: History): History {
   const started = select(ofServer, "started").at(-1);
@@ -51,69 +48,6 @@ const isCall = (entry: Entry, ...calls: string[]): boolean => entry.type === "ca
 const hasReplaced = (ofMatch: History): boolean => ofMatch.some((each) => isCall(each, "replace"));
 
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
-  // Programs written for Agones
-  {
-    name: "a typed Update erases Stadion's fields",
-    rules: ["an Update changes only what its author changed"],
-    features: [],
-    shows: ({ entry }) =>
-      entry.type === "updated" &&
-      entry.lost.every((path) => /\.(reuse|launch|lifetime|paused|canary|behavior)$/.test(path)),
-  },
-  {
-    name: "a typed Update of a GameServerSet is refused",
-    rules: ["an Update that adds an annotation is accepted"],
-    features: ["typed-fleet-updates"],
-    shows: ({ entry }) => entry.type === "updated" && entry.error?.includes("template cannot be updated"),
-  },
-  {
-    name: "a launched game goes to a second caller after a typed Update",
-    rules: ["no game serves two matches", "players get the settings that they asked for", "no match is cut short"],
-    features: ["launch", "typed-server-updates"],
-    shows: ({ ofServer }) => hasLost(ofServer, "GameServer", /launch/),
-  },
-  {
-    name: "a server ends in place of launching after a typed Update",
-    rules: [
-      "an idle server is not replaced without a reason",
-      "players reach the game that they were given",
-      "a working game is not called Unhealthy",
-    ],
-    features: ["launch", "typed-server-updates"],
-    shows: ({ ofServer }) => hasLost(ofServer, "GameServer", /launch/),
-  },
-  {
-    name: "launch parameters are refused after a typed Update",
-    rules: [
-      "a valid request is not called invalid",
-      "no request is refused while a server is Ready",
-      "each request is served once the faults have stopped",
-    ],
-    features: ["launch"],
-    shows: ({ entry, past }) =>
-      entry.type === "called" &&
-      /INVALID_REQUEST|NO_SERVER/.test(`${entry.reason}`) &&
-      (hasLost(past, "GameServer", /launch/) || hasLost(past, "Fleet", /launch/)),
-  },
-  {
-    name: "a typed Update of a Fleet releases its held build",
-    rules: ["no player gets a build that is held back"],
-    features: ["pause", "typed-fleet-updates"],
-    shows: ({ past }) => hasLost(past, "Fleet", /paused/),
-  },
-  {
-    name: "a typed Update of a Fleet rolls out a template without Stadion's fields",
-    rules: [
-      "an idle server is not replaced without a reason",
-      "players get the settings that they asked for",
-      "each request is served once the faults have stopped",
-      "each fleet refills",
-      "a release finishes",
-    ],
-    features: ["typed-fleet-updates"],
-    shows: ({ past }) => hasLost(past, "Fleet", /template/),
-  },
-
   // Reuse and launch
   {
     name: "a second run that hangs is never replaced",

@@ -7,6 +7,7 @@ export type FieldValidation = "Strict" | "Warn" | "Ignore";
 export interface WriteOptions {
   readonly dryRun: boolean;
   readonly fieldValidation: FieldValidation;
+  readonly fieldManager?: string;
 }
 
 const validations: readonly string[] = ["", "Ignore", "Strict", "Warn"];
@@ -19,7 +20,8 @@ export function writeOptions(query: URLSearchParams, kind: string): WriteOptions
   const fieldValidation = query.get("fieldValidation") || "Warn";
   if (!validations.includes(fieldValidation))
     throw invalidObject("meta.k8s.io", kind, "", [notSupported("fieldValidation", fieldValidation, validations)]);
-  return { dryRun: dryRun.length > 0, fieldValidation: fieldValidation as FieldValidation };
+  const fieldManager = query.get("fieldManager") || undefined;
+  return { dryRun: dryRun.length > 0, fieldValidation: fieldValidation as FieldValidation, fieldManager };
 }
 
 /** As in Kubernetes, `false`, `0` and an absent parameter are false. Any other value, even an empty one, is true. */

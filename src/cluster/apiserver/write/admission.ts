@@ -1,10 +1,11 @@
 /** Runs the configured admission plugins. */
-import type {
-  AdmissionOperation,
-  AdmissionPlugin,
-  AdmissionRequest,
-  AdmissionResponse,
-  AdmissionStep,
+import {
+  type AdmissionOperation,
+  type AdmissionPlugin,
+  type AdmissionRequest,
+  type AdmissionResponse,
+  type AdmissionStep,
+  hasRuleFor,
 } from "#api/meta/admission.ts";
 import type { UserInfo } from "#api/meta/exchange.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -16,6 +17,7 @@ import { andThen, type MaybePromise } from "./transact.ts";
 /** One write on its way through admission; `object` is null for a deletion, `old` for a creation. */
 export interface AdmissionSubject {
   readonly resource: ServedResource;
+  readonly subresource?: "status";
   readonly operation: AdmissionOperation;
   readonly namespace?: string;
   readonly name?: string;
@@ -23,6 +25,7 @@ export interface AdmissionSubject {
   readonly old: JsonObject | null;
   readonly user: UserInfo;
   readonly dryRun: boolean;
+  readonly fieldManager?: string;
   /** Collects the plugins' warnings for the client. */
   readonly warnings: Set<string>;
 }
@@ -77,27 +80,34 @@ export class AdmissionChain {
   }
 
   #request(subject: AdmissionSubject): AdmissionRequest {
-    const { group, version, kind, plural } = subject.resource.definition;
+    const { group, version, kind } = subject.resource.definition;
     return {
       uid: this.#uid(),
       kind: { group, version, kind },
-      resource: { group, version, resource: plural },
+      ...writeOf(subject),
       name: subject.name,
       namespace: subject.namespace,
-      operation: subject.operation,
       userInfo: subject.user,
-      object: subject.object,
-      oldObject: subject.old,
       dryRun: subject.dryRun,
+      options: { fieldManager: subject.fieldManager },
     };
   }
 }
 
-function stepsFor(steps: readonly Step[], { resource, operation }: AdmissionSubject): readonly Step[] {
-  const { group, plural } = resource.definition;
-  return steps.filter(({ rules }) =>
-    rules.some((rule) => rule.group === group && rule.resource === plural && rule.operations.includes(operation)),
-  );
+function stepsFor(steps: readonly Step[], subject: AdmissionSubject): readonly Step[] {
+  const write = writeOf(subject);
+  return steps.filter((step) => hasRuleFor(step, write));
+}
+
+function writeOf({ resource, subresource, operation, object, old }: AdmissionSubject) {
+  const { group, version, plural } = resource.definition;
+  return {
+    resource: { group, version, resource: plural },
+    subResource: subresource,
+    operation,
+    object,
+    oldObject: old,
+  };
 }
 
 /**

@@ -19,7 +19,7 @@ import { type FieldPolicy, pruned, undecodable } from "./field-validation.ts";
 import { settledBy, withSchemaDefaults, writtenFrom } from "./shape.ts";
 import { andThen, type MaybePromise, transact } from "./transact.ts";
 
-/** Which part of an object a request may change, where status is a subresource. Admission sees `main` alone. */
+/** Which part of an object a request may change, where status is a subresource. Admission sees `main` and `status`. */
 export type Half = "main" | "scale" | "status" | "finalize";
 
 export interface Update extends Addressed, Requester {
@@ -74,28 +74,39 @@ function planUpdate(
   const body = identified(definition, proposed, { namespace, name });
   const clean = withSchemaDefaults(resource, pruned(definition, body, update.policy, update.duplicates));
   checkVersion(update, metaOf(clean), old);
-  const allowed = half(resource, update.half, carriedOver(clean, old), old);
+  const sent = carriedOver(clean, old);
+  const allowed = half(resource, update.half, sent, old);
   const clears = update.half === "main" && clearsManagedFields(proposed);
   const wanted = update.isApply
     ? withManagedFields(allowed, managedFieldsOf(proposed))
     : clears
       ? withManagedFields(allowed, [])
       : trackUpdate(old, allowed, fieldWriter(writing, update, "Update"));
-  if (update.half !== "main") return finish(writing, update, wanted, old, goes);
+  if (update.half === "scale" || update.half === "finalize") return finish(writing, update, wanted, old, goes);
 
+  // As in Kubernetes, mutating admission also sees the half that the request cannot change.
+  const object = withManagedFields(sent, managedFieldsOf(wanted));
   const subject: AdmissionSubject = {
     resource,
+    ...(update.half === "status" && { subresource: update.half }),
     operation: "UPDATE",
     namespace,
     name,
-    object: wanted,
+    object,
     old,
     user: update.user,
     dryRun: update.options.dryRun,
+    fieldManager: update.options.fieldManager,
     warnings: update.warnings,
   };
   return andThen(writing.admission.mutate(subject), (mutated) => {
-    const settled = mutated === wanted ? wanted : half(resource, "main", settledBy(resource, wanted, mutated), old);
+    const settled =
+      mutated === object
+        ? wanted
+        : withManagedFields(
+            half(resource, update.half, settledBy(resource, object, mutated), old),
+            managedFieldsOf(mutated),
+          );
     return andThen(finish(writing, update, settled, old, goes), (mutation) =>
       mutation === undefined
         ? undefined

@@ -1,0 +1,98 @@
+/**
+ * A *typed update* is written through Agones' Go types, which drop Stadion's fields and add empty values. Admission undoes
+ * both, so that the update changes only what its author changed. docs/adr/0025 gives the reasons for these rules.
+ */
+import { type FieldPath, STADION_FIELDS } from "#api/definitions/stadion-fields.ts";
+import type { AdmissionRequest, AdmissionRule } from "#api/meta/admission.ts";
+import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
+import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
+import { withOwnersOf } from "./field-tracking.ts";
+
+/** Kinds that are admitted on every update need only a rule for their status subresource. */
+export function typedUpdateRules(group: string, resource: string, admitsUpdates: boolean): AdmissionRule[] {
+  const all = STADION_FIELDS[resource];
+  if (!all) return [];
+  const rule = { group, resource, operations: ["UPDATE"] } as const;
+  if (!admitsUpdates) {
+    const expression = `${hasAnyInCel("oldObject", all)} != ${hasAnyInCel("object", all)}`;
+    return [{ ...rule, condition: { expression, holds: (object, old) => hasAny(old, all) !== hasAny(object, all) } }];
+  }
+  const own = all.filter(isInStatus);
+  const expression = `!${hasAnyInCel("object", own)} && ${hasAnyInCel("oldObject", own)}`;
+  const holds = (object: JsonObject, old: JsonObject): boolean => !hasAny(object, own) && hasAny(old, own);
+  return [{ ...rule, subresource: "status", condition: { expression, holds } }];
+}
+
+export interface Restored {
+  readonly object: JsonObject;
+  readonly warnings: readonly string[];
+}
+
+/** `object` is that of the request. It comes back as its author meant it. */
+export function restoreFields(request: AdmissionRequest, object: JsonObject): Restored {
+  const { oldObject: old, resource, subResource, options } = request;
+  const fields = STADION_FIELDS[resource.resource];
+  if (!old || !fields || !isJsonObject(object.status)) return { object, warnings: [] };
+  if (hasAny(object, fields)) return { object: hasAny(old, fields) ? object : withoutNullStatus(object), warnings: [] };
+  const dropped = fields.filter((path) => hasAny(old, [path]));
+  const complete = withValuesOf(old, dropped, object);
+  if (dropped.length === 0 || isDeliberate(object, complete, old, options?.fieldManager))
+    return { object, warnings: [] };
+
+  const unchanged = ["spec", "status"].flatMap((part) => unchangedMembers(part, complete, old));
+  const restored = withoutNullStatus(withValuesOf(old, unchanged, complete));
+  const kept = subResource ? "" : dropped.flatMap((path) => (isInStatus(path) ? [] : path.join("."))).join(", ");
+  return {
+    object: withOwnersOf(old, [...dropped, ...unchanged], restored),
+    warnings: kept
+      ? [`kept ${kept}, which Agones' types omit; to remove a field, send a patch that changes nothing else`]
+      : [],
+  };
+}
+
+/**
+ * Whether a write with none of Stadion's fields means to remove them. `complete` is `object` with those fields. A patch or
+ * an apply leaves the status as it is, and Go's types do not. The other tests are for types that add no empty values.
+ */
+function isDeliberate(object: JsonObject, complete: JsonObject, old: JsonObject, manager: string | undefined): boolean {
+  if (!deepEqual(object.status, old.status)) return false;
+  // Tools that send patches name themselves. `kubectl replace` sends whatever another program has produced.
+  if (manager && manager !== "kubectl-replace") return true;
+  return deepEqual(withValuesOf(old, [["metadata", "managedFields"]], complete), old);
+}
+
+/** The fields of `part` that mean the same in both objects. */
+function unchangedMembers(part: string, object: JsonObject, old: JsonObject): FieldPath[] {
+  const [now, before] = [asObject(object[part]), asObject(old[part])];
+  return Object.keys({ ...before, ...now })
+    .filter((name) => semanticEqual({ [name]: now[name] }, { [name]: before[name] }))
+    .map((name) => [part, name]);
+}
+
+/** Go writes nulls into a GameServer's status. If they were stored, its next update would seem to leave the status as it is. */
+function withoutNullStatus(object: JsonObject): JsonObject {
+  const members = Object.entries(asObject(object.status)).filter(([, value]) => value !== null);
+  return { ...object, status: Object.fromEntries(members) };
+}
+
+const isInStatus = ([part]: FieldPath): boolean => part === "status";
+
+const asObject = (value: JsonValue | undefined): JsonObject => (isJsonObject(value) ? value : {});
+
+const valueAt = (object: JsonObject, path: FieldPath): JsonValue | undefined =>
+  path.reduce<JsonValue | undefined>((value, name) => asObject(value)[name], object);
+
+const hasAny = (object: JsonObject, paths: readonly FieldPath[]): boolean =>
+  paths.some((path) => valueAt(object, path) !== undefined);
+
+const hasAnyInCel = (variable: string, paths: readonly FieldPath[]): string =>
+  `(${paths.map((path) => `${[variable, ...path].join(".?")}.hasValue()`).join(" || ")})`;
+
+const withValuesOf = (source: JsonObject, paths: readonly FieldPath[], target: JsonObject): JsonObject =>
+  paths.reduce((object, path) => withValue(object, path, valueAt(source, path)), target);
+
+function withValue(object: JsonObject, [name = "", ...rest]: FieldPath, value: JsonValue | undefined): JsonObject {
+  const { [name]: before, ...others } = object;
+  const after = rest.length > 0 ? withValue(asObject(before), rest, value) : value;
+  return after === undefined ? others : { ...object, [name]: after };
+}
