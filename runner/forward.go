@@ -12,6 +12,9 @@ import (
 // How long a new connection waits for an SDK server that is restarting.
 const connectTimeout = 30 * time.Second
 
+// A call that waits longer than this is delivered only if its caller is still there. It could otherwise reach the next run.
+const promptDelivery = 250 * time.Millisecond
+
 // forward offers the node SDK server's ports on localhost, until the container is told to stop.
 func forward(host string, ports []string) error {
 	running, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
@@ -43,12 +46,16 @@ func accept(listener net.Listener, address string) {
 
 func relay(game net.Conn, address string) {
 	defer func() { _ = game.Close() }()
-	server, err := connect(address)
+	accepted := time.Now()
+	server, wasRefused, err := connect(address)
 	if err != nil {
 		say("cannot reach the node SDK server: %v", err)
 		return
 	}
 	defer func() { _ = server.Close() }()
+	if (wasRefused || time.Since(accepted) >= promptDelivery) && !isEstablished(game) {
+		return
+	}
 	go func() {
 		_, _ = io.Copy(server, game)
 		// The game may still be waiting for a response.
@@ -57,12 +64,25 @@ func relay(game net.Conn, address string) {
 	_, _ = io.Copy(game, server)
 }
 
-func connect(address string) (net.Conn, error) {
+// isEstablished is false once the peer has closed its side, even if its data has not been read.
+func isEstablished(connection net.Conn) bool {
+	const established = 1
+	var info [4]byte
+	if raw, err := connection.(*net.TCPConn).SyscallConn(); err == nil {
+		// This call reads any four bytes. The state is the first.
+		_ = raw.Control(func(fd uintptr) {
+			info, _ = syscall.GetsockoptInet4Addr(int(fd), syscall.IPPROTO_TCP, syscall.TCP_INFO)
+		})
+	}
+	return info[0] == established
+}
+
+func connect(address string) (connection net.Conn, wasRefused bool, err error) {
 	deadline := time.Now().Add(connectTimeout)
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		connection, err := net.DialTimeout("tcp", address, dialTimeout)
 		if err == nil || time.Now().After(deadline) {
-			return connection, err
+			return connection, pause > firstPause, err
 		}
 		time.Sleep(pause)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"net/url"
 	"os"
@@ -9,13 +10,15 @@ import (
 	"strings"
 	"syscall"
 	"time"
+	"unsafe"
 )
 
 // launch says how to start and stop one process.
 type launch struct {
-	number          int
-	replacer        *strings.Replacer
-	port            int
+	number   int
+	replacer *strings.Replacer
+	port     int
+	// Zero stands for the signal that stops the container, or else SIGTERM.
 	stopSignal      syscall.Signal
 	stopCommand     []string
 	normalExitCodes []string
@@ -37,17 +40,31 @@ func parseLaunch(order string, number, graceSeconds int) launch {
 		number:          integer("run", number),
 		replacer:        strings.NewReplacer(pairs[:len(pairs)/2*2]...),
 		port:            integer("port", 0),
-		stopSignal:      syscall.Signal(integer("stopSignal", int(syscall.SIGTERM))),
+		stopSignal:      syscall.Signal(integer("stopSignal", 0)),
 		stopCommand:     values["stopCommand"],
 		normalExitCodes: values["normalExitCode"],
 		grace:           time.Duration(integer("graceSeconds", graceSeconds)) * time.Second,
 	}
 }
 
+func (launch launch) hasOwnStop() bool { return launch.stopSignal != 0 || launch.stopCommand != nil }
+
+// gamePort tells the game from its helpers. Zero if it is unknown.
+func (launch launch) gamePort() int {
+	port, _ := strconv.Atoi(os.Getenv("PORT"))
+	return cmp.Or(launch.port, port)
+}
+
+// game is one run: the command's process, and all that it starts.
 type game struct {
-	*os.Process
+	launch
+	pid, code int
+	// Closed when the first process has exited, and when the last has.
+	exited, empty chan struct{}
 	// Nil if the game has the runner's standard input.
 	input *os.File
+	// The container was told to stop.
+	isLast bool
 }
 
 func start(command []string, launch launch) (*game, error) {
@@ -55,7 +72,7 @@ func start(command []string, launch launch) (*game, error) {
 	if err != nil && !errors.Is(err, exec.ErrDot) {
 		return nil, err
 	}
-	started, stdin := &game{}, os.Stdin
+	started, stdin := &game{launch: launch, exited: make(chan struct{}), empty: make(chan struct{})}, os.Stdin
 	// The end of its input makes a game's console quit.
 	if launch.stopCommand != nil || (launch.port != 0 && isNullDevice(stdin)) {
 		if stdin, started.input, err = os.Pipe(); err != nil {
@@ -63,13 +80,28 @@ func start(command []string, launch launch) (*game, error) {
 		}
 		defer func() { _ = stdin.Close() }()
 	}
-	started.Process, err = os.StartProcess(path, launch.fill(command), &os.ProcAttr{
+	// With a process group of its own, a script's `kill 0` does not reach the runner. A new session would lose the terminal.
+	group := &syscall.SysProcAttr{Setsid: true}
+	if ownsTerminal() {
+		group = &syscall.SysProcAttr{Foreground: true}
+	}
+	first, err := os.StartProcess(path, launch.fill(command), &os.ProcAttr{
 		Env:   launch.fill(os.Environ()),
 		Files: []*os.File{stdin, os.Stdout, os.Stderr},
-		// As for any entry point. Otherwise a script's `kill 0` would reach the runner.
-		Sys: &syscall.SysProcAttr{Setsid: true},
+		Sys:   group,
 	})
-	return started, err
+	if err != nil {
+		return nil, err
+	}
+	started.pid = first.Pid
+	go func() {
+		defer close(started.empty)
+		reap(started.pid, func(code int) {
+			started.code = code
+			close(started.exited)
+		})
+	}()
+	return started, first.Release()
 }
 
 // fill replaces the placeholders of parameters. A value stays within its word, and is not searched again.
@@ -80,18 +112,27 @@ func (launch launch) fill(words []string) (filled []string) {
 	return filled
 }
 
-// stop fails only if the game has just exited.
-func (game *game) stop(launch launch) {
-	if launch.stopCommand != nil {
-		_, _ = game.input.WriteString(strings.Join(launch.stopCommand, "\n") + "\n")
-	} else {
-		_ = game.Signal(launch.stopSignal)
+// exitCode is that of the first process, or -1 while it runs.
+func (game *game) exitCode() int {
+	select {
+	case <-game.exited:
+		return game.code
+	default:
+		return -1
 	}
 }
 
-func (game *game) release() {
-	_ = game.Release()
-	_ = game.input.Close()
+// release kills what is left of the run.
+func (game *game) release() error {
+	defer func() { _ = game.input.Close() }()
+	return killAll(game.empty)
+}
+
+// ownsTerminal is true if the standard input is the terminal of the runner's session.
+func ownsTerminal() bool {
+	var group int32
+	_, _, errno := syscall.Syscall(syscall.SYS_IOCTL, 0, syscall.TIOCGPGRP, uintptr(unsafe.Pointer(&group)))
+	return errno == 0
 }
 
 func isNullDevice(file *os.File) bool {

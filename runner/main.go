@@ -19,10 +19,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 )
@@ -35,6 +33,12 @@ const decisionTimeout = time.Minute
 
 // An image's STOPSIGNAL can replace SIGTERM.
 var stopSignals = []os.Signal{syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM}
+
+// The signals that the runner catches, and that can stop a game.
+var passedSignals = []syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2}
+
+// The prefix of a variable that gives another its default value.
+const defaultPrefix = "STADION_DEFAULT_"
 
 func main() {
 	// The default lets the heap grow to 4 MB before the first collection.
@@ -90,12 +94,15 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 		return err
 	}
 	signals := make(chan os.Signal, 16)
-	signal.Notify(signals, syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2)
+	for _, each := range passedSignals {
+		signal.Notify(signals, each)
+	}
 	terminating, _ := signal.NotifyContext(context.Background(), stopSignals...)
 	temporary := filepath.Join(filepath.Dir(self), "tmp")
-	if err := errors.Join(emptyFolder(temporary), os.Setenv("TMPDIR", temporary)); err != nil {
+	if err := emptyFolder(temporary); err != nil {
 		return err
 	}
+	applyDefaults(command, append(os.Environ(), defaultPrefix+"TMPDIR="+temporary))
 	order, number, code := "start", 0, 0
 	if awaitsOrder {
 		order = "hold"
@@ -107,6 +114,9 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 		// A signal that came between two runs was not meant for the next one.
 		for len(signals) > 0 {
 			<-signals
+		}
+		if isFirst && order == "exit" {
+			say("exiting, because the SDK server starts no game here")
 		}
 		if !strings.HasPrefix(order, "start") || terminating.Err() != nil {
 			os.Exit(code)
@@ -122,16 +132,19 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 		}
 		// Go would otherwise keep over 1 MB of free heap.
 		debug.FreeOSMemory()
-		code = supervise(game, launch, signals)
-		if slices.Contains(launch.normalExitCodes, strconv.Itoa(code)) {
-			code = 0
-		}
-		if err := errors.Join(killChildren(), emptyFolder(temporary)); err != nil {
+		code = game.supervise(signals)
+		if err := errors.Join(game.release(), emptyFolder(temporary)); err != nil {
 			say("cannot clean up after run %d: %v", number, err)
+			os.Exit(code)
+		}
+		if game.isLast {
 			os.Exit(code)
 		}
 		deciding, cancel := context.WithTimeout(terminating, decisionTimeout)
 		order = report(deciding, fmt.Sprintf("run=%d&exitCode=%d", number, code), "hold", "start", "exit")
+		if errors.Is(deciding.Err(), context.DeadlineExceeded) {
+			say("exiting, because the SDK server has given no order for %v", decisionTimeout)
+		}
 		cancel()
 		if order == "hold" {
 			code = 0
@@ -139,45 +152,22 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 	}
 }
 
-// supervise passes signals and the order to stop on to the game, and returns its exit code.
-func supervise(game *game, launch launch, signals <-chan os.Signal) int {
-	defer game.release()
-	running, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	exited := make(chan int, 1)
-	stop := make(chan struct{}, 1)
-	go func() { exited <- reapUntil(game.Pid) }()
-	go awaitStop(running, launch.number, stop)
-	starting, stopStarting := context.WithCancel(running)
-	defer stopStarting()
-	if launch.port != 0 {
-		go reportSockets(starting, launch.number, launch.port)
-	}
-	// Many games take a second SIGTERM as an order to quit without saving.
-	terminate := sync.OnceFunc(func() {
-		// A game may finish loading before it stops. It must not be offered to players.
-		stopStarting()
-		game.stop(launch)
-	})
-	var graceOver <-chan time.Time
-	for {
-		select {
-		case code := <-exited:
-			return code
-		case received := <-signals:
-			if slices.Contains(stopSignals, received) {
-				announceTermination(launch.number)
-			}
-			if received == syscall.SIGTERM {
-				terminate()
-			} else {
-				_ = game.Signal(received)
-			}
-		case <-stop:
-			terminate()
-			graceOver = time.After(launch.grace)
-		case <-graceOver:
-			_ = game.Kill()
+// applyDefaults sets the variables that the container lacks, and expands the references that the kubelet has left.
+// A Pod cannot hold them itself if it has envFrom, because they would override a user's values.
+func applyDefaults(command, environment []string) {
+	for _, entry := range environment {
+		entry, isDefault := strings.CutPrefix(entry, defaultPrefix)
+		name, value, _ := strings.Cut(entry, "=")
+		if _, isSet := os.LookupEnv(name); isSet || !isDefault {
+			continue
+		}
+		expand := strings.NewReplacer("$("+name+")", value).Replace
+		for at, word := range command {
+			command[at] = expand(word)
+		}
+		for _, other := range append(os.Environ(), entry) {
+			name, value, _ := strings.Cut(other, "=")
+			_ = os.Setenv(name, expand(value))
 		}
 	}
 }

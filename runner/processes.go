@@ -2,9 +2,15 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"fmt"
 	"os"
+	"path"
+	"runtime"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -12,7 +18,21 @@ import (
 const (
 	setChildSubreaper = 36
 	killTimeout       = 5 * time.Second
+	maxScriptBytes    = 256 << 10
 )
+
+type process struct {
+	pid, parent, startTime int
+	// The leader of its session, if that has a terminal.
+	terminalOwner int
+	// Bit masks of signals.
+	caught, ignored int
+	// Of the program, or of a script's interpreter.
+	name string
+	args []string
+	// For a shell, its commands without comments. Empty if they cannot be read.
+	script string
+}
 
 // adoptOrphans makes the runner the parent of every descendant that loses its own, also in a Pod that shares process IDs.
 func adoptOrphans() error {
@@ -25,56 +45,147 @@ func adoptOrphans() error {
 	return nil
 }
 
-// reapUntil reaps children until the given one exits, and returns its exit code as a shell would.
-func reapUntil(pid int) int {
+// reap returns when no child is left. It passes on the exit code of the given one, as a shell would report it.
+func reap(pid int, exited func(code int)) {
 	for {
 		var status syscall.WaitStatus
 		reaped, err := syscall.Wait4(-1, &status, 0, nil)
 		switch {
 		case errors.Is(err, syscall.ECHILD):
-			return cannotStart
+			return
 		case reaped != pid:
 		case status.Signaled():
-			return 128 + int(status.Signal())
+			pid = 0
+			exited(codeOf(status.Signal()))
 		default:
-			return status.ExitStatus()
+			pid = 0
+			exited(status.ExitStatus())
 		}
 	}
 }
 
-// killChildren kills and reaps what the game left behind.
-// The children of a killed process become the runner's, and are found in the next pass.
-func killChildren() error {
-	for deadline := time.Now().Add(killTimeout); time.Now().Before(deadline); {
-		reaped, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
-		if errors.Is(err, syscall.ECHILD) {
+func codeOf(signal syscall.Signal) int { return 128 + int(signal) }
+
+// killAll kills every descendant, until the channel says that none is left.
+func killAll(empty <-chan struct{}) error {
+	var refusal error
+	for deadline := time.After(killTimeout); ; {
+		select {
+		case <-empty:
 			return nil
+		case <-deadline:
+			return cmp.Or(refusal, errors.New("a process has outlived SIGKILL"))
+		case <-time.After(firstPause):
 		}
-		if reaped > 0 {
-			continue
+		for _, each := range descendants() {
+			refusal = cmp.Or(each.send(syscall.SIGKILL), refusal)
 		}
-		for _, pid := range children() {
-			_ = syscall.Kill(pid, syscall.SIGKILL)
-		}
-		time.Sleep(2 * time.Millisecond)
 	}
-	return errors.New("a process has outlived SIGKILL")
 }
 
-func children() (pids []int) {
-	self := strconv.Itoa(os.Getpid())
+// readStat returns nil for a process that has exited. The numbers are those of the fields in proc(5).
+func readStat(pid int) *process {
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	// The second field is a name in parentheses, which can have any character.
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	field := func(number int) int {
+		value, _ := strconv.Atoi(fields[number-3])
+		return value
+	}
+	// A process whose main thread has exited looks like a zombie.
+	if len(fields) < 32 || (strings.ContainsAny(fields[0], "ZX") && field(20) <= 1) {
+		return nil
+	}
+	found := &process{pid: pid, parent: field(4), startTime: field(22), ignored: field(33), caught: field(34)}
+	if field(7) != 0 {
+		found.terminalOwner = field(6)
+	}
+	return found
+}
+
+// descendants returns the game's processes, oldest first.
+func descendants() []*process {
+	children := map[int][]*process{}
 	entries, _ := os.ReadDir("/proc")
 	for _, entry := range entries {
-		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
-		}
-		// The format is "PID (NAME) STATE PARENT ...", and the name can have any character.
-		stat, _ := os.ReadFile("/proc/" + entry.Name() + "/stat")
-		fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-		if len(fields) > 1 && string(fields[1]) == self {
-			pids = append(pids, pid)
+		if pid, err := strconv.Atoi(entry.Name()); err == nil {
+			if each := readStat(pid); each != nil {
+				children[each.parent] = append(children[each.parent], each)
+			}
 		}
 	}
-	return pids
+	all := children[os.Getpid()]
+	for at := 0; at < len(all); at++ {
+		all[at].readCommand()
+		all = append(all, children[all[at].pid]...)
+	}
+	slices.SortFunc(all, func(a, b *process) int { return cmp.Or(a.startTime-b.startTime, a.pid-b.pid) })
+	return all
+}
+
+func (p *process) file(name string) string { return fmt.Sprintf("/proc/%d/%s", p.pid, name) }
+
+func (p *process) readCommand() {
+	line, _ := os.ReadFile(p.file("cmdline"))
+	words := strings.Split(string(line), "\x00")
+	p.name, p.args = path.Base(words[0]), words[1:]
+	if !p.isShell() {
+		return
+	}
+	var text []byte
+	if slices.ContainsFunc(p.args, func(word string) bool { return hasShortFlag(word, "c") }) {
+		text = []byte(strings.Join(p.args, "\n"))
+	}
+	// Other shells, and bash, keep their script open here.
+	for _, file := range []string{p.file("fd/10"), p.file("fd/255")} {
+		_ = p.withAccess(func() error {
+			info, err := os.Stat(file)
+			if err == nil && info.Mode().IsRegular() && info.Size() <= maxScriptBytes {
+				text, err = os.ReadFile(file)
+			}
+			return err
+		})
+	}
+	isComment := func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "#") }
+	p.script = strings.Join(slices.DeleteFunc(strings.Split(string(text), "\n"), isComment), "\n")
+}
+
+func (p *process) is(other *process) bool {
+	return other != nil && other.pid == p.pid && other.startTime == p.startTime
+}
+
+func (p *process) isGone() bool { return !p.is(readStat(p.pid)) }
+
+func areGone(processes []*process) bool {
+	return !slices.ContainsFunc(processes, func(each *process) bool { return !each.isGone() })
+}
+
+func (p *process) send(signal syscall.Signal) error {
+	if p.isGone() {
+		return nil
+	}
+	err := p.withAccess(func() error { return syscall.Kill(p.pid, signal) })
+	if !errors.Is(err, os.ErrPermission) {
+		return nil
+	}
+	return fmt.Errorf("cannot send signal %d to process %d: %w: give the container the capability KILL", signal, p.pid, err)
+}
+
+// withAccess repeats a refused action as the process's user. A container whose script can change its user may lack the
+// capabilities to signal or inspect that user's processes.
+func (p *process) withAccess(action func() error) error {
+	err := action()
+	var owner syscall.Stat_t
+	if !errors.Is(err, os.ErrPermission) || syscall.Stat(p.file(""), &owner) != nil {
+		return err
+	}
+	// The raw calls change only this thread.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	setEffective := func(call uintptr, id int) { _, _, _ = syscall.RawSyscall(call, ^uintptr(0), uintptr(id), ^uintptr(0)) }
+	defer setEffective(syscall.SYS_SETRESGID, os.Getegid())
+	defer setEffective(syscall.SYS_SETRESUID, os.Geteuid())
+	setEffective(syscall.SYS_SETRESGID, int(owner.Gid))
+	setEffective(syscall.SYS_SETRESUID, int(owner.Uid))
+	return action()
 }

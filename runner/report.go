@@ -1,15 +1,18 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
-	"net/url"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -17,8 +20,8 @@ const (
 	firstPause    = 5 * time.Millisecond
 	maxPause      = time.Second
 	stoppingPause = 100 * time.Millisecond
-	socketPause   = 25 * time.Millisecond
-	maxEntries    = 4
+	// An SDK server is briefly away when it starts, and between two runs.
+	quietOutage = 5 * time.Second
 	// An attempt gets no reply at all if it is made just as a node SDK server goes away.
 	dialTimeout = 2 * time.Second
 	// Enough for every parameter at its largest.
@@ -52,31 +55,6 @@ func awaitStop(running context.Context, number int, stop chan<- struct{}) {
 	}
 }
 
-// reportSockets sends the kernel's entries for the port, until the SDK server has found the game's among them.
-func reportSockets(ctx context.Context, number, port int) {
-	for sleep(ctx, socketPause) {
-		tcp, udp := socketEntries("tcp", port), socketEntries("udp", port)
-		if tcp+udp != "" && post(ctx, fmt.Sprintf("run=%d&tcp=%s&udp=%s", number, tcp, udp)) == "hold" {
-			return
-		}
-	}
-}
-
-// socketEntries returns the first entries that mention the port, encoded for a query. The kernel lists TCP listeners first.
-func socketEntries(protocol string, port int) (entries string) {
-	for _, table := range []string{protocol, protocol + "6"} {
-		text, _ := os.ReadFile("/proc/net/" + table)
-		found := 0
-		for line := range strings.Lines(string(text)) {
-			if found < maxEntries && strings.Contains(line, fmt.Sprintf(":%04X ", port)) {
-				entries += url.QueryEscape(line)
-				found++
-			}
-		}
-	}
-	return entries
-}
-
 // announceTermination reports that the container was told to stop. Many games then call Shutdown, which would look like the end of a match.
 func announceTermination(number int) {
 	ctx, cancel := context.WithTimeout(context.Background(), announceTimeout)
@@ -94,28 +72,93 @@ func sleep(ctx context.Context, pause time.Duration) bool {
 	}
 }
 
-// post sends one report. It does without net/http, which would triple the runner's size.
+// outage describes the latest series of failed reports.
+var outage struct {
+	sync.Mutex
+	first, last time.Time
+	isLogged    bool
+}
+
+// post sends one report, and returns the order. It logs one line if reports keep failing.
 func post(ctx context.Context, query string) string {
 	host := cmp.Or(os.Getenv("AGONES_SDK_GRPC_HOST"), "127.0.0.1")
-	port := cmp.Or(os.Getenv("AGONES_SDK_HTTP_PORT"), "9358")
+	address := net.JoinHostPort(host, cmp.Or(os.Getenv("AGONES_SDK_HTTP_PORT"), "9358"))
+	order, err := exchange(ctx, address, query)
+	outage.Lock()
+	defer outage.Unlock()
+	if err == nil || ctx.Err() != nil {
+		outage.last = time.Time{}
+		return order
+	}
+	// A report that works can stay without a response for a whole match.
+	if time.Since(outage.last) > quietOutage {
+		outage.first, outage.isLogged = time.Now(), false
+	}
+	if outage.last = time.Now(); !outage.isLogged && time.Since(outage.first) >= quietOutage {
+		outage.isLogged = true
+		say("cannot report to the SDK server at %s, still trying: %v", address, err)
+	}
+	return order
+}
+
+// exchange does without net/http, which would triple the runner's size.
+func exchange(ctx context.Context, address, query string) (string, error) {
 	dialer := net.Dialer{Timeout: dialTimeout}
-	connection, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(host, port))
+	connection, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
-		return "wait"
+		return "wait", err
 	}
 	defer func() { _ = connection.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = connection.Close() })()
 	// A failed write shows as an empty response.
-	_, _ = fmt.Fprintf(connection, "POST /stadion/runner?%s HTTP/1.0\r\nHost: localhost\r\n\r\n", query)
-	response, _ := io.ReadAll(io.LimitReader(connection, maxResponseBytes))
-	head, order, _ := strings.Cut(string(response), "\r\n\r\n")
+	_, _ = fmt.Fprintf(connection, "POST /stadion/runner?%s HTTP/1.1\r\nHost: %s\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", query, address)
+	status, order, err := readResponse(bufio.NewReaderSize(io.LimitReader(connection, maxResponseBytes), 512))
 	switch {
-	case strings.HasPrefix(head, "HTTP/1.1 404 "):
+	case err != nil:
+		return "wait", fmt.Errorf("incomplete response: %w", err)
+	case status == 200:
+		return order, nil
+	case status == 404:
 		// An earlier release, which reuses no server.
-		return "exit"
-	case strings.HasPrefix(head, "HTTP/1.1 200 "):
-		return order
+		return "exit", errors.New("status 404")
 	default:
-		return "wait"
+		return "wait", fmt.Errorf("status %d", status)
 	}
+}
+
+// readResponse accepts each way in which a proxy may frame the body. Half of an order must not count as one.
+func readResponse(reader *bufio.Reader) (status int, body string, err error) {
+	line := func() (text string) {
+		if err == nil {
+			text, err = reader.ReadString('\n')
+		}
+		return strings.ToLower(strings.TrimSpace(text))
+	}
+	take := func(size string, base int) string {
+		length, invalid := strconv.ParseUint(size, base, 31)
+		var text strings.Builder
+		_, cut := io.CopyN(&text, reader, int64(length))
+		err = cmp.Or(err, invalid, cut)
+		return text.String()
+	}
+	if words := strings.Fields(line()); len(words) > 1 {
+		status, _ = strconv.Atoi(words[1])
+	}
+	headers := map[string]string{}
+	for header := line(); header != ""; header = line() {
+		name, value, _ := strings.Cut(header, ":")
+		headers[name] = strings.TrimSpace(value)
+	}
+	switch {
+	case headers["transfer-encoding"] == "chunked":
+		for chunk := take(line(), 16); chunk != ""; chunk = take(line(), 16) {
+			body += chunk + line()
+		}
+	case headers["content-length"] != "":
+		body = take(headers["content-length"], 10)
+	default:
+		rest, cut := io.ReadAll(reader)
+		body, err = string(rest), cmp.Or(err, cut)
+	}
+	return status, body, err
 }

@@ -19,18 +19,29 @@ func serve(t *testing.T, handler http.HandlerFunc) {
 	t.Setenv("AGONES_SDK_HTTP_PORT", port)
 }
 
-// respond replies in HTTP/1.1 to any request, as Node.js does. Go's server would mirror the request's version.
-func respond(response http.ResponseWriter, status, body string) {
-	connection, _, _ := http.NewResponseController(response).Hijack()
-	_, _ = io.WriteString(connection, "HTTP/1.1 "+status+"\r\n\r\n"+body)
-	_ = connection.Close()
-}
-
-func TestOnlyASuccessfulResponseIsAnOrder(t *testing.T) {
-	for status, expected := range map[string]string{"200 OK": "start", "404 Not Found": "exit", "503 Unavailable": "wait"} {
-		serve(t, func(response http.ResponseWriter, _ *http.Request) { respond(response, status, "start") })
+func TestOnlyAWholeSuccessfulResponseIsAnOrder(t *testing.T) {
+	const chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nst\r\n3\r\nart\r\n"
+	for text, expected := range map[string]string{
+		"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nstart": "start",
+		"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nstart": "wait",
+		"HTTP/1.0 200 OK\r\n\r\nstart":                      "start",
+		chunked + "0\r\n\r\n":                               "start",
+		chunked:                                             "wait",
+		"HTTP/1.1 404 Not Found\r\n\r\nstart":               "exit",
+		"HTTP/1.1 503 Unavailable\r\n\r\nstart":             "wait",
+		"":                                                  "wait",
+	} {
+		serve(t, func(response http.ResponseWriter, request *http.Request) {
+			connection, _, _ := http.NewResponseController(response).Hijack()
+			// A service mesh refuses anything else.
+			if request.Proto != "HTTP/1.1" || request.Host != connection.LocalAddr().String() {
+				t.Errorf("got %s for %s", request.Proto, request.Host)
+			}
+			_, _ = io.WriteString(connection, text)
+			_ = connection.Close()
+		})
 		if order := post(context.Background(), "run=1"); order != expected {
-			t.Errorf("%s: got %q, expected %q", status, order, expected)
+			t.Errorf("%q: got %q, expected %q", text, order, expected)
 		}
 	}
 }

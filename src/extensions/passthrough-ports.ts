@@ -7,6 +7,7 @@ import { filled, mapped } from "#api/agones/filled.ts";
 import { portContainers } from "#api/agones/gameserver/containers.ts";
 import type { Container, Pod } from "#api/core/pod.ts";
 import { isJsonObject } from "#api/meta/json.ts";
+import { withKnownPorts } from "#rules/pod/runner.ts";
 
 /**
  * A new Pod with the container ports of its Passthrough ports filled in; the same one when it is not marked for it.
@@ -24,7 +25,7 @@ export function fillPassthroughPorts(pod: Pod): Pod {
     const ports = mapped(container.ports, (port, position) =>
       port.hostPort !== undefined && positions.has(position) ? filled(port, { containerPort: port.hostPort }) : port,
     );
-    return filled(container, { ports });
+    return withKnownPorts(filled(container, { ports }));
   };
   const { spec } = pod;
   const changed = filled(spec, {

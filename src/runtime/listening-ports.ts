@@ -2,6 +2,8 @@
 import { readFile } from "node:fs/promises";
 
 const TCP_LISTEN = "0A";
+/** 127.0.0.0/8, also mapped to IPv6, and ::1, in little-endian words. */
+const LOOPBACK = /^(?:(?:0{16}FFFF0000)?\w{6}7F|0{24}01000000)$/;
 
 /** Entries such as `UDP/7000`. `undefined` on a system without /proc/net. */
 export type ListeningPorts = ReadonlySet<string> | undefined;
@@ -15,6 +17,7 @@ export interface ListeningSocket {
   /** Such as `UDP/7000`. */
   readonly port: string;
   readonly inode: string;
+  readonly isLoopback: boolean;
 }
 
 /** `undefined` on a system without /proc/net. */
@@ -31,8 +34,16 @@ export async function listeningSockets(): Promise<readonly ListeningSocket[] | u
 /** The listening sockets in lines of a table such as `tcp6`. */
 export function socketsIn(table: string, text: string): ListeningSocket[] {
   const protocol = table.slice(0, 3).toUpperCase();
-  return [...text.matchAll(/^ *\d+: \w+:(\w+) \S+ (\w+)(?: +\S+){5} +(\d+)/gm)].flatMap(
-    ([, port = "", state, inode = ""]) =>
-      protocol === "UDP" || state === TCP_LISTEN ? { port: `${protocol}/${Number.parseInt(port, 16)}`, inode } : [],
+  return [...text.matchAll(/^ *\d+: (\w+):(\w+) \S+ (\w+)(?: +\S+){5} +(\d+)/gm)].flatMap(
+    ([, address = "", port = "", state, inode = ""]) =>
+      protocol === "UDP" || state === TCP_LISTEN
+        ? { port: `${protocol}/${Number.parseInt(port, 16)}`, inode, isLoopback: LOOPBACK.test(address) }
+        : [],
   );
+}
+
+/** The ports on which every one of the sockets has a loopback address. */
+export function onlyOnLoopback(sockets: readonly ListeningSocket[]): string[] {
+  const reachable = new Set(sockets.flatMap(({ port, isLoopback }) => (isLoopback ? [] : port)));
+  return [...new Set(sockets.map(({ port }) => port))].filter((port) => !reachable.has(port));
 }

@@ -15,12 +15,11 @@ export type SocketOwner = "Game" | "Other" | "Unknown";
 
 /** `Game` if the game holds any of the sockets. */
 export async function socketOwner(inodes: readonly string[], family: ProcessFamily): Promise<SocketOwner> {
-  const links = new Set(inodes.map((inode) => `socket:[${inode}]`));
   // The usual case needs no scan of all processes.
-  if (await holdsAny(family.pid, links)) return "Game";
+  if (await holdsAny(family.pid, inodes)) return "Game";
   let owner: SocketOwner = "Other";
   for (const pid of await membersOf(family)) {
-    const holds = await holdsAny(pid, links);
+    const holds = await holdsAny(pid, inodes);
     if (holds) return "Game";
     if (holds === undefined) owner = "Unknown";
   }
@@ -28,7 +27,8 @@ export async function socketOwner(inodes: readonly string[], family: ProcessFami
 }
 
 /** `undefined` if access is denied. */
-async function holdsAny(pid: number, links: ReadonlySet<string>): Promise<boolean | undefined> {
+export async function holdsAny(pid: number, inodes: readonly string[]): Promise<boolean | undefined> {
+  const links = new Set(inodes.map((inode) => `socket:[${inode}]`));
   let isDenied = false;
   const skip = ({ code }: NodeJS.ErrnoException): undefined => {
     isDenied ||= code === "EACCES" || code === "EPERM";

@@ -8,8 +8,10 @@ import { constants } from "node:os";
 import type { Readable, Writable } from "node:stream";
 import { isatty } from "node:tty";
 import { systemClock } from "#runtime/clock.ts";
+import { ChildGame, WRAPPER_NAME } from "#runtime/games/child-game.ts";
+import { ASSUMED_GRACE_MS } from "#runtime/games/stop-game.ts";
+import { GAME_LOST, GAME_LOST_CODE, sightGame, untilGameIsLost } from "#runtime/games/watch-game.ts";
 import type { ProcessFamily } from "#runtime/socket-owner.ts";
-import { stopChild, WRAPPER_NAME } from "#runtime/stop-processes.ts";
 import type { WrapperOptions } from "./options.ts";
 import { openPipes } from "./pipes.ts";
 
@@ -37,14 +39,13 @@ export class GameProcess {
   readonly output: readonly Readable[];
   readonly family: ProcessFamily;
   readonly #child: ChildProcess;
-  readonly #input: Writable | null;
+  readonly #game: ChildGame;
   readonly #options: WrapperOptions;
   readonly #log: Log;
   readonly #closed: Promise<unknown>;
   /** The signals that have asked the game to stop. Empty after a stop command, and `undefined` before any request. */
   #stopSignals: NodeJS.Signals[] | undefined;
-  /** Resolves once the processes that a stop signal was meant for have exited. */
-  #stopped: Promise<void> | undefined;
+  #isLost = false;
   #wasWarned = false;
   #isInputMidLine = false;
 
@@ -74,23 +75,29 @@ export class GameProcess {
       stdout: out ? new Socket({ fd: out.read, writable: false }) : child.stdout,
       stderr: err ? new Socket({ fd: err.read, writable: false }) : child.stderr,
     };
-    return new GameProcess(child, streams, `STADION_WRAP_ID=${id}`, options, log);
+    return new GameProcess(child, streams, id, options, log);
   }
 
-  private constructor(child: ChildProcess, streams: Streams, variable: string, options: WrapperOptions, log: Log) {
+  private constructor(child: ChildProcess, streams: Streams, id: string, options: WrapperOptions, log: Log) {
     const { stdin, stdout, stderr } = streams;
     this.#child = child;
-    this.#input = stdin;
+    this.#game = new ChildGame(child, {
+      marker: ["STADION_WRAP_ID", id],
+      port: typeof options.readyOnPort === "number" ? options.readyOnPort : Number(process.env.PORT),
+      clock: systemClock,
+      log,
+      write: (text) => stdin?.write(`${this.#isInputMidLine ? "\n" : ""}${text}`),
+    });
     this.#options = options;
     this.#log = log;
-    this.family = { pid: child.pid as number, variable, adopter: process.pid };
+    this.family = { pid: child.pid as number, variable: `STADION_WRAP_ID=${id}`, adopter: process.pid };
     child.on("error", (error) => log(error.message));
     stdin?.on("error", () => {});
     this.exited = new Promise((resolve) =>
       child.once("exit", async (code, signal) => {
         const exit = this.#exit(code, signal);
         // The game may still be saving after its launcher has exited.
-        await this.#stopped;
+        await this.#game.finish();
         stdin?.destroy();
         resolve(exit);
       }),
@@ -111,7 +118,20 @@ export class GameProcess {
   warn(): boolean {
     if (this.#stopSignals || !this.#options.drainSignal) return false;
     this.#wasWarned = true;
-    return this.#child.kill(this.#options.drainSignal);
+    return this.#game.pass(this.#options.drainSignal);
+  }
+
+  /** From now on, the game counts as crashed if the process that listens on the port exits below a script that lives on. */
+  async watch(port: number, signal: AbortSignal): Promise<void> {
+    const options = { tree: this.#game, port, graceMs: ASSUMED_GRACE_MS, clock: systemClock, signal };
+    const sighting = await sightGame(options);
+    const fail = async (): Promise<void> => {
+      if (this.isStopping) return;
+      this.#isLost = true;
+      this.#log(GAME_LOST);
+      await this.#game.kill();
+    };
+    if (sighting) untilGameIsLost(sighting, options).then(fail, () => {});
   }
 
   /** After the exit, resolves once the remaining output has been copied. */
@@ -126,25 +146,27 @@ export class GameProcess {
 
   #handle(signal: NodeJS.Signals): void {
     const isStop = signal === "SIGTERM" || signal === "SIGINT";
-    if (isStop && hasCustomStop(this.#options)) {
+    // In a terminal, SIGQUIT is the way out of a stop that hangs. Elsewhere it can be an image's STOPSIGNAL.
+    const mayBeStop = isStop || (signal === "SIGQUIT" && !isInTerminal());
+    if (mayBeStop && hasCustomStop(this.#options)) {
       this.#stop();
       return;
     }
     if (isStop) this.#stopSignals = [...(this.#stopSignals ?? []), signal];
-    if (reachesGameDirectly(signal)) return;
-    if (isStop && !this.#stopped) this.#stopped = stopChild(this.#child, signal, systemClock);
-    else this.#child.kill(signal);
+    // Ctrl-C reaches the whole process group. Many games treat a second signal as "quit without saving".
+    if (signal === "SIGINT" && isInTerminal()) this.#game.notice(signal);
+    else if (isStop) this.#game.stop({ signal });
+    else if (!mayBeStop || !this.#game.stop({ signal })) this.#game.pass(signal);
   }
 
-  /** Acts only once: npm repeats Ctrl-C, and a restarted node agent repeats SIGTERM. */
+  /** Acts only once: npm repeats Ctrl-C. */
   #stop(): void {
     if (this.#stopSignals) return;
     const { stopSignal, stopCommand = [] } = this.#options;
     this.#stopSignals = stopSignal ? [stopSignal] : [];
     // The command is not logged, because it may contain a password.
     this.#log(`stopping the game with ${stopSignal ?? "its stop command"}`);
-    if (stopSignal) this.#stopped = stopChild(this.#child, stopSignal, systemClock);
-    else this.#input?.write(`${this.#isInputMidLine ? "\n" : ""}${stopCommand.join("\n")}\n`);
+    this.#game.stop({ signal: stopSignal, command: stopCommand });
   }
 
   #copyInput(to: Writable): void {
@@ -156,10 +178,12 @@ export class GameProcess {
   }
 
   #exit(status: number | null, signal: NodeJS.Signals | null): GameExit {
+    if (this.#isLost) return { code: GAME_LOST_CODE, signal: null, cause: "Crashed" };
     const code = status ?? codeOf(signal ?? "SIGKILL");
     const { drainSignal, normalExitCodes } = this.#options;
     if (code === 0 || normalExitCodes?.includes(code)) return { code, signal, cause: "Completed" };
-    if (this.#stopSignals && (!signal || this.#stopSignals.includes(signal))) return { code, signal, cause: "Stopped" };
+    if (this.#stopSignals && (!signal || ["SIGTERM", ...this.#stopSignals].includes(signal)))
+      return { code, signal, cause: "Stopped" };
     // A start script or a JVM reports the signal as an exit code.
     const isDrained = this.#wasWarned && drainSignal && code === codeOf(drainSignal);
     return { code, signal, cause: isDrained ? "Drained" : "Crashed" };
@@ -174,8 +198,7 @@ const hasCustomStop = ({ stopSignal, stopCommand }: WrapperOptions): boolean => 
 const hasOwnGroup = (options: WrapperOptions): boolean =>
   hasCustomStop(options) && process.pid !== 1 && process.platform !== "win32";
 
-/** Ctrl-C in a terminal signals the whole process group. Many games treat a second signal as "quit without saving". */
-const reachesGameDirectly = (signal: NodeJS.Signals): boolean => signal === "SIGINT" && process.pid !== 1 && isatty(0);
+const isInTerminal = (): boolean => process.pid !== 1 && isatty(0);
 
 /**
  * SIGKILL for the wrapper's group misses a game that has its own. A shell outside both groups kills the game's group when

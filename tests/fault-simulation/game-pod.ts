@@ -152,7 +152,7 @@ export class GamePod {
       ended: game.exited.then((exitCode) => ({ exitCode, reason: "", finishedAt: this.#process.now() })),
       stop: () => void game.stop(),
       kill: () => game.exit(137),
-      waitForPort: async () => game.listening,
+      waitForPort: async () => void (await game.listening),
     };
   }
 

@@ -18,6 +18,8 @@ export interface RunReport {
   readonly run?: number;
   /** What listens in the Pod, such as `UDP/7000`. Reported beside the other reports, until the order is `hold`. */
   readonly listening?: readonly string[];
+  /** Those of them that listen only on loopback. */
+  readonly loopback?: readonly string[];
   /** Set once the last of them and all of its children have exited. 128 + N stands for the signal N. */
   readonly exitCode?: number;
   /** The container was told to stop. The runner passes that signal on when it has the response. */
@@ -52,7 +54,7 @@ export interface Launch {
 /**
  * - `wait` asks for the report again. After an exit, the runner gives up if it gets no other order within a minute.
  * - `hold` asks for a report at once. After an exit, the runner then reports that no process runs, without a time limit.
- * - `stop` sends SIGTERM, and SIGKILL after the grace period.
+ * - `stop` asks the game to stop, and sends SIGKILL after the grace period.
  * - `start` starts the next process as the last one was started.
  * - `exit` ends the container with the game's exit code.
  */

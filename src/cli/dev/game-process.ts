@@ -1,11 +1,12 @@
 /** Runs a game, or its debugger, in the foreground of the terminal. */
 import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { StadionError } from "#operations/errors.ts";
-import type { Clock } from "#runtime/clock.ts";
+import { type Clock, systemClock } from "#runtime/clock.ts";
+import { ChildGame } from "#runtime/games/child-game.ts";
 import { exitCodeOf } from "#runtime/processes.ts";
 import { missingInterpreter } from "#runtime/program-path.ts";
-import { stopChild } from "#runtime/stop-processes.ts";
 
 export interface GameProcessOptions {
   /** An absolute path, and arguments. */
@@ -18,6 +19,7 @@ export interface GameProcessOptions {
   readonly over: Promise<void>;
   /** Prints a message for the user. */
   readonly report: (text: string) => void;
+  /** Times the presses of Ctrl-C. */
   readonly clock: Clock;
 }
 
@@ -31,35 +33,38 @@ const SAME_PRESS_MS = 100;
 export async function runGame(options: GameProcessOptions): Promise<number> {
   const { command, env, isTerminal, divertSignals, over, report, clock } = options;
   const [file = "", ...args] = command;
-  const child = spawn(file, args, { stdio: "inherit", env });
+  const id = randomUUID();
+  const child = spawn(file, args, { stdio: "inherit", env: { ...env, STADION_DEV_ID: id } });
+  const game = new ChildGame(child, {
+    marker: ["STADION_DEV_ID", id],
+    port: Number(env.PORT),
+    clock: systemClock,
+    log: report,
+  });
   let wasStopped = false;
-  let stopped: Promise<void> | undefined;
-  const stop = (): void => {
-    if (stopped) child.kill("SIGTERM");
-    stopped ??= stopChild(child, "SIGTERM", clock);
-  };
   void over.then(() => {
     if (child.exitCode !== null || child.signalCode !== null) return;
     report("its GameServer is gone: stopping the game");
     wasStopped = true;
-    stop();
+    game.stop({});
   });
   const presses: number[] = [];
   const restoreSignals = divertSignals((signal) => {
     if (signal !== "SIGINT") {
-      stop();
+      game.stop({});
       return;
     }
     const now = clock.monotonic();
     const isSame = now - (presses.at(-1) ?? Number.NEGATIVE_INFINITY) <= SAME_PRESS_MS;
     if (!isSame) presses.push(now);
     const [first = now] = presses.slice(-PRESSES);
-    if (presses.length >= PRESSES && now - first <= PRESSED_MS) child.kill("SIGKILL");
-    else if (!isTerminal && !isSame) child.kill("SIGINT");
+    if (presses.length >= PRESSES && now - first <= PRESSED_MS) void game.kill();
+    else if (isTerminal) game.notice(signal);
+    else if (!isSame && !game.stop({ signal })) game.pass(signal);
   });
   try {
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
-    await stopped;
+    await game.finish();
     return wasStopped && code === null ? 0 : exitCodeOf(code, signal);
   } catch (cause) {
     const why = (await missingInterpreter(file)) ?? `${file} cannot be started: ${(cause as Error).message}`;

@@ -6,13 +6,13 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { PODS } from "#api/core/resources.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { silentLogger } from "#runtime/logger.ts";
+import { processesWith } from "#runtime/proc-files.ts";
 import { killAll } from "#tests/process-harness/processes.ts";
 import { createNodeAgent } from "./agent.ts";
 import { createAgentClient } from "./agent-client.ts";
 import { rotateLog } from "./logs/container-log.ts";
 import { openReconnectingLog } from "./logs/reconnecting-log.ts";
 import { createLinuxProcessHost } from "./process/linux-process-host.ts";
-import { processesWith } from "./process/proc-files.ts";
 import { FakeCluster } from "./testing/fake-cluster.ts";
 import { container, podOf } from "./testing/worker-harness.ts";
 

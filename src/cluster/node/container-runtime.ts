@@ -24,13 +24,21 @@ export type ExecCommand = (
 /** What is kept of the order that started a process. */
 export type LaunchSettings = Omit<Launch, "replacements">;
 
+export interface StopContext {
+  /** On which the game listens. */
+  readonly port?: number | undefined;
+  readonly graceMs?: number;
+  /** Called if a signal to the main process alone would not have reached the game. */
+  readonly onBypass?: () => void;
+}
+
 /** A container that is running until `ended` resolves. */
 export interface LiveContainer {
   readonly id: string;
   /** Never rejects. */
   readonly ended: Promise<ContainerEnd>;
   /** Requests a graceful stop. */
-  stop(): void;
+  stop(context?: StopContext): void;
   /** Stops the container immediately. */
   kill(): void;
   /** After `ended`, kills the processes that the container left behind. */
@@ -40,7 +48,9 @@ export interface LiveContainer {
   pid?(): number | undefined;
   readonly launch?: LaunchSettings | undefined;
   /** Resolves when a process of the pod listens on the port. Rejects if this machine cannot tell. */
-  waitForPort?(condition: Omit<PortCondition, "family">): Promise<void>;
+  waitForPort?(condition: Omit<PortCondition, "family">): Promise<{ readonly isLoopback: boolean } | undefined>;
+  /** From now on, the container fails if the process that listens on the port exits below a script that lives on. */
+  watchGame?(port: number, graceMs: number): Promise<void> | undefined;
   /** Variables that a handler container adds to every other container. */
   readonly environment?: Readonly<Record<string, string>>;
   /** Serves an HTTP probe without a socket. Handler containers only. */
@@ -83,6 +93,8 @@ export type RecoveredRun =
 export interface ContainerRuntime {
   start(request: StartRequest): Promise<StartResult>;
   recover(uid: string, container: string, run: number): Promise<RecoveredRun>;
+  /** Kills what the hooks of a container with several runs have left, once it has ended for good. */
+  endHooks?(uid: string, container: string): void;
 }
 
 /** A termination with an unknown exit status, reported as the kubelet does. */

@@ -30,6 +30,7 @@ import { NODE_SDK_PORTS, SDK_SERVER_KEY, usesForwarder, usesNodeSdk } from "./no
 import { withForwarder, withRunner } from "./runner.ts";
 import {
   buildSidecar,
+  nonZero,
   runnerContainer,
   SIDECAR_HEALTH_PORT,
   SIDECAR_STATE_VOLUME,
@@ -74,7 +75,7 @@ export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
     ...(nodeSdkHost ? nodeSdkSteps(nodeSdkHost, options) : sidecarSteps(gameServer, options)),
     (pod) =>
       nodeSdkHost && runner && usesForwarder(gameServer)
-        ? withForwarder(pod, spec.container, nodeSdkHost, runner)
+        ? withForwarder(pod, spec.container, nodeSdkHost, runner, nonZero(options.sidecar.resources))
         : pod,
     (pod) => addParameters(pod, gameServer),
     (pod) => (installer ? withRunner(pod, spec, installer) : pod),

@@ -93,7 +93,7 @@ function securityContextOf({ spec }: GameServer, options: SidecarOptions): Conta
   };
 }
 
-function nonZero({ limits, requests }: ResourceRequirements = {}): ResourceRequirements | undefined {
+export function nonZero({ limits, requests }: ResourceRequirements = {}): ResourceRequirements | undefined {
   const kept = Object.entries({ limits: withoutZeros(limits), requests: withoutZeros(requests) }).filter(
     ([, list]) => Object.keys(list).length > 0,
   );

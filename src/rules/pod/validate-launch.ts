@@ -19,7 +19,7 @@ const RESERVED_NAME = /^(?:AGONES_|STADION_|LD_)|^(?:PATH|TMPDIR)$/;
 /** Lower-case names are left out, because in a script they are usually commands. */
 const REFERENCE = /\$\$|\$\(([A-Z_][A-Z0-9_]*)\)/g;
 /** By Stadion, by a local cluster, or by Kubernetes for a Service. */
-const SET_ELSEWHERE = /^(?:AGONES_|STADION_|PORT$)|_(?:SERVICE_HOST|PORT)(?:_|$)/;
+const SET_ELSEWHERE = /^(?:AGONES_|STADION_|PORT$|TMPDIR$)|_(?:SERVICE_HOST|PORT)(?:_|$)/;
 const SHELL = /(?:^|\/)(?:a|ba|da|k|z)?sh$/;
 const COMMAND_STRING_FLAG = /^-[a-zA-Z]*c[a-zA-Z]*$/;
 

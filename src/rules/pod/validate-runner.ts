@@ -32,7 +32,7 @@ export function runnerErrors(spec: GameServerSpec | undefined, path: string, con
   if (!game) return errors;
   if (context.needsCommand && !game.container.command?.length)
     errors.push(
-      required(child(game.path, "command"), `${feature} needs the game's command: copy the image's entry point`),
+      required(child(game.path, "command"), `${feature} needs the game's command: copy the image's ENTRYPOINT and CMD`),
     );
   return [
     ...errors,
@@ -108,8 +108,9 @@ export function runnerWarnings(spec: GameServerSpec | undefined, path: string): 
     spec.reuse &&
       lifecycle?.preStop &&
       "lifecycle.preStop: with reuse, it runs when the Pod ends, and not after each match",
-    temporary >= 0 &&
-      `env[${temporary}]: with ${feature}, TMPDIR is replaced by a folder that is emptied after each match`,
+    spec.reuse &&
+      temporary >= 0 &&
+      `env[${temporary}]: with reuse, a TMPDIR of your own is not emptied after each match`,
   ];
   return [
     ...warnings.flatMap((warning) => (warning ? [child(game.path, warning)] : [])),

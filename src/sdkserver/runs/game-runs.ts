@@ -41,6 +41,7 @@ export class GameRuns {
   /** Set if the next run could not be prepared. */
   #isBroken = false;
   #isStopped = false;
+  #hasWarned = false;
   readonly #health: RunHealth;
   readonly #launcher: Launcher;
 
@@ -77,7 +78,10 @@ export class GameRuns {
   }
 
   /** For a process that is running, resolves only when it must stop, or when `signal` aborts. */
-  async report({ run, exitCode, listening, isTerminating }: RunReport, signal: AbortSignal): Promise<RunOrder> {
+  async report(
+    { run, exitCode, listening, loopback, isTerminating }: RunReport,
+    signal: AbortSignal,
+  ): Promise<RunOrder> {
     if (this.#advancing || this.#isStopped) return "wait";
     if (run !== undefined && run !== TEST_RUN) this.#launcher.gameRuns();
     const view = this.#view;
@@ -85,6 +89,7 @@ export class GameRuns {
     if (view !== this.#view || this.#advancing) return "wait";
     if (isTerminating) return this.#beforeTermination(server);
     if (run === undefined) return this.#withoutProcess(view, signal);
+    if (loopback?.length) this.#warnOfLoopback(server, loopback);
     if (listening) return view.isOver ? "hold" : this.#launcher.listens(run, listening);
     if (run === TEST_RUN)
       return exitCode === undefined ? this.#launcher.testRuns(signal) : this.#launcher.testExited(exitCode);
@@ -96,6 +101,14 @@ export class GameRuns {
     if (run + 1 === view.run) await this.#session.shutdown();
     await view.whenOver(signal);
     return view.isOver ? "stop" : "wait";
+  }
+
+  /** It is only a warning, because a proxy in the Pod may forward to the game. */
+  #warnOfLoopback(server: GameServer, ports: readonly string[]): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const message = `The game listens on ${ports.join(" and ")} only on loopback, which players cannot reach in a Pod. Make it listen on 0.0.0.0.`;
+    this.#options.recorder.event(server, "Warning", "LoopbackOnly", message);
   }
 
   async #beforeTermination(server: GameServer): Promise<RunOrder> {

@@ -4,7 +4,7 @@
  */
 import { type RunOrder, type RunReport, STOP_SIGNALS } from "#api/core/supervision.ts";
 import type { Page } from "#net/grpc/rest.ts";
-import { socketsIn } from "#runtime/listening-ports.ts";
+import { onlyOnLoopback, socketsIn } from "#runtime/listening-ports.ts";
 import type { GameRuns } from "./game-runs.ts";
 
 const REPORT = /^\/stadion\/runner\?(?:run=(\d{1,9})(?:&exitCode=(\d{1,3})|&(terminating)|&(tcp=[^&]*&udp=[^&]*))?)?$/;
@@ -32,7 +32,7 @@ function reportIn(url: string): RunReport | undefined {
     ...(run && { run: Number(run) }),
     ...(exitCode && { exitCode: Number(exitCode) }),
     ...(terminating && { isTerminating: true }),
-    ...(tables && { listening: listening.map(({ port }) => port) }),
+    ...(tables && { listening: listening.map(({ port }) => port), loopback: onlyOnLoopback(listening) }),
   };
 }
 

@@ -235,7 +235,7 @@ describe.runIf(canRun)("a server with spec.launch", { timeout: 90_000 }, () => {
     );
   });
 
-  test("the forwarder holds a connection until the SDK server is back, and passes on a half-close", async () => {
+  test("the forwarder holds a call until the SDK server is back, unless its caller has gone", async () => {
     const port = await freePort();
     const forwarder = new Program(join(root, "runner"), ["forward", "127.0.0.2", `${port}`]);
     onTestFinished(() => forwarder[Symbol.asyncDispose]());
@@ -244,14 +244,22 @@ describe.runIf(canRun)("a server with spec.launch", { timeout: 90_000 }, () => {
       await once(socket, "connect");
       return socket;
     });
-    game.end("ping");
+    const dead = connect(port, "127.0.0.1");
+    dead.write("shutdown", () => dead.destroy());
+    game.write("ping");
+    const calls: string[] = [];
     await sleep(200);
     const server = createServer({ allowHalfOpen: true }, (socket) => {
       let received = "";
-      socket.on("data", (chunk) => (received += chunk)).on("end", () => socket.end(`${received} pong`));
+      socket.on("data", (chunk) => {
+        received += chunk;
+        if (received === "ping") game.end();
+      });
+      socket.on("end", () => calls.push(received) && socket.end(`${received} pong`));
     }).listen(port, "127.0.0.2");
     onTestFinished(() => void server.close());
     expect(await text(game)).toBe("ping pong");
+    await eventually(() => expect(calls.toSorted()).toEqual(["", "ping"]));
     forwarder.signal("SIGTERM");
     expect((await forwarder.ended).code).toBe(0);
   });

@@ -70,7 +70,10 @@ export class RunnerPod {
     const game = `trap 'exit 0' USR2; ${script}; echo game $$; while :; do sleep 0.05; done`;
     const runner = [join(pod.folder, "runner"), spec.launch ? "launch" : "run", `${graceSeconds}`];
     const [file = "", ...rest] = [...AS_USER, ...runner, "sh", "-c", game, "game", ...args];
-    pod.runner = new Program(file, rest, { cwd: pod.folder, env: { ...env, AGONES_SDK_HTTP_PORT: `${pod.httpPort}` } });
+    pod.runner = new Program(file, rest, {
+      cwd: pod.folder,
+      env: { TMPDIR: join(pod.folder, "tmp"), ...env, AGONES_SDK_HTTP_PORT: `${pod.httpPort}` },
+    });
     onTestFinished(async () => {
       proxy.restore();
       if (!pod.runner.isRunning) return;

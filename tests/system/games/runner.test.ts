@@ -112,6 +112,18 @@ describe.runIf(canRun)("the runner", { timeout: 90_000 }, () => {
     expect(pod.runner.out.match(/got TERM/g)).toHaveLength(1);
   });
 
+  test("says so when its reports keep failing", async () => {
+    const pod = await RunnerPod.start();
+    await pod.killSidecar();
+    await pod.runner.prints(/cannot report to the SDK server at 127.0.0.1:\d+.*refused/);
+  });
+
+  test("fills in only the variables that the container lacks", async () => {
+    const env = { STADION_DEFAULT_PORT: "7", STADION_DEFAULT_TMPDIR: "/a", TMPDIR: "/b", URL: "x:$(PORT)" };
+    const pod = await RunnerPod.start('echo "[$1 $PORT $URL $TMPDIR]"', 30, { args: ["-p$(PORT)"], env });
+    await pod.runner.prints(/\[-p7 7 x:7 \/b]/);
+  });
+
   test("names a command that it cannot start", async () => {
     const result = await run(join(root, "runner"), ["run", "30", "no-such-game"]);
     expect(result).toMatchObject({ code: 127, err: expect.stringContaining("no-such-game") });

@@ -115,7 +115,8 @@ spec:
     {{ $selector }}
   ports:
     - {name: grpc, port: 9357}
-    - {name: http, port: 9358}
+    # A service mesh must not parse these calls: the SDK server separates runs by closing their connections.
+    - {name: http, port: 9358, appProtocol: tcp}
     {{- if $agones.metrics.prometheusEnabled }}
     - {name: metrics, port: 8080}
     {{- end }}

@@ -48,6 +48,9 @@ type Running = Extract<ContainerState, { kind: "running" }>;
 const isShownRunning = ({ status }: Pod, name: string): boolean =>
   status?.containerStatuses?.some((each) => each.name === name && each.state?.running) ?? false;
 
+const gamePortOf = (container: Container | undefined): number | undefined =>
+  container?.ports?.find(({ hostPort }) => hostPort)?.hostPort ?? container?.ports?.[0]?.containerPort;
+
 export class PodContainers {
   readonly #options: PodContainersOptions;
   readonly #specs: ReadonlyMap<string, Container>;
@@ -170,21 +173,24 @@ export class PodContainers {
   #started(container: Container, live: LiveContainer | IdleContainer, startedAt: number): void {
     const { name, startupProbe, readinessProbe, lifecycle } = container;
     const { attempt, events, pod } = this.#options;
-    const { resumesFrom: _, ...view } = this.#views.get(name) ?? { restartCount: 0 };
+    const { resumesFrom, ...view } = this.#views.get(name) ?? { restartCount: 0 };
+    // To a kubelet, all runs of a game are one container.
+    const isContinued = isSupervised(pod(), name) && (view.restartCount > 0 || resumesFrom !== undefined);
+    const hasHook = lifecycle?.postStart && !isContinued;
     this.#views.set(name, {
       ...view,
       state: {
         kind: "running",
         containerID: live.id,
         startedAt,
-        started: !lifecycle?.postStart && (!attempt || startupProbe === undefined),
+        started: !hasHook && (!attempt || startupProbe === undefined),
         ready: !attempt || readinessProbe === undefined,
         failed: false,
       },
     });
-    if (lifecycle?.postStart) void this.#postStart(container, live);
+    if (hasHook) void this.#postStart(container, live);
     this.#watch(name, live);
-    if (this.handlerNames.has(name) || (view.restartCount > 0 && isSupervised(pod(), name))) return;
+    if (this.handlerNames.has(name) || isContinued) return;
     events.started(pod(), `Started container ${name}`);
   }
 
@@ -249,6 +255,7 @@ export class PodContainers {
       run: (this.#views.get(name)?.restartCount ?? 0) + 1,
       graceMs: Math.min(Number(pod().spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000, MAX_TIMER_MS),
       ports: this.#podPorts,
+      gamePort: gamePortOf(this.#specs.get(name)),
       warn: (message) => events.notListening(pod(), message),
       handler: () => this.#live.values().find(({ reportRun }) => reportRun)?.reportRun,
       detached: this.#detaching.signal,
@@ -321,8 +328,9 @@ export class PodContainers {
     const last = { ...end, containerID, startedAt: running?.startedAt };
     const restartCount = (this.#views.get(name)?.restartCount ?? 0) + 1;
     this.#set(name, startsAgain ? { state: NOT_STARTED, restartCount, last } : { state: { kind: "ended", end: last } });
+    const { events, pod } = this.#options;
+    if (!startsAgain && isSupervised(pod(), name)) this.runtimeOf(name).endHooks?.(pod().metadata.uid ?? "", name);
     if (end.exitCode !== 0 && !running?.stopping) {
-      const { events, pod } = this.#options;
       const why = end.message ? `: ${end.message}` : "";
       events.failed(pod(), `Container ${name} exited with code ${end.exitCode}${why}`);
     }
@@ -340,9 +348,14 @@ export class PodContainers {
     const why = state.failed ? `Container ${name} failed its ${check}: stopping it` : `Stopping container ${name}`;
     if (!this.handlerNames.has(name)) events.killing(pod(), why);
     const live = this.#live.get(name);
-    if (live && spec?.lifecycle?.preStop)
-      void this.#runHook(spec, live, "preStop").then((result) => result && live.stop());
-    else live?.stop();
+    const onBypass = (): void =>
+      events.signalNotPassedOn(
+        pod(),
+        `Container ${name}: its script does not pass SIGTERM on, so Kubernetes would kill the game unsaved. Start the game with exec, or set spec.launch.stopSignal.`,
+      );
+    const stop = (): void => live?.stop({ port: gamePortOf(spec), graceMs, onBypass });
+    if (live && spec?.lifecycle?.preStop) void this.#runHook(spec, live, "preStop").then((result) => result && stop());
+    else stop();
   }
 
   kill(name: string): void {

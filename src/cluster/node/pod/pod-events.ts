@@ -20,6 +20,8 @@ export interface PodEvents {
   readonly missingPath: Write;
   /** The port that makes a game ready is taken, or cannot be checked. */
   readonly notListening: Write;
+  /** A game got its stop signal here, but would not on Kubernetes. */
+  readonly signalNotPassedOn: Write;
   /** Keys under `envFrom` are not valid variable names. */
   readonly skippedVariables: Write;
 }
@@ -43,6 +45,7 @@ export function createPodEvents(recorder: EventRecorder): PodEvents {
     hookFailed: { postStart: warnOwner("FailedPostStartHook"), preStop: warnOwner("FailedPreStopHook") },
     missingPath: warnOwner("PathNotFound"),
     notListening: warnOwner("PortNotListening"),
+    signalNotPassedOn: warnOwner("SignalNotPassedOn"),
     skippedVariables: warnOwner("InvalidEnvironmentVariableNames"),
   };
 }

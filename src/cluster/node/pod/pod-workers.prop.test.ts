@@ -184,7 +184,8 @@ class Machine {
       .filter(({ uid }) => !known.has(uid))
       .map(({ uid, container: name }) => ({
         runFile: "",
-        signal: () => void this.containers.exit(uid, name, 137),
+        stop: () => void this.containers.exit(uid, name, 137),
+        kill: () => void this.containers.exit(uid, name, 137),
         ended: Promise.resolve(undefined),
       }));
   }

@@ -8,7 +8,7 @@ import { MAX_TIMER_MS } from "./decide-pod.ts";
 import { killTimeOf } from "./decide-restart.ts";
 import type { PodWorker } from "./pod-worker.ts";
 
-export type Leftover = Pick<HostProcess, "runFile" | "signal" | "ended">;
+export type Leftover = Pick<HostProcess, "runFile" | "stop" | "kill" | "ended">;
 
 export class PodWorkers {
   readonly #create: (pod: Pod, gone: () => void) => PodWorker;
@@ -85,8 +85,9 @@ export class PodWorkers {
 
   async #stopLeftover(leftover: Leftover, graceMs: number, clock: Clock): Promise<void> {
     this.#leftovers.set(leftover, clock.now() + graceMs);
-    leftover.signal(graceMs > 0 ? "SIGTERM" : "SIGKILL");
-    const cancel = clock.after(Math.min(graceMs, MAX_TIMER_MS), () => leftover.signal("SIGKILL"));
+    if (graceMs > 0) leftover.stop({ graceMs });
+    else leftover.kill();
+    const cancel = clock.after(Math.min(graceMs, MAX_TIMER_MS), () => leftover.kill());
     await leftover.ended;
     cancel();
     this.#leftovers.delete(leftover);
@@ -101,7 +102,7 @@ export class PodWorkers {
   /** Cuts a shutdown short. */
   endGracePeriods(): void {
     for (const worker of this.list()) worker.endGracePeriod();
-    for (const leftover of this.#leftovers.keys()) leftover.signal("SIGKILL");
+    for (const leftover of this.#leftovers.keys()) leftover.kill();
   }
 
   /** True while any container that is being stopped has time left. */

@@ -14,6 +14,8 @@ export interface Supervision {
   readonly graceMs: number;
   /** Of all containers of the pod. */
   readonly ports?: readonly ContainerPort[];
+  /** On which the game listens, unless a `Launch` names a port. */
+  readonly gamePort?: number | undefined;
   /** Undefined while the handler is not running. */
   readonly handler: () => ReportRun | undefined;
   /** Says why the game's port does not make it ready. */
@@ -54,12 +56,14 @@ export function awaitLaunch(idle: IdleContainer, supervision: Supervision): Live
 
 /** The container counts as running until the handler has decided. One that the agent stops does not start again. */
 export function supervise(live: LiveContainer, supervision: Supervision): LiveContainer {
-  const { graceMs, clock } = supervision;
+  const { ports = [], clock } = supervision;
   const { run = supervision.run, graceSeconds, port } = live.launch ?? {};
+  const graceMs = graceSeconds === undefined ? supervision.graceMs : graceSeconds * 1000;
+  const gamePort = ports.find(({ containerPort }) => containerPort === port)?.hostPort || port || supervision.gamePort;
   const [stopping, exited, halted] = [new AbortController(), new AbortController(), new AbortController()];
   // Many games take a second signal as an order to quit without saving.
   const stop = (): void => {
-    if (!stopping.signal.aborted) live.stop();
+    if (!stopping.signal.aborted) live.stop({ port: gamePort, graceMs });
     stopping.abort();
   };
   // A game may finish loading before it stops. It must not be offered to players.
@@ -69,7 +73,7 @@ export function supervise(live: LiveContainer, supervision: Supervision): LiveCo
   void orderAfterHolds({ run }, exited.signal, supervision).then((order) => {
     if (order !== "stop") return;
     stop();
-    cancelKill = clock.after(graceSeconds === undefined ? graceMs : graceSeconds * 1000, () => live.kill());
+    cancelKill = clock.after(graceMs, () => live.kill());
   });
   const decide = async (end: ContainerEnd): Promise<ContainerEnd> => {
     exited.abort();
@@ -110,9 +114,14 @@ function reportPort(
   const signal = AbortSignal.any([until, accepted.signal, supervision.detached]);
   const listening: string[] = [];
   const watch = async (protocol: string, hostPort: number): Promise<void> => {
-    await live.waitForPort?.({ port: hostPort, protocol, log: warn, signal });
+    const socket = await live.waitForPort?.({ port: hostPort, protocol, log: warn, signal });
+    await live.watchGame?.(hostPort, supervision.graceMs);
     listening.push(`${protocol}/${port}`);
-    await orderFor({ run, listening }, signal, supervision);
+    await orderFor(
+      { run, listening, ...(socket?.isLoopback && { loopback: [`${protocol}/${port}`] }) },
+      signal,
+      supervision,
+    );
     accepted.abort();
   };
   for (const { containerPort, hostPort, protocol = "TCP" } of ports)

@@ -7,16 +7,22 @@ import type { Container } from "#api/core/pod.ts";
 import { expandVariables } from "#api/core/variables.ts";
 import type { ExecCommand } from "../container-runtime.ts";
 import { findExecutable } from "./find-executable.ts";
-import { contextFileOf, type ProcessHost, type SpawnRequest } from "./process-host.ts";
+import { contextFileOf, hooksFileOf, type ProcessHost, type SpawnRequest } from "./process-host.ts";
 
-type ExecContext = Pick<SpawnRequest, "environment" | "workingDirectory" | "user">;
+type ExecContext = Pick<SpawnRequest, "environment" | "workingDirectory" | "user"> & {
+  readonly outlastsRun?: boolean;
+};
 
-export async function saveExecContext(container: Container, request: SpawnRequest): Promise<void> {
+export async function saveExecContext(
+  container: Container,
+  request: SpawnRequest,
+  outlastsRun: boolean,
+): Promise<void> {
   const { livenessProbe, readinessProbe, startupProbe, lifecycle } = container;
   const actions = [livenessProbe, readinessProbe, startupProbe, lifecycle?.postStart, lifecycle?.preStop];
   if (!actions.some((action) => action?.exec)) return;
   const { runFile, environment, workingDirectory, user } = request;
-  const context: ExecContext = { environment, workingDirectory, user };
+  const context: ExecContext = { environment, workingDirectory, user, outlastsRun };
   await writeFile(contextFileOf(runFile), JSON.stringify(context), { mode: 0o600 });
 }
 
@@ -26,6 +32,6 @@ export function containerExec(host: ProcessHost, runFile: string): ExecCommand {
     const { environment, workingDirectory } = context;
     const [program = "", ...args] = expand ? words.map((word) => expandVariables(word, environment)) : words;
     const command = [await findExecutable(program, workingDirectory, environment.PATH ?? ""), ...args];
-    return host.exec({ ...context, runFile, command }, signal);
+    return host.exec({ ...context, runFile: context.outlastsRun ? hooksFileOf(runFile) : runFile, command }, signal);
   };
 }

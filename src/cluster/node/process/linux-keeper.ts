@@ -1,10 +1,14 @@
 /** The keeper of a run on Linux: its shell script, and how the agent stops the command below it. */
-import { constants, writeFile } from "node:fs/promises";
+import { closeSync, constants, openSync, writeSync } from "node:fs";
 import type { Clock } from "#runtime/clock.ts";
-import { isRunning, sendSignal } from "#runtime/processes.ts";
-import { childrenOf, pollUntil, WRAPPER_NAME } from "#runtime/stop-processes.ts";
-import { commandLineOf, firstChild, isAlive, isSuspended, nameOf } from "./proc-files.ts";
-import { type HostProcess, type ProcessEnd, type ProcessIdentity, type Signal, stdinFileOf } from "./process-host.ts";
+import { WRAPPER_NAME } from "#runtime/games/child-game.ts";
+import { childrenOf, type ProcessTree } from "#runtime/games/process-tree.ts";
+import { pollUntil, type StopOptions, type StopRequest, stopGame } from "#runtime/games/stop-game.ts";
+import { GAME_LOST, GAME_LOST_CODE, sightGame, untilGameIsLost } from "#runtime/games/watch-game.ts";
+import { commandLineOf, firstChild, isAlive, isSuspended, nameOf, type ProcessIdentity } from "#runtime/proc-files.ts";
+import { sendSignal } from "#runtime/processes.ts";
+import { type HostProcess, notesFileOf, type ProcessEnd, stdinFileOf } from "./process-host.ts";
+import { addNote, logToRun, type RunNote, readNotes } from "./run-files.ts";
 
 export const RUN_VARIABLE = "STADION_RUN";
 export const KEEPER_NAME = "stadion-keeper";
@@ -14,8 +18,8 @@ const HOLD_TRAP = "trap stadion_hold=yes ALRM";
 
 /**
  * The keeper traps signals instead of ignoring them, so that the child gets the default handlers. The subshell keeps the
- * keeper's own messages, such as "Terminated", out of the log. If a held command dies of SIGTERM, the keeper suspends itself
- * until the agent has stopped the orphans. If the exit file cannot be written, the keeper exits with the child's code.
+ * keeper's own messages, such as "Terminated", out of the log. When a held command exits, the keeper suspends itself until
+ * the agent has stopped the rest. If the exit file cannot be written, the keeper exits with the child's code.
  */
 export const KEEPER = `trap : HUP INT QUIT TERM USR1 USR2
 stadion_hold=
@@ -23,19 +27,24 @@ ${HOLD_TRAP}
 exec 3>&2 2>/dev/null
 (exec "$@" 2>&3 3>&-)
 s=$?
-[ "$stadion_hold$s" = yes143 ] && kill -STOP $$
+[ "$stadion_hold" ] && { echo '{"exitCode":'$s'}' >>"${notesFileOf(`$${RUN_VARIABLE}`)}"; kill -STOP $$; }
 echo $s >"$${RUN_VARIABLE}.exit" && kill -KILL 0
 exit $s`;
 
-const START_POLL_MS = 10;
+/** After this time, the command is assumed to have started. */
+const START_MS = 5000;
+const RETRY_MS = 500;
+const KILLED = 137;
+/** The keeper of an earlier release suspends itself only after this code, and does not note it. */
+const TERMINATED = 143;
 
 export interface RunProcessOptions {
   readonly runFile: string;
   /** The keeper's. */
   readonly identity: ProcessIdentity;
   readonly ended: Promise<ProcessEnd | undefined>;
-  /** Stops the orphans of a process group, and resolves once they have exited. Never rejects. */
-  readonly stopOrphansOf: (group: number) => Promise<void>;
+  /** The processes that have the run's variable. Never rejects. */
+  readonly marked: () => Promise<readonly number[]>;
   readonly clock: Clock;
 }
 
@@ -44,108 +53,133 @@ export class RunProcess implements HostProcess {
   readonly identity: ProcessIdentity;
   readonly ended: Promise<ProcessEnd | undefined>;
 
-  readonly #options: RunProcessOptions;
-  /** Checks remaining before the command is assumed to have started. */
-  #checksLeft = 500;
-  #wasKilled = false;
-  #isReleasing = false;
-  /** The command's children when this agent asked it to stop. */
-  #children: readonly number[] | undefined;
+  readonly #clock: Clock;
+  readonly #tree: ProcessTree;
+  /** Aborts when a stop begins, or the run ends. */
+  readonly #playing = new AbortController();
+  #killedWith: number | undefined;
+  #isWatched = false;
 
-  constructor(options: RunProcessOptions) {
-    this.#options = options;
-    this.runFile = options.runFile;
-    this.identity = options.identity;
-    // A keeper that was killed has written no exit file.
-    this.ended = options.ended.then(
-      (end) => end ?? (this.#wasKilled ? { exitCode: 137, finishedAt: options.clock.now() } : undefined),
-    );
+  constructor({ runFile, identity, ended, marked, clock }: RunProcessOptions) {
+    this.runFile = runFile;
+    this.identity = identity;
+    this.#clock = clock;
+    this.#tree = {
+      first: () => this.mainProcess(),
+      exitCode: () => (this.#isHeld() ? (this.#noted("exitCode") ?? TERMINATED) : undefined),
+      others: async () => (await marked()).filter((pid) => pid !== identity.pid),
+    };
+    this.ended = ended.then((end) => {
+      this.#playing.abort();
+      // A keeper that was killed has written no exit file.
+      const wasKilled = this.#killedWith && (end?.exitCode ?? KILLED) === KILLED;
+      return wasKilled ? { exitCode: this.#killedWith as number, finishedAt: clock.now() } : end;
+    });
   }
 
-  /** Any signal but SIGKILL is delayed until the command has started. */
-  signal(name: Signal): void {
-    if (!isAlive(this.identity)) return;
-    if (name === "SIGKILL") this.#wasKilled = sendSignal(-this.identity.pid, name);
-    else if (!this.#hasBegun()) this.#options.clock.after(START_POLL_MS, () => this.signal(name));
-    else if (name === "SIGTERM") this.#terminate();
-    else for (const main of childrenOf(this.identity.pid)) sendSignal(main, name);
+  /** Carries on with what an earlier agent had begun. */
+  resume(): void {
+    const [stop, watch] = [this.#noted("stop"), this.#noted("watch")];
+    if (stop || this.#isHeld()) this.stop(stop ?? {});
+    else if (watch) this.#follow(watch);
   }
 
-  write(text: string): void {
-    // Without a reader, a named pipe would block the call.
-    writeFile(stdinFileOf(this.runFile), text, { flag: constants.O_WRONLY | constants.O_NONBLOCK }).catch(() => {});
+  stop(request: StopRequest, onBypass?: () => void): void {
+    if (this.#playing.signal.aborted) return;
+    this.#playing.abort();
+    const entries = new Set(readNotes(this.runFile).map(({ asked }) => asked));
+    const asked = {
+      has: (entry: string): boolean => entries.has(entry),
+      add: (entry: string): void => {
+        entries.add(entry);
+        addNote(this.runFile, { asked: entry });
+      },
+    };
+    addNote(this.runFile, { stop: request });
+    // Reading /proc fails while the agent has no descriptors left.
+    const attempt = (): void =>
+      void this.#stop(request, { asked, onBypass }).catch(() => this.#clock.after(RETRY_MS, attempt));
+    attempt();
   }
 
-  #terminate(): void {
-    const { identity } = this;
-    const [main] = childrenOf(identity.pid);
-    // The wrapper of an earlier release does not forward SIGTERM, and its keeper cannot be held.
-    if (main === undefined || !canBeHeld(identity.pid)) {
-      if (!isSuspended(identity)) sendSignal(-identity.pid, "SIGTERM");
-      return;
+  async #stop(request: StopRequest, options: Pick<StopOptions, "asked" | "onBypass">): Promise<void> {
+    const [{ identity, runFile }, clock] = [this, this.#clock];
+    const isOver = (): boolean => !isAlive(identity) || this.#isHeld();
+    await pollUntil(() => isOver() || hasCommand(identity.pid), clock, START_MS);
+    if (!isAlive(identity)) return;
+    // The keeper of the first releases cannot be held, and their wrapper does not forward SIGTERM.
+    const canBeHeld = commandLineOf(identity.pid)[2]?.includes(HOLD_TRAP);
+    if (canBeHeld) sendSignal(identity.pid, "SIGALRM");
+    if (!canBeHeld || childrenOf(identity.pid).some(hasOldWrapper)) {
+      sendSignal(-identity.pid, request.signal ?? "SIGTERM");
+      await pollUntil(isOver, clock);
     }
-    this.#children = childrenOf(main);
-    const mayLeaveOrphans = this.#children.length > 0;
-    if (mayLeaveOrphans) sendSignal(identity.pid, "SIGALRM");
-    sendSignal(mayLeaveOrphans && hasOldWrapper(main) ? -identity.pid : main, "SIGTERM");
-    if (mayLeaveOrphans) void pollUntil(() => this.releaseIfHeld() || !isAlive(identity), this.#options.clock);
+    const log = (message: string): void => logToRun(runFile, message);
+    await stopGame(request, { ...options, tree: this.#tree, clock, log, write: (text) => this.#write(text) });
+    await pollUntil(isOver, clock);
+    if (isAlive(identity)) sendSignal(identity.pid, "SIGCONT");
   }
 
-  /** If the keeper has suspended itself, stops the orphans and then lets it finish. Returns whether it had. */
-  releaseIfHeld(): boolean {
-    const { identity } = this;
-    // A user may have suspended the whole group, in which case the command still exists.
-    if (this.#isReleasing || !isSuspended(identity) || childrenOf(identity.pid).length > 0) return this.#isReleasing;
-    this.#isReleasing = true;
-    // Finding the orphans scans all processes, which a wrapper or a script that waits for its game makes unnecessary.
-    const hasOrphans = this.#children?.some(isRunning) ?? true;
-    const stopped = hasOrphans ? this.#options.stopOrphansOf(identity.pid) : Promise.resolve();
-    void stopped.then(() => isAlive(identity) && sendSignal(identity.pid, "SIGCONT"));
-    return true;
+  kill(exitCode: number = KILLED): void {
+    if (isAlive(this.identity) && sendSignal(-this.identity.pid, "SIGKILL")) this.#killedWith ??= exitCode;
   }
 
-  #hasBegun(): boolean {
-    if (this.#checksLeft === 0) return true;
-    const begun = hasCommand(this.identity.pid);
-    this.#checksLeft = begun ? 0 : this.#checksLeft - 1;
-    return begun;
+  async watch(port: number, graceMs: number): Promise<void> {
+    const sighting = await sightGame({ tree: this.#tree, port });
+    if (!sighting || this.#isWatched) return;
+    const watch = { ...sighting, port, graceMs };
+    addNote(this.runFile, { watch });
+    this.#follow(watch);
+  }
+
+  #follow(watch: NonNullable<RunNote["watch"]>): void {
+    this.#isWatched = true;
+    const { signal } = this.#playing;
+    untilGameIsLost(watch, { ...watch, tree: this.#tree, clock: this.#clock, signal }).then(
+      () => {
+        logToRun(this.runFile, GAME_LOST);
+        this.kill(GAME_LOST_CODE);
+      },
+      () => signal.aborted || this.#follow(watch),
+    );
   }
 
   mainProcess(): number | undefined {
     return isAlive(this.identity) ? firstChild(this.identity.pid) : undefined;
   }
+
+  #write(text: string): void {
+    // Without a reader, a named pipe would block the call.
+    const input = openSync(stdinFileOf(this.runFile), constants.O_WRONLY | constants.O_NONBLOCK);
+    try {
+      writeSync(input, text);
+    } finally {
+      closeSync(input);
+    }
+  }
+
+  /** A user may have suspended the whole group, in which case the command still exists. */
+  #isHeld(): boolean {
+    return isSuspended(this.identity) && childrenOf(this.identity.pid).length === 0;
+  }
+
+  #noted<K extends keyof RunNote>(key: K): RunNote[K] | undefined {
+    return readNotes(this.runFile).find((note) => key in note)?.[key];
+  }
 }
 
-/** Whether the game runs below a user's copy of the wrapper of an earlier release. False if that cannot be read. */
+/** Whether the game runs below a user's copy of the wrapper of an earlier release. */
 function hasOldWrapper(main: number): boolean {
   const treeOf = (pid: number): number[] => [pid, ...childrenOf(pid).flatMap(treeOf)];
   const isWrapper = (pid: number): boolean =>
     commandLineOf(pid).some((word) => /^--ready-on-(log|port)(=|$)/.test(word));
-  try {
-    const wrappers = treeOf(main).filter(isWrapper);
-    // A launcher can have the wrapper's arguments too.
-    return wrappers.length > 0 && !wrappers.some((pid) => nameOf(pid) === WRAPPER_NAME);
-  } catch {
-    return false;
-  }
+  const wrappers = treeOf(main).filter((pid) => isWrapper(pid) && childrenOf(pid).length > 0);
+  // A launcher can have the wrapper's arguments too.
+  return wrappers.length > 0 && !wrappers.some((pid) => nameOf(pid) === WRAPPER_NAME);
 }
 
-/** False if the command line cannot be read. */
-function canBeHeld(keeper: number): boolean {
-  try {
-    return commandLineOf(keeper)[2]?.includes(HOLD_TRAP) === true;
-  } catch {
-    return false;
-  }
-}
-
-/** Whether a keeper has started its command. False if that cannot be read. */
 function hasCommand(keeper: number): boolean {
-  try {
-    const child = firstChild(keeper);
-    // Until it calls exec, the child has the keeper's command line.
-    return child !== undefined && commandLineOf(child)[3] !== KEEPER_NAME;
-  } catch {
-    return false;
-  }
+  const child = firstChild(keeper);
+  // Until it calls exec, the child has the keeper's command line.
+  return child !== undefined && commandLineOf(child)[3] !== KEEPER_NAME;
 }

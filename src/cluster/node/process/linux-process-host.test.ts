@@ -17,12 +17,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { systemClock } from "#runtime/clock.ts";
-import { WRAPPER_NAME } from "#runtime/stop-processes.ts";
+import { WRAPPER_NAME } from "#runtime/games/child-game.ts";
+import { isAlive, processesWith, readStat } from "#runtime/proc-files.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { LAUNCHERS } from "#tests/process-harness/launchers.ts";
 import { killAll } from "#tests/process-harness/processes.ts";
 import { createLinuxProcessHost } from "./linux-process-host.ts";
-import { isAlive, processesWith, readStat } from "./proc-files.ts";
 import { exitFileOf, type HostProcess, logFileOf, type ProcessHost, stdinFileOf } from "./process-host.ts";
 
 const sh = "/bin/sh";
@@ -73,7 +73,7 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
   test("can trap a signal and choose their exit code", async () => {
     const game = await start('trap "echo bye; exit 5" TERM; echo up; while :; do sleep 0.05; done');
     await waitForLog(game, "up");
-    game.signal("SIGTERM");
+    game.stop({});
     expect((await game.ended)?.exitCode).toBe(5);
     expect(logOf(game)).toContain("bye");
   });
@@ -81,9 +81,9 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
   test("that ignore SIGTERM below a launcher keep the run alive until it is killed", async () => {
     const game = await start(`sh -c 'trap "echo ignored" TERM; echo up; ${WAIT}'; :`);
     await waitForLog(game, "up");
-    game.signal("SIGTERM");
+    game.stop({});
     await waitForLog(game, "ignored");
-    game.signal("SIGKILL");
+    game.kill();
     expect((await game.ended)?.exitCode).toBe(137);
     await waitForNoProcesses();
   });
@@ -91,7 +91,7 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
   test.each(LAUNCHERS)("are stopped and can save below $name", async ({ script, log, exitCode }) => {
     const game = await start(script);
     await waitForLog(game, "up");
-    game.signal("SIGTERM");
+    game.stop({});
     expect([(await game.ended)?.exitCode, logOf(game)]).toEqual([exitCode, log]);
     await waitForNoProcesses();
   });
@@ -107,7 +107,7 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
       "--ready-on-log=up",
     ]);
     await waitForLog(game, "up");
-    game.signal("SIGTERM");
+    game.stop({});
     expect((await game.ended)?.exitCode).toBe(exitCode);
   });
 
@@ -118,7 +118,7 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
     host = createLinuxProcessHost({ clock: systemClock, shell: slow });
     const game = await start("exec sleep 100");
     await waitForLog(game, "up");
-    game.signal("SIGTERM");
+    game.stop({});
     expect((await game.ended)?.exitCode).toBe(143);
   });
 
@@ -128,7 +128,8 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
   ] as const)("that are ended by %s report exit code %i", async (signal, code) => {
     const game = await start("echo up; exec sleep 100");
     await waitForLog(game, "up");
-    game.signal(signal);
+    if (signal === "SIGKILL") game.kill();
+    else game.stop({ signal });
     expect((await game.ended)?.exitCode).toBe(code);
     await waitForNoProcesses();
   });
@@ -202,7 +203,7 @@ describe.skipIf(process.platform !== "linux")("processes on Linux", () => {
     expect(await exec("sleep 100 & echo $A >&2; exit 3")).toEqual({ exitCode: 3, output: "b\n" });
     abort.abort();
     expect((await hanging).exitCode).toBe(137);
-    game.signal("SIGTERM");
+    game.stop({});
     await waitForNoProcesses();
   });
 
@@ -225,7 +226,7 @@ describe.skipIf(process.platform !== "linux")("a restarted agent", () => {
     expect([...found.keys()]).toEqual([game.runFile]);
     const adopted = found.get(game.runFile);
     expect(adopted?.identity).toEqual(game.identity);
-    adopted?.signal("SIGTERM");
+    adopted?.stop({});
     expect((await adopted?.ended)?.exitCode).toBe(143);
   });
 
@@ -234,16 +235,31 @@ describe.skipIf(process.platform !== "linux")("a restarted agent", () => {
     await kill(agent);
     const [first] = (await createLinuxProcessHost({ clock: new FakeClock() }).recover(folder)).values();
     await waitForLog(first as HostProcess, "up");
-    first?.signal("SIGTERM");
+    first?.stop({});
+    await eventually(() => expect(first?.mainProcess()).toBeUndefined());
     const [game] = (await host.recover(folder)).values();
     expect((await game?.ended)?.exitCode).toBe(143);
     expect(logOf(game as HostProcess)).toBe("up\nsaved\n");
   });
 
+  test("does not repeat a request to stop", async () => {
+    const script = `trap 'echo asked' TERM; echo up; until [ -e done ]; do sleep 0.05; done`;
+    await kill(await agentProcess([script]));
+    const [first] = (await createLinuxProcessHost({ clock: new FakeClock() }).recover(folder)).values();
+    await waitForLog(first as HostProcess, "up");
+    first?.stop({});
+    await waitForLog(first as HostProcess, "asked");
+    const [game] = (await host.recover(folder)).values();
+    game?.stop({});
+    await systemClock.sleep(500);
+    writeFileSync(join(folder, "done"), "");
+    expect([(await game?.ended)?.exitCode, logOf(game as HostProcess)]).toEqual([0, "up\nasked\n"]);
+  });
+
   test("reports the exit code of an adopted process that it kills", async () => {
     await kill(await agentProcess(["exec sleep 100"]));
     const [game] = (await host.recover(folder)).values();
-    game?.signal("SIGKILL");
+    game?.kill();
     expect((await game?.ended)?.exitCode).toBe(137);
   });
 
@@ -260,7 +276,7 @@ describe.skipIf(process.platform !== "linux")("a restarted agent", () => {
     });
     await eventually(() => readFileSync(join(folder, "up")));
     const game = (await host.recover(folder)).get(runFile);
-    game?.signal("SIGTERM");
+    game?.stop({});
     expect((await game?.ended)?.exitCode).toBe(7);
   });
 
@@ -315,7 +331,7 @@ describe.skipIf(process.platform !== "linux")("a restarted agent", () => {
     expect((await recover(copy)).size).toBe(0);
     const found = (await recover(moved)).get(join(moved, "0"));
     expect(found?.identity).toEqual(game.identity);
-    found?.signal("SIGTERM");
+    found?.stop({});
     await found?.ended;
     await waitForNoProcesses();
   });

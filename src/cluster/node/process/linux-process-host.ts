@@ -9,21 +9,28 @@
  */
 import { basename, dirname, join } from "node:path";
 import type { Clock } from "#runtime/clock.ts";
+import {
+  commandLineOf,
+  isAlive,
+  type ProcessIdentity,
+  processesWith,
+  readStat,
+  stdoutPathOf,
+  variableOfAll,
+} from "#runtime/proc-files.ts";
 import { sendSignal } from "#runtime/processes.ts";
-import { stopOrphans } from "#runtime/stop-processes.ts";
 import { Rounds } from "../rounds.ts";
 import { KEEPER, KEEPER_NAME, RUN_VARIABLE, RunProcess } from "./linux-keeper.ts";
-import { commandLineOf, isAlive, orphansByGroup, processesWith, readStat, stdoutPathOf } from "./proc-files.ts";
 import {
   type ExecRequest,
   type ExecResult,
   type HostCapabilities,
   type HostProcess,
+  isHooksFile,
   logFileOf,
   NO_ISOLATION,
   type ProcessEnd,
   type ProcessHost,
-  type ProcessIdentity,
   type SpawnRequest,
   stdinFileOf,
 } from "./process-host.ts";
@@ -65,13 +72,11 @@ class LinuxProcessHost implements ProcessHost {
   /** Maps `STADION_RUN` to the current run file for runs whose folder was moved. Their keepers cannot write an exit file. */
   readonly #moved = new Map<string, string>();
   readonly #toSweep = new Set<string>();
-  /** The run of each process that recent sweeps have seen. */
+  /** The run of each process that recent scans have seen, or "" if it has none. */
   #known = { until: Number.NEGATIVE_INFINITY, runs: new Map<number, string>() };
-  readonly #sweeps = new Rounds(() => this.#sweepQueued());
-  #orphans: ReadonlyMap<number, readonly number[]> = new Map();
-  readonly #orphanScans = new Rounds(async () => {
-    this.#orphans = await this.#scan(orphansByGroup);
-  });
+  /** The runs whose processes the next scan collects. */
+  #wanted = new Map<string, number[]>();
+  readonly #scans = new Rounds(() => this.#scan());
   #polling = false;
   readonly #starter = new ProcessStarter();
 
@@ -103,12 +108,7 @@ class LinuxProcessHost implements ProcessHost {
   }
 
   #runProcess(runFile: string, identity: ProcessIdentity, ended: HostProcess["ended"]): RunProcess {
-    const clock = this.#clock;
-    const stopOrphansOf = async (group: number): Promise<void> => {
-      await this.#orphanScans.next();
-      await stopOrphans(this.#orphans.get(group) ?? [], "SIGTERM", clock);
-    };
-    return new RunProcess({ runFile, identity, ended, stopOrphansOf, clock });
+    return new RunProcess({ runFile, identity, ended, marked: () => this.#processesOf(runFile), clock: this.#clock });
   }
 
   exec(
@@ -141,7 +141,7 @@ class LinuxProcessHost implements ProcessHost {
       // Until it calls exec, the keeper's child has the same command line, but it leads no group.
       if (keeper?.group === pid) found.set(value, this.#adopt(value, { pid, startTime: keeper.startTime }));
     }
-    for (const { pid, value } of members) if (!found.has(value)) sendSignal(pid, "SIGKILL");
+    for (const { pid, value } of members) if (!found.has(value) && !isHooksFile(value)) sendSignal(pid, "SIGKILL");
     return found;
   }
 
@@ -154,6 +154,7 @@ class LinuxProcessHost implements ProcessHost {
     const adopted = this.#runProcess(runFile, identity, promise);
     this.#adopted.set(adopted, () => void this.#afterEnd(runFile).then(resolve));
     this.#pollAdopted();
+    adopted.resume();
     return adopted;
   }
 
@@ -164,8 +165,6 @@ class LinuxProcessHost implements ProcessHost {
     this.#clock.after(ADOPTED_POLL_MS, () => {
       this.#polling = false;
       for (const [adopted, ended] of this.#adopted) {
-        // An earlier agent may have exited in the middle of a stop.
-        adopted.releaseIfHeld();
         if (isAlive(adopted.identity)) continue;
         this.#adopted.delete(adopted);
         ended();
@@ -195,35 +194,39 @@ class LinuxProcessHost implements ProcessHost {
     });
   }
 
-  /** Kills every process of the run. One scan serves all runs that were queued before it began. */
-  killStrays(runFile: string): Promise<void> {
-    this.#toSweep.add(runFile);
-    return this.#sweeps.next();
+  /** Kills every process of the run, and of the runs that wait for a sweep. */
+  async killStrays(runFile: string): Promise<void> {
+    const runs = [...this.#toSweep.add(runFile)];
+    this.#toSweep.clear();
+    for (const pid of (await Promise.all(runs.map((each) => this.#processesOf(each)))).flat())
+      sendSignal(pid, "SIGKILL");
   }
 
-  async #sweepQueued(): Promise<void> {
-    const runs = new Set(this.#toSweep);
-    this.#toSweep.clear();
+  /** One scan serves all runs that were asked for before it began. */
+  async #processesOf(runFile: string): Promise<readonly number[]> {
+    const pids = this.#wanted.get(runFile) ?? [];
+    this.#wanted.set(runFile, pids);
+    await this.#scans.next();
+    return pids;
+  }
+
+  /** Retries until it succeeds, because callers rely on no process being left. */
+  async #scan(): Promise<void> {
+    const wanted = this.#wanted;
+    this.#wanted = new Map();
     const now = this.#clock.monotonic();
     if (now >= this.#known.until) this.#known = { until: now + KNOWN_RUNS_MS, runs: new Map() };
     const known = this.#known.runs;
-    // A reused server waits for this after each match, so it must not read every other game again.
-    const isOfOtherRun = (pid: number): boolean => known.has(pid) && !runs.has(known.get(pid) ?? "");
-    const members = await this.#scan(() => processesWith(RUN_VARIABLE, isOfOtherRun));
-    for (const { pid, value } of this.#withCurrentPaths(members)) {
-      if (runs.has(value)) sendSignal(pid, "SIGKILL");
-      else known.set(pid, value);
-    }
-  }
-
-  /** Retries until the scan succeeds, because callers rely on no process being left. */
-  async #scan<T>(read: () => Promise<T>): Promise<T> {
+    // A reused server waits for this after each match, so it must not read every other process again.
+    const isOfOtherRun = (pid: number): boolean => known.has(pid) && !wanted.has(known.get(pid) ?? "");
     for (;;) {
-      try {
-        return await read();
-      } catch {
-        await this.#clock.sleep(SWEEP_RETRY_MS);
+      const all = await variableOfAll(RUN_VARIABLE, isOfOtherRun).catch(() => undefined);
+      for (const { pid, value } of this.#withCurrentPaths(all ?? [])) {
+        known.set(pid, value);
+        wanted.get(value)?.push(pid);
       }
+      if (all) return;
+      await this.#clock.sleep(SWEEP_RETRY_MS);
     }
   }
 

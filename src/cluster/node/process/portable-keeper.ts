@@ -9,10 +9,10 @@ import { rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { holdSocket, listen } from "#net/http/listen.ts";
 import { systemClock } from "#runtime/clock.ts";
+import { ChildGame } from "#runtime/games/child-game.ts";
 import { exitCodeOf, killTree } from "#runtime/processes.ts";
-import { stopChild } from "#runtime/stop-processes.ts";
 import { exitFileOf, keeperFileOf, type SpawnRequest } from "./process-host.ts";
-import type { KeeperRecord } from "./run-files.ts";
+import { type KeeperRecord, logToRun, readNotes } from "./run-files.ts";
 
 export type KeeperRequest = SpawnRequest & Pick<KeeperRecord, "socket">;
 export type KeeperResponse = KeeperRecord | { readonly error: string };
@@ -41,15 +41,24 @@ async function run({ runFile, socket, command, environment, workingDirectory, st
   if (child.pid === undefined) throw (await once(child, "error"))[0];
   const input = child.stdin?.on("error", () => {});
   server.on("connection", (agent) => agent.on("data", (chunk) => input?.write(chunk)));
-  let stopped: Promise<void> | undefined;
-  process.on("SIGTERM", () => {
-    if (stopped) child.kill("SIGTERM");
-    stopped ??= stopChild(child, "SIGTERM", systemClock);
+  const game = new ChildGame(child, {
+    marker: ["STADION_RUN", runFile],
+    clock: systemClock,
+    log: (message) => logToRun(runFile, message),
+    write: (text) => input?.write(text),
   });
-  const record: KeeperRecord = { runFile, socket, keeperPid: process.pid, mainPid: child.pid, forwardsStop: true };
+  process.on("SIGTERM", () => game.stop(readNotes(runFile).findLast((note) => note.stop)?.stop ?? {}));
+  const record: KeeperRecord = {
+    runFile,
+    socket,
+    keeperPid: process.pid,
+    mainPid: child.pid,
+    forwardsStop: true,
+    readsNotes: true,
+  };
   writeFileSync(keeperFileOf(runFile), JSON.stringify(record), { mode: 0o600 });
   const [[code, signal]] = await Promise.all([once(child, "exit"), respond(record)]);
-  await stopped;
+  await game.finish();
   // Windows' exit codes are unsigned, and those of the Pod API are signed.
   writeFileSync(exitFileOf(runFile), `${exitCodeOf(code, signal) | 0}\n`);
   rmSync(keeperFileOf(runFile), { force: true });

@@ -25,7 +25,7 @@ beforeEach(() => {
 });
 afterEach(async () => {
   for (const run of started.splice(0)) {
-    run.signal("SIGKILL");
+    run.kill();
     await run.ended;
   }
   rmSync(root, { recursive: true, force: true });
@@ -72,7 +72,8 @@ test.each([
 ] as const)("%s ends the command and its children with code %i", async (signal, exitCode) => {
   const run = await start({ ...request("sleep 100 & echo $!; read line"), stdin: true });
   const child = await loggedPid();
-  run.signal(signal);
+  if (signal === "SIGKILL") run.kill();
+  else run.stop({ signal });
   expect(await run.ended).toMatchObject({ exitCode });
   await exits(child);
 });
@@ -80,7 +81,7 @@ test.each([
 test.each(LAUNCHERS)("stops a game and lets it save below $name", async ({ script, log: expected, exitCode }) => {
   const run = await start(request(script));
   await eventually(() => expect(log()).toBe("up\n"));
-  run.signal("SIGTERM");
+  run.stop({});
   expect([(await run.ended)?.exitCode, log()]).toEqual([exitCode, expected]);
 });
 
@@ -125,7 +126,7 @@ test("adopts a run whose agent died, and stops it gracefully", async () => {
   await eventually(() => expect(existsSync(join(root, "up"))).toBe(true));
   const run = (await host.recover(folder)).get(runFile);
   expect(run?.mainProcess()).toBe(mainPid);
-  run?.signal("SIGTERM");
+  run?.stop({});
   expect(await run?.ended).toMatchObject({ exitCode: 5 });
 });
 
@@ -152,8 +153,8 @@ test("ignores corrupt records, and stale ones whose pid has been reused", async 
 test("the next agent can write to a run's input, and send it another signal than SIGTERM", async () => {
   await start({ ...request('trap "exit 7" INT; read line; echo "$line"; while :; do sleep 0.05; done'), stdin: true });
   const adopted = (await host.recover(folder)).get(runFile);
-  adopted?.write("save\n");
+  adopted?.stop({ command: ["save"] });
   await eventually(() => expect(log()).toBe("save\n"));
-  adopted?.signal("SIGINT");
+  adopted?.stop({ signal: "SIGINT" });
   expect(await adopted?.ended).toMatchObject({ exitCode: 7 });
 });

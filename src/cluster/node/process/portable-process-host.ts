@@ -29,7 +29,7 @@ import {
   SpawnError,
   type SpawnRequest,
 } from "./process-host.ts";
-import { hasLog, type KeeperRecord, readEnd, readKeeperRecords } from "./run-files.ts";
+import { addNote, hasLog, type KeeperRecord, readEnd, readKeeperRecords } from "./run-files.ts";
 import { runToExit } from "./spawn.ts";
 
 const KEEPER = import.meta.url.endsWith(".ts") ? "./portable-keeper.ts" : "./portable-keeper.mjs";
@@ -112,23 +112,33 @@ function hostProcess(runFile: string, record: KeeperRecord, keeperExited: Promis
     await Promise.allSettled([rm(socket), rm(keeperFileOf(runFile))]);
     return killedBy ? { exitCode: exitCodeOf(null, killedBy), finishedAt: clock.now() } : readEnd(runFile);
   });
+  // Windows has no SIGTERM. A process there ends like one that does not handle the signal.
+  const kill = (signal: NodeJS.Signals): void => {
+    if (!isRunning) return;
+    killedBy ??= signal;
+    killTree(IS_WINDOWS ? mainPid : keeperPid);
+  };
+  const write = (text: string): void => {
+    const keeper = connect(socketAddress(socket));
+    keeper.on("error", () => {}).end(text);
+  };
   return {
     runFile,
     identity: { pid: keeperPid, startTime: socket },
     ended,
     mainProcess: () => (isRunning ? mainPid : undefined),
-    signal: (signal) => {
+    kill: () => kill("SIGKILL"),
+    stop: (request) => {
+      const { signal = "SIGTERM", command = [] } = request;
       if (!isRunning) return;
-      // Windows has no SIGTERM. A process there ends like one that does not handle the signal.
-      if (IS_WINDOWS || signal === "SIGKILL") killedBy ??= signal;
-      if (IS_WINDOWS) killTree(mainPid);
-      else if (signal === "SIGKILL") sendSignal(-keeperPid, signal);
+      // A keeper cannot find its notes in a folder that has been moved.
+      if (record.readsNotes && record.runFile === runFile && !IS_WINDOWS) {
+        addNote(runFile, { stop: request });
+        sendSignal(keeperPid, "SIGTERM");
+      } else if (command.length > 0) write(`${command.join("\n")}\n`);
+      else if (IS_WINDOWS) kill(signal);
       else if (signal === "SIGTERM") sendSignal(record.forwardsStop ? keeperPid : -keeperPid, signal);
       else sendSignal(mainPid, signal);
-    },
-    write: (text) => {
-      const keeper = connect(socketAddress(socket));
-      keeper.on("error", () => {}).end(text);
     },
   };
 }

@@ -1,6 +1,6 @@
 /** Turns a container and its image mapping into a command line, an environment, a working directory and a user. */
 import { existsSync } from "node:fs";
-import { chown, rm, stat } from "node:fs/promises";
+import { chown, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import type { Container, Pod } from "#api/core/pod.ts";
 import { isSupervised } from "#api/core/supervision.ts";
@@ -45,25 +45,20 @@ export async function prepareSpawn(
   const { uid = "", name = "" } = pod.metadata;
   const requested = containerUser(pod, container, options.handlers);
   const { user, podGroup }: ContainerUser = requested.podGroup !== undefined && host.canSwitchUsers() ? requested : {};
-  const makeScratch = async (folderName = container.name): Promise<string> => {
-    const scratch = await folder.makeScratchFolder(uid, folderName, podGroup);
+  const makeScratch = async (): Promise<string> => {
+    const scratch = await folder.makeScratchFolder(uid, container.name, podGroup);
     if (user) await chown(scratch, user.uid, user.gid);
     return scratch;
   };
-  const emptyTemporary = async (): Promise<string> => {
-    await rm(await makeScratch(`${container.name}.tmp`), { recursive: true, force: true });
-    return makeScratch(`${container.name}.tmp`);
-  };
-  const temporary = isSupervised(pod, container.name) && (await emptyTemporary());
-  const overrides = {
-    ...request.environment,
-    ...(temporary && { TMPDIR: temporary, TEMP: temporary, TMP: temporary }),
-  };
+  const temporary =
+    isSupervised(pod, container.name) && (await folder.makeTemporaryFolder(uid, container.name, podGroup));
+  const overrides = request.environment;
   const folderOf = (volume: string): string => folder.volumeFolder(uid, volume, podGroup);
   const defaults = {
     ...(user ? forOtherUser(options.baseEnvironment, await makeScratch()) : options.baseEnvironment),
     HOSTNAME: pod.spec.hostname || name,
     ...image.env,
+    ...(temporary && { TMPDIR: temporary, TEMP: temporary, TMP: temporary }),
     ...portEnvironment(container),
     ...(await options.environmentFor?.(pod, container)),
     ...(await provideVolumes({ pod, container, reader, folderOf, isShared: podGroup !== undefined })),

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { systemClock } from "#runtime/clock.ts";
+import { commandLineOf, firstChild, isAlive, processesWith, readStat } from "#runtime/proc-files.ts";
 import { createLinuxProcessHost } from "./linux-process-host.ts";
-import { commandLineOf, firstChild, isAlive, processesWith, readStat } from "./proc-files.ts";
 
 /** Above the maximum PID on Linux. */
 const UNUSED_PID = 4_194_305;
@@ -30,7 +30,7 @@ describe.skipIf(process.platform !== "linux")("while too many files are open", (
       workingDirectory: folder,
     });
     onTestFinished(async () => {
-      game.signal("SIGKILL");
+      game.kill();
       await game.ended;
       rmSync(folder, { recursive: true, force: true });
     });

@@ -4,16 +4,8 @@
  * A *run* is one start of one container. It is named by its run file: a unique absolute path without extension. The host writes
  * `RUN.log` (standard output and error) and, after the exit, `RUN.exit`.
  */
-import type { Launch } from "#api/core/supervision.ts";
-
-export type Signal = "SIGKILL" | NonNullable<Launch["stopSignal"]>;
-
-/** Identifies a process even if its pid is reused. */
-export interface ProcessIdentity {
-  readonly pid: number;
-  /** Opaque and specific to the host. It differs between processes with the same pid. */
-  readonly startTime: string;
-}
+import type { StopRequest } from "#runtime/games/stop-game.ts";
+import type { ProcessIdentity } from "#runtime/proc-files.ts";
 
 export interface ProcessUser {
   readonly uid: number;
@@ -58,12 +50,14 @@ export interface HostProcess {
   /** Resolves when the main process has exited, with `undefined` if the exit code is unknown. Never rejects. */
   readonly ended: Promise<ProcessEnd | undefined>;
   /**
-   * SIGKILL reaches every process of the group, and any other only the main process. If that dies of SIGTERM, the children that it
-   * leaves get SIGTERM next, and the run lasts until they have exited. Does nothing once `ended`.
+   * Asks the game to stop, once. The run then lasts until its last process has exited. A command needs a run with `stdin`.
+   * `onBypass` is called if a signal to the main process alone would not have reached the game.
    */
-  signal(signal: Signal): void;
-  /** Writes to the standard input of a run that was started with `stdin`. Does nothing once `ended`. */
-  write(text: string): void;
+  stop(request: StopRequest, onBypass?: () => void): void;
+  /** Does nothing once `ended`. */
+  kill(): void;
+  /** From now on, the run fails if the process that listens on the port exits and the main process does not. */
+  watch?(port: number, graceMs: number): Promise<void>;
   /** The pid of the container's command, if known. */
   mainProcess(): number | undefined;
 }
@@ -120,4 +114,8 @@ export const exitFileOf = (runFile: string): string => `${runFile}.exit`;
 export const keeperFileOf = (runFile: string): string => `${runFile}.keeper`;
 export const stdinFileOf = (runFile: string): string => `${runFile}.stdin`;
 export const launchFileOf = (runFile: string): string => `${runFile}.launch`;
+export const notesFileOf = (runFile: string): string => `${runFile}.notes`;
+/** Takes the place of the run file for the hooks of a container that has several runs, so that what they start outlasts a run. */
+export const hooksFileOf = (runFile: string): string => runFile.replace(/\.\d+$/, ".hooks");
+export const isHooksFile = (file: string): boolean => file.endsWith(".hooks");
 export const contextFileOf = (runFile: string): string => `${runFile}.context`;

@@ -1,6 +1,7 @@
 /** Runs containers as operating-system processes. */
-import { awaitsLaunch, type Launch } from "#api/core/supervision.ts";
+import { awaitsLaunch, isSupervised, type Launch } from "#api/core/supervision.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { listeningSockets, onlyOnLoopback } from "#runtime/listening-ports.ts";
 import { missingInterpreter } from "#runtime/program-path.ts";
 import type { ProcessFamily } from "#runtime/socket-owner.ts";
 import { waitForPort } from "#runtime/wait-for-port.ts";
@@ -22,7 +23,14 @@ import { CommandError } from "./find-executable.ts";
 import { checkParameters, launched, readLaunch, saveLaunch } from "./launch.ts";
 import { RUN_VARIABLE } from "./linux-keeper.ts";
 import { type PrepareOptions, prepareSpawn } from "./prepare-spawn.ts";
-import { type HostProcess, logFileOf, type ProcessEnd, SpawnError, type SpawnRequest } from "./process-host.ts";
+import {
+  type HostProcess,
+  hooksFileOf,
+  logFileOf,
+  type ProcessEnd,
+  SpawnError,
+  type SpawnRequest,
+} from "./process-host.ts";
 
 export interface ProcessRuntimeOptions extends PrepareOptions {
   readonly images: ImageResolver;
@@ -68,7 +76,7 @@ class ProcessRuntime implements ContainerRuntime {
     const { uid = "" } = pod.metadata;
     const spawn = await prepareSpawn(request, image, this.#options);
     await folder.prune(uid, container.name, run);
-    await saveExecContext(container, spawn);
+    await saveExecContext(container, spawn, isSupervised(pod, container.name));
     const id = idOf(uid, container.name, run);
     if (!awaitsLaunch(pod, container.name)) return { kind: "running", container: await this.#spawn(spawn, id) };
     checkParameters(spawn);
@@ -97,19 +105,29 @@ class ProcessRuntime implements ContainerRuntime {
     return { kind: "ended", end: await this.#endOf(runFile, await host.endOf(runFile), launch), launch };
   }
 
+  endHooks(uid: string, container: string): void {
+    const { host, folder } = this.#options;
+    void host.killStrays?.(hooksFileOf(folder.runFile(uid, container, 0)));
+  }
+
   /** `program` is unknown for an adopted process. */
   #live(process: HostProcess, id: string, launch: LaunchSettings | undefined, program?: string): LiveContainer {
-    const { stopSignal = "SIGTERM", stopCommand = [] } = launch ?? {};
     return {
       id,
       launch,
       ended: process.ended.then((end) => this.#endOf(process.runFile, end, launch, program)),
-      stop: () => (stopCommand.length > 0 ? process.write(`${stopCommand.join("\n")}\n`) : process.signal(stopSignal)),
-      kill: () => process.signal("SIGKILL"),
+      stop: ({ onBypass, ...context } = {}) =>
+        process.stop({ ...context, signal: launch?.stopSignal, command: launch?.stopCommand }, onBypass),
+      kill: () => process.kill(),
+      watchGame: (port, graceMs) => process.watch?.(port, graceMs),
       killStrays: () => this.#options.host.killStrays?.(process.runFile),
       exec: containerExec(this.#options.host, process.runFile),
       pid: () => process.mainProcess(),
-      waitForPort: (condition) => waitForPort({ ...condition, family: familyOf(process) }),
+      waitForPort: async (condition) => {
+        await waitForPort({ ...condition, family: familyOf(process) });
+        const ports = onlyOnLoopback((await listeningSockets()) ?? []);
+        return { isLoopback: ports.includes(`${condition.protocol}/${condition.port}`) };
+      },
     };
   }
 

@@ -4,8 +4,8 @@ import { closeSync, existsSync, open } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";
 import { messageOf } from "#runtime/describe-error.ts";
-import { readStat } from "./proc-files.ts";
-import { type ProcessIdentity, SpawnError } from "./process-host.ts";
+import { type ProcessIdentity, readStat } from "#runtime/proc-files.ts";
+import { SpawnError } from "./process-host.ts";
 import { type Invocation, type Spawned, spawnDetached } from "./spawn.ts";
 
 export interface StartedProcess extends Pick<Spawned, "exited"> {

@@ -1,7 +1,10 @@
-/** Reads the files that a run leaves in the state folder. */
+/** The files that a run leaves in the state folder. */
+import { appendFileSync, readFileSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { exitFileOf, keeperFileOf, logFileOf, type ProcessEnd } from "./process-host.ts";
+import type { StopRequest } from "#runtime/games/stop-game.ts";
+import type { Sighting } from "#runtime/games/watch-game.ts";
+import { exitFileOf, keeperFileOf, logFileOf, notesFileOf, type ProcessEnd } from "./process-host.ts";
 
 /** The content of `RUN.keeper`, which only the portable host uses. */
 export interface KeeperRecord {
@@ -13,6 +16,40 @@ export interface KeeperRecord {
   readonly mainPid: number;
   /** The keeper passes SIGTERM on to its command. Those of earlier releases ignore it. */
   readonly forwardsStop?: true;
+  /** On SIGTERM, the keeper follows the request in `RUN.notes`. */
+  readonly readsNotes?: true;
+}
+
+/** One line of `RUN.notes`, through which an agent, its successor and the keeper work together. */
+export interface RunNote {
+  readonly watch?: Sighting & { readonly port: number; readonly graceMs: number };
+  readonly stop?: StopRequest;
+  /** A process that has had its request to stop. */
+  readonly asked?: string;
+  /** Of a command that has exited during a stop. */
+  readonly exitCode?: number;
+}
+
+export const addNote = (runFile: string, note: RunNote): void => append(notesFileOf(runFile), JSON.stringify(note));
+
+export const logToRun = (runFile: string, message: string): void => append(logFileOf(runFile), `stadion: ${message}`);
+
+function append(file: string, line: string): void {
+  try {
+    appendFileSync(file, `${line}\n`, { mode: 0o600 });
+  } catch {
+    // A full disk must not keep a game from stopping.
+  }
+}
+
+/** Empty if the file is missing or corrupt. */
+export function readNotes(runFile: string): RunNote[] {
+  try {
+    const lines = readFileSync(notesFileOf(runFile), "utf8").split("\n");
+    return lines.slice(0, -1).map((line) => ({ ...JSON.parse(line) }));
+  } catch {
+    return [];
+  }
 }
 
 /** `undefined` if the exit file is missing or corrupt. */

@@ -5,8 +5,8 @@ import { openSync } from "node:fs";
 import type { Socket } from "node:net";
 import { lazy } from "#api/meta/lazy.ts";
 import type { Clock } from "#runtime/clock.ts";
+import { inheritableDescriptors } from "#runtime/proc-files.ts";
 import { exitCodeOf, killTree } from "#runtime/processes.ts";
-import { inheritableDescriptors } from "./proc-files.ts";
 import type { ExecResult } from "./process-host.ts";
 
 export interface Invocation {

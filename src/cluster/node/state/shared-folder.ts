@@ -1,20 +1,45 @@
 /**
- * Folders for Pods that run as another user. The state folder is private to the agent's user, so they live in /tmp, and a
- * symbolic link in the state folder records where. TMPDIR is not used, because it is often private too.
+ * Folders that another user must reach, or whose path must be short. They live in /tmp, and a symbolic link in the state
+ * folder records where. TMPDIR is not used, because it is often private or long.
  */
-import { chmodSync, chownSync, lstatSync, mkdtempSync, readlinkSync, rmSync, statSync, symlinkSync } from "node:fs";
+import {
+  accessSync,
+  chmodSync,
+  chownSync,
+  constants,
+  lstatSync,
+  mkdtempSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from "node:fs";
 import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
 
+export function canShareFolders(): boolean {
+  try {
+    accessSync("/tmp", constants.W_OK);
+    return process.platform !== "win32";
+  } catch {
+    return false;
+  }
+}
+
 /** Synchronous, so that containers that start together get the same folder. */
-export function makeSharedFolder(link: string, group: number): string {
+export function makeSharedFolder(link: string, group: number | undefined): string {
   const existing = targetOf(link);
   if (existing) return existing;
   const folder = mkdtempSync(prefixOf(link));
   rmSync(link, { force: true });
   symlinkSync(folder, link);
-  chownSync(folder, -1, group);
-  chmodSync(folder, 0o2750);
+  if (group !== undefined) {
+    chownSync(folder, -1, group);
+    chmodSync(folder, 0o2750);
+  } else if (process.getuid?.() === 0) {
+    // A script that starts as root can change to any user.
+    chmodSync(folder, 0o711);
+  }
   return folder;
 }
 

@@ -9,15 +9,16 @@
  *     <folder>/pods/<uid>@<container>.<run>.stdin  named pipe, for `stdin: true`
  *     <folder>/pods/<uid>@<container>.<run>.context  environment for exec probes and hooks
  *     <folder>/pods/<uid>@<container>.<run>.launch  the order that started it, without the parameters
+ *     <folder>/pods/<uid>@<container>.<run>.notes  which process is the game, and how far its stop has come
  *     <folder>/pods/<uid>@<container>.<run>.keeper  how to find a running process again, on Windows and macOS
  *     <folder>/pods/<uid>@<volume>.volume/         a volume
- *     <folder>/pods/<uid>@shared                   link to the working and volume folders of a pod that runs as another user
+ *     <folder>/pods/<uid>@shared                   link to TMPDIR, and to the other folders of a pod that runs as another user
  *     <folder>/failed-stops.json                   what the last stop of all pods reported (`shutdown.ts`)
  *     <folder>/ended/                              logs of deleted pods (`EndedLogs`)
  *
  * Any other entry in `pods`, such as the `spare@<number>` folders of version 0.1.0, is listed as a pod that no longer exists, and removed.
  */
-import { mkdir, readdir, realpath, rm } from "node:fs/promises";
+import { chmod, mkdir, readdir, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Termination } from "../pod/decide-restart.ts";
@@ -27,10 +28,11 @@ import {
   keeperFileOf,
   launchFileOf,
   logFileOf,
+  notesFileOf,
   stdinFileOf,
 } from "../process/process-host.ts";
 import { Rounds } from "../rounds.ts";
-import { makeSharedFolder, removeSharedFolder } from "./shared-folder.ts";
+import { canShareFolders, makeSharedFolder, removeSharedFolder } from "./shared-folder.ts";
 import { type OnDamaged, StateJournal } from "./state-journal.ts";
 
 export interface ContainerRecord {
@@ -122,6 +124,20 @@ export class StateFolder implements PodStore {
     return folder;
   }
 
+  /** Creates or empties a game's TMPDIR. Where /tmp can be used, the path leaves room for the name of a Unix socket. */
+  async makeTemporaryFolder(uid: string, container: string, group?: number): Promise<string> {
+    const folder = canShareFolders() ? join(this.#shared(uid, group), "tmp") : this.#fileOf(uid, container, "tmp.work");
+    await rm(folder, { recursive: true, force: true });
+    await mkdir(folder);
+    // As in a Pod, for a script that changes its user. The parent folder limits access.
+    await chmod(folder, 0o1777);
+    return folder;
+  }
+
+  #shared(uid: string, group: number | undefined): string {
+    return makeSharedFolder(join(this.#pods, safeName(uid) + SHARED_LINK), group);
+  }
+
   /** The path of a volume. The caller creates it. */
   volumeFolder(uid: string, volume: string, group?: number): string {
     return this.#folderOf(uid, volume, "volume", group);
@@ -130,7 +146,7 @@ export class StateFolder implements PodStore {
   /** With a `group`, the path is one that the group's members can reach. */
   #folderOf(uid: string, name: string, kind: string, group: number | undefined): string {
     if (group === undefined) return this.#fileOf(uid, name, kind);
-    return join(makeSharedFolder(join(this.#pods, safeName(uid) + SHARED_LINK), group), `${safeName(name)}.${kind}`);
+    return join(this.#shared(uid, group), `${safeName(name)}.${kind}`);
   }
 
   /** For a stop that ends all containers: nothing stays outside the state folder, which may never be opened again. */
@@ -164,6 +180,7 @@ export class StateFolder implements PodStore {
       stdinFileOf(runFile),
       contextFileOf(runFile),
       launchFileOf(runFile),
+      notesFileOf(runFile),
     ])
       await rm(file, { force: true });
   }

@@ -3,9 +3,9 @@
  * JSON. Its argument is the folder of the game's run. Start it with a low limit on open files.
  */
 import { closeSync, openSync } from "node:fs";
+import { commandLineOf, firstChild, isAlive, processesWith, readStat } from "#runtime/proc-files.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { createLinuxProcessHost } from "../process/linux-process-host.ts";
-import { commandLineOf, firstChild, isAlive, processesWith, readStat } from "../process/proc-files.ts";
 
 const [folder = ""] = process.argv.slice(2);
 const codeOf = (error: unknown): unknown => (error as NodeJS.ErrnoException).code;
@@ -52,7 +52,7 @@ const [later] = (await createLinuxProcessHost({ clock }).recover(folder)).keys()
 console.log(JSON.stringify({ readErrors, alive, all, recovered, ended, later }));
 
 process.once("message", async () => {
-  adopted?.signal("SIGKILL");
+  adopted?.kill();
   for (;;) {
     await clock.advance(500);
     if (ended) break;

@@ -4,12 +4,24 @@
  */
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
-import type { ProcessIdentity } from "./process-host.ts";
+
+/** Identifies a process even if its pid is reused. */
+export interface ProcessIdentity {
+  readonly pid: number;
+  /** Opaque. It differs between processes with the same pid. */
+  readonly startTime: string;
+}
 
 interface Stat {
   readonly state: string;
   readonly parent: number;
   readonly group: number;
+  readonly session: number;
+  readonly hasTerminal: boolean;
+  readonly hasExited: boolean;
+  /** Bit masks of signals. */
+  readonly ignored: number;
+  readonly caught: number;
   /** Clock ticks since the machine started: no two processes with one pid share it. */
   readonly startTime: string;
 }
@@ -21,7 +33,7 @@ function unread(error: unknown): undefined {
   if (RESOURCE_ERRORS.has((error as NodeJS.ErrnoException).code)) throw error;
 }
 
-/** Fields 3 to 5 and 22 of `/proc/PID/stat` (proc(5)); `undefined` when there is no such process. */
+/** Fields of `/proc/PID/stat` (proc(5)); `undefined` when there is no such process. */
 export function readStat(pid: number): Stat | undefined {
   let text: string;
   try {
@@ -31,9 +43,21 @@ export function readStat(pid: number): Stat | undefined {
   }
   // The second field is the program's name in parentheses and may hold anything, parentheses and spaces included.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-  const [state, parent, group] = fields;
-  const startTime = fields[19];
-  return state && startTime ? { state, parent: Number(parent), group: Number(group), startTime } : undefined;
+  const [state, startTime] = [fields[0], fields[19]];
+  if (!state || !startTime) return undefined;
+  const field = (number: number): number => Number(fields[number - 3]);
+  return {
+    state,
+    startTime,
+    parent: field(4),
+    group: field(5),
+    session: field(6),
+    hasTerminal: field(7) !== 0,
+    // A process whose main thread has exited looks like a zombie.
+    hasExited: "ZX".includes(state) && field(20) <= 1,
+    ignored: field(33),
+    caught: field(34),
+  };
 }
 
 /** False for a zombie and for a reused pid. True if the state cannot be read. */
@@ -44,7 +68,7 @@ export function isAlive({ pid, startTime }: ProcessIdentity): boolean {
   } catch {
     return true;
   }
-  return stat !== undefined && stat.startTime === startTime && stat.state !== "Z" && stat.state !== "X";
+  return stat !== undefined && stat.startTime === startTime && !stat.hasExited;
 }
 
 /** True if the process is suspended by a signal. False if the state cannot be read. */
@@ -55,18 +79,6 @@ export function isSuspended({ pid, startTime }: ProcessIdentity): boolean {
   } catch {
     return false;
   }
-}
-
-/** By process group, the members whose parent is outside the group, other than its leader. */
-export async function orphansByGroup(): Promise<ReadonlyMap<number, readonly number[]>> {
-  const stats = new Map<number, Stat | undefined>();
-  for (const pid of (await readdir("/proc")).map(Number)) if (Number.isInteger(pid)) stats.set(pid, readStat(pid));
-  const orphans = new Map<number, readonly number[]>();
-  for (const [pid, stat] of stats) {
-    if (stat && stat.group !== pid && stats.get(stat.parent)?.group !== stat.group)
-      orphans.set(stat.group, [...(orphans.get(stat.group) ?? []), pid]);
-  }
-  return orphans;
 }
 
 export function firstChild(pid: number): number | undefined {
@@ -108,16 +120,22 @@ export function stdoutPathOf(pid: number): string | undefined {
 const CONCURRENT_READS = 16;
 
 /** Every readable process whose environment sets `variable`, with the value. */
-export async function processesWith(
+export async function processesWith(variable: string): Promise<readonly { pid: number; value: string }[]> {
+  return (await variableOfAll(variable)).filter(({ value }) => value !== "");
+}
+
+/** The value is empty if the variable is not set, or cannot be read. */
+export async function variableOfAll(
   variable: string,
   skips: (pid: number) => boolean = () => false,
 ): Promise<readonly { pid: number; value: string }[]> {
   const marker = `${variable}=`;
   const read = async (pid: number) => {
-    // Skips other users' processes and those that have just exited.
     const environment = await readFile(`/proc/${pid}/environ`, "utf8").catch(unread);
     const item = environment?.split("\0").find((each) => each.startsWith(marker));
-    return item === undefined ? [] : [{ pid, value: item.slice(marker.length) }];
+    // A process has no environment for a moment while it starts a program. A kernel thread never has one, and has no session.
+    if (environment === "" && readStat(pid)?.session !== 0) return [];
+    return [{ pid, value: item?.slice(marker.length) ?? "" }];
   };
   const pids = (await readdir("/proc")).map(Number).filter((pid) => pid > 0 && pid !== process.pid && !skips(pid));
   const found: { pid: number; value: string }[] = [];

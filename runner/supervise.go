@@ -1,0 +1,102 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"slices"
+	"strconv"
+	"syscall"
+	"time"
+)
+
+// The game's own exit code is known only to its parent.
+const gameLostCode = 1
+
+// supervise follows one run until its first process exits or, once a stop has begun, its last. It returns the run's exit code.
+func (game *game) supervise(signals <-chan os.Signal) int {
+	running, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	watching, stopWatching := context.WithCancel(running)
+	defer stopWatching()
+	ordered, lost := make(chan struct{}, 1), make(chan struct{}, 1)
+	go awaitStop(running, game.number, ordered)
+	go func() {
+		if game.port != 0 && game.watch(watching) {
+			lost <- struct{}{}
+		}
+	}()
+	var (
+		stoppedWith syscall.Signal
+		cancelStop  = func() {}
+		passed      []syscall.Signal
+		graceOver   <-chan time.Time
+	)
+	stop := func(signal syscall.Signal) {
+		// Many games take a second request as an order to quit without saving. A JVM takes SIGQUIT for no request at all.
+		if stoppedWith != 0 && (stoppedWith != syscall.SIGQUIT || signal == stoppedWith || game.hasOwnStop()) {
+			return
+		}
+		// A game may finish loading before it stops. It must not be offered to players.
+		stopWatching()
+		cancelStop()
+		stopping, cancel := context.WithCancel(running)
+		stoppedWith, cancelStop = signal, cancel
+		go game.stop(stopping, cmp.Or(game.stopSignal, signal))
+	}
+	for exited := game.exited; ; {
+		select {
+		case <-exited:
+			exited = nil
+			if signal := syscall.Signal(game.exitCode() - 128); slices.Contains(passed, signal) {
+				game.terminate()
+				stop(signal)
+			} else if stoppedWith == 0 {
+				return game.result()
+			}
+		case <-game.empty:
+			return game.result()
+		case received := <-signals:
+			if signal := received.(syscall.Signal); slices.Contains(stopSignals, received) || signal == game.stopSignal {
+				game.terminate()
+				stop(signal)
+			} else {
+				passed = append(passed, signal)
+				game.pass(signal)
+			}
+		case <-lost:
+			say("the game has exited, but the command that started it is still running")
+			return gameLostCode
+		case <-ordered:
+			stop(syscall.SIGTERM)
+			graceOver = time.After(game.grace)
+		case <-graceOver:
+			for _, each := range descendants() {
+				say("killing %s, which is still running %v after the request to stop", each.name, game.grace)
+			}
+			return codeOf(syscall.SIGKILL)
+		}
+	}
+}
+
+func (game *game) result() int {
+	if slices.Contains(game.normalExitCodes, strconv.Itoa(game.exitCode())) {
+		return 0
+	}
+	return game.exitCode()
+}
+
+// terminate makes this run the last.
+func (game *game) terminate() {
+	game.isLast = true
+	announceTermination(game.number)
+}
+
+// pass sends a signal that need not mean a stop to the first process.
+func (game *game) pass(signal syscall.Signal) {
+	if first := readStat(game.pid); first != nil && game.exitCode() < 0 {
+		if err := first.send(signal); err != nil {
+			say("%v", err)
+		}
+	}
+}

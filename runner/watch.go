@@ -1,0 +1,100 @@
+// This file finds the game by its port, and notices that it has exited below a script that lives on.
+// src/runtime/games/watch-game.ts has the same rules.
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	socketPause = 25 * time.Millisecond
+	maxEntries  = 8
+	watchPause  = time.Second
+	// For how many checks in a row a script must have done nothing. It may be about to exit, or to start the game again.
+	idleChecks = 5
+)
+
+// watch reports the port until the SDK server accepts it, and then follows the process and not its socket, which a game may
+// close when it is full. It returns true if that process is lost.
+func (game *game) watch(ctx context.Context) bool {
+	var known, games []*process
+	for isAccepted := false; !isAccepted && sleep(ctx, socketPause); {
+		if len(socketEntries(game.port, "tcp", "udp")) == 0 {
+			continue
+		}
+		if areGone(games) {
+			known = descendants()
+			games = mainAmong(listenersAmong(known, game.port), known)
+		}
+		isAccepted = post(ctx, fmt.Sprintf("run=%d&tcp=%s&udp=%s", game.number, game.table("tcp"), game.table("udp"))) == "hold"
+	}
+	if len(games) == 0 || games[0].pid == game.pid {
+		return false
+	}
+	// The script may work for one grace period after its game, for example to upload a replay.
+	for missing, idle := 0, 0; idle < idleChecks && time.Duration(missing-idleChecks)*watchPause < game.grace; {
+		if !sleep(ctx, watchPause) {
+			return false
+		}
+		if !areGone(games) {
+			continue
+		}
+		all := descendants()
+		missing, idle = missing+1, idle+1
+		if games = mainAmong(listenersAmong(all, game.port), all); len(games) > 0 {
+			missing, idle = 0, 0
+		} else if slices.ContainsFunc(all, func(p *process) bool { return find(known, p.pid) == nil && !p.isIdle() && !p.isShell() }) {
+			idle = 0
+		}
+	}
+	return true
+}
+
+func (game *game) table(protocol string) string {
+	entries := socketEntries(game.port, protocol)
+	return url.QueryEscape(strings.Join(entries[:min(len(entries), maxEntries)], ""))
+}
+
+// socketEntries returns the kernel's lines for the sockets that listen on the port.
+func socketEntries(port int, protocols ...string) (entries []string) {
+	suffix := fmt.Sprintf(":%04X", port)
+	for _, protocol := range protocols {
+		for _, table := range []string{protocol, protocol + "6"} {
+			text, _ := os.ReadFile("/proc/net/" + table)
+			for line := range strings.Lines(string(text)) {
+				if fields := strings.Fields(line); len(fields) > 9 && strings.HasSuffix(fields[1], suffix) && (protocol == "udp" || fields[3] == "0A") {
+					entries = append(entries, line)
+				}
+			}
+		}
+	}
+	return entries
+}
+
+func listenersAmong(processes []*process, port int) []*process {
+	var links []string
+	for _, entry := range socketEntries(port, "tcp", "udp") {
+		links = append(links, "socket:["+strings.Fields(entry)[9]+"]")
+	}
+	return filter(processes, func(p *process) (holds bool) {
+		_ = p.withAccess(func() error {
+			descriptors, err := os.ReadDir(p.file("fd"))
+			for _, descriptor := range descriptors {
+				link, err := os.Readlink(p.file("fd/" + descriptor.Name()))
+				if holds = slices.Contains(links, link); holds || errors.Is(err, os.ErrPermission) {
+					return err
+				}
+			}
+			return err
+		})
+		return holds
+	})
+}

@@ -1,0 +1,79 @@
+/** A game that is a child of this process, as in the wrapper, `stadion dev` and the portable keeper. */
+import type { ChildProcess } from "node:child_process";
+import { processesWith, readStat } from "../proc-files.ts";
+import { exitCodeOf, sendSignal } from "../processes.ts";
+import { membersOf, type ProcessTree } from "./process-tree.ts";
+import { entryOf, type StopOptions, type StopRequest, stopGame } from "./stop-game.ts";
+
+/** On Linux, the process name of a wrapper that forwards SIGTERM. Earlier releases expect the whole group to get it. */
+export const WRAPPER_NAME = "stadion-wrap";
+
+interface ChildGameOptions extends Pick<StopOptions, "clock" | "log" | "write">, Pick<StopRequest, "port"> {
+  /** A variable that only this game's processes have, and its value. */
+  readonly marker: readonly [string, string];
+}
+
+export class ChildGame implements ProcessTree {
+  readonly #child: ChildProcess;
+  readonly #options: ChildGameOptions;
+  /** Signals that need not mean a stop, and whether the whole process group has had each. */
+  readonly #passed = new Map<NodeJS.Signals, boolean>();
+  readonly #stops = new Map<NodeJS.Signals, Promise<void>>();
+
+  constructor(child: ChildProcess, options: ChildGameOptions) {
+    this.#child = child;
+    this.#options = options;
+  }
+
+  first(): number | undefined {
+    return this.exitCode() === undefined ? this.#child.pid : undefined;
+  }
+
+  exitCode(): number | undefined {
+    const { exitCode, signalCode } = this.#child;
+    return exitCode === null && signalCode === null ? undefined : exitCodeOf(exitCode, signalCode);
+  }
+
+  async others(): Promise<readonly number[]> {
+    const [name, value] = this.#options.marker;
+    const marked = await processesWith(name).catch(() => []);
+    return marked.flatMap((each) => (each.value === value ? each.pid : []));
+  }
+
+  /** Returns false, and does nothing, if the game has already had this request. */
+  stop({ signal = "SIGTERM", ...request }: StopRequest, asked?: StopOptions["asked"]): boolean {
+    // Another signal is a new request, because a debugger carries on after SIGINT, and a JVM after SIGQUIT.
+    if (this.#stops.has(signal)) return false;
+    const { port } = this.#options;
+    const stopped = stopGame({ port, signal, ...request }, { ...this.#options, tree: this, asked });
+    this.#stops.set(signal, stopped);
+    return true;
+  }
+
+  /** Sends a signal to the first process. If that dies of it, the signal counts as a request to stop. */
+  pass(signal: NodeJS.Signals): boolean {
+    this.#passed.set(signal, false);
+    return this.#child.kill(signal);
+  }
+
+  /** Like `pass`, for a signal that a terminal has already sent to the process group. */
+  notice(signal: NodeJS.Signals): void {
+    this.#passed.set(signal, true);
+  }
+
+  async kill(): Promise<void> {
+    for (const { pid } of await membersOf(this)) sendSignal(pid, "SIGKILL");
+  }
+
+  /** Call after the first process has exited. If that was part of a stop, resolves once the others have exited too. */
+  async finish(): Promise<void> {
+    for (const [signal, hadGroup] of this.#passed) {
+      if (this.#stops.size > 0 || (!hadGroup && this.exitCode() !== exitCodeOf(null, signal))) continue;
+      const group = readStat(process.pid)?.group;
+      const members = hadGroup ? await membersOf(this) : [];
+      const reached = members.filter((each) => readStat(each.pid)?.group === group && !each.ignores(signal));
+      this.stop({ signal: hadGroup ? "SIGTERM" : signal }, new Set(reached.map(entryOf)));
+    }
+    await Promise.all(this.#stops.values());
+  }
+}

@@ -1,0 +1,125 @@
+/** Reads the processes of one game. The wrapper imports this folder, so it uses only APIs of Node.js 20. */
+import { spawnSync } from "node:child_process";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { constants } from "node:os";
+import { basename } from "node:path";
+import { listeningSockets } from "../listening-ports.ts";
+import { commandLineOf, isAlive, type ProcessIdentity, readStat } from "../proc-files.ts";
+import { isRunning } from "../processes.ts";
+import { holdsAny } from "../socket-owner.ts";
+
+export interface Member extends ProcessIdentity {
+  readonly parent: number;
+  /** The leader of its session, if that has a terminal. */
+  readonly terminalOwner?: number | undefined;
+  /** Of the program, or of a script's interpreter. */
+  readonly name: string;
+  readonly args: readonly string[];
+  /** For a shell, its commands without comments. Undefined if they cannot be read. */
+  readonly script?: string | undefined;
+  catches(signal: NodeJS.Signals): boolean;
+  ignores(signal: NodeJS.Signals): boolean;
+}
+
+/** The container's command, and everything that it has started. */
+export interface ProcessTree {
+  /** The command's process, while it runs. */
+  first(): number | undefined;
+  /** The command's, once it has exited. */
+  exitCode(): number | undefined;
+  /** Includes the processes whose parent has exited, as far as the system can tell. Never rejects. */
+  others(): Promise<readonly number[]>;
+}
+
+const HAS_PROC = process.platform === "linux";
+const MAX_SCRIPT_BYTES = 256 * 1024;
+/** Where bash, and other shells, keep their script open. */
+const SCRIPT_DESCRIPTORS = [255, 10];
+
+export const isShell = ({ name }: Pick<Member, "name">): boolean => /^-?(?:a|ba|da|k|z)?sh$/.test(name);
+
+export const isGone = (member: ProcessIdentity): boolean => !(HAS_PROC ? isAlive(member) : isRunning(member.pid));
+
+/** Oldest first. `known` keeps hold of processes that have lost their parent since they were listed. */
+export async function membersOf(tree: ProcessTree, known: readonly Member[] = []): Promise<Member[]> {
+  const others = await tree.others();
+  const pids = new Set([tree.first() ?? [], others, known.flatMap((each) => (isGone(each) ? [] : each.pid))].flat());
+  // Iteration also visits the members that it adds.
+  for (const pid of pids) for (const child of childrenOf(pid)) pids.add(child);
+  return [...pids]
+    .flatMap((pid) => attempt(() => (HAS_PROC ? readMember(pid) : guessMember(pid))) ?? [])
+    .sort((a, b) => Number(a.startTime) - Number(b.startTime) || a.pid - b.pid);
+}
+
+/** Those that listen on the port. Empty except on Linux. */
+export async function listenersAmong<T extends { pid: number }>(members: readonly T[], port?: number): Promise<T[]> {
+  const sockets = (port && (await listeningSockets())) || [];
+  const inodes = sockets.filter((socket) => socket.port.endsWith(`/${port}`)).map(({ inode }) => inode);
+  const holds = await Promise.all(members.map(({ pid }) => inodes.length > 0 && holdsAny(pid, inodes)));
+  return members.filter((_, at) => holds[at]);
+}
+
+/** Empty on Windows, and if the process has exited. */
+export function childrenOf(pid: number): number[] {
+  if (process.platform === "win32") return [];
+  const lists = HAS_PROC
+    ? (attempt(() => readdirSync(`/proc/${pid}/task`)) ?? []).map((thread) =>
+        attempt(() => readFileSync(`/proc/${pid}/task/${thread}/children`, "latin1")),
+      )
+    : [spawnSync("/usr/bin/pgrep", ["-P", String(pid)], { encoding: "latin1" }).stdout];
+  return lists.flatMap((list) => list?.match(/\d+/g) ?? []).map(Number);
+}
+
+function readMember(pid: number): Member | undefined {
+  const stat = readStat(pid);
+  if (!stat || stat.hasExited) return undefined;
+  const has = (mask: number) => (signal: NodeJS.Signals) => (mask & (1 << (constants.signals[signal] - 1))) !== 0;
+  const files = SCRIPT_DESCRIPTORS.map((descriptor) => `/proc/${pid}/fd/${descriptor}`);
+  return {
+    pid,
+    startTime: stat.startTime,
+    parent: stat.parent,
+    terminalOwner: stat.hasTerminal ? stat.session : undefined,
+    ...describeCommand(commandLineOf(pid), files),
+    catches: has(stat.caught),
+    ignores: has(stat.ignored),
+  };
+}
+
+/** Without /proc, signal handlers cannot be seen. Windows has no `ps` either, and only the first process is known there. */
+function guessMember(pid: number): Member | undefined {
+  if (!isRunning(pid)) return undefined;
+  const { stdout } = spawnSync("/bin/ps", ["-ww", "-o", "ppid=", "-o", "args=", "-p", `${pid}`], { encoding: "utf8" });
+  const [parent, ...words] = (stdout ?? "").trim().split(/\s+/);
+  const command = describeCommand(words, words.slice(1, 3));
+  const catches = isShell(command)
+    ? /\btrap\b/.test(command.script ?? "trap")
+    : !["cat", "tee", "tail", "sleep"].includes(command.name);
+  return { pid, startTime: "", parent: Number(parent), ...command, catches: () => catches, ignores: () => false };
+}
+
+function describeCommand(
+  [program = "", ...args]: readonly string[],
+  scriptFiles: readonly string[],
+): Pick<Member, "name" | "args" | "script"> {
+  const name = basename(program);
+  if (!isShell({ name })) return { name, args };
+  const isInline = args.some((word) => /^-[a-z]*c[a-z]*$/.test(word));
+  const text = scriptFiles.map(readScript).find(Boolean) ?? (isInline ? args.join("\n") : undefined);
+  return { name, args, script: text?.replace(/^[ \t]*#.*/gm, "") };
+}
+
+const readScript = (file: string): string | undefined =>
+  attempt(() => {
+    const found = statSync(file);
+    return found.isFile() && found.size <= MAX_SCRIPT_BYTES ? readFileSync(file, "latin1") : undefined;
+  });
+
+/** A process can exit at any moment. */
+function attempt<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,210 @@
+/**
+ * Gives a game its stop request once, whatever has started it, and then stops what is left.
+ * `runner/stop.go` has the same rules, and `tests/game-table/` compares the two.
+ */
+import type { Clock } from "../clock.ts";
+import { exitCodeOf, sendSignal } from "../processes.ts";
+import {
+  childrenOf,
+  isGone,
+  isShell,
+  listenersAmong,
+  type Member,
+  membersOf,
+  type ProcessTree,
+} from "./process-tree.ts";
+import {
+  dependsOnScripts,
+  handles,
+  handlesAnyStop,
+  idlesForever,
+  isIdle,
+  isInBackground,
+  isInit,
+  isPassive,
+  isRelay,
+  launchersOf,
+  mainAmong,
+  mayUse,
+  newestChild,
+} from "./roles.ts";
+
+export interface StopRequest {
+  /** Default SIGTERM. */
+  readonly signal?: NodeJS.Signals | undefined;
+  /** Lines for the standard input, in place of the signal. */
+  readonly command?: readonly string[] | undefined;
+  /** The game is the process that listens here. */
+  readonly port?: number | undefined;
+  /** The caller kills the game after this time. */
+  readonly graceMs?: number | undefined;
+}
+
+export interface StopOptions {
+  readonly tree: ProcessTree;
+  readonly clock: Clock;
+  readonly log: (message: string) => void;
+  /** Writes to the game's standard input. */
+  readonly write?: (text: string) => void;
+  /** Who has had a request. A successor that gets the same entries does not repeat it. */
+  readonly asked?: { has(entry: string): boolean; add(entry: string): unknown };
+  /** Called if the game gets its signal only because this function goes past a script. */
+  readonly onBypass?: (() => void) | undefined;
+}
+
+/** Kubernetes' default. */
+export const ASSUMED_GRACE_MS = 30_000;
+/** How long a script gets to run its trap, and a logger to copy the last lines. */
+const REACTION_MS = 1000;
+const FIRST_POLL_MS = 2;
+const MAX_POLL_MS = 100;
+
+export const entryOf = ({ pid, startTime }: Member): string => `${pid}/${startTime}`;
+
+/** Resolves with false after `timeoutMs`. Checks often at first, because most games exit at once. */
+export async function pollUntil(isDone: () => boolean, clock: Clock, timeoutMs = Infinity): Promise<boolean> {
+  const deadline = clock.monotonic() + timeoutMs;
+  for (let ms = FIRST_POLL_MS; !isDone(); ms = Math.min(1.5 * ms, MAX_POLL_MS)) {
+    if (clock.monotonic() >= deadline) return false;
+    await clock.sleep(ms);
+  }
+  return true;
+}
+
+/** Resolves once the last process has exited. Each round stops the processes that are most likely to have something to save. */
+export async function stopGame(request: StopRequest, options: StopOptions): Promise<void> {
+  const { signal = "SIGTERM", command = [], port, graceMs = ASSUMED_GRACE_MS } = request;
+  const { tree, clock, asked = new Set<string>() } = options;
+  const doubtEndsAt = clock.monotonic() + graceMs / 2;
+  let all: Member[] = [];
+  let isGameOver = false;
+  for (let isFirst = true; ; isFirst = false) {
+    all = await membersOf(tree, all);
+    if (all.length === 0) return;
+    const listeners = await listenersAmong(all, port);
+    const likely = listeners.length > 0 ? listeners : all.filter(handlesAnyStop);
+    const games = mainAmong(likely.length > 0 ? likely : all, all);
+    const wanted = isFirst || games.some((each) => handles(each, signal)) ? signal : "SIGTERM";
+    const round = new Round({ ...options, asked, all, games, doubtEndsAt, isFirst, port, signal: wanted });
+    // The game may have exited by itself, just as the stop began.
+    isGameOver ||= isFirst && likely.length === 0 && tree.first() === undefined;
+    if (isGameOver) for (const each of games) if (each.ignores(wanted)) sendSignal(each.pid, "SIGKILL");
+    await (isFirst && command.length > 0 ? round.byCommand(command, listeners.length > 0) : round.bySignal());
+    isGameOver ||= likely.length > 0;
+    await pollUntil(() => all.every((each) => isIdle(each) || isGone(each)), clock, REACTION_MS);
+  }
+}
+
+interface RoundOptions extends StopOptions {
+  readonly asked: NonNullable<StopOptions["asked"]>;
+  readonly all: readonly Member[];
+  readonly games: readonly Member[];
+  readonly signal: NodeJS.Signals;
+  readonly isFirst: boolean;
+  readonly port: number | undefined;
+  readonly doubtEndsAt: number;
+}
+
+class Round {
+  readonly #options: RoundOptions;
+  readonly #first: number | undefined;
+  /** The launchers that may have work to do after the game. */
+  readonly #awaited = new Set<Member>();
+
+  constructor(options: RoundOptions) {
+    this.#options = options;
+    this.#first = options.tree.first();
+  }
+
+  async byCommand(lines: readonly string[], isCertain: boolean): Promise<void> {
+    const { all, games, asked, write, clock } = this.#options;
+    if (!asked.has("command")) write?.(`${lines.join("\n")}\n`);
+    asked.add("command");
+    for (const each of all) if (each.pid === this.#first) this.#awaited.add(each);
+    await pollUntil(() => games.every(isGone) || (!isCertain && [...this.#awaited].every(isGone)), clock);
+    await this.#outlastLaunchers();
+  }
+
+  async bySignal(): Promise<void> {
+    await Promise.all(this.#options.games.map((game) => this.#deliver(game)));
+    await this.#outlastLaunchers();
+  }
+
+  /** Goes from the outermost launcher to the game, and ends at the first process that acts on the signal. */
+  async #deliver(game: Member): Promise<void> {
+    const { all, signal, isFirst, onBypass, clock } = this.#options;
+    const path = [...launchersOf(game, all, this.#first, signal), game];
+    const sparesScripts = isFirst && dependsOnScripts(game, all);
+    for (const [at, launcher] of path.slice(0, -1).entries()) {
+      if (isRelay(launcher)) continue;
+      if (!isPassive(launcher, signal)) await this.#entrust(launcher, path[at - 1], path[at + 1] as Member, game);
+      // This keeps a loop from starting the game again.
+      else if (!sparesScripts) this.#ask(launcher, launcher.catches("SIGTERM") ? signal : "SIGTERM");
+      if (isGone(game)) return;
+      if (isFirst && isShell(launcher)) onBypass?.();
+    }
+    this.#ask(game, signal);
+    if (!(await pollUntil(() => isGone(game), clock, REACTION_MS))) this.#wake(game);
+    await pollUntil(() => isGone(game), clock);
+  }
+
+  /** Lets a launcher stop the game in its own way. Resolves when the game has exited, or needs the signal after all. */
+  async #entrust(launcher: Member, parent: Member | undefined, child: Member, game: Member): Promise<void> {
+    const { all, signal, port, doubtEndsAt, clock, log } = this.#options;
+    // A script that sends no signal may rely on an init that signals the whole group.
+    const isThroughInit =
+      parent && isInit(parent) && isShell(launcher) && mayUse(launcher, "wait") && !mayUse(launcher, "kill");
+    this.#ask(isThroughInit ? parent : launcher, signal);
+    // A shell runs its trap only in `wait`, or between two commands.
+    const isHeldUp = child.parent === launcher.pid && !mayUse(launcher, "wait") && !isInBackground(child);
+    const isOver = (): boolean => isGone(launcher) || isGone(game);
+    if (!(await pollUntil(isOver, clock, REACTION_MS)) && !this.#wake(launcher)) {
+      const hasReacted = (): boolean => childrenOf(launcher.pid).some((pid) => !all.some((each) => each.pid === pid));
+      while (isHeldUp && !isOver() && !hasReacted()) {
+        // What does not listen may be the script's work after its game, such as an upload.
+        if (!port || (await listenersAmong([game], port)).length > 0) return;
+        await pollUntil(isOver, clock, REACTION_MS);
+      }
+    }
+    await pollUntil(isOver, clock);
+    const mayHaveAsked = isShell(launcher)
+      ? !isHeldUp || mayUse(launcher, "kill")
+      : await this.#hasActed(launcher, game);
+    // Nothing shows whether the game has had a signal. If it is saving, a second one could end that.
+    if (mayHaveAsked && !(await pollUntil(() => isGone(game), clock, doubtEndsAt - clock.monotonic())))
+      log(`${launcher.name} has exited before ${game.name}, which gets ${signal} now: make it stop the game and wait`);
+  }
+
+  /** A program that has died of the signal has passed nothing on. */
+  async #hasActed(launcher: Member, game: Member): Promise<boolean> {
+    const { tree, games, signal, clock } = this.#options;
+    if (games.includes(launcher)) return false;
+    await pollUntil(() => isGone(game) || tree.exitCode() !== undefined, clock, REACTION_MS);
+    return ![signal, "SIGTERM" as const].some((each) => tree.exitCode() === exitCodeOf(null, each));
+  }
+
+  /** Ends the `tail` or `sleep` that keeps a shell from its trap. Returns whether there was one. */
+  #wake(shell: Member): boolean {
+    const child = isShell(shell) && handles(shell, this.#options.signal) && newestChild(shell, this.#options.all);
+    if (!child || !isIdle(child) || isInBackground(child)) return false;
+    this.#ask(child, "SIGTERM");
+    return true;
+  }
+
+  /** A script may make a backup after its game, but must not wait for a leftover `tail`. */
+  async #outlastLaunchers(): Promise<void> {
+    const { all, tree, clock } = this.#options;
+    while (!(await pollUntil(() => [...this.#awaited].every(isGone), clock, REACTION_MS)))
+      for (const each of [...all.filter(isIdle), ...(await membersOf(tree, all)).filter(idlesForever)])
+        if (!isGone(each)) sendSignal(each.pid, "SIGTERM");
+  }
+
+  #ask(member: Member, signal: NodeJS.Signals): void {
+    const { asked, log } = this.#options;
+    if (!isIdle(member)) this.#awaited.add(member);
+    if (asked.has(entryOf(member)) || isGone(member)) return;
+    if (!sendSignal(member.pid, signal) && !isGone(member))
+      log(`cannot send ${signal} to ${member.name}: it belongs to another user`);
+    asked.add(entryOf(member));
+  }
+}

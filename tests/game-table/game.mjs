@@ -1,0 +1,45 @@
+/** The game of the table. It notes what happens to it in the file `events`. Like many games, it quits unsaved if it is asked twice. */
+import { spawn } from "node:child_process";
+import { createSocket } from "node:dgram";
+import { appendFileSync, openSync, writeSync } from "node:fs";
+import { createInterface } from "node:readline";
+import { parseArgs } from "node:util";
+
+const { values: flags } = parseArgs({ strict: false });
+const { PORT, GAME_HOST = "127.0.0.1" } = process.env;
+
+function note(event) {
+  // This throws if the reader of a pipeline has gone.
+  writeSync(1, `${event}\n`);
+  appendFileSync(new URL("events", import.meta.url), `${event}\n`);
+}
+
+let isSaving = false;
+function stop(request) {
+  note(request);
+  if (isSaving) process.exit(1);
+  isSaving = true;
+  if (flags.hang) return;
+  setTimeout(
+    () => {
+      note("saved");
+      process.exit(0);
+    },
+    Number(flags["save-ms"] ?? 300),
+  );
+}
+
+for (const signal of ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP"]) process.on(signal, () => stop(signal));
+if (flags.console) createInterface({ input: process.stdin }).on("line", stop);
+if (flags.terminal) openSync("/dev/tty", "r");
+if (flags.child) spawn(flags.child, { stdio: "ignore" });
+setInterval(() => {}, 60_000);
+
+const listen = () => createSocket("udp4").bind(Number(PORT), GAME_HOST);
+const socket = listen();
+const actions = {
+  crash: () => process.exit(3),
+  finish: () => process.exit(0),
+  close: () => socket.close(() => flags.reopen && setTimeout(listen, 11_000)),
+};
+socket.on("message", (text, { port, address }) => socket.send("ok", port, address, () => actions[text]?.()));

@@ -1,0 +1,62 @@
+/** Runs the table of games against one supervisor. */
+import { chmodSync, copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { test } from "vitest";
+import { askUdp, type GameAddress } from "#tests/process-harness/ask.ts";
+import { eventually } from "#tests/process-harness/eventually.ts";
+import { onPath } from "#tests/process-harness/on-path.ts";
+import { type End, FILES, type Row, type SupervisorName, TABLE, whyNotFor } from "./table.ts";
+
+export interface Game extends Row {
+  /** The working directory, with the row's files. */
+  readonly folder: string;
+  readonly command: readonly string[];
+  readonly graceSeconds: number;
+}
+
+export interface SupervisedGame {
+  readonly address: GameAddress;
+  stop(): unknown;
+  end(): Promise<End>;
+}
+
+/** The game needs the variables PORT and NODE. Resolves once the supervisor has seen it listen, if it looks. */
+export type Supervisor = (game: Game, cleanup: AsyncDisposableStack) => Promise<SupervisedGame>;
+
+/** Longer than a supervisor needs to notice a dead game. */
+const CLOSED_MS = 8000;
+
+export function runTable(name: SupervisorName, start: Supervisor, parent: string = tmpdir()): void {
+  for (const row of TABLE.filter((each) => !whyNotFor(name, each)))
+    test.skipIf(!canRun(row)).concurrent(row.name, async ({ expect }) => {
+      const { init = [], graceSeconds = 1200, action, events = ["SIGTERM", "saved"], end = "Clean" } = row;
+      await using cleanup = new AsyncDisposableStack();
+      const folder = cleanup.adopt(writeFiles(row, parent), (path) => rmSync(path, { recursive: true }));
+      const game = await start({ ...row, folder, graceSeconds, command: [...init, join(folder, "start")] }, cleanup);
+      await eventually(() => askUdp(game.address, action ?? "hello"));
+      const noted = (): string[] => readFileSync(join(folder, "events"), "utf8").split("\n").slice(0, -1);
+      if (action === "close") expect(await sleep(CLOSED_MS).then(noted)).toEqual([]);
+      if (!action || action === "close") await game.stop();
+      expect({ end: await game.end(), events: noted() }).toEqual({ end, events });
+    });
+}
+
+const canRun = ({ needs = [], shell = "sh", changesUser }: Row): boolean =>
+  process.platform === "linux" && [...needs, shell].every(onPath) && (!changesUser || process.getuid?.() === 0);
+
+function writeFiles({ script, shell = "sh" }: Row, parent: string): string {
+  const folder = mkdtempSync(join(parent, "stadion-game-"));
+  const write = (file: string, text: string, mode = 0o755): void => {
+    writeFileSync(join(folder, file), text);
+    chmodSync(join(folder, file), mode);
+  };
+  chmodSync(folder, 0o755);
+  copyFileSync(join(import.meta.dirname, "game.mjs"), join(folder, "game.mjs"));
+  for (const [file, text] of Object.entries(FILES)) write(file, `#!/bin/sh\n${text}\n`);
+  write("game", `#!/bin/sh\nexec "$NODE" ${folder}/game.mjs "$@"\n`);
+  write("start", `#!/bin/${shell}\n${script}\n`);
+  write("events", "", 0o666);
+  return folder;
+}

@@ -1,0 +1,171 @@
+/** The ways in which games start, stop and die. Each row has one result, for every program that supervises a game. */
+import type { StopSignal } from "#api/core/supervision.ts";
+
+export type SupervisorName = "runner" | "Pod" | "local cluster" | "portable host" | "wrapper" | "dev";
+
+/** `Killed` is SIGKILL at the end of the grace period. */
+export type End = "Clean" | "Killed" | "Crashed";
+
+export interface Row {
+  readonly name: string;
+  /** The file `./start`. It can use the programs in `FILES`. */
+  readonly script: string;
+  /** Default `sh`. */
+  readonly shell?: "sh" | "bash";
+  /** What precedes `./start` in the container's command. */
+  readonly init?: readonly string[];
+  /** The row is skipped without these programs. */
+  readonly needs?: readonly string[];
+  /** The container starts as root, with only the capabilities to change its user. */
+  readonly changesUser?: true;
+  readonly hasTerminal?: true;
+  readonly launch?: { readonly stopSignal?: StopSignal; readonly stopCommand?: readonly string[] };
+  /** The container is stopped with this signal, as by an image's STOPSIGNAL. By default, only the match is ended. */
+  readonly containerSignal?: "SIGINT" | "SIGQUIT" | "SIGHUP";
+  /** By default, it is so long that a stop which waits for it fails the test. */
+  readonly graceSeconds?: number;
+  /** What the game does during its match. After `close`, it has no listener, and is stopped later. */
+  readonly action?: "crash" | "finish" | "close";
+  /** What the game and its script note. By default, the game gets SIGTERM once, and saves. */
+  readonly events?: readonly string[];
+  /** Default `Clean`. */
+  readonly end?: End;
+}
+
+/** Why a row cannot apply to a supervisor. */
+export function whyNotFor(supervisor: SupervisorName, row: Row): string | undefined {
+  const isOneOf = (...names: SupervisorName[]): boolean => names.includes(supervisor);
+  if (row.containerSignal && isOneOf("local cluster", "portable host", "dev")) return "it reads no image";
+  if (row.hasTerminal && isOneOf("local cluster", "portable host")) return "its games outlive any terminal";
+  if (row.launch && supervisor === "dev") return "it has no stop settings";
+  if (row.end === "Killed" && isOneOf("wrapper", "dev")) return "the grace period is its caller's";
+  if (row.action === "crash" && supervisor === "dev") return "a debugger outlives its game";
+  if (row.action === "crash" && supervisor === "portable host") return "only Linux shows who holds a port";
+  return undefined;
+}
+
+/** Shell scripts beside `./start` and `./game`. */
+export const FILES: Readonly<Record<string, string>> = {
+  note: 'echo "$*" >>events',
+  // Like the script that Unreal generates.
+  inner: './game "$@"\nexit $?',
+  // Like a display server or a database.
+  helper: "trap './note helper stopped; exit' TERM\nsleep 600 & wait",
+};
+
+const FORWARDS = "trap 'kill $game; wait $game; exit' TERM\n./game & game=$!\nwait $game";
+const BY_SIGINT = { launch: { stopSignal: "SIGINT" }, events: ["SIGINT", "saved"] } as const;
+const BY_COMMAND = { launch: { stopCommand: ["quit"] }, events: ["quit", "saved"] } as const;
+const thenNotes = (event: string): Pick<Row, "events"> => ({ events: ["SIGTERM", "saved", event] });
+const below = (...init: string[]): Pick<Row, "init" | "needs"> => ({ init, needs: init.slice(0, 1) });
+const AS_NOBODY = "setpriv --reuid=65534 --regid=65534 --clear-groups";
+
+export const TABLE: readonly Row[] = [
+  { name: "a script with exec", script: "exec ./game" },
+  { name: "a script without exec", script: "./inner", shell: "bash" },
+  { name: "a slow save", script: "./game --save-ms=7000", graceSeconds: 12 },
+  { name: "a restart loop", script: "while :; do ./game; done" },
+  { name: "a script that ignores the signal", script: "trap '' TERM\n./game\n./note backup", ...thenNotes("backup") },
+  {
+    name: "a launcher that is no shell",
+    script: `exec "$NODE" -e 'child_process.spawnSync("./inner", { stdio: "inherit" })'`,
+  },
+  { name: "a pipe to a logger", script: "./game | tee log | cat" },
+  { name: "a pipe from a console", script: "tail -f /dev/null | ./game" },
+
+  { name: "a trap that passes the signal on", script: FORWARDS, shell: "bash" },
+  {
+    name: "a trap that changes the signal",
+    script: FORWARDS.replace("kill", "kill -HUP"),
+    events: ["SIGHUP", "saved"],
+  },
+  { name: "a trap that does not wait", script: "trap 'kill $!' TERM\n./game & wait $!" },
+  { name: "a trap that only exits", script: "trap 'exit 0' TERM\n./game & wait $!", graceSeconds: 8 },
+  { name: "a trap that reaches only an inner script", script: FORWARDS.replace("./game", "./inner"), graceSeconds: 8 },
+  {
+    name: "a trap that the game holds up",
+    script: "trap 'sleep 0.5; ./note backup; exit' TERM\n# We wait here.\n./game",
+    shell: "bash",
+    ...thenNotes("backup"),
+  },
+  { name: "a trap that tail holds up", script: FORWARDS.replace(/wait \$game$/, "tail -f /dev/null") },
+  { name: "a trap that also waits for tail", script: "trap 'kill $!; wait' TERM\ntail -f /dev/null &\n./game & wait" },
+  { name: "a trap on EXIT", script: "trap 'rm -f lock' EXIT\n./game", shell: "bash" },
+
+  { name: "tini", script: "./game", ...below("tini", "--") },
+  { name: "tini -g", script: "./game", ...below("tini", "-g", "--") },
+  { name: "tini -g and a trap that only waits", script: "trap wait TERM\n./game & wait", ...below("tini", "-g", "--") },
+  { name: "dumb-init and a pipeline", script: "./game | cat", ...below("dumb-init") },
+  { name: "dumb-init and a trap that passes the signal on", script: FORWARDS, ...below("dumb-init") },
+  {
+    name: "dumb-init --rewrite",
+    script: "exec ./game",
+    events: ["SIGINT", "saved"],
+    ...below("dumb-init", "--rewrite", "15:2"),
+  },
+
+  { name: "a game in the background", script: "./game &\ntail -f /dev/null" },
+  { name: "a game below tail", script: "./game &\nexec tail -f /dev/null" },
+  { name: "a daemon", script: "(setsid ./game &)\nsleep 600" },
+  {
+    name: "a daemon that a trap stops",
+    script: "trap 'kill -HUP `cat pid`' TERM\n(setsid ./game & echo $! >pid)\ntail -f /dev/null & wait",
+    events: ["SIGHUP", "saved"],
+  },
+  { name: "a leftover tail", script: "tail -f /dev/null &\nexec ./game" },
+  { name: "a leftover that ignores the signal", script: "(trap '' TERM; sleep 600) &\nexec ./game" },
+  { name: "a helper that the save needs", script: "./helper &\n./game", ...thenNotes("helper stopped") },
+  { name: "a helper that a trap leaves", script: `./helper &\n${FORWARDS}`, ...thenNotes("helper stopped") },
+  { name: "a helper that the game leaves", script: "exec ./game --child=./helper", ...thenNotes("helper stopped") },
+
+  { name: "a change of user", script: `exec ${AS_NOBODY} ./inner`, changesUser: true },
+  { name: "su", script: "exec su nobody -s /bin/sh -c 'exec ./game --save-ms=3000'", changesUser: true, needs: ["su"] },
+  { name: "a terminal", script: "./game --terminal", hasTerminal: true, needs: ["script"] },
+  { name: "a terminal of the script's own", script: "script -qec './inner --terminal' /dev/null", needs: ["script"] },
+
+  { name: "stopSignal below sh", script: "./game", ...BY_SIGINT },
+  { name: "stopSignal in a restart loop of bash", script: "while :; do ./game; done", shell: "bash", ...BY_SIGINT },
+  {
+    name: "stopCommand",
+    script: "./game --console\n./note backup",
+    ...BY_COMMAND,
+    events: ["quit", "saved", "backup"],
+  },
+  { name: "stopCommand and a leftover tail", script: "tail -f /dev/null &\n./game --console\nwait", ...BY_COMMAND },
+  {
+    name: "STOPSIGNAL SIGINT",
+    script: "./game",
+    shell: "bash",
+    containerSignal: "SIGINT",
+    events: ["SIGINT", "saved"],
+  },
+  { name: "STOPSIGNAL SIGHUP", script: "./game", containerSignal: "SIGHUP", events: ["SIGHUP", "saved"] },
+  { name: "STOPSIGNAL SIGINT and stopCommand", script: "./game --console", containerSignal: "SIGINT", ...BY_COMMAND },
+  { name: "STOPSIGNAL SIGQUIT and stopSignal", script: "./game", containerSignal: "SIGQUIT", ...BY_SIGINT },
+
+  { name: "a save that hangs", script: "./game --hang", graceSeconds: 3, events: ["SIGTERM"], end: "Killed" },
+  { name: "a crash below a script", script: "./inner", action: "crash", events: [], end: "Crashed" },
+  { name: "a crash below tail", script: "./game &\ntail -f /dev/null", action: "crash", events: [], end: "Crashed" },
+  {
+    name: "a crash of another user's game below tail",
+    script: `${AS_NOBODY} ./game &\ntail -f /dev/null`,
+    changesUser: true,
+    action: "crash",
+    events: [],
+    end: "Crashed",
+  },
+  {
+    name: "an upload after the match",
+    script: `./game\n"$NODE" -e 'setTimeout(() => {}, 8000)'\n./note uploaded`,
+    action: "finish",
+    events: ["uploaded"],
+  },
+  { name: "a game that closes its listener", script: "./game &\ntail -f /dev/null", action: "close" },
+  { name: "a map change that holds up a trap", script: "trap exit TERM\n./game --reopen", action: "close" },
+  {
+    name: "stopCommand without a listener",
+    script: "tail -f /dev/null &\n./game --console\nwait",
+    action: "close",
+    ...BY_COMMAND,
+  },
+];
