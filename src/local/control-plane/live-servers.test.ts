@@ -15,6 +15,8 @@ const running = (pod: string, container: string, pid?: number): ContainerInfo =>
 
 let clock: FakeClock;
 let handler: InformerHandler<Pod>;
+let serverHandler: InformerHandler<GameServer>;
+let phase: string;
 let agent: { ready: boolean; containers: readonly ContainerInfo[] } | undefined;
 let living: LiveServers;
 let reportedOrTimedOut: boolean;
@@ -30,8 +32,14 @@ beforeEach(async () => {
       identity: async () => agent as never,
       containers: async () => agent?.containers ?? [],
     },
-    gameServers: { lister: { get: (key: string) => server(key.slice("ns/".length)) } as never },
+    gameServers: { lister: { get: (key: string) => server(key.slice("ns/".length)) } as never,
+      addHandler: (given) => {
+        serverHandler = given;
+        return () => {};
+      },
+    },
     pods: {
+      lister: { get: (key: string) => pod(key.slice("ns/".length), phase) } as never,
       get synced() {
         return synced;
       },
@@ -101,6 +109,22 @@ test("a server whose Pod is first seen Running is live, unless the Pod was in th
   synced = false;
   handler.add?.(pod("former", "Running"));
   expect(["late", "waiting", "former"].filter((name) => living.isLiving(server(name)))).toEqual(["late"]);
+});
+
+test.for([
+  ["Scheduled", "RequestReady", "Pending", true],
+  ["Creating", "Allocated", "Pending", true],
+  ["Scheduled", "RequestReady", "Running", true],
+  ["Scheduled", "RequestReady", "Failed", false],
+  // These need no game, so they also happen after a reboot.
+  ["RequestReady", "Ready", "Running", false],
+  ["Reserved", "RequestReady", "Running", false],
+] as const)("a server that goes from %s to %s while its Pod is %s is live: %s", ([from, to, podPhase, isLive]) => {
+  phase = podPhase;
+  serverHandler.update?.({ ...server("a"), status: { state: to } }, { ...server("a"), status: { state: from } });
+  expect(living.isLiving(server("a"))).toBe(isLive);
+  handler.update?.(pod("a", phase), pod("a", phase));
+  expect(living.isLiving(server("a"))).toBe(isLive);
 });
 
 test("stops waiting for an absent agent after 5 s, and always treats a development server as live", async () => {

@@ -1,5 +1,5 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
+import { isActive, isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { AgentClient } from "#cluster/node/agent-client.ts";
@@ -13,8 +13,8 @@ const POLL_MS = 50;
 
 export interface LiveServersOptions {
   readonly agent: Pick<AgentClient, "identity" | "containers">;
-  readonly gameServers: Pick<Informer<GameServer>, "lister">;
-  readonly pods: Pick<Informer<Pod>, "addHandler" | "synced">;
+  readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "lister">;
+  readonly pods: Pick<Informer<Pod>, "addHandler" | "lister" | "synced">;
   readonly clock: Clock;
 }
 
@@ -30,7 +30,8 @@ export interface LiveServers extends Runnable {
 
 /**
  * Stored state may be stale, for example after a reboot. A server counts as live only if the node agent reports its process or
- * reports it as idle, or if its Pod or its game's next run started after this control plane did.
+ * reports it as idle, or if its Pod or its game's next run started after this control plane did. A game that has just asked
+ * for Ready is live too, because its Pod's status may be written later, or stay Pending for another container.
  */
 export function followLiveServers(options: LiveServersOptions): LiveServers {
   const { agent, gameServers, pods, clock } = options;
@@ -38,6 +39,8 @@ export function followLiveServers(options: LiveServersOptions): LiveServers {
   const reportedOrTimedOut = Promise.withResolvers<void>();
   const reported = Promise.withResolvers<void>();
   const runs = ({ status }: Pod): boolean => status?.phase === "Running";
+  const hasEnded = ({ status }: Pod): boolean => status?.phase === "Succeeded" || status?.phase === "Failed";
+  const hasStarted = (server: GameServer): boolean => server.status?.state === "RequestReady" || isActive(server);
   const runIdOf = (pod: Pod): string | undefined => {
     const container = gameServers.lister.get(objectKey(pod))?.spec.container;
     const game = pod.status?.containerStatuses?.find(({ name }) => name === container);
@@ -49,10 +52,16 @@ export function followLiveServers(options: LiveServersOptions): LiveServers {
       if (pods.synced && runs(pod)) living.add(objectKey(pod));
     },
     update: (pod, old) => {
-      if (!runs(pod)) living.delete(objectKey(pod));
-      else if (!runs(old) || (runIdOf(pod) && runIdOf(pod) !== runIdOf(old))) living.add(objectKey(pod));
+      if (hasEnded(pod)) living.delete(objectKey(pod));
+      else if (runs(pod) && (!runs(old) || (runIdOf(pod) && runIdOf(pod) !== runIdOf(old)))) living.add(objectKey(pod));
     },
     delete: (old) => void living.delete(objectKey(old)),
+  });
+  gameServers.addHandler({
+    update: (server, old) => {
+      const pod = pods.lister.get(objectKey(server));
+      if (hasStarted(server) && !hasStarted(old) && pod && !hasEnded(pod)) living.add(objectKey(server));
+    },
   });
 
   const listen = async (): Promise<boolean> => {

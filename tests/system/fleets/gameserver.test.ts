@@ -8,7 +8,7 @@ import { type Cluster, useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { hasKubectl } from "#tests/process-harness/kubectl.ts";
-import { type GameOptions, gameServer, gameSpec } from "#tests/process-harness/manifests.ts";
+import { type GameOptions, gameServer, gameSpec, IMAGE } from "#tests/process-harness/manifests.ts";
 import { readProcess } from "#tests/process-harness/processes.ts";
 
 const addressOf = ({ status }: GameServer, port = 0): GameAddress => ({
@@ -44,6 +44,22 @@ async function sdkOf(cluster: Cluster, name: string) {
 
 describe("a game server", () => {
   const cluster = useCluster("--no-quick-start");
+
+  it("can be allocated as soon as it is Ready, although its Pod is still Pending", async () => {
+    const waiting = { name: "logs", image: IMAGE, envFrom: [{ configMapRef: { name: "missing" } }] };
+    const template = { spec: { containers: [{ name: "game", image: IMAGE }, waiting] } };
+    const metadata = { name: "early", labels: { pod: "pending" } };
+    const spec = { ...gameSpec(), container: "game", template };
+    await apply(cluster, stringifyJson({ apiVersion: "agones.dev/v1", kind: "GameServer", metadata, spec }));
+    await cluster.server("early");
+    const { body } = await cluster.ask({
+      method: "POST",
+      path: "/apis/allocation.agones.dev/v1/namespaces/default/gameserverallocations",
+      body: { spec: { selectors: [{ matchLabels: metadata.labels }] } },
+    });
+    expect(body).toMatchObject({ status: { state: "Allocated", gameServerName: "early" } });
+    expect(await cluster.get("/api/v1/namespaces/default/pods/early")).toMatchObject({ status: { phase: "Pending" } });
+  });
 
   it("records the version that created it, and becomes Unhealthy without health pings unless checks are disabled", {
     tags: "slow",
