@@ -76,15 +76,6 @@ class Incident {
     for (const { world } of this.regions) await world.pass(ms, turnMs);
   }
 
-  /** Lets the regions find each other again after their clocks have jumped. */
-  async reconnect(): Promise<void> {
-    // Probes take real time, and a late one restarts the hold of 60 turns. Each further try gives them longer.
-    for (let turn = 1; !(await this.entry.reachesOthers()); turn++) {
-      await sleep(10 * Math.ceil(turn / 60));
-      await this.pass(500);
-    }
-  }
-
   /** Makes the calls at once. The regions' clocks follow the client's meanwhile. `midway` runs after a moment. */
   async call(count: number, more: Partial<AllocateRequest> = {}, midway?: () => Promise<void>): Promise<void> {
     const request = {
@@ -92,7 +83,6 @@ class Incident {
       ...(this.#topology === "forwarding" && { latencies: latencies(20, 90) }),
       ...more,
     };
-    await this.reconnect();
     let left = count;
     for (let each = 0; each < count; each++)
       void this.#client
@@ -269,7 +259,6 @@ async function play(topology: Topology, names: readonly string[]): Promise<void>
   const shuffled = names.map((name) => ({ name, at: random() })).sort((a, b) => a.at - b.at);
   for (const { name } of shuffled) {
     const incident = new Incident(regions, topology, random);
-    await incident.reconnect();
     await incident.signIn();
     const cause = await INCIDENTS[name]?.(incident);
     await incident.pass(20_000, 4000);
@@ -310,10 +299,8 @@ async function play(topology: Topology, names: readonly string[]): Promise<void>
 test("the headline agrees with the most common incidents", () =>
   play("forwarding", Object.keys(INCIDENTS).slice(0, 4)));
 
-test.for(TOPOLOGIES)(
-  "the headline agrees with every incident, with %s",
-  { tags: ["slow"], timeout: 300_000 },
-  (topology) => play(topology, Object.keys(INCIDENTS)),
+test.for(TOPOLOGIES)("the headline agrees with every incident, with %s", { tags: ["slow"] }, (topology) =>
+  play(topology, Object.keys(INCIDENTS)),
 );
 
 test("a failing canary among many good matches is the headline", { tags: ["slow"] }, async () => {

@@ -6,6 +6,10 @@ import { expect, onTestFinished } from "vitest";
 import { overloaded } from "#allocation/failure.ts";
 import { type Allocate, type Outcome, refused } from "#allocation/outcome.ts";
 import { pipelineToProcessor } from "#allocation/pipeline.ts";
+import { clientContext } from "#allocation/route/client-secret.ts";
+import type { ClusterOptions } from "#allocation/route/cluster-monitor.ts";
+import { RemoteConnection } from "#allocation/route/remote-connection.ts";
+import { RemoteEndpoint } from "#allocation/route/remote-endpoint.ts";
 import { AccessReport } from "#allocation/serve/access-report.ts";
 import { TokenStore } from "#allocation/serve/token-store.ts";
 import { wireAllocator } from "#allocation/wire-allocator.ts";
@@ -16,7 +20,6 @@ import { createClaimController } from "#controllers/allocation/claim-controller.
 import { createLoadController } from "#controllers/allocation/load-controller.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
-import { isDown } from "#operations/allocation-status/decide-request-cause.ts";
 import { listNamespace, snapshotOf } from "#operations/allocation-status/snapshot.ts";
 import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
 import type { CallResult } from "#rules/allocation/recent-requests.ts";
@@ -31,6 +34,13 @@ import { openTestService } from "#tests/process-harness/allocator-fixtures.ts";
 import { MTLS } from "./clusters.ts";
 
 const REPLICAS = 3;
+
+/** A real probe takes real time, so it would time out whenever the fake clock runs ahead, and the region would count as down. */
+class UnprobedEndpoint extends RemoteEndpoint {
+  override async probe(): Promise<number> {
+    return 1;
+  }
+}
 
 export class Region {
   readonly world: World;
@@ -58,19 +68,13 @@ export class Region {
     return region;
   }
 
-  /** Leaves out the health of other regions, whose probes take real time and so time out when the clock jumps. */
   async status(): Promise<AllocationStatus> {
     const { api, clock } = this.world;
     const objects = {
       ...(await listNamespace(api.client, "default")),
       records: await this.world.all(GAMESERVERRECORDS),
     };
-    return decideAllocationStatus(snapshotOf({ ...objects, healthReports: [] }, false, clock.now()));
-  }
-
-  async reachesOthers(): Promise<boolean> {
-    const objects = await listNamespace(this.world.api.client, "default");
-    return !snapshotOf(objects, false, this.world.clock.now()).regions.some(isDown);
+    return decideAllocationStatus(snapshotOf(objects, false, clock.now()));
   }
 
   /** Makes one call with `loadSeconds`, which no game answers. */
@@ -99,7 +103,11 @@ export class Region {
 
   async #start(): Promise<void> {
     const { api, clock, gates, recorder } = this.world;
-    const shared = { client: api.client, gates, clock, log };
+    const endpointsOf: ClusterOptions["endpointsOf"] = ({ allocationEndpoints = [], serverCa }, secret) => {
+      const open = (url: URL) => new RemoteConnection(url, clientContext(secret, serverCa), clock);
+      return allocationEndpoints.map((address) => new UnprobedEndpoint(address, open, clock));
+    };
+    const shared = { client: api.client, gates, endpointsOf, clock, log };
     const processor = wireAllocator({ ...shared, isProcessor: true });
     const store = new TokenStore(api.client, shared);
     const gameServers = createInformer(api.client, GAMESERVERS, shared);
