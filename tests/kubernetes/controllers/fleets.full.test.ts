@@ -1,5 +1,6 @@
 /** Slow fleet tests, with a controller in a separate process, on both API servers. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { isNotFound } from "#api/meta/status.ts";
@@ -32,7 +33,8 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
       await eventually(
         async () => {
           const there = await servers(name);
-          peak = Math.max(peak, there.filter(({ metadata }) => !metadata.deletionTimestamp).length);
+          // A Shutdown server is replaced at once, which can be before it is deleted.
+          peak = Math.max(peak, there.filter((server) => !isBeingDeleted(server)).length);
           const match = taken < 6 ? await allocate(cluster, name) : undefined;
           if (match && taken++ % 2 === 0) await cluster.client.delete(GAMESERVERS, "default", match);
           else if (match) await cluster.setState(match, "Shutdown");
