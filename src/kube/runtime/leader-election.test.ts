@@ -12,6 +12,7 @@ import { WriteFence } from "./write-fence.ts";
 class LeaseServer {
   lease: Lease | undefined;
   down: "fails" | "hangs" | undefined;
+  queue: (() => Promise<void>) | undefined;
   #version = 0;
 
   readonly client = {
@@ -34,6 +35,7 @@ class LeaseServer {
   } as unknown as Client;
 
   async #reach(): Promise<void> {
+    await this.queue?.();
     if (this.down === "hangs") await new Promise(() => {});
     if (this.down === "fails") throw new TransportError("down");
   }
@@ -92,6 +94,16 @@ test("the first candidate leads at once, creates the Lease and renews it", async
     renewTime: "2030-01-01T00:00:04.000000Z",
     leaseTransitions: 0,
   });
+});
+
+test("the leader keeps its lease while each request queues for 4.5 s", async () => {
+  const [server, clock] = [new LeaseServer(), new FakeClock()];
+  const one = candidate(server, clock, "one");
+  await clock.advance(0);
+  server.queue = () => clock.sleep(4500);
+  const two = candidate(server, clock, "two");
+  await clock.advance(120_000);
+  expect([await one.mayWrite(), two.state.leads]).toEqual([true, false]);
 });
 
 test("a second candidate waits as long as the first renews", async () => {

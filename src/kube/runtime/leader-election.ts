@@ -1,5 +1,5 @@
 import { LEASES, type Lease } from "#api/core/resources.ts";
-import { isAlreadyExists, isConflict, unlessNotFound } from "#api/meta/status.ts";
+import { isAlreadyExists, isConflict, isNotFound, unlessNotFound } from "#api/meta/status.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
@@ -19,7 +19,7 @@ export interface LeaderElectionOptions {
   readonly leaseMs?: number;
   /** How long the leader continues without a successful renewal. Default 10 s. */
   readonly renewDeadlineMs?: number;
-  /** Delay between attempts. Default 2 s. */
+  /** Time between attempts. Default 2 s. */
   readonly retryMs?: number;
   /** Kept open while this candidate leads, and revoked when it loses the lease. */
   readonly fence?: WriteFence;
@@ -91,15 +91,17 @@ class LeaderElector implements Runnable {
     const { clock, retryMs, renewDeadlineMs, fence } = this.#options;
     const ended = AbortSignal.any([signal, fence.lost]);
     let deadline = renewed + renewDeadlineMs;
+    let began = renewed;
     for (;;) {
       fence.extend(deadline);
       // Attempts get more frequent near the deadline, since none can succeed after it.
       const left = Math.max(0, deadline - clock.monotonic());
-      await clock.sleep(Math.min(retryMs, left > LAST_ATTEMPT_MS ? left / 2 : left), ended).catch(() => {});
+      const untilDue = Math.max(0, began + retryMs - clock.monotonic());
+      await clock.sleep(Math.min(untilDue, left > LAST_ATTEMPT_MS ? left / 2 : left), ended).catch(() => {});
       fence.expire();
       fence.lost.throwIfAborted();
       if (signal.aborted) return;
-      const began = clock.monotonic();
+      began = clock.monotonic();
       const attempt = await this.#attemptUntil(deadline);
       if (attempt === "held") deadline = began + renewDeadlineMs;
       else if (attempt === "foreign") fence.revoke(new LeadershipLost("the lease is held by another instance"));
@@ -125,6 +127,7 @@ class LeaderElector implements Runnable {
     // Dropped packets cause no error until long after the lease has expired.
     const cancelWarning = clock.after(2 * retryMs, () => log.warn({ lease: name }, "API server is not responding"));
     try {
+      if (await this.#renewWithoutReading()) return "held";
       const found = await unlessNotFound(this.#client.get(LEASES, namespace, name));
       if (!found) {
         this.#observe(await this.#client.create(LEASES, this.#claim(undefined)));
@@ -143,6 +146,19 @@ class LeaderElector implements Runnable {
       return "failed";
     } finally {
       cancelWarning();
+    }
+  }
+
+  /** Each request can queue behind allocations in the API server, so a leader sends only one. False if the lease must be read first. */
+  async #renewWithoutReading(): Promise<boolean> {
+    const lease = this.#seen?.lease;
+    if (lease?.spec?.holderIdentity !== this.#options.identity) return false;
+    try {
+      this.#observe(await this.#client.update(LEASES, this.#claim(lease)));
+      return true;
+    } catch (error) {
+      if (isConflict(error) || isNotFound(error)) return false;
+      throw error;
     }
   }
 
