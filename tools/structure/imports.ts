@@ -43,7 +43,6 @@ const within = (path: string, layers: readonly string[]) =>
   layers.some((layer) => layer === "*" || path.startsWith(`${layer}/`));
 
 /** Tests may also import from outside `src/`. All other files must follow `LAYERS` and `FORBIDDEN`. */
-// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export function importErrors(src: string, files: readonly string[]): readonly ImportError[] {
   const violations: ImportError[] = [];
   for (const file of files) {
@@ -53,26 +52,24 @@ export function importErrors(src: string, files: readonly string[]): readonly Im
       violations.push({ file: own, imports: "", why: "is not in any module of tools/structure/layers.ts" });
       continue;
     }
-    const allowed = LAYERS[layer] ?? [];
-    const isTest = /\.test\.ts$/.test(own);
     for (const specifier of specifiers(file)) {
       const path = target(src, file, specifier);
       if (path === undefined) continue;
-      if (path.startsWith("..") && !isTest && !path.endsWith("package.json"))
-        violations.push({ file: own, imports: specifier, why: "leaves src" });
-      else if (PURE_FILE.test(own) && !isTest && !within(path, PURE_IMPORTS) && !PURE_FILE.test(path))
-        violations.push({
-          file: own,
-          imports: specifier,
-          why: "decide files must be pure: they may import only api, rules and other decide files",
-        });
-      else if (!path.startsWith("..") && !within(path, [layer, ...allowed]) && !isTest)
-        violations.push({ file: own, imports: specifier, why: `${layer} may not import this module` });
-      for (const { from, to, why } of isTest ? [] : FORBIDDEN)
-        if (from.test(own) && to.test(path)) violations.push({ file: own, imports: specifier, why });
+      for (const why of brokenRules(own, layer, path)) violations.push({ file: own, imports: specifier, why });
     }
   }
   return violations;
+}
+
+/** Both paths are relative to `src/`. */
+function* brokenRules(own: string, layer: string, path: string): Generator<string> {
+  if (own.endsWith(".test.ts")) return;
+  const isOutside = path.startsWith("..");
+  if (isOutside && !path.endsWith("package.json")) yield "leaves src";
+  else if (PURE_FILE.test(own) && !within(path, PURE_IMPORTS) && !PURE_FILE.test(path))
+    yield "decide files must be pure: they may import only api, rules and other decide files";
+  else if (!isOutside && !within(path, [layer, ...(LAYERS[layer] ?? [])])) yield `${layer} may not import this module`;
+  for (const { from, to, why } of FORBIDDEN) if (from.test(own) && to.test(path)) yield why;
 }
 
 /** Finds import cycles, including those through types. Each is a list of paths below `src/` that ends where it began. */
