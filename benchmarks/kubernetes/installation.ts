@@ -92,10 +92,11 @@ export class Installation implements AsyncDisposable {
     folder: string,
     settings: readonly string[] = [],
     apiServerFlags?: readonly string[],
+    helmFlags: readonly string[] = [KNOWN_CLUSTER],
   ): Promise<Installation> {
     const installation = new Installation(checkout, folder);
     try {
-      await installation.#open(settings, apiServerFlags);
+      await installation.#open(settings, helmFlags, apiServerFlags);
       return installation;
     } catch (error) {
       await installation[Symbol.asyncDispose]();
@@ -103,12 +104,16 @@ export class Installation implements AsyncDisposable {
     }
   }
 
-  async #open(settings: readonly string[], apiServerFlags?: readonly string[]): Promise<void> {
+  async #open(
+    settings: readonly string[],
+    helmFlags: readonly string[],
+    apiServerFlags?: readonly string[],
+  ): Promise<void> {
     installTools();
     installEtcd();
     const chart = join(this.#checkout, "deploy", "helm", "stadion");
     const values = ["stadion.certificates.provider=helm", ...settings];
-    const flags = [`--namespace=${SYSTEM}`, "--no-hooks", KNOWN_CLUSTER, ...values.map((value) => `--set=${value}`)];
+    const flags = [`--namespace=${SYSTEM}`, "--no-hooks", ...helmFlags, ...values.map((value) => `--set=${value}`)];
     const yaml = await run([tool("helm"), "template", "stadion", chart, ...flags]);
     // The warnings are a document of comments.
     this.#manifests = parseAllDocuments(yaml).flatMap((document) => document.toJS() ?? []);
@@ -127,14 +132,14 @@ export class Installation implements AsyncDisposable {
     this.#server = this.#cleanup.adopt(new ApiServer("Kubernetes", kubeconfig), (each) => each.close());
     const transport = httpsTransport(await kubeconfigAccess(kubeconfig, { clock }), { connections: 64 });
     this.client = createClient(this.#cleanup.adopt(transport, (each) => each.close()));
-    await this.#create({ apiVersion: "v1", kind: "Namespace", metadata: { name: SYSTEM } });
+    await this.create({ apiVersion: "v1", kind: "Namespace", metadata: { name: SYSTEM } });
     for (const manifest of this.#manifests)
       if (
         /^(CustomResourceDefinition|ServiceAccount|FlowSchema|PriorityLevelConfiguration)$|Role|Budget/.test(
           manifest.kind,
         )
       )
-        await this.#create(manifest);
+        await this.create(manifest);
     await retry(() => this.client.raw("GET", "/apis/agones.dev/v1/gameservers"));
     const folders = { webhook: "stadion-agones-cert", tls: "allocator-tls", "client-ca": "allocator-client-ca" };
     for (const [folder, secret] of Object.entries(folders)) {
@@ -157,11 +162,11 @@ export class Installation implements AsyncDisposable {
       service.add({ port: port("webhookPort") ?? 0, httpPort: port("httpPort") ?? 0 });
     const metadata = { name: "agones-controller-service", namespace: SYSTEM };
     const spec = { type: "ExternalName", externalName: "localhost" };
-    await this.#create({ apiVersion: "v1", kind: "Service", metadata, spec });
+    await this.create({ apiVersion: "v1", kind: "Service", metadata, spec });
     const withPort = (key: string, value: object) => (key === "service" ? { ...value, port: service.port } : value);
     for (const manifest of this.#manifests)
       if (/^APIService$|WebhookConfiguration$/.test(manifest.kind))
-        await this.#create(JSON.parse(JSON.stringify(manifest, withPort)));
+        await this.create(JSON.parse(JSON.stringify(manifest, withPort)));
     await retry(() =>
       this.client.raw("POST", ALLOCATIONS_PATH, { spec: { selectors: [{ matchLabels: { no: "ne" } }] } }),
     );
@@ -220,9 +225,9 @@ export class Installation implements AsyncDisposable {
     const metadata = { name, namespace: "default" };
     const apiGroup = "rbac.authorization.k8s.io";
     const rules = [{ apiGroups: ["allocation.agones.dev"], resources: ["gameserverallocations"], verbs: ["create"] }];
-    await this.#create({ apiVersion: "v1", kind: "ServiceAccount", metadata });
-    await this.#create({ apiVersion: `${apiGroup}/v1`, kind: "Role", metadata, rules });
-    await this.#create({
+    await this.create({ apiVersion: "v1", kind: "ServiceAccount", metadata });
+    await this.create({ apiVersion: `${apiGroup}/v1`, kind: "Role", metadata, rules });
+    await this.create({
       apiVersion: `${apiGroup}/v1`,
       kind: "RoleBinding",
       metadata,
@@ -247,7 +252,7 @@ export class Installation implements AsyncDisposable {
     return found;
   }
 
-  async #create(manifest: object): Promise<void> {
+  async create(manifest: object): Promise<void> {
     const object = manifest as JsonObject;
     const path = objectPath(object).replace(/namespaces\/default\/(?=clusterrole)/, "");
     await this.client.raw("POST", path, object);

@@ -1105,6 +1105,10 @@ spec:
               value: "info"
             - name: MAX_WAITING_ALLOCATIONS
               value: "4"
+            - name: MAX_WAITING_OUTSIDE_GKE
+              value: "20"
+            - name: MAX_WAITING_WITH_PRIORITY_LEVEL
+              value: "50"
             - name: NUM_WORKERS
               value: "100"
             - name: PROMETHEUS_EXPORTER

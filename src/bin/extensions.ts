@@ -8,6 +8,7 @@ import { allocationGroup } from "#extensions/allocation-group.ts";
 import { createExtensionsHandler } from "#extensions/extensions-handler.ts";
 import { createFrontProxy } from "#extensions/front-proxy.ts";
 import { createExtensionsServer } from "#extensions/https-server.ts";
+import { followWaitLimit } from "#extensions/wait-limit.ts";
 import { retryApiCall } from "#kube/api-failure.ts";
 import { loadCertificate } from "#net/tls/tls-reload.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
@@ -33,7 +34,9 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
   const startup = { clock, log, signal: lifecycle.draining };
   const product = await retryApiCall(() => cloudProduct(config.cloudProduct, { client, log }), startup);
   const certificate = await loadCertificate({ certFile: config.certFile, keyFile: config.keyFile }, { clock, log });
-  const { allocate, matches, runnables } = configuredAllocator(config, { surface, gates, clock, log });
+  const waitLimit = followWaitLimit(config, { transport: surface.unmeasured, clock, log });
+  const settings = { ...config, maxWaitingAllocations: waitLimit.current };
+  const { allocate, matches, runnables } = configuredAllocator(settings, { surface, gates, clock, log });
   const countMistakes = surface.metrics && mistakeMetric(surface.metrics.registry);
   const registry = surface.metrics?.registry;
   const expiry = new ExpiryReporter({ server: "webhooks", tls: { certificate } }, { client, registry, clock, log });
@@ -68,7 +71,7 @@ async function main(config: Config<typeof EXTENSIONS.options>): Promise<void> {
   );
   try {
     await runGroups(
-      [surface.runnables, [certificate], [...runnables, frontProxy], [server, expiry], [serving]],
+      [surface.runnables, [certificate], [...runnables, frontProxy, waitLimit], [server, expiry], [serving]],
       lifecycle.stopping,
       log,
     );

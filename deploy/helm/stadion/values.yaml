@@ -30,7 +30,7 @@ stadion:
     # Create FlowSchemas and priority levels: true, false, or auto to leave them out where they could be refused, such as on GKE.
     enabled: auto
     # The most allocations that wait on the Kubernetes API, divided among the replicas of the extensions.
-    # auto: 100 with the priority levels. Without them, 40, or 8 if the cluster may be GKE.
+    # auto: 100 with the priority levels. Without them, 40, or 8 on GKE.
     waitingAllocations: auto
     # The size of the allocations' priority level. Raise it together with waitingAllocations.
     allocationShares: 60

@@ -10,13 +10,18 @@ import { Tally } from "./counts.ts";
 import { fleetsOf } from "./job.ts";
 import { ReturningCallers } from "./returning-callers.ts";
 
+/** A function for a limit that can change. Lowering it ends no request that is already held. */
+export type Limit = number | (() => number);
+
+export const currentLimit = (limit: Limit): number => (typeof limit === "number" ? limit : limit());
+
 export interface RequestLimitOptions {
   readonly client: Writer;
   readonly clock: Clock;
   readonly log?: Logger;
   readonly random?: (() => number) | undefined;
   /** The most waiting requests that hold a slot of the API server. Twice as many may hold one in all. */
-  readonly maxApiWaits?: number | undefined;
+  readonly maxApiWaits?: Limit | undefined;
 }
 
 /**
@@ -25,12 +30,16 @@ export interface RequestLimitOptions {
  * One fleet gets at most four fifths, and one namespace eight ninths. Busy fleets converge on equal shares.
  */
 export class SharedLimit {
-  readonly max: number;
+  readonly #max: Limit;
   readonly #byNamespace = new Tally<string>();
   readonly #byFleet = new Tally<string>();
 
-  constructor(max: number) {
-    this.max = max;
+  constructor(max: Limit) {
+    this.#max = max;
+  }
+
+  get max(): number {
+    return currentLimit(this.#max);
   }
 
   /** Takes a place if there is one, and returns the function that gives it back. */
@@ -50,9 +59,9 @@ export class SharedLimit {
  */
 export function limitRequests(options: RequestLimitOptions): Step {
   const { maxApiWaits = DEFAULT_MAX_API_WAITS, random = Math.random } = options;
-  const limitsOf = (all: number, waiting: number) => ({ all: new SharedLimit(all), waiting: new SharedLimit(waiting) });
+  const limitsOf = (all: Limit, waiting: Limit) => ({ all: new SharedLimit(all), waiting: new SharedLimit(waiting) });
   const direct = limitsOf(MAX_PENDING_REQUESTS, MAX_WAITING_REQUESTS);
-  const inApiServer = limitsOf(2 * maxApiWaits, maxApiWaits);
+  const inApiServer = limitsOf(() => 2 * currentLimit(maxApiWaits), maxApiWaits);
   const returning = new ReturningCallers({ ...options, replica: `${newReplicaId(random)}-returning` });
 
   return async (allocation, call, next) => {

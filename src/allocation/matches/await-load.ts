@@ -9,7 +9,7 @@ import { beganWithLoad, isLoaded } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
-import { SharedLimit } from "../admit/request-limits.ts";
+import { currentLimit, type Limit, SharedLimit } from "../admit/request-limits.ts";
 import type { Call } from "../call.ts";
 import { failureOf, overloaded, SHUTTING_DOWN, statusFailure } from "../failure.ts";
 import { type Allocate, allocated, failed, type Outcome, refused } from "../outcome.ts";
@@ -32,7 +32,7 @@ const RETRY_MS = 500;
 const MIN_TRY_MS = 1000;
 
 interface Options {
-  readonly maxApiWaits?: number | undefined;
+  readonly maxApiWaits?: Limit | undefined;
   readonly clock: Clock;
   readonly log?: Logger | undefined;
 }
@@ -41,7 +41,7 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
   const { clock, log, maxApiWaits = DEFAULT_MAX_API_WAITS } = options;
   const direct = new SharedLimit(MAX_WAITING_REQUESTS);
   // With the requests that wait for a server, this still leaves slots of the API server to those that wait for nothing.
-  const inApiServer = new SharedLimit(Math.ceil(maxApiWaits / 2));
+  const inApiServer = new SharedLimit(() => Math.ceil(currentLimit(maxApiWaits) / 2));
 
   /** Calls the cluster that has the allocation. Rejects with `AggregateError` if it was asked and failed. */
   const send = async <M extends "awaitLoad" | "abandonLoad">(

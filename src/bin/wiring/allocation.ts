@@ -1,5 +1,6 @@
 /** Wiring shared by the programs that allocate: allocator, extensions and processor. */
 import { randomUUID } from "node:crypto";
+import type { Limit } from "#allocation/admit/request-limits.ts";
 import { type Pipeline, type PipelineOptions, pipelineToProcessor } from "#allocation/pipeline.ts";
 import { resolveAll } from "#allocation/processor/find-leader.ts";
 import { ProcessorClient, type ProcessorClientOptions } from "#allocation/processor/processor-client.ts";
@@ -32,7 +33,7 @@ interface Context {
 
 interface EngineSettings extends TaintSettings {
   readonly maxAllocationWrites: number;
-  readonly maxWaitingAllocations?: number;
+  readonly maxWaitingAllocations?: Limit;
   readonly maxListItems: number;
   readonly reservedSecrets: string;
   readonly podNamespace: string;

@@ -30,6 +30,8 @@ export interface KubernetesSurface {
   readonly client: Client;
   /** An unthrottled client with its own connection, so that other traffic cannot delay lease renewal. */
   readonly leases: Client;
+  /** For requests that are expected to be refused, which the metrics would count as errors. */
+  readonly unmeasured: Transport;
   readonly health: HealthChecks;
   /** Absent when metrics are switched off. */
   readonly metrics?: {
@@ -91,6 +93,7 @@ export async function openKubernetesSurface(
   return {
     client,
     leases: clientOver(leases),
+    unmeasured: main,
     health,
     ...(measured && { metrics: measured }),
     runnables: [listener, stalls],

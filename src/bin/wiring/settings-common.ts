@@ -36,6 +36,16 @@ export const apiWaitSettings = {
     min: 1,
     help: "allocations that this replica lets wait for a server, each on a slot of the API server; it holds twice as many in all",
   }),
+  "max-waiting-outside-gke": integer({
+    default: 0,
+    min: 0,
+    help: "raises --max-waiting-allocations to this number if the cluster is not GKE",
+  }),
+  "max-waiting-with-priority-level": integer({
+    default: 0,
+    min: 0,
+    help: "raises --max-waiting-allocations to this number if the cluster is not GKE, and allocations have their own priority level",
+  }),
 };
 
 /** For the programs that allocate. */

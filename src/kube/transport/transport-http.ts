@@ -71,6 +71,7 @@ export function httpTransport(options: HttpTransportOptions): HttpTransport {
         responseTimeoutMs: request.timeoutMs ?? requestTimeoutMs,
         bodyTimeoutMs,
       });
+      request.onHeaders?.(response.headers);
       if (response.code >= 400)
         throw responseError(response.code, jsonOr(await response.text()), response.headers["retry-after"]);
       request.onResponse?.(response.code, response.warnings);

@@ -22,6 +22,8 @@ export interface TransportRequest {
   readonly beforeSend?: () => void;
   /** Called with the status code and warnings of a successful response, if the transport has them. */
   readonly onResponse?: (code: number, warnings: readonly string[]) => void;
+  /** Called by HTTP transports with the headers of every response, also of an error. */
+  readonly onHeaders?: (headers: Readonly<Record<string, string | string[] | undefined>>) => void;
 }
 
 /**

@@ -32,7 +32,8 @@ beforeEach(async () => {
       identity: async () => agent as never,
       containers: async () => agent?.containers ?? [],
     },
-    gameServers: { lister: { get: (key: string) => server(key.slice("ns/".length)) } as never,
+    gameServers: {
+      lister: { get: (key: string) => server(key.slice("ns/".length)) } as never,
       addHandler: (given) => {
         serverHandler = given;
         return () => {};

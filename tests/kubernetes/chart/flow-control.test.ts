@@ -9,14 +9,19 @@ const flowControlIn = (objects: Objects): string[] =>
   Object.keys(objects).filter((key) => /^(FlowSchema|PriorityLevelConfiguration)\//.test(key));
 const flowControlOf = async (...settings: string[]): Promise<string[]> => flowControlIn(await render(settings));
 
+/** The fixed limit, and then those that depend on the cluster. */
 function waitingPerReplica(objects: Objects): string | undefined {
   const { spec } = objects["Deployment/agones-extensions"] as unknown as { spec: { template: Pod } };
-  return spec.template.spec.containers[0]?.env?.find(({ name }) => name === "MAX_WAITING_ALLOCATIONS")?.value;
+  return spec.template.spec.containers[0]?.env
+    ?.filter(({ name }) => name.startsWith("MAX_WAITING_"))
+    .map(({ value }) => value)
+    .join();
 }
 
 test.each([
   ["a known cluster", [KNOWN_CLUSTER], 9, "50"],
-  ["an unknown cluster", [], 0, "4"],
+  ["an unknown cluster", [], 0, "4,20,50"],
+  ["an unknown cluster, without levels", ["--set=stadion.flowControl.enabled=false"], 0, "4,20"],
   ["an unknown cluster, on request", ["--set=stadion.flowControl.enabled=true"], 9, "50"],
   ["an unknown cluster, with a larger level", ["--set=stadion.flowControl.allocationShares=120"], 9, "50"],
   ["an unknown cluster, where 42 may wait", ["--set=stadion.flowControl.waitingAllocations=42"], 9, "21"],

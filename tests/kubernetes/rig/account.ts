@@ -28,7 +28,7 @@ export class Account implements Disposable {
   /** Repeats the request after each `Retry-After`, until there is another response or the signal aborts. */
   async request(method: string, path: string, body?: object, signal?: AbortSignal): Promise<Reply> {
     for (;;) {
-      const reply = await this.#send(method, path, body, signal);
+      const reply = await this.send(method, path, body, signal);
       const seconds = reply.headers["retry-after"];
       if (seconds === undefined) return reply;
       this.refusals++;
@@ -37,7 +37,8 @@ export class Account implements Disposable {
     }
   }
 
-  #send(method: string, path: string, body: object | undefined, signal: AbortSignal | undefined): Promise<Reply> {
+  /** Sends the request once. */
+  send(method: string, path: string, body?: object, signal?: AbortSignal): Promise<Reply> {
     const session = this.#sessions[this.#turn++ % this.#sessions.length] as ClientHttp2Session;
     const stream = session.request({
       ":method": method,

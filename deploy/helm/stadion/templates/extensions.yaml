@@ -32,7 +32,15 @@ env:
   CLEAR_MANAGED_FIELDS: false
   {{- end }}
   NUM_WORKERS: {{ $values.numWorkers }}
-  MAX_WAITING_ALLOCATIONS: {{ div (include "stadion.flowControl" . | fromJson).waitingAllocations (max 1 $values.replicas) | max 1 }}
+  {{- $flowControl := include "stadion.flowControl" . | fromJson }}
+  {{- $replicas := max 1 $values.replicas }}
+  MAX_WAITING_ALLOCATIONS: {{ div $flowControl.waitingAllocations $replicas | max 1 }}
+  {{- with $flowControl.waitingOutsideGke }}
+  MAX_WAITING_OUTSIDE_GKE: {{ div . $replicas }}
+  {{- end }}
+  {{- with $flowControl.waitingWithLevel }}
+  MAX_WAITING_WITH_PRIORITY_LEVEL: {{ div . $replicas }}
+  {{- end }}
 {{- end }}
 
 {{- $values := .Values.agones.extensions }}
