@@ -16,7 +16,7 @@ export interface ClusterOptions {
   readonly env: Readonly<Record<string, string>>;
 }
 
-const WAIT = { within: 100_000, every: 400 };
+const WAIT = { within: 110_000, every: 400 };
 
 /** Runs `stadion` in the test's process, and returns its output. */
 export async function stadionOn({ flags }: Pick<ClusterOptions, "flags">, command: string): Promise<string> {
@@ -54,6 +54,7 @@ function serverSpec({ imageOf, env }: ClusterOptions, game: Game): JsonObject {
     volumeMounts: [{ name: "files", mountPath: folder }],
     ...(hasTerminal && { tty: true, stdin: true }),
     ...(changesUser && { securityContext: { capabilities: { drop: ["ALL"], add: ["SETUID", "SETGID"] } } }),
+    ...game.container,
   };
   const volumes = [{ name: "files", hostPath: { path: folder } }];
   return {
@@ -61,12 +62,15 @@ function serverSpec({ imageOf, env }: ClusterOptions, game: Game): JsonObject {
     launch: { readyOnPort: "game", ...launch },
     ports: [{ name: "game", portPolicy: "Passthrough" }],
     template: { spec: { terminationGracePeriodSeconds: graceSeconds, containers: [container], volumes } },
+    ...game.spec,
   };
 }
 
 export async function allocate(cluster: ClusterOptions, fleet: string, matchId: string) {
   const command = `allocate ${fleet} --match-id ${matchId} --wait 50s -o json`;
-  const { gameServerName, address, ports } = JSON.parse(await stadionOn(cluster, command)).status;
+  const { gameServerName, address, ports } = JSON.parse(
+    await eventually(() => stadionOn(cluster, command), WAIT),
+  ).status;
   return { name: gameServerName as string, address: { address: address as string, port: ports[0].port as number } };
 }
 

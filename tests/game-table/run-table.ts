@@ -14,6 +14,9 @@ export interface Game extends Row {
   readonly folder: string;
   readonly command: readonly string[];
   readonly graceSeconds: number;
+  /** On a cluster: further fields of the GameServer's spec, and of its container. */
+  readonly spec?: object;
+  readonly container?: object;
 }
 
 export interface SupervisedGame {
@@ -28,12 +31,12 @@ export type Supervisor = (game: Game, cleanup: AsyncDisposableStack) => Promise<
 /** Longer than a supervisor needs to notice a dead game. */
 const CLOSED_MS = 8000;
 
-export function runTable(name: SupervisorName, start: Supervisor, parent: string = tmpdir()): void {
+export function runTable(name: SupervisorName, start: Supervisor): void {
   for (const row of TABLE.filter((each) => !whyNotFor(name, each)))
     test.skipIf(!canRun(row)).concurrent(row.name, async ({ expect }) => {
       const { init = [], graceSeconds = 1200, action, events = ["SIGTERM", "saved"], end = "Clean" } = row;
       await using cleanup = new AsyncDisposableStack();
-      const folder = cleanup.adopt(writeFiles(row, parent), (path) => rmSync(path, { recursive: true }));
+      const folder = writeFiles(row, cleanup);
       const game = await start({ ...row, folder, graceSeconds, command: [...init, join(folder, "start")] }, cleanup);
       await eventually(() => askUdp(game.address, action ?? "hello"));
       const noted = (): string[] => readFileSync(join(folder, "events"), "utf8").split("\n").slice(0, -1);
@@ -46,8 +49,13 @@ export function runTable(name: SupervisorName, start: Supervisor, parent: string
 const canRun = ({ needs = [], shell = "sh", changesUser }: Row): boolean =>
   process.platform === "linux" && [...needs, shell].every(onPath) && (!changesUser || process.getuid?.() === 0);
 
-function writeFiles({ script, shell = "sh" }: Row, parent: string): string {
-  const folder = mkdtempSync(join(parent, "stadion-game-"));
+/** Returns the folder. */
+export function writeFiles(
+  { script, shell = "sh" }: Pick<Row, "script" | "shell">,
+  cleanup: AsyncDisposableStack,
+): string {
+  const folder = mkdtempSync(join(tmpdir(), "stadion-game-"));
+  cleanup.defer(() => rmSync(folder, { recursive: true }));
   const write = (file: string, text: string, mode = 0o755): void => {
     writeFileSync(join(folder, file), text);
     chmodSync(join(folder, file), mode);

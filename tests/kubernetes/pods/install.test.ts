@@ -4,7 +4,8 @@ import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { askUdp } from "#tests/process-harness/ask.ts";
 import { PodCluster, RELEASE } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
-import { EXAMPLE_FLEET, mtlsAllocator, send, untilReady } from "../pod-cluster/games.ts";
+import { apiAllocator, EXAMPLE_FLEET, mtlsAllocator, send, untilReady } from "../pod-cluster/games.ts";
+import { loadNativeGame, nativeFleet } from "../pod-cluster/native-game.ts";
 
 const cluster = await PodCluster.connect();
 const FLEET = "simple-game-server";
@@ -39,6 +40,24 @@ test("the allocator requires the generated client certificate", async () => {
   await expect(anonymous(FLEET)).rejects.toThrow(/certificate required|socket hang up|ECONNRESET/);
   const match = await (await mtlsAllocator(cluster))(FLEET);
   expect(await send(match, "GAMESERVER")).toBe(`NAME: ${match.gameServerName}`);
+});
+
+test.for([
+  ["reused", {}],
+  ["launched", { launch: { when: "Allocated", parameters: [{ name: "MAP", default: "harbor" }] } }],
+] as const)("a %s server plays two matches, each in a new process", async ([name, spec]) => {
+  await loadNativeGame(cluster.sandbox);
+  await cluster.apply(nativeFleet(name, 1, { maxMatches: 5, spec }));
+  const play = async () => {
+    const fields = "launch" in spec ? { parameters: { MAP: "dunes" }, loadSeconds: 30 } : undefined;
+    const match = await retry(() => apiAllocator(cluster)(name, fields));
+    const process = await send(match, "WHO");
+    await send(match, "SHUTDOWN");
+    return { server: match.gameServerName, process };
+  };
+  const [first, second] = [await play(), await play()];
+  expect(second.server).toBe(first.server);
+  expect(second.process).not.toBe(first.process);
 });
 
 test("ping replies over HTTP and UDP through its Services", async () => {

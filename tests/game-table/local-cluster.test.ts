@@ -1,0 +1,76 @@
+/**
+ * What a game with reuse finds on the local cluster, beside the table.
+ * @module-tag slow
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { askUdp } from "#tests/process-harness/ask.ts";
+import { useCluster } from "#tests/process-harness/cluster.ts";
+import { eventually } from "#tests/process-harness/eventually.ts";
+import { IMAGE } from "#tests/process-harness/manifests.ts";
+import { isAlive } from "#tests/process-harness/processes.ts";
+import { playDebianGames } from "./debian-games.ts";
+import { allocate, applyFleet, stadionOn } from "./in-cluster.ts";
+import { type Game, writeFiles } from "./run-table.ts";
+
+const cluster = useCluster("--no-quick-start");
+const env = { NODE: process.execPath, GAME_HOST: "127.0.0.1" };
+const options = { flags: `--data-dir ${cluster.dataDir}`, imageOf: () => IMAGE, env };
+const prints = (command: string, pattern: RegExp) =>
+  eventually(async () => expect(await stadionOn(options, command)).toMatch(pattern));
+
+async function start(cleanup: AsyncDisposableStack, script: string, more: Partial<Game> = {}) {
+  const folder = writeFiles({ script }, cleanup);
+  const game = { name: "", script, folder, command: [join(folder, "start")], graceSeconds: 30, ...more };
+  const fleet = await applyFleet(options, game, cleanup);
+  return { fleet, events: () => readFileSync(join(folder, "events"), "utf8") };
+}
+
+playDebianGames(options);
+
+test("postStart runs once, and what it starts lasts as long as the container", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const lifecycle = { postStart: { exec: { command: ["sh", "-c", "sleep 600 >/dev/null 2>&1 & ./note $!"] } } };
+  const { fleet, events } = await start(cleanup, "./game", { container: { lifecycle } });
+  for (const match of ["a", "b"]) {
+    await allocate(options, fleet, match);
+    await stadionOn(options, `match end ${match} --fleet ${fleet}`);
+  }
+  await allocate(options, fleet, "c");
+  const pids = events().match(/\d+/g)?.map(Number) ?? [];
+  expect(pids.map(isAlive)).toEqual([true]);
+  await cleanup.disposeAsync();
+  await eventually(() => expect(pids.map(isAlive)).toEqual([false]));
+});
+
+test("TMPDIR leaves room for a Unix socket, and a listener on loopback causes a warning", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { fleet, events } = await start(cleanup, 'test -w "$1" && ./note "$1"\n./game', {
+    container: { args: ["$(TMPDIR)"] },
+  });
+  const { name } = await allocate(options, fleet, "a");
+  expect(events()).toMatch(/^\/.{1,50}\n$/);
+  await prints(`why ${name}`, /only on loopback/);
+});
+
+test("a script that would lose its save in a Pod without the runner causes a warning", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { fleet, events } = await start(cleanup, "./game", { spec: { reuse: undefined, launch: undefined } });
+  const [server] = await cluster.servers(fleet, 1, ["Scheduled"]);
+  await eventually(() => askUdp({ address: "127.0.0.1", port: server?.status?.ports?.[0]?.port ?? 0 }, "hello"));
+  await stadionOn(options, `delete gs ${server?.metadata.name}`);
+  await prints("get events", /SignalNotPassedOn/);
+  await eventually(() => expect(events()).toBe("SIGTERM\nsaved\n"));
+});
+
+test("a game that dies below its script while no node agent runs is noticed", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const { fleet } = await start(cleanup, "./game &\ntail -f /dev/null");
+  const { name, address } = await allocate(options, fleet, "a");
+  await cluster.stadion("stop --keep-servers");
+  await cluster.supervisor.ended;
+  await askUdp(address, "crash");
+  await cluster.start("--no-quick-start");
+  await prints(`why ${name}`, /the game has exited, but/);
+});
