@@ -36,7 +36,11 @@ func (game *game) stop(ctx context.Context, signal syscall.Signal) {
 	doubtEndsAt := time.Now().Add(game.grace / 2)
 	for isFirst, isGameOver := true, false; ctx.Err() == nil; isFirst = false {
 		all := descendants()
-		listeners := listenersAmong(all, game.gamePort())
+		// Reading the kernel's socket tables takes longer than all the rest.
+		var listeners []*process
+		if len(all) > 1 {
+			listeners = listenersAmong(all, game.gamePort())
+		}
 		likely := listeners
 		if len(likely) == 0 {
 			likely = filter(all, (*process).handlesAnyStop)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -27,15 +28,21 @@ const (
 func (game *game) watch(ctx context.Context) bool {
 	var known, games []*process
 	for isAccepted := false; !isAccepted && sleep(ctx, socketPause); {
-		if len(socketEntries(game.port, "tcp", "udp")) == 0 {
+		tcp, udp := socketEntries(game.port, "tcp"), socketEntries(game.port, "udp")
+		if len(tcp)+len(udp) == 0 {
 			continue
 		}
 		if areGone(games) {
 			known = descendants()
-			games = mainAmong(listenersAmong(known, game.port), known)
+			games = mainAmong(holdersAmong(known, slices.Concat(tcp, udp)), known)
 		}
-		isAccepted = post(ctx, fmt.Sprintf("run=%d&tcp=%s&udp=%s", game.number, game.table("tcp"), game.table("udp"))) == "hold"
+		// Either another container has the port, or the game has just died.
+		if len(games) == 0 && len(socketEntries(game.port, "tcp", "udp")) == 0 {
+			continue
+		}
+		isAccepted = post(ctx, fmt.Sprintf("run=%d&tcp=%s&udp=%s", game.number, encode(tcp), encode(udp))) == "hold"
 	}
+	debug.FreeOSMemory()
 	if len(games) == 0 || games[0].pid == game.pid {
 		return false
 	}
@@ -58,8 +65,7 @@ func (game *game) watch(ctx context.Context) bool {
 	return true
 }
 
-func (game *game) table(protocol string) string {
-	entries := socketEntries(game.port, protocol)
+func encode(entries []string) string {
 	return url.QueryEscape(strings.Join(entries[:min(len(entries), maxEntries)], ""))
 }
 
@@ -80,8 +86,12 @@ func socketEntries(port int, protocols ...string) (entries []string) {
 }
 
 func listenersAmong(processes []*process, port int) []*process {
+	return holdersAmong(processes, socketEntries(port, "tcp", "udp"))
+}
+
+func holdersAmong(processes []*process, entries []string) []*process {
 	var links []string
-	for _, entry := range socketEntries(port, "tcp", "udp") {
+	for _, entry := range entries {
 		links = append(links, "socket:["+strings.Fields(entry)[9]+"]")
 	}
 	return filter(processes, func(p *process) (holds bool) {

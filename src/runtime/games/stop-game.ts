@@ -81,7 +81,8 @@ export async function stopGame(request: StopRequest, options: StopOptions): Prom
   for (let isFirst = true; ; isFirst = false) {
     all = await membersOf(tree, all);
     if (all.length === 0) return;
-    const listeners = await listenersAmong(all, port);
+    // Reading the kernel's socket tables takes longer than all the rest.
+    const listeners = all.length > 1 ? await listenersAmong(all, port) : [];
     const likely = listeners.length > 0 ? listeners : all.filter(handlesAnyStop);
     const games = mainAmong(likely.length > 0 ? likely : all, all);
     const wanted = isFirst || games.some((each) => handles(each, signal)) ? signal : "SIGTERM";
