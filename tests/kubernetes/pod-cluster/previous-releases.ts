@@ -6,19 +6,22 @@ import { CACHE, ROOT } from "#tests/conformance/workspace.ts";
 
 export interface PreviousRelease {
   readonly version: string;
+  /** Of its images. It must differ from that of this checkout. */
+  readonly tag: string;
   readonly commit: string;
   readonly folder: string;
   readonly chart: string;
   readonly images: string;
 }
 
-function previousRelease(version: string, commit: string): PreviousRelease {
+function previousRelease(version: string, commit: string, tag = version): PreviousRelease {
   const folder = join(CACHE, `release-${commit}`);
   const [chart, images] = [join(folder, "deploy/helm/stadion"), join(folder, "stadion-images.tar")];
-  return { version, commit, folder, chart, images };
+  return { version, tag, commit, folder, chart, images };
 }
 
 export const PREVIOUS_RELEASES: readonly PreviousRelease[] = [
+  previousRelease("0.4.0", "0535ef58", "0.4.0-released"),
   previousRelease("0.3.0", "d60670e3"),
   previousRelease("0.2.0", "a2a73b85"),
   previousRelease("0.1.0", "53b8a83"),
@@ -39,7 +42,7 @@ export function releasedChart(commit: string): string {
 }
 
 /** The first call needs the npm registry, so it must run outside the cluster's network. */
-export function buildPreviousRelease({ version, commit, folder, images }: PreviousRelease): void {
+export function buildPreviousRelease({ version, tag, commit, folder, images }: PreviousRelease): void {
   if (existsSync(images)) return;
   console.error(`Building release ${version} in ${folder}`);
   rmSync(folder, { recursive: true, force: true });
@@ -49,7 +52,7 @@ export function buildPreviousRelease({ version, commit, folder, images }: Previo
   };
   run("git", "-C", ROOT, "archive", `--output=${join(folder, "source.tar")}`, commit);
   run("tar", "--extract", "--file=source.tar");
-  run("npm", "run", "build:images", "--", "--output=partial.tar");
+  run("npm", "run", "build:images", "--", `--tag=${tag}`, "--output=partial.tar");
   rmSync(join(folder, "node_modules"), { recursive: true });
   // The archive gets its name last, so it marks a complete build.
   renameSync(join(folder, "partial.tar"), images);

@@ -10,6 +10,7 @@ import { DEFAULT_TAG } from "../../../tools/images/images.ts";
 import { PodCluster, RELEASE, SYSTEM, TEST_VALUES } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import {
+  apiAllocator,
   assertPlaying,
   type Match,
   mtlsAllocator,
@@ -19,6 +20,7 @@ import {
   startMatch,
   untilReady,
 } from "../pod-cluster/games.ts";
+import { loadNativeGame, nativeFleet } from "../pod-cluster/native-game.ts";
 import { buildPreviousRelease, PREVIOUS_RELEASES } from "../pod-cluster/previous-releases.ts";
 
 const HEALTH = { initialDelaySeconds: 20, periodSeconds: 5, failureThreshold: 3 };
@@ -67,7 +69,7 @@ test.each(UPGRADES)(
       from.chart,
       "--create-namespace",
       `--values=${TEST_VALUES}`,
-      "--set=stadion.nodeSdkServer.enabled=true",
+      `--set=stadion.nodeSdkServer.enabled=true,agones.image.tag=${from.tag}`,
     );
     await cluster.untilServing();
     const allocate = await mtlsAllocator(cluster);
@@ -100,7 +102,7 @@ test.each(UPGRADES)(
       for (const match of matches) await assertPlaying(cluster, match);
     };
 
-    await addFleets("old", `localhost/stadion-sdk:${from.version}`);
+    await addFleets("old", `localhost/stadion-sdk:${from.tag}`);
     await expectNothingReplacedBy("upgrade", RELEASE, CHART, valuesFlag, `--set=agones.image.tag=${DEFAULT_TAG}`);
     await addFleets("new", SIDECAR_IMAGE);
     await expectNothingReplacedBy("rollback", RELEASE);
@@ -113,3 +115,49 @@ test.each(UPGRADES)(
     }
   },
 );
+
+test("runners and SDK servers of 0.4.0 work with new ones, through an upgrade and a rollback", async () => {
+  const from = PREVIOUS_RELEASES.find(({ version }) => version === "0.4.0");
+  const cluster = await PodCluster.connect();
+  await cluster.reset();
+  onTestFinished(() => cluster.reset());
+  await loadNativeGame(cluster.sandbox);
+  const helm = async (...args: readonly string[]) => {
+    await cluster.helm(...args);
+    await cluster.untilServing();
+    await cluster.kubectl("rollout", "status", "daemonset", `--namespace=${SYSTEM}`, "--timeout=240s");
+  };
+  const playing = new Map<string, { match: Match; process: string }>();
+  const play = async (name: string) => {
+    const match = await retry(() => apiAllocator(cluster)(name));
+    playing.set(name, { match, process: await retry(() => send(match, "WHO")) });
+    return match.gameServerName;
+  };
+  const addFleets = (prefix: string) =>
+    Promise.all(
+      (["sidecar", "node"] as const).flatMap((sdkServer) =>
+        Object.entries({ reused: {}, launched: { launch: { when: "Allocated" } } }).map(async ([kind, spec]) => {
+          const name = `${prefix}-${sdkServer}-${kind}`;
+          const options = { sdkServer, maxMatches: 10, spec: { health: { disabled: true }, ...spec } };
+          await retry(() => cluster.apply(nativeFleet(name, 1, options)));
+          await play(name);
+        }),
+      ),
+    );
+  const expectNextMatches = async () => {
+    for (const [name, { match, process }] of [...playing]) {
+      expect(await send(match, "WHO"), name).toBe(process);
+      await send(match, "SHUTDOWN");
+      expect(await play(name)).toBe(match.gameServerName);
+    }
+  };
+
+  const values = `--set=stadion.nodeSdkServer.enabled=true,agones.image.tag=${from?.tag}`;
+  await helm("install", RELEASE, from?.chart ?? "", "--create-namespace", `--values=${TEST_VALUES}`, values);
+  await addFleets("old");
+  await helm("upgrade", RELEASE, CHART, "--reset-then-reuse-values", `--set=agones.image.tag=${DEFAULT_TAG}`);
+  await expectNextMatches();
+  await addFleets("new");
+  await helm("rollback", RELEASE);
+  await expectNextMatches();
+});
