@@ -96,11 +96,6 @@ export class GamePod {
     });
   }
 
-  #end(exitCode: number): void {
-    this.exit();
-    void setPodStatus(this.#simulation, this.record.name, exitCode);
-  }
-
   get #graceMs(): number {
     return (this.#spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000;
   }
@@ -119,11 +114,17 @@ export class GamePod {
   }
 
   async #runGames(): Promise<void> {
+    const reported = setPodStatus(this.#simulation, this.record.name);
     for (let run = 1; ; run++) {
       this.#live = this.#startRun(run);
       const { exitCode, startsAgain } = await this.#live.ended;
       if (this.#process.killed.aborted) return;
-      if (!startsAgain) return this.#end(exitCode);
+      if (startsAgain) continue;
+      this.exit();
+      // A kubelet keeps its reports in order.
+      await reported;
+      await setPodStatus(this.#simulation, this.record.name, exitCode);
+      return;
     }
   }
 

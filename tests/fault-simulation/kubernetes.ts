@@ -37,7 +37,6 @@ export async function startKubernetes(simulation: Simulation): Promise<void> {
       timeline.after(timeline.around(300), () => {
         const stored = simulation.api.objects.get("/pods", `default/${name}`)?.object as unknown as Pod | undefined;
         if (stopped.has(uid) || stored?.status?.phase !== "Pending" || games.has(name)) return;
-        void setPodStatus(simulation, name);
         new GamePod(simulation, name).boot();
       });
     }

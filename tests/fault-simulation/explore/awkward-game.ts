@@ -201,10 +201,13 @@ export class AwkwardGame implements GameProcess {
     this.#hasBegun = true;
     // A game that calls Ready() again is still shown the caller's annotations of earlier matches.
     if (!hasClaim || this.#round > 1 || has("backfill")) this.#awaitPlayers();
-    if (!has("load-seconds") || has("launch")) return;
-    this.process.after(timeline.between(100, 1000), () =>
-      this.#call(SDK.method.setAnnotation, { key: "loaded", value: "true" }),
-    );
+    if (has("failed-loads") && timeline.chance(0.15)) this.freeze();
+    else if (has("load-seconds") && !has("launch")) this.process.after(timeline.between(100, 1000), () => this.#announceMap());
+  }
+
+  #announceMap(): void {
+    this.#context.record({ type: "loaded", ...this.#names });
+    void this.#call(SDK.method.setAnnotation, { key: "loaded", value: "true" });
   }
 
   #awaitPlayers(): void {

@@ -74,6 +74,7 @@ class Match {
       world,
       settings: has("launch") ? { ...DEFAULT_SETTINGS, ...parameters } : undefined,
       hasClaim: claimTimeoutSeconds !== undefined,
+      hasId: this.#request.matchId !== undefined,
       echoes,
       routing: has("failover") ? "urls" : has("regions") ? "policies" : undefined,
     });
@@ -118,7 +119,7 @@ class Match {
     if (this.#kind === "world")
       return { world: this.#dice.pick(["north", "south"]), ...(has("regions") && { region: FAR }) };
     const map = this.#dice.pick<Record<string, string>>([{}, { MAP: "dunes" }]);
-    if (this.#kind === "backfill") return { backfill: true, ...(has("launch") && { parameters: map }) };
+    if (this.#kind === "backfill") return { backfill: true, ...(this.#dice.chance(0.5) && has("keys") && { matchId: this.#id }), ...(has("launch") && { parameters: map }) };
     const hasClaim = this.#dice.chance(0.8) && has("claims");
     const parameters = {
       ...map,
@@ -142,6 +143,7 @@ class Match {
     const replaces = lost.length > 0 && has("replaces") && { replaces: lost };
     const ask = () => this.#allocate(replaces ? "replace" : "allocate", { ...this.#request, ...replaces });
     const server = (await ask()) ?? (has("repeats") ? await timeline.sleep(1000).then(ask) : undefined);
+    if (server && has("rejoins") && this.#sometimes(0.5)) this.#calls.push(this.#get(server));
     if (server && this.#kind === "private") this.#backends.lastResponse = server;
     return server;
   }
@@ -170,12 +172,20 @@ class Match {
     const endsAt = timeline.now + (this.#isPlain ? 1000 : this.#dice.pick([3000, 6000, 9000, 25_000]));
     while (timeline.now < endsAt) {
       if (await this.#context.waitUntil(this.#dice.between(500, 4000), () => over.signal.aborted)) return false;
-      if (this.#request.matchId && !this.#isPlain) this.#calls.push(this.#askAgain());
+      if (this.#request.matchId && !this.#isPlain) this.#calls.push(this.#askAgain(allocation));
     }
     if (this.#sometimes(0.5) && has("end-match") && this.#kind === "private") await this.#write("end", allocation);
     finish("finished");
     void game.leave(party);
+    if (has("late-calls") && this.#kind === "private" && !this.#isPlain) await this.#callLate(allocation);
     return true;
+  }
+
+  /** By then, the server may host another match. */
+  async #callLate(allocation: Allocation): Promise<void> {
+    await this.#context.timeline.sleep(this.#dice.between(0, 10_000));
+    const call = this.#dice.pick(["get", "confirm", "end"] as const);
+    await (call === "get" ? this.#get(allocation) : this.#write(call, allocation));
   }
 
   async #connect(server: string, party: Party): Promise<AwkwardGame | undefined> {
@@ -190,18 +200,15 @@ class Match {
   }
 
   /** A late or returning player reaches a backend that knows only the match's ID. */
-  async #askAgain(): Promise<void> {
+  async #askAgain(allocation: Allocation): Promise<void> {
     const { has } = this.#context;
-    const [how, region] = [this.#dice.pick(["repeat", "get", "rejoin", "none"]), this.#dice.pick([HOME, FAR])];
+    const [how, region] = [this.#dice.pick(["repeat", "get", "rejoin", "list"]), this.#dice.pick([HOME, FAR])];
     const isPlaced = this.#dice.chance(0.15) && has("regions");
     if (how === "repeat" && has("repeats"))
       await this.#allocate("repeat", { ...this.#request, ...(isPlaced && { region }) });
     else if (how === "get" && has("rejoins"))
-      await this.#call(
-        { call: "get" },
-        (client) => client.getMatch({ fleet: FLEET, matchId: this.#id }),
-        ({ name, state }) => ({ server: name, result: state }),
-      );
+await this.#get(allocation);
+    else if (how === "list" && has("rejoins")) await this.#list(allocation);
     else if (how === "rejoin" && has("rejoins") && has("seats"))
       await this.#allocate("rejoin", {
         fleet: FLEET,
@@ -215,13 +222,29 @@ class Match {
     return this.#call(
       { call, region: request.region },
       (client) => client.allocate(request),
-      ({ name }) => ({ server: name }),
+      ({ name, loaded }) => ({ server: name, result: loaded ? "Loaded" : undefined }),
     );
   }
 
   /** By ID if the match has one, and otherwise by the allocation's result. */
+  #nameOf(allocation: Allocation): MatchName {
+    return this.#request.matchId ? { fleet: FLEET, matchId: this.#id } : allocation;
+  }
+
+  async #get(allocation: Allocation): Promise<void> {
+    await this.#call({ call: "get" }, (client) => client.getMatch(this.#nameOf(allocation)), ({ name, state }) => ({ server: name, result: state }));
+  }
+
+  async #list({ name }: Allocation): Promise<void> {
+    await this.#call(
+      { call: "list", server: name },
+      (client) => Array.fromAsync(client.listMatches({ fleet: FLEET, pageSize: 2 })),
+      (matches) => ({ result: matches.some((match) => match.name === name) ? "Listed" : "NotFound" }),
+    );
+  }
+
   async #write(call: "confirm" | "end", allocation: Allocation): Promise<void> {
-    const name: MatchName = this.#request.matchId ? { fleet: FLEET, matchId: this.#id } : allocation;
+    const name = this.#nameOf(allocation);
     await this.#call(
       { call, server: name.name },
       (client) => (call === "end" ? client.endMatch(name) : client.confirm(name).then(() => undefined)),

@@ -1,5 +1,8 @@
 /** The faults that a seed can choose. Each is recorded, so that the judge knows what Stadion could not prevent. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { Pod } from "#api/core/pod.ts";
+import { NODES, PODS } from "#api/core/resources.ts";
+import { tried } from "#tests/controller-harness/nodes.ts";
 import type { Simulation } from "../simulation.ts";
 import type { Dice } from "../timeline.ts";
 import { AwkwardGame } from "./awkward-game.ts";
@@ -110,8 +113,22 @@ export async function injectFaults(context: Context): Promise<void> {
   if (has("crashes")) context.during("crashes", 7000, (dice) => dice.pick(games())?.crash("crash"));
   if (has("freezes"))
     context.during("freezes", 15_000, (dice) => dice.pick(games().filter((game) => game.hasPlayers))?.freeze());
-  await Promise.all([timeline.sleep(TRAFFIC_MS), has("restore") && restoreEtcd(context)]);
+  await Promise.all([timeline.sleep(TRAFFIC_MS), has("node-loss") && loseNode(context), has("restore") && restoreEtcd(context)]);
   await Promise.all(ends);
+}
+
+async function loseNode(context: Context): Promise<void> {
+  const dice = context.dice("node loss");
+  const cluster = dice.pick([...context.clusters.values()]);
+  await context.timeline.sleep(dice.between(0.1, 0.9) * TRAFFIC_MS);
+  const node = dice.pick(cluster.stored<Pod>("/pods"))?.spec.nodeName || "node-0";
+  await cluster.client.delete(NODES, "", node);
+  for (const { metadata: { name = "" }, spec } of cluster.stored<Pod>("/pods")) {
+    if (spec.nodeName !== node) continue;
+    context.record({ type: "fault", fault: `${node} is lost`, server: name });
+    cluster.games.get(name)?.exit();
+    await tried(cluster.client.delete(PODS, "default", name, { gracePeriodSeconds: 0 }));
+  }
 }
 
 /** The controller's wait for the SDK servers, and the time until it notices the restore. */

@@ -30,6 +30,7 @@ const CHOICES = table({
   scaling: { chance: 0.3, excludes: ["autoscaler"] },
   release: { chance: 0.45 },
   canary: { chance: 0.5, needs: ["release"] },
+  recreate: { chance: 0.3, needs: ["release"], excludes: ["canary"] },
   pause: { chance: 0.3, needs: ["release"] },
   "broken-build": { chance: 0.3, needs: ["release"] },
   drain: { chance: 0.25 },
@@ -55,6 +56,7 @@ const CHOICES = table({
   replaces: { chance: 0.6 },
   rejoins: { chance: 0.6, needs: ["keys"] },
   "end-match": { chance: 0.5 },
+  "late-calls": { chance: 0.4 },
   backfill: { chance: 0.6, needs: ["seats"] },
   echoes: { chance: 0.25 },
   "typed-server-updates": { chance: 0.15 },
@@ -62,6 +64,8 @@ const CHOICES = table({
 
   // Faults
   crashes: { chance: 0.45 },
+  "failed-loads": { chance: 0.5, needs: ["load-seconds"] },
+  "node-loss": { chance: 0.15 },
   freezes: { chance: 0.3 },
   "lost-responses": { chance: 0.25 },
   "api-errors": { chance: 0.15 },

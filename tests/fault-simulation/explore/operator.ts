@@ -72,6 +72,7 @@ export class Operator {
     const fleet = fleetOf(FLEET, this.#replicas, "1", {
       template: { spec: serverOf(this.#context) },
       scheduling: dice.pick(["Packed", "Distributed"] as const),
+      ...(has("recreate") && { strategy: { type: "Recreate" } }),
       ...(has("canary") && {
         strategy: { type: "RollingUpdate", canary: { steps: [{ weight: 50, minSeconds: 20 }] } },
       }),
@@ -117,9 +118,10 @@ export class Operator {
   inspect(): Observation & { type: "settled" } {
     const [fleet] = this.#cluster.stored<Fleet>("agones.dev/fleets");
     const drained = this.#cluster.stored<Node>("/nodes").find(({ spec }) => spec?.unschedulable);
-    const { phase, reason } = fleet?.status?.rollout ?? {};
-    // Games that fail for no reason that Stadion can see count against their build.
-    const mayBeBlamed = this.#context.has("crashes", "freezes", "restore") && /Blocked|Aborted/.test(`${phase}`);
+    const { phase, reason, canary } = fleet?.status?.rollout ?? {};
+    // Games that fail for no reason that Stadion can see count against their build. An undecided canary waits for more matches.
+    const isStopped = /Blocked|Aborted/.test(`${phase}`) || (reason === "Canary" && canary?.failures);
+    const mayBeBlamed = isStopped && this.#context.has("crashes", "freezes", "failed-loads", "restore");
     return {
       type: "settled",
       region: this.#region,

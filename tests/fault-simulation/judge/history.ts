@@ -13,6 +13,7 @@ interface Requested {
   readonly world?: string | undefined;
   /** The launch parameters that the party expects, with their defaults. */
   readonly settings?: Settings | undefined;
+  readonly hasId?: boolean;
   readonly hasClaim?: boolean;
   /** The request carries the annotations of an earlier response. */
   readonly echoes?: boolean;
@@ -23,15 +24,15 @@ interface Requested {
 /** A backend's call has returned. */
 interface Called {
   readonly type: "called";
-  readonly call: "allocate" | "repeat" | "replace" | "rejoin" | "get" | "confirm" | "end";
+  readonly call: "allocate" | "repeat" | "replace" | "rejoin" | "get" | "list" | "confirm" | "end";
   readonly match: string;
   readonly backend: string;
   readonly since: number;
   /** The call is limited to this region. */
   readonly region?: string | undefined;
-  /** The server that the response names. For `confirm` and `end`, the one that the request names. */
+  /** The server that the response names. For `list`, `confirm` and `end`, the one that the backend asks about. */
   readonly server?: string | undefined;
-  /** The state from `get`, or the result of `end`. */
+  /** The state from `get`, the result of `end`, or `Loaded` if an allocation says that its game has loaded. */
   readonly result?: string | undefined;
   /** The class of the client's error. */
   readonly error?: string | undefined;

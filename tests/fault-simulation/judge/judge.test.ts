@@ -53,6 +53,12 @@ const CASES: Record<Rule, { readonly wrong: Observation[]; readonly excuses?: Ob
     wrong: [outage, { ...called, call: "end", result: "Ended" }],
     excuses: [{ ...became, state: "Shutdown" }],
   },
+  "a caller finds the match that it has made": {
+    wrong: [{ ...cut, type: "finished" }, { ...called, call: "allocate", server }, outage, { ...called, error: "MatchNotFoundError" }],
+    excuses: [{ type: "became", server, state: "Shutdown" }],
+  },
+  "a match ID finds no other match": { wrong: [{ ...called, match: "earlier", server, result: "Running" }], excuses: [outage] },
+  "a game that is reported as loaded has loaded": { wrong: [{ ...called, call: "allocate", server, result: "Loaded" }], excuses: [{ type: "loaded", server, game }] },
   "no request is refused while a server is Ready": {
     wrong: [{ ...called, call: "replace", reason: "NO_SERVER" }],
     excuses: [outage, { ...became, server: "b", match: "other" }],
@@ -99,6 +105,17 @@ test("a claim may end a match only until it is confirmed", () => {
   const claimed = [{ ...requested, hasClaim: true }, became, joined];
   expect(broken(...claimed, { ...called, call: "confirm", error: "UnavailableError" }, cut)).toEqual([]);
   expect(broken(...claimed, { ...called, call: "confirm" }, cut)).toEqual(["no match is cut short"]);
+});
+
+test("the end of a server's earlier match does not excuse the end of this one", () => {
+  expect(broken(...PLAYING, { ...called, call: "end", match: "earlier", server }, cut)).toEqual(["no match is cut short"]);
+});
+
+test("the end of a match ends its guests' too, unless they have an ID of their own", () => {
+  const withGuest = (hasId: boolean): Rule[] =>
+    broken(...PLAYING, { ...requested, match: "guest", kind: "backfill", hasId }, { ...joined, match: "guest" }, { ...called, call: "end" }, { ...cut, match: "guest" });
+  expect(withGuest(false)).toEqual([]);
+  expect(withGuest(true)).toEqual(["no match is cut short"]);
 });
 
 test("what players saw is enough for a verdict, and its story leaves other matches out", () => {

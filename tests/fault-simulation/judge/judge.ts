@@ -26,11 +26,12 @@ const LAG_MS = 3000;
 /** A backend has ended a match on the server, or the match that took the server has a claim that nobody confirmed. */
 function mayBeEnded({ server, match, at }: Entry, since: number, facts: Facts): boolean {
   const taken = select(facts.ofServer(server, since), "became", { state: "Allocated" }).at(-1);
-  const present = between(facts.ofServer(server), taken?.at ?? since, at).map((entry) => entry.match);
+  const present = between(facts.ofServer(server), taken?.at ?? since, at).filter(({ type }) => type !== "called").map((entry) => entry.match);
   const calls = [...new Set([match, ...present])]
     .flatMap((name) => select(facts.ofMatch(name), "called"))
     .filter((call) => call.since <= at && (call.server ?? server) === server);
-  if (calls.some(({ call }) => call === "end")) return true;
+  // A party without an ID becomes part of the match that it joins.
+  if (calls.some((call) => call.call === "end" && (call.match === match || !facts.request(match)?.hasId))) return true;
   const isConfirmed = calls.some(
     (call) => call.call === "confirm" && !call.error && call.since >= (taken?.at ?? 0) && call.at <= at,
   );
@@ -78,10 +79,34 @@ function namesWrongServer(entry: EntryOf<"called">, facts: Facts): boolean {
 function deniesMatch({ call, match, server, since, at, result, error }: EntryOf<"called">, facts: Facts): boolean {
   const playing = facts.playing(match, since, at);
   if (!playing || facts.hasLostData(playing.at, at)) return false;
+  if (call === "list" && (since < playing.at + LAG_MS || facts.isDisturbed(since, at))) return false;
   if (call !== "get" && (server ?? playing.server) !== playing.server) return false;
   return ["Ended", "AlreadyEnded", "NotFound", "MatchNotFoundError", "ServerEndedError"].includes(
     error ?? result ?? "",
   );
+}
+
+/** The server has hosted another private match since well before the call. */
+function findsOtherMatch({ match, server, since, at, result }: EntryOf<"called">, facts: Facts): boolean {
+  const guest = select(facts.ofServer(server, since - LAG_MS), "joined").at(-1)?.match;
+  if (result !== "Running" || !guest || guest === match || facts.isDisturbed(since, at)) return false;
+  if (facts.request(match)?.kind === "backfill") return false;
+  return facts.request(guest)?.kind === "private" && facts.playing(guest, since, at)?.server === server;
+}
+
+/** The players need not have arrived yet. */
+function missesNewMatch({ call, match, error, since, at }: EntryOf<"called">, facts: Facts): boolean {
+  if (call !== "get" || error !== "MatchNotFoundError" || facts.hasLostData(since, at)) return false;
+  const made = select(facts.ofMatch(match), "called", { call: "allocate" }).findLast((each) => each.at <= since);
+  const state = facts.stateAt(made?.server, at);
+  return state?.match === match && state.at <= since && facts.request(match)?.kind === "private";
+}
+
+function isNotLoaded({ server, since, at, result }: EntryOf<"called">, facts: Facts): boolean {
+  if (result !== "Loaded" || facts.hasLostData(since, at)) return false;
+  const allocations = select(facts.ofServer(server, at), "became", { state: "Allocated" });
+  const taken = allocations.find((allocation) => allocation.at >= (facts.stateAt(server, since - LAG_MS)?.at ?? 0));
+  return taken !== undefined && select(between(facts.ofServer(server), taken.at, at), "loaded").length === 0;
 }
 
 function overlooksServer({ call, match, region, reason, since, at }: EntryOf<"called">, facts: Facts): boolean {
@@ -147,6 +172,9 @@ const RULES = {
   "no player gets a build that is held back": playsHeldBuild,
   "all players of a match meet on one server": each("called", namesWrongServer),
   "a running match is not reported as over": each("called", deniesMatch),
+  "a caller finds the match that it has made": each("called", missesNewMatch),
+  "a match ID finds no other match": each("called", findsOtherMatch),
+  "a game that is reported as loaded has loaded": each("called", isNotLoaded),
   "no request is refused while a server is Ready": each("called", overlooksServer),
   "a valid request is not called invalid": each(
     "called",
