@@ -61,7 +61,7 @@ export class Facts {
   /** Where the match's players were throughout this period, if its server stayed Allocated. */
   playing(match: string, from: number, to: number): EntryOf<"joined"> | undefined {
     const last = this.ofMatch(match).findLast(
-      ({ type, at }) => at <= to && ["joined", "finished", "cut"].includes(type),
+      ({ type, at }) => at < to && ["joined", "finished", "cut"].includes(type),
     );
     if (last?.type !== "joined" || last.at > from) return undefined;
     const state = this.stateAt(last.server, to);
