@@ -104,11 +104,11 @@ export class AwkwardGame implements GameProcess {
     this.exit(1);
   }
 
-  /** It stops serving players but still passes its health checks, until its watchdog ends it. */
-  freeze(): void {
+  /** It stops serving players but still passes its health checks, until its watchdog or Stadion ends it. */
+  freeze(hasWatchdog = true): void {
     this.#context.record({ type: "fault", fault: "freeze", server: this.#names.server });
     this.#dropPlayers("frozen");
-    this.process.after(PATIENCE_MS, () => this.crash("watchdog"));
+    if (hasWatchdog) this.process.after(PATIENCE_MS, () => this.crash("watchdog"));
   }
 
   async watch({ runs, process }: Sidecar): Promise<void> {
@@ -201,7 +201,8 @@ export class AwkwardGame implements GameProcess {
     this.#hasBegun = true;
     // A game that calls Ready() again is still shown the caller's annotations of earlier matches.
     if (!hasClaim || this.#round > 1 || has("backfill")) this.#awaitPlayers();
-    if (has("failed-loads") && timeline.chance(0.15)) this.freeze();
+    // A rejoin without `loadSeconds` makes Stadion keep a server that has not loaded.
+    if (has("failed-loads") && timeline.chance(0.15)) this.freeze(has("seats") && has("rejoins"));
     else if (has("load-seconds") && !has("launch")) this.process.after(timeline.between(100, 1000), () => this.#announceMap());
   }
 

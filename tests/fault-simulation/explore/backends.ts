@@ -226,9 +226,10 @@ await this.#get(allocation);
     );
   }
 
-  /** By ID if the match has one, and otherwise by the allocation's result. */
+  /** By ID if the match has one, sometimes with its server, and otherwise by the allocation's result. */
   #nameOf(allocation: Allocation): MatchName {
-    return this.#request.matchId ? { fleet: FLEET, matchId: this.#id } : allocation;
+    const server = this.#dice.chance(0.3) && { name: allocation.name };
+    return this.#request.matchId ? { fleet: FLEET, matchId: this.#id, ...server } : allocation;
   }
 
   async #get(allocation: Allocation): Promise<void> {

@@ -9,6 +9,7 @@ import type { JsonObject } from "#api/meta/json.ts";
 import { RESTORE_MARKER } from "#kube/restore-marker.ts";
 import { fleetOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { cordon } from "#tests/controller-harness/node-changes.ts";
+import { tried } from "#tests/controller-harness/nodes.ts";
 import { patchFleet } from "../fleets.ts";
 import type { Observation } from "../judge/history.ts";
 import { stateOf } from "../server-oracle.ts";
@@ -167,6 +168,6 @@ export class Operator {
     const node = this.#servers()[0]?.status?.nodeName || "node-0";
     this.#context.record({ type: "operated", change: `cordons ${node} in ${this.#region}` });
     this.#cluster.records.cordonedNode = node;
-    await cordon(this.#cluster.client, node);
+    await tried(cordon(this.#cluster.client, node));
   }
 }

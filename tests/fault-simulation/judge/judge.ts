@@ -97,7 +97,7 @@ function findsOtherMatch({ match, server, since, at, result }: EntryOf<"called">
 /** The players need not have arrived yet. */
 function missesNewMatch({ call, match, error, since, at }: EntryOf<"called">, facts: Facts): boolean {
   if (call !== "get" || error !== "MatchNotFoundError" || facts.hasLostData(since, at)) return false;
-  const made = select(facts.ofMatch(match), "called", { call: "allocate" }).findLast((each) => each.at <= since);
+  const made = select(facts.ofMatch(match), "called").findLast((each) => ["allocate", "replace"].includes(each.call) && each.at <= since);
   const state = facts.stateAt(made?.server, at);
   return state?.match === match && state.at <= since && facts.request(match)?.kind === "private";
 }
