@@ -183,9 +183,10 @@ class Match {
 
   /** By then, the server may host another match. */
   async #callLate(allocation: Allocation): Promise<void> {
-    await this.#context.timeline.sleep(this.#dice.between(0, 10_000));
-    const call = this.#dice.pick(["get", "confirm", "end"] as const);
-    await (call === "get" ? this.#get(allocation) : this.#write(call, allocation));
+    for (const call of [this.#dice.pick(["confirm", "end"] as const), "end"] as const) {
+      await this.#context.timeline.sleep(this.#dice.between(0, 8000));
+      await Promise.all([this.#get(allocation), this.#write(call, allocation)]);
+    }
   }
 
   async #connect(server: string, party: Party): Promise<AwkwardGame | undefined> {

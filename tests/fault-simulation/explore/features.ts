@@ -38,7 +38,8 @@ const CHOICES = table({
   // Games
   "slow-load": { chance: 0.25 },
   "slow-save": { chance: 0.25 },
-  "outlasts-sigterm": { chance: 0.15, excludes: ["slow-save"] },
+  // Recreate rightly waits for the old games to exit.
+  "outlasts-sigterm": { chance: 0.15, excludes: ["slow-save", "recreate"] },
   "hangs-on-second-start": { chance: 0.12 },
   // A server that waits for its launch has no process to answer a probe.
   "liveness-probe": { chance: 0.25, excludes: ["launch"] },
