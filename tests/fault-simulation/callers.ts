@@ -18,9 +18,6 @@ export interface RequestOptions {
   readonly keyed?: boolean;
   /** The request opens a world of its own. */
   readonly world?: boolean;
-  /** The request has a match ID. */
-  readonly named?: boolean;
-  readonly loadSeconds?: number;
   readonly multiCluster?: boolean;
   readonly explain?: boolean;
   readonly waitSeconds?: number;
@@ -82,8 +79,6 @@ export class Callers {
       keyed: options.keyed ?? false,
       multiCluster: options.multiCluster ?? false,
       claimTimeoutMs: (options.claimTimeoutSeconds ?? 0) * 1000,
-      named: options.named ?? false,
-      loadMs: (options.loadSeconds ?? 0) * 1000,
       firstSentAt: timeline.now,
       unrefusedCalls: 0,
       allocations: [],
@@ -197,11 +192,8 @@ export class Callers {
 
   /** This holds even if the caller has left. `ServerOracle` checks the commits that come later. */
   #noteRefusal(request: RequestRecord, { failure }: Failed): void {
-    // With `loadSeconds`, a refusal follows the end of the servers that were tried.
-    // An allocator that has lost the response to its write also selects again if it finds the match over.
-    const taken = request.allocations.find(
-      ({ endedAt, server }) => !endedAt || (!request.loadMs && request.sent.has(server.name)),
-    );
+    // An allocator that has lost the response to its write selects again if it finds the match over.
+    const taken = request.allocations.find(({ endedAt, server }) => !endedAt || request.sent.has(server.name));
     if (--request.unrefusedCalls === 0 && taken)
       this.#simulation.records.violation(NO_SERVER_IF_REFUSED, `${request.id}: ${failure.message}`, taken.server);
   }
@@ -238,12 +230,11 @@ export class Callers {
 }
 
 function specOf(id: string, request: RequestOptions): GameServerAllocationSpec {
-  const { fleet, keyed, named, world, multiCluster: _, namespace: __, ...options } = request;
-  const matchLabels = { pool: fleet, ...(named && { "agones.dev/fleet": fleet }) };
+  const { fleet, keyed, world, multiCluster: _, namespace: __, ...options } = request;
+  const matchLabels = { pool: fleet };
   const common = {
     ...options,
-    ...(named && { matchId: id }),
-    ...(keyed && !named && { idempotencyKey: id }),
+    ...(keyed && { idempotencyKey: id }),
     ...(world && { exclusiveKey: id }),
   };
   if (!fleet.startsWith("lobby"))

@@ -75,16 +75,14 @@ function checkAllocation({ records }: Simulation, allocation: Allocation): void 
     confirmedAt !== undefined || (isConfirming && server.stored?.metadata.annotations?.["agones.dev/sdk-claimed"]);
   if (request.claimTimeoutMs && !isConfirmed && server.stored?.status?.lists?.players === undefined)
     records.violation("an unconfirmed claim times out", request.id, server);
-  if (request.loadMs && !allocation.isLoaded)
-    records.violation("a server that does not load is ended", request.id, server);
   // A merged write may take one server for several callers.
   const requests = server.allocations
     .filter(({ revision }) => revision === allocation.revision)
     .map((each) => each.request);
   if (isLabelled(server.stored) && requests.some(({ received }) => received.has(server.name)))
     records.violation("a server that its caller received is not labelled as abandoned", request.id, server);
-  // The engine knows nothing of a caller that leaves during a load, or of one in another cluster.
-  if (request.loadMs || request.multiCluster) return;
+  // The engine knows nothing of a caller in another cluster.
+  if (request.multiCluster) return;
   if (!isLabelled(server.stored) && !allocator.killed.aborted && !requests.some(({ sent }) => sent.has(server.name)))
     records.violation("a leaked server is labelled as abandoned", request.id, server);
 }

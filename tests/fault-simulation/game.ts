@@ -158,7 +158,6 @@ export class Game {
     const patienceMs = timeline.pick([0, 15_000, Number.POSITIVE_INFINITY]);
     const giveUpAt = timeline.now + patienceMs;
     const request = records.requests.get(requestId);
-    if (request?.loadMs && !(await this.#load(match))) return;
     const hasPlayers = (): boolean => !request || request.received.has(this.#name);
     do await this.process.sleep(timeline.around(500));
     while (this.#match === match && !hasPlayers() && timeline.now < giveUpAt);
@@ -174,20 +173,6 @@ export class Game {
     if (this.#reuses && timeline.chance(0.7)) return this.#finish();
     const end = timeline.pick([this.#ready, this.#ready, this.#shutdown, () => this.#reserve(1n)]);
     await this.#retry(async () => this.#match !== undefined || end.call(this));
-  }
-
-  /** Resolves with false if the game hangs. Some take longer than they may. */
-  async #load(match: string): Promise<boolean> {
-    const { timeline } = this.#simulation;
-    if (timeline.chance(0.2)) return false;
-    await this.process.sleep(timeline.around(1500));
-    await this.#retry(async () => {
-      const allocation = this.#record.allocationAt(this.#revision);
-      if (this.#match !== match || !allocation) return true;
-      allocation.isLoaded = true;
-      return this.#call("loaded", (sdk) => sdk.setAnnotation("loaded", "true"));
-    });
-    return true;
   }
 
   /** Ends the run in one of the ways that games do, sometimes with a change or a timer still pending. */

@@ -12,11 +12,7 @@ export interface RequestRecord {
   readonly fleet: string;
   readonly keyed: boolean;
   readonly multiCluster: boolean;
-  /** Its ID is its match ID. */
-  readonly named: boolean;
   readonly claimTimeoutMs: number;
-  readonly loadMs: number;
-  isEndRequested?: boolean;
   readonly firstSentAt: number;
   /** The delay that its last refusal asked for. */
   retryAfterMs?: number;
@@ -40,8 +36,6 @@ export interface Allocation {
   readonly fromReady: boolean;
   /** The game called Ready() or Reserve() after it had seen this allocation. */
   release?: "called" | "acknowledged";
-  /** The game has called SetAnnotation("loaded", "true"). */
-  isLoaded?: boolean;
   /** The game or the caller has tried to confirm it. */
   isConfirming?: true;
   confirmedAt?: number;
@@ -62,7 +56,7 @@ export class RunRecord {
   lastRevision = Number.POSITIVE_INFINITY;
   process: "awaited" | "running" | "exited" = "awaited";
   readyCalled = false;
-  /** The revision that the game had seen when it last called Shutdown(). Infinite after an exit with code 0, or endMatch. */
+  /** The revision that the game had seen when it last called Shutdown(). Infinite after an exit with code 0. */
   endedHavingSeen: number | undefined;
   /** The highest values passed to SetLabel. */
   readonly label = noCalls();

@@ -7,11 +7,10 @@ import type { Process } from "./timeline.ts";
 export const NOT_ENDED_BY_PREDECESSOR = "no match is ended by its predecessor's call, timer or exit";
 const NO_STATE_CROSSES = "no state crosses between matches";
 
-/** Call when a server has gone back to Scheduled, before its allocations are marked as ended. `ServerOracle` checks an allocator's reset. */
+/** Call when a server has gone back to Scheduled, before its allocations are marked as ended. */
 export function checkReset(records: Records, server: ServerRecord, revision: number, author: Process): void {
   const { run, allocation } = server;
-  if (author.role === "allocator") run.endedHavingSeen = Number.POSITIVE_INFINITY;
-  else if (author.role !== "sidecar" || run.endedHavingSeen === undefined)
+  if (author.role !== "sidecar" || run.endedHavingSeen === undefined)
     records.violation(NOT_ENDED_BY_PREDECESSOR, `${author.name} reset a run that had not ended`, server);
   else if (allocation && allocation.revision > run.endedHavingSeen)
     records.violation("a server with players on their way is not reused", allocation.request.id, server);

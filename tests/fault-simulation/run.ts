@@ -2,7 +2,6 @@
 import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { virtualizeGlobals } from "./globals.ts";
 import { flood, shortage, slowFleet } from "./isolation-scenarios.ts";
-import { matches } from "./match-scenario.ts";
 import { chaos, failover, steady } from "./mixed-scenarios.ts";
 import { burst, overload } from "./overload-scenarios.ts";
 import { partialOutage } from "./partial-outage-scenario.ts";
@@ -24,8 +23,6 @@ export const SCENARIOS = {
   chaos,
   reuse,
   failover,
-  matches: matches(),
-  "reuse-matches": matches(1000),
   burst,
   overload,
   sustained,

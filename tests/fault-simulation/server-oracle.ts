@@ -10,8 +10,6 @@ import type { Process, Timeline } from "./timeline.ts";
 export const ABANDONED_LABEL = "stadion.dev/abandoned";
 export const NO_SERVER_IF_REFUSED = "a refused request takes no server";
 
-const ENDS_OWN_MATCH = "endMatch ends its own match and no other";
-
 export const stateOf = (server: GameServer | undefined): string | undefined =>
   !server || server.metadata.deletionTimestamp ? "Deleted" : server.status?.state;
 export const isInUse = (server: GameServer | undefined): boolean =>
@@ -59,12 +57,9 @@ export class ServerOracle {
       this.#records.violation("a server that is ending never comes back", `it was ${stateOf(old)}`, record);
     const isReset = stateOf(server) === "Scheduled" && (isInUse(old) || /Ready$/.test(stateOf(old) ?? ""));
     if (isReset) checkReset(this.#records, record, revision, author);
-    if (isReset && author.role === "allocator" && stateOf(old) !== "Allocated")
-      this.#records.violation(ENDS_OWN_MATCH, `it was ${stateOf(old)}`, record);
     if (isInUse(old) && stateOf(server) !== stateOf(old)) this.#checkLeftUse(record, old, author);
     if (!server) return;
-    if (author.role === "allocator" && !isReset && !(isEnding(server) && !isEnding(old)))
-      this.#checkAllocations(record, old, revision, author);
+    if (author.role === "allocator") this.#checkAllocations(record, old, revision, author);
     if (!isReset) this.#checkCounts(record, old, author);
     if (server.spec.reuse) checkRun(this.#records, record);
   }
@@ -72,33 +67,19 @@ export class ServerOracle {
   #checkLeftUse(record: ServerRecord, old: GameServer, author: Process): void {
     const { allocation, stored } = record;
     const change = `${author.name} changed it from ${stateOf(old)} to ${stateOf(stored)}`;
-    const hosted = record.allocations.filter(({ endedAt }) => !endedAt);
     for (const each of record.allocations) each.endedAt ??= this.#timeline.now;
-    const isReset = stateOf(stored) === "Scheduled";
-    if (isReset && author.role !== "allocator") return;
-    if (!isEnding(stored) && !isReset) {
+    if (stateOf(stored) === "Scheduled") return;
+    if (!isEnding(stored)) {
       if (allocation && !allocation.release)
         this.#records.violation(
           "invariant 3: only a game that has seen an allocation can undo it",
           `${change} while it was allocated to ${allocation.request.id}`,
           record,
         );
-    } else if (author.role === "allocator") {
-      if (hosted.length !== 1 || !allocation?.request.isEndRequested)
-        this.#records.violation(ENDS_OWN_MATCH, change, record);
-      if (isReset) this.#records.count("resets by endMatch");
     } else if (record.exited || (author.role === "sidecar" && record.run.endedHavingSeen !== undefined)) return;
-    else if (allocation && this.#isLoadOverdue(allocation) && stateOf(stored) === "Shutdown") {
-      allocation.reclaimedAt = this.#timeline.now;
-      this.#records.count("load timeouts");
-    } else if (allocation?.fromReady && allocation.request.claimTimeoutMs && stateOf(stored) === "Shutdown")
+    else if (allocation?.fromReady && allocation.request.claimTimeoutMs && stateOf(stored) === "Shutdown")
       this.#checkReclaimed(allocation);
     else this.#records.violation("invariant 2: an Allocated or Reserved server is not removed", change, record);
-  }
-
-  /** Its time is up, and no caller was sent its address. */
-  #isLoadOverdue({ request, server, committedAt }: Allocation): boolean {
-    return request.loadMs > 0 && this.#timeline.now >= committedAt + request.loadMs && !request.sent.has(server.name);
   }
 
   #checkReclaimed(allocation: Allocation): void {

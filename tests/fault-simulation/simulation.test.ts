@@ -31,33 +31,11 @@ test("the invariants hold with throttling, lag, skew, outages and leader changes
   expect(totals.leaders).toBeGreaterThan(1);
 });
 
-test("backends find, confirm and end their own matches and no others, whatever fails in two clusters", {
-  tags: "slow",
-}, async () => {
-  const totals = await run("matches", 1);
-  for (const event of [
-    "matches found",
-    "matches confirmed",
-    "matches listed",
-    "load timeouts",
-    "end Ended",
-    "end AlreadyEnded",
-    "end SERVER_SHARED",
-  ])
-    expect(totals[event], event).toBeGreaterThan(0);
-});
-
 test("with reuse, the matches of a server stay apart, and a release and a drain finish", { tags: "slow" }, async () => {
   const totals = await run("reuse", 3);
   expect(totals.restarts).toBeGreaterThan(50);
   expect(totals["late calls"]).toBeGreaterThan(30);
   expect(totals["replays of ended matches"]).toBeGreaterThan(10);
-});
-
-test("with reuse, endMatch ends one run and no later one", { tags: "slow" }, async () => {
-  const totals = await run("reuse-matches", 1);
-  expect(totals["resets by endMatch"]).toBeGreaterThan(0);
-  expect(totals["end AlreadyEnded"]).toBeGreaterThan(0);
 });
 
 test("a deposed leader stops writing, and a seed determines the whole run", { tags: "slow" }, async () => {

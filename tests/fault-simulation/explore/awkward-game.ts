@@ -203,7 +203,8 @@ export class AwkwardGame implements GameProcess {
     if (!hasClaim || this.#round > 1 || has("backfill")) this.#awaitPlayers();
     // A rejoin without `loadSeconds` makes Stadion keep a server that has not loaded.
     if (has("failed-loads") && timeline.chance(0.15)) this.freeze(has("seats") && has("rejoins"));
-    else if (has("load-seconds") && !has("launch")) this.process.after(timeline.between(100, 1000), () => this.#announceMap());
+    else if (has("load-seconds") && !has("launch"))
+      this.process.after(timeline.between(100, 1000), () => this.#announceMap());
   }
 
   #announceMap(): void {

@@ -119,7 +119,12 @@ class Match {
     if (this.#kind === "world")
       return { world: this.#dice.pick(["north", "south"]), ...(has("regions") && { region: FAR }) };
     const map = this.#dice.pick<Record<string, string>>([{}, { MAP: "dunes" }]);
-    if (this.#kind === "backfill") return { backfill: true, ...(this.#dice.chance(0.5) && has("keys") && { matchId: this.#id }), ...(has("launch") && { parameters: map }) };
+    if (this.#kind === "backfill")
+      return {
+        backfill: true,
+        ...(this.#dice.chance(0.5) && has("keys") && { matchId: this.#id }),
+        ...(has("launch") && { parameters: map }),
+      };
     const hasClaim = this.#dice.chance(0.8) && has("claims");
     const parameters = {
       ...map,
@@ -207,8 +212,7 @@ class Match {
     const isPlaced = this.#dice.chance(0.15) && has("regions");
     if (how === "repeat" && has("repeats"))
       await this.#allocate("repeat", { ...this.#request, ...(isPlaced && { region }) });
-    else if (how === "get" && has("rejoins"))
-await this.#get(allocation);
+    else if (how === "get" && has("rejoins")) await this.#get(allocation);
     else if (how === "list" && has("rejoins")) await this.#list(allocation);
     else if (how === "rejoin" && has("rejoins") && has("seats"))
       await this.#allocate("rejoin", {
@@ -234,7 +238,11 @@ await this.#get(allocation);
   }
 
   async #get(allocation: Allocation): Promise<void> {
-    await this.#call({ call: "get" }, (client) => client.getMatch(this.#nameOf(allocation)), ({ name, state }) => ({ server: name, result: state }));
+    await this.#call(
+      { call: "get" },
+      (client) => client.getMatch(this.#nameOf(allocation)),
+      ({ name, state }) => ({ server: name, result: state }),
+    );
   }
 
   async #list({ name }: Allocation): Promise<void> {

@@ -1,19 +1,47 @@
 import { expect, test } from "vitest";
-import { select } from "../judge/history.ts";
+import { type History, select } from "../judge/history.ts";
 import { describeFailure, explore } from "./explore.ts";
 import { type Feature, featuresOf, missingPairs, reduce } from "./features.ts";
 
-async function expectToPass(seed: number): Promise<void> {
-  const { history, failures } = await explore(seed);
+async function run(seed: number, features = featuresOf(seed)): Promise<History> {
+  const { history, failures } = await explore(seed, features);
   const failure = failures.find(({ known }) => !known);
   if (failure)
-    expect.fail(`${describeFailure(failure)}\nTo reduce it: npm run test:explore -- --runs 1 --seed ${seed}`);
-  expect(select(history, "finished").length).toBeGreaterThan(3);
+    expect.fail(
+      `${describeFailure(failure)}\nTo reduce it: npm run test:explore -- --runs 1 --seed ${seed} --features=${features}`,
+    );
+  return history;
 }
 
-test.for([3, 7])("players get good matches with the features of seed %i", expectToPass);
+async function expectMatches(seed: number): Promise<void> {
+  expect(select(await run(seed), "finished").length).toBeGreaterThan(3);
+}
 
-test.for([1, 2, 4, 5, 6, 8])("players get good matches with the features of seed %i", { tags: "slow" }, expectToPass);
+test.for([3, 7])("players get good matches with the features of seed %i", expectMatches);
+
+test.for([1, 2, 4, 5, 6, 8])("players get good matches with the features of seed %i", { tags: "slow" }, expectMatches);
+
+const MATCH_CALLS: Feature[] = [
+  "load-seconds",
+  "keys",
+  "claims",
+  "seats",
+  "regions",
+  "rejoins",
+  "end-match",
+  "late-calls",
+  "backfill",
+  "failed-loads",
+];
+
+test.for<Feature[]>([
+  ["reuse"],
+  ["reuse", "api-errors", "stalls", "sidecar-kills"],
+  ["ready-again", "stalls", "allocator-kills", "leader-changes"],
+])("backends find, confirm and end their own matches in two clusters (case %#)", { tags: "slow" }, async (features) => {
+  const results = select(await run(1, [...MATCH_CALLS, ...features]), "called").map(({ result }) => result);
+  expect(results).toEqual(expect.arrayContaining(["Loaded", "Running", "Listed", "Ended", "AlreadyEnded"]));
+});
 
 test("a seed determines the whole history", { tags: "slow" }, async () => {
   const features: Feature[] = [

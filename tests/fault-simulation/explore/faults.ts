@@ -113,7 +113,11 @@ export async function injectFaults(context: Context): Promise<void> {
   if (has("crashes")) context.during("crashes", 7000, (dice) => dice.pick(games())?.crash("crash"));
   if (has("freezes"))
     context.during("freezes", 15_000, (dice) => dice.pick(games().filter((game) => game.hasPlayers))?.freeze());
-  await Promise.all([timeline.sleep(TRAFFIC_MS), has("node-loss") && loseNode(context), has("restore") && restoreEtcd(context)]);
+  await Promise.all([
+    timeline.sleep(TRAFFIC_MS),
+    has("node-loss") && loseNode(context),
+    has("restore") && restoreEtcd(context),
+  ]);
   await Promise.all(ends);
 }
 
@@ -123,7 +127,10 @@ async function loseNode(context: Context): Promise<void> {
   await context.timeline.sleep(dice.between(0.1, 0.9) * TRAFFIC_MS);
   const node = dice.pick(cluster.stored<Pod>("/pods"))?.spec.nodeName || "node-0";
   await cluster.client.delete(NODES, "", node);
-  for (const { metadata: { name = "" }, spec } of cluster.stored<Pod>("/pods")) {
+  for (const {
+    metadata: { name = "" },
+    spec,
+  } of cluster.stored<Pod>("/pods")) {
     if (spec.nodeName !== node) continue;
     context.record({ type: "fault", fault: `${node} is lost`, server: name });
     cluster.games.get(name)?.exit();

@@ -165,7 +165,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     rules: ["all players of a match meet on one server"],
     features: ["repeats", "regions"],
     shows: ({ entry, facts }) =>
-      select(facts.ofMatch(entry.match), "called").some(({ region, server, since }) => region && (server ?? entry.server) === entry.server && since <= entry.at),
+      select(facts.ofMatch(entry.match), "called").some(
+        ({ region, server, since }) => region && (server ?? entry.server) === entry.server && since <= entry.at,
+      ),
   },
   {
     name: "returning players are sent to an unused server with the same match ID",

@@ -54,11 +54,22 @@ const CASES: Record<Rule, { readonly wrong: Observation[]; readonly excuses?: Ob
     excuses: [{ ...became, state: "Shutdown" }],
   },
   "a caller finds the match that it has made": {
-    wrong: [{ ...cut, type: "finished" }, { ...called, call: "allocate", server }, outage, { ...called, error: "MatchNotFoundError" }],
+    wrong: [
+      { ...cut, type: "finished" },
+      { ...called, call: "allocate", server },
+      outage,
+      { ...called, error: "MatchNotFoundError" },
+    ],
     excuses: [{ type: "became", server, state: "Shutdown" }],
   },
-  "a match ID finds no other match": { wrong: [{ ...called, match: "earlier", server, result: "Running" }], excuses: [outage] },
-  "a game that is reported as loaded has loaded": { wrong: [{ ...called, call: "allocate", server, result: "Loaded" }], excuses: [{ type: "loaded", server, game }] },
+  "a match ID finds no other match": {
+    wrong: [{ ...called, match: "earlier", server, result: "Running" }],
+    excuses: [outage],
+  },
+  "a game that is reported as loaded has loaded": {
+    wrong: [{ ...called, call: "allocate", server, result: "Loaded" }],
+    excuses: [{ type: "loaded", server, game }],
+  },
   "no request is refused while a server is Ready": {
     wrong: [{ ...called, call: "replace", reason: "NO_SERVER" }],
     excuses: [outage, { ...became, server: "b", match: "other" }],
@@ -108,12 +119,20 @@ test("a claim may end a match only until it is confirmed", () => {
 });
 
 test("the end of a server's earlier match does not excuse the end of this one", () => {
-  expect(broken(...PLAYING, { ...called, call: "end", match: "earlier", server }, cut)).toEqual(["no match is cut short"]);
+  expect(broken(...PLAYING, { ...called, call: "end", match: "earlier", server }, cut)).toEqual([
+    "no match is cut short",
+  ]);
 });
 
 test("the end of a match ends its guests' too, unless they have an ID of their own", () => {
   const withGuest = (hasId: boolean): Rule[] =>
-    broken(...PLAYING, { ...requested, match: "guest", kind: "backfill", hasId }, { ...joined, match: "guest" }, { ...called, call: "end" }, { ...cut, match: "guest" });
+    broken(
+      ...PLAYING,
+      { ...requested, match: "guest", kind: "backfill", hasId },
+      { ...joined, match: "guest" },
+      { ...called, call: "end" },
+      { ...cut, match: "guest" },
+    );
   expect(withGuest(false)).toEqual([]);
   expect(withGuest(true)).toEqual(["no match is cut short"]);
 });

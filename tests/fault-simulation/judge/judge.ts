@@ -26,7 +26,9 @@ const LAG_MS = 3000;
 /** A backend has ended a match on the server, or the match that took the server has a claim that nobody confirmed. */
 function mayBeEnded({ server, match, at }: Entry, since: number, facts: Facts): boolean {
   const taken = select(facts.ofServer(server, since), "became", { state: "Allocated" }).at(-1);
-  const present = between(facts.ofServer(server), taken?.at ?? since, at).filter(({ type }) => type !== "called").map((entry) => entry.match);
+  const present = between(facts.ofServer(server), taken?.at ?? since, at)
+    .filter(({ type }) => type !== "called")
+    .map((entry) => entry.match);
   const calls = [...new Set([match, ...present])]
     .flatMap((name) => select(facts.ofMatch(name), "called"))
     .filter((call) => call.since <= at && (call.server ?? server) === server);
@@ -97,7 +99,9 @@ function findsOtherMatch({ match, server, since, at, result }: EntryOf<"called">
 /** The players need not have arrived yet. */
 function missesNewMatch({ call, match, error, since, at }: EntryOf<"called">, facts: Facts): boolean {
   if (call !== "get" || error !== "MatchNotFoundError" || facts.hasLostData(since, at)) return false;
-  const made = select(facts.ofMatch(match), "called").findLast((each) => ["allocate", "replace"].includes(each.call) && each.at <= since);
+  const made = select(facts.ofMatch(match), "called").findLast(
+    (each) => ["allocate", "replace"].includes(each.call) && each.at <= since,
+  );
   const state = facts.stateAt(made?.server, at);
   return state?.match === match && state.at <= since && facts.request(match)?.kind === "private";
 }
