@@ -57,6 +57,13 @@ test("dry runs and confirmations never have an unknown outcome", async () => {
   expect((await run([repeating], [LOST, LOST], { confirm: true })).type).toBe("refused");
 });
 
+test("a step can refuse after its own dry run has found a server", async () => {
+  const searching: Step = (request, call, next) =>
+    next(request, { ...call, dryRun: true }).then(() => next(request, call));
+  expect(await run([searching], [allocated(requestOf()), BUSY])).toEqual(BUSY);
+  expect(await run([searching], [allocated(requestOf()), LOST])).toEqual(LOST);
+});
+
 test("an unknown outcome hides the failure's reason and its delay", () => {
   const unknown = failed(BUSY.failure, true);
   expect([reportedInfo(BUSY).reason, retryAfterSeconds(BUSY)]).toEqual(["OVERLOADED", 1]);

@@ -62,7 +62,7 @@ export function chain(steps: readonly Step[], last: Allocate): Allocate {
       let isInDoubt = false;
       const watched: Allocate = async (request, call) => {
         const outcome = await next(request, call);
-        isInDoubt ||= outcome.type !== "refused";
+        isInDoubt ||= outcome.type !== "refused" && !call.dryRun;
         return outcome;
       };
       const outcome = await step(request, call, watched).catch(outcomeOfError);
