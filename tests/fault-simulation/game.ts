@@ -163,7 +163,7 @@ export class Game {
     while (this.#match === match && !hasPlayers() && timeline.now < giveUpAt);
     if (this.#match !== match) return;
     if (request?.claimTimeoutMs && (hasPlayers() || patienceMs === 0)) {
-      if (timeline.chance(0.1)) return;
+      if (timeline.chance(0.25)) return;
       await this.#confirm(request.claimTimeoutMs);
     } else await this.#setLabel();
     if (!matchesEnd) return;
