@@ -22,6 +22,6 @@ export function serverKeyBlocks(): ReadonlyMap<string, string> {
   ]);
   return new Map([
     ["lifetimes", table(["Kept at most until", "Shown by the SDK", "Not shown"], rows)],
-    ["requests", `A request can set only these: ${keysWith(({ setBy }) => setBy === "anyone")}.`],
+    ["requests", `A request can always set these: ${keysWith(({ setBy }) => setBy === "anyone")}.`],
   ]);
 }

@@ -96,8 +96,12 @@ const permitted = ({ metadata }: Request, kind: Kind): Entries =>
   pick(metadata?.[kind], (key, value) => {
     const rule = KEYS[kind].get(key);
     if (!rule || rule.setBy === "anyone") return true;
+    if (rule.setBy === "game" && !isFromResponse(metadata?.annotations)) return true;
     return rule.reservedValue !== undefined && value !== rule.reservedValue;
   });
+
+const isFromResponse = (annotations: Entries | undefined): boolean =>
+  annotations?.[LAST_ALLOCATED_ANNOTATION] !== undefined;
 
 function claim({ claimTimeoutSeconds, idempotencyKey }: Request, now: number): Changes {
   if (!claimTimeoutSeconds) return {};

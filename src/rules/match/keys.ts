@@ -98,7 +98,7 @@ export interface KeyRule {
   readonly lasts: Scope;
   /**
    * - `transition`: only `transition()`.
-   * - `game`: the game, through the SDK.
+   * - `game`: the game, through the SDK, or a request that does not pass on an earlier response.
    * - `other`: the server's template, or another part of Stadion.
    * - `anyone`: also the metadata of an allocation request.
    */

@@ -75,6 +75,15 @@ test("a request still sets the keys that are meant for users", () => {
   expect(after(ready, allocate({ metadata })).metadata).toMatchObject(metadata);
 });
 
+test("a request can set a game's keys, and so confirm its own match", () => {
+  const annotations = { "agones.dev/sdk-claimed": "backend", "agones.dev/sdk-loaded": "true" };
+  const confirmed = after(ready, allocate({ claimTimeoutSeconds: 5, metadata: { annotations } }));
+  expect(confirmed.metadata.annotations).toMatchObject(annotations);
+  expect(readMatch(confirmed).pendingClaim).toBeUndefined();
+  const loading = after(ready, allocate({ loadSeconds: 10, metadata: { annotations } }));
+  expect(readMatch(loading).pendingLoad).toMatchObject({ seconds: 10 });
+});
+
 test("a rematch that passes on the annotations of a confirmed match has its own claim timeout", () => {
   const { annotations } = after(ready, allocate({ claimTimeoutSeconds: 5 }), { type: "Confirm" }).metadata;
   const rematch = after(ready, allocate({ claimTimeoutSeconds: 5, metadata: { annotations } }, 60_000));
