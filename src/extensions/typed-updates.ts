@@ -35,10 +35,10 @@ export function restoreFields(request: AdmissionRequest, object: JsonObject): Re
   if (!old || !fields || !isJsonObject(object.status)) return { object, warnings: [] };
   if (hasAny(object, fields)) return { object: hasAny(old, fields) ? object : withoutNullStatus(object), warnings: [] };
   const dropped = fields.filter((path) => hasAny(old, [path]));
-  const complete = withValuesOf(old, dropped, object);
-  if (dropped.length === 0 || isDeliberate(object, complete, old, options?.fieldManager))
+  if (dropped.length === 0 || isDeliberate(object, old, dropped, options?.fieldManager))
     return { object, warnings: [] };
 
+  const complete = withValuesOf(old, dropped, object);
   const unchanged = ["spec", "status"].flatMap((part) => unchangedMembers(part, complete, old));
   const restored = withoutNullStatus(withValuesOf(old, unchanged, complete));
   const kept = subResource ? "" : dropped.flatMap((path) => (isInStatus(path) ? [] : path.join("."))).join(", ");
@@ -50,16 +50,32 @@ export function restoreFields(request: AdmissionRequest, object: JsonObject): Re
   };
 }
 
-/**
- * Whether a write with none of Stadion's fields means to remove them. `complete` is `object` with those fields. A patch or
- * an apply leaves the status as it is, and Go's types do not. The other tests are for types that add no empty values.
- */
-function isDeliberate(object: JsonObject, complete: JsonObject, old: JsonObject, manager: string | undefined): boolean {
-  if (!deepEqual(object.status, old.status)) return false;
-  // Tools that send patches name themselves. `kubectl replace` sends whatever another program has produced.
-  if (manager && manager !== "kubectl-replace") return true;
-  return deepEqual(withValuesOf(old, [["metadata", "managedFields"]], complete), old);
+/** A running server can lose these and keep its match. A `lifetime` that is kept by mistake would end the match. */
+const SAFE_TO_REMOVE = new Set(["spec.lifetime", "spec.reuse"]);
+
+/** The API server and kubectl change these without being asked. */
+const BOOKKEEPING: readonly FieldPath[] = [
+  ["metadata", "managedFields"],
+  ["metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration"],
+];
+
+/** Whether a write with none of Stadion's fields means to remove the `dropped` ones. */
+function isDeliberate(object: JsonObject, old: JsonObject, dropped: readonly FieldPath[], manager?: string): boolean {
+  const rest = (each: JsonObject): JsonObject => withValuesOf({}, [...dropped, ...BOOKKEEPING], each);
+  if (deepEqual(rest(object), rest(old))) return true;
+  // It sends whatever another program has produced, and prints the warning.
+  if (manager === "kubectl-replace") return false;
+  // A patch or an apply leaves the status as it is, and Go's types do not.
+  if (manager && deepEqual(object.status, old.status)) return true;
+  return (
+    dropped.every((path) => SAFE_TO_REMOVE.has(path.join("."))) &&
+    !mayBeTypedStatus(asObject(object.status), asObject(old.status))
+  );
 }
+
+/** For a GameServer. Go's types always write `reservedUntil`, and types in other languages often lack some fields. */
+const mayBeTypedStatus = (status: JsonObject, old: JsonObject): boolean =>
+  "reservedUntil" in status || Object.keys(old).some((name) => !(name in status));
 
 /** The fields of `part` that mean the same in both objects. */
 function unchangedMembers(part: string, object: JsonObject, old: JsonObject): FieldPath[] {

@@ -103,6 +103,8 @@ function requestsFor({ transport, namespace }: Target, { kind, spec, add, status
   };
 }
 
+type Write = (requests: ReturnType<typeof requestsFor>, stored: Stored) => Promise<Stored>;
+
 interface Target {
   readonly transport: Transport;
   readonly namespace: string;
@@ -161,10 +163,35 @@ export function testTypedUpdates(target: Target): void {
     expect(contentOf(await put(throughGoTypes(before)))).toEqual(contentOf(before));
   });
 
+  describe("a server whose only Stadion field is its lifetime", () => {
+    const sample = { ...server, add: { lifetime: standalone.lifetime }, status: { state: "Ready", nodeName: "north" } };
+    const removal = { spec: { lifetime: null } };
+    const labelled = { ...removal, metadata: { labels: { overtime: "true" } } };
+    const applied = { metadata: { annotations: { "kubectl.kubernetes.io/last-applied-configuration": "{}" } } };
+
+    test.each<[string, Write]>([
+      ["a patch that also sets a label", ({ patch }) => patch(labelled)],
+      ["a patch that also sets the state", ({ patch }) => patch({ ...removal, status: { state: "Allocated" } })],
+      ["an untyped update that also sets a label", ({ put }, stored) => put(merged(stored, labelled))],
+      ["kubectl replace", ({ put }, stored) => put(merged(stored, { ...removal, ...applied }), "kubectl-replace")],
+    ])("loses it through %s", async (_, write) => {
+      const requests = requestsFor(target, sample);
+      const stored = await requests.put(annotated(throughGoTypes(await requests.create())));
+      expect(stored.spec).toMatchObject(sample.add);
+      expect((await write(requests, stored)).spec.lifetime).toBeUndefined();
+    });
+
+    test("keeps it through types that lack a part of the status", async () => {
+      const { create, put } = requestsFor(target, sample);
+      const typed = merged(withAgonesFields(await create()), { status: { nodeName: null } });
+      expect((await put(typed)).spec).toMatchObject(sample.add);
+    });
+  });
+
   describe.each(samples.filter(({ remove }) => remove))("after a typed update of a $kind", (sample) => {
     const removal = { spec: sample.remove };
     const label = { metadata: { labels: { release: "2" } } };
-    test.each<[string, (requests: ReturnType<typeof requestsFor>, stored: Stored) => Promise<Stored>]>([
+    test.each<[string, Write]>([
       ["a server-side apply", ({ apply, plain }) => apply(merged(plain, label))],
       ["a patch", ({ patch }) => patch(removal)],
       ["kubectl edit, with other changes,", ({ patch }) => patch({ ...removal, ...label }, "kubectl-edit")],

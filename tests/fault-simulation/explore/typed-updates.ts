@@ -62,7 +62,9 @@ async function annotate(
   if (!name) return;
   const before = await client.get(type, "default", name);
   const annotations = { ...before.metadata.annotations, "example.com/seen": `${timeline.now}` };
-  const typed = pruned(before, fields("apiVersion kind", AGONES_TYPES[type.kind])) as KubeObject;
+  const typed = pruned(before, fields("apiVersion kind", AGONES_TYPES[type.kind])) as KubeObject & { status?: object };
+  // Go writes these even when they are not set.
+  if (type.kind === GAMESERVERS.kind) typed.status = { reservedUntil: null, players: null, ...typed.status };
   const updated = {
     type: "updated",
     kind: type.kind,
