@@ -85,6 +85,16 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       ),
   },
   {
+    name: "launches that hang on their Pod's second start fill the fleet",
+    rules: ["each request is served once the faults have stopped"],
+    features: ["launch", "hangs-on-second-start"],
+    shows: ({ past, facts }) =>
+      select(past, "settled").every(
+        ({ servers, replicas }) =>
+          servers.filter(({ server }) => select(facts.ofServer(server), "hung").length > 0).length >= replicas,
+      ),
+  },
+  {
     name: "a later run of a game with its own liveness probe must send pings",
     rules: [
       "a working game is not called Unhealthy",
