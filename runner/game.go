@@ -51,7 +51,7 @@ func (launch launch) hasOwnStop() bool { return launch.stopSignal != 0 || launch
 
 // gamePort tells the game from its helpers. Zero if it is unknown.
 func (launch launch) gamePort() int {
-	port, _ := strconv.Atoi(os.Getenv("PORT"))
+	port, _ := strconv.Atoi(cmp.Or(os.Getenv(defaultPrefix+"PORT"), os.Getenv("PORT")))
 	return cmp.Or(launch.port, port)
 }
 

@@ -153,7 +153,7 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 }
 
 // applyDefaults sets the variables that the container lacks, and expands the references that the kubelet has left.
-// A Pod cannot hold them itself if it has envFrom, because they would override a user's values.
+// In the Pod itself, they would override the values of envFrom and of the image.
 func applyDefaults(command, environment []string) {
 	for _, entry := range environment {
 		entry, isDefault := strings.CutPrefix(entry, defaultPrefix)

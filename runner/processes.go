@@ -26,7 +26,7 @@ type process struct {
 	// The leader of its session, if that has a terminal.
 	terminalOwner int
 	// Bit masks of signals.
-	caught, ignored int
+	caught, ignored, awaited int
 	// Of the program, or of a script's interpreter.
 	name string
 	args []string
@@ -96,7 +96,7 @@ func readStat(pid int) *process {
 	if len(fields) < 32 || (strings.ContainsAny(fields[0], "ZX") && field(20) <= 1) {
 		return nil
 	}
-	found := &process{pid: pid, parent: field(4), startTime: field(22), ignored: field(33), caught: field(34)}
+	found := &process{pid: pid, parent: field(4), startTime: field(22), awaited: field(32), ignored: field(33), caught: field(34)}
 	if field(7) != 0 {
 		found.terminalOwner = field(6)
 	}
@@ -128,8 +128,15 @@ func (p *process) file(name string) string { return fmt.Sprintf("/proc/%d/%s", p
 func (p *process) readCommand() {
 	line, _ := os.ReadFile(p.file("cmdline"))
 	words := strings.Split(string(line), "\x00")
+	if path.Base(words[0]) == "busybox" && len(words) > 1 {
+		words = words[1:]
+	}
 	p.name, p.args = path.Base(words[0]), words[1:]
 	if !p.isShell() {
+		// A program can also take its signals from a descriptor, or in sigwait(3), which shows only in where it sleeps.
+		if place, _ := os.ReadFile(p.file("wchan")); len(place) <= 1 || bytes.Contains(place, []byte("sig")) {
+			p.awaited = -1
+		}
 		return
 	}
 	var text []byte
@@ -148,6 +155,30 @@ func (p *process) readCommand() {
 	}
 	isComment := func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "#") }
 	p.script = strings.Join(slices.DeleteFunc(strings.Split(string(text), "\n"), isComment), "\n")
+}
+
+// openFiles returns the target of each descriptor.
+func (p *process) openFiles() map[string]string {
+	links := map[string]string{}
+	_ = p.withAccess(func() error {
+		descriptors, err := os.ReadDir(p.file("fd"))
+		for _, each := range descriptors {
+			if links[each.Name()], err = os.Readlink(p.file("fd/" + each.Name())); errors.Is(err, os.ErrPermission) {
+				break
+			}
+		}
+		return err
+	})
+	return links
+}
+
+func (p *process) holdsAny(links ...string) bool {
+	for _, link := range p.openFiles() {
+		if slices.Contains(links, link) {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *process) is(other *process) bool {

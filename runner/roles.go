@@ -21,8 +21,12 @@ func filter(processes []*process, keeps func(*process) bool) []*process {
 }
 
 func find(processes []*process, pid int) *process {
+	return firstOf(processes, func(each *process) bool { return each.pid == pid })
+}
+
+func firstOf(processes []*process, matches func(*process) bool) *process {
 	for _, each := range processes {
-		if each.pid == pid {
+		if matches(each) {
 			return each
 		}
 	}
@@ -42,6 +46,14 @@ func (p *process) isInit() bool {
 		!slices.ContainsFunc(p.args[:min(3, len(p.args))], func(word string) bool { return hasPrefix(word, "-r", "--rewrite") })
 }
 
+func (p *process) signalsGroup() bool {
+	flags := p.args[:min(3, len(p.args))]
+	if hasPrefix(p.name, "dumb-init") {
+		return p.isInit() && len(flags) > 0 && flags[0] != "-c" && flags[0] != "--single-child"
+	}
+	return p.isInit() && slices.ContainsFunc(flags, func(word string) bool { return hasShortFlag(word, "g") })
+}
+
 // isRelay is true for a program that only runs a command, and exits when that does.
 func (p *process) isRelay() bool {
 	// These kill or hang up on their command soon after a signal, or send it twice.
@@ -53,7 +65,8 @@ func (p *process) isRelay() bool {
 func (p *process) isIdle() bool { return p.name == "tail" || p.name == "sleep" }
 
 func (p *process) idlesForever() bool {
-	return p.isIdle() && slices.ContainsFunc(p.args, func(word string) bool {
+	awaitsProcess := slices.ContainsFunc(p.args, func(word string) bool { return hasPrefix(word, "--pid") })
+	return p.isIdle() && !awaitsProcess && slices.ContainsFunc(p.args, func(word string) bool {
 		return hasShortFlag(word, "fF") || hasPrefix(word, "--follow", "inf")
 	})
 }
@@ -63,25 +76,43 @@ func (p *process) isInBackground() bool {
 	return p.ignores(syscall.SIGINT) || p.ignores(syscall.SIGQUIT)
 }
 
-// mayUse is true also if the script cannot be read.
-func (p *process) mayUse(command string) bool {
-	isBoundary := func(c rune) bool { return c != '_' && (c < '0' || c > '9') && (c|0x20 < 'a' || c|0x20 > 'z') }
-	for word := range strings.FieldsFuncSeq(p.script, isBoundary) {
-		if word == command || word == "p"+command || word == command+"all" {
-			return true
+// Words that can precede a command.
+var keywords = []string{"if", "then", "else", "elif", "while", "until", "do", "!", "builtin", "command", "time", "trap"}
+
+// uses is true if the shell's own script has one of the commands.
+func (p *process) uses(commands ...string) bool {
+	for part := range strings.FieldsFuncSeq(p.script, func(c rune) bool { return strings.ContainsRune("\n;&|(){}'\"`", c) }) {
+		for word := range strings.FieldsSeq(part) {
+			if slices.Contains(commands, word) {
+				return true
+			}
+			if !slices.Contains(keywords, word) {
+				break
+			}
 		}
 	}
-	return p.script == ""
+	return false
+}
+
+// mayUse is true also if the script cannot be read, or includes another.
+func (p *process) mayUse(command string) bool {
+	return p.script == "" || p.uses(command, "source", ".")
+}
+
+// mayKillAny is true if a script can signal a game without having its process ID.
+func (p *process) mayKillAny() bool {
+	ways := []string{"kill 0", "pkill", "killall", "pidof", "pgrep", "jobs", "-$$"}
+	return slices.ContainsFunc(ways, func(way string) bool { return strings.Contains(p.script, way) })
 }
 
 // handles allows for shells, which catch SIGINT even without a trap.
 func (p *process) handles(signal syscall.Signal) bool {
-	return p.catches(signal) && (signal != syscall.SIGINT || !p.isShell() || p.catches(syscall.SIGTERM) || p.mayUse("trap"))
+	return p.catches(signal) && (signal != syscall.SIGINT || !p.isShell() || p.catches(syscall.SIGTERM) || p.uses("trap"))
 }
 
 // isPassive is true for a process that cannot pass the signal on.
 func (p *process) isPassive(signal syscall.Signal) bool {
-	return p.isIdle() || p.ignores(signal) || (p.isShell() && !p.handles(signal))
+	return p.isIdle() || p.ignores(signal) || (!p.handles(signal) && (p.isShell() || p.awaited&(1<<(signal-1)) == 0))
 }
 
 func (p *process) handlesAnyStop() bool {
@@ -96,10 +127,14 @@ func (p *process) ancestors(all []*process) []*process {
 	return nil
 }
 
-// dependsOnScripts is true if the game would get a signal when its script ends: from dumb-init, or because a terminal of
-// its own closes.
-func (p *process) dependsOnScripts(all []*process) bool {
-	return slices.ContainsFunc(all, func(each *process) bool { return each.pid == p.terminalOwner || hasPrefix(each.name, "dumb-init") })
+// dependsOnLaunchers is true if the game would get a signal when its launcher ends: from dumb-init, or because its terminal
+// or its output closes.
+func (p *process) dependsOnLaunchers(all []*process) bool {
+	return slices.ContainsFunc(all, func(each *process) bool { return each.pid == p.terminalOwner || hasPrefix(each.name, "dumb-init") }) ||
+		slices.ContainsFunc(p.ancestors(all), func(each *process) bool {
+			output, own := p.openFiles()["1"], each.openFiles()
+			return hasPrefix(output, "pipe:") && own["1"] != output && own["2"] != output && each.holdsAny(output)
+		})
 }
 
 func (p *process) newestChild(all []*process) (child *process) {

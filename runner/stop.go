@@ -15,6 +15,8 @@ import (
 const (
 	// How long a script gets to run its trap, and a logger to copy the last lines.
 	reactionTime = time.Second
+	// For helpers that outlive both the game and a command that has exited by itself. A container runtime gives them no time.
+	leftoverTime = 3 * time.Second
 	forever      = time.Duration(1 << 62)
 )
 
@@ -32,7 +34,7 @@ type round struct {
 }
 
 // stop returns when the context ends, which must be before another game starts.
-func (game *game) stop(ctx context.Context, signal syscall.Signal) {
+func (game *game) stop(ctx context.Context, signal syscall.Signal, command []string) {
 	doubtEndsAt := time.Now().Add(game.grace / 2)
 	for isFirst, isGameOver := true, false; ctx.Err() == nil; isFirst = false {
 		all := descendants()
@@ -46,6 +48,13 @@ func (game *game) stop(ctx context.Context, signal syscall.Signal) {
 			likely = filter(all, (*process).handlesAnyStop)
 		}
 		r := &round{ctx: ctx, run: game, all: all, signal: syscall.SIGTERM, isFirst: isFirst, doubtEndsAt: doubtEndsAt}
+		if isGameOver && find(all, game.pid) == nil && game.exitCode() != codeOf(syscall.SIGTERM) {
+			time.AfterFunc(leftoverTime, func() {
+				for _, each := range all {
+					_ = each.send(syscall.SIGKILL)
+				}
+			})
+		}
 		// The game may have exited by itself, just as the stop began.
 		isGameOver = isGameOver || (isFirst && len(likely) == 0 && find(all, game.pid) == nil)
 		if r.games = mainAmong(likely, all); len(likely) == 0 {
@@ -59,8 +68,8 @@ func (game *game) stop(ctx context.Context, signal syscall.Signal) {
 				r.ask(each, syscall.SIGKILL)
 			}
 		}
-		if isFirst && game.stopCommand != nil {
-			r.byCommand(len(listeners) > 0)
+		if isFirst && command != nil {
+			r.byCommand(command)
 		} else {
 			r.bySignal()
 		}
@@ -88,12 +97,12 @@ func (r *round) outlast(processes []*process, timeout time.Duration) bool {
 	return r.until(func() bool { return areGone(processes) }, timeout)
 }
 
-func (r *round) byCommand(isCertain bool) {
-	if _, err := r.run.input.WriteString(strings.Join(r.run.stopCommand, "\n") + "\n"); err != nil && !areGone(r.all) {
+func (r *round) byCommand(lines []string) {
+	if _, err := r.run.input.WriteString(strings.Join(lines, "\n") + "\n"); err != nil && !areGone(r.all) {
 		say("cannot write the stop command: %v", err)
 	}
 	r.asked = filter(r.all, func(each *process) bool { return each.pid == r.run.pid })
-	r.until(func() bool { return areGone(r.games) || (!isCertain && areGone(r.asked)) }, forever)
+	r.until(func() bool { return areGone(r.games) || areGone(r.asked) }, forever)
 }
 
 func (r *round) bySignal() {
@@ -111,12 +120,19 @@ func (r *round) bySignal() {
 // deliver goes from the outermost launcher to the game, and ends at the first process that acts on the signal.
 func (r *round) deliver(game *process) {
 	path := pathTo(game, r.all, r.run.pid, r.signal)
-	for at, launcher := range path[:len(path)-1] {
+	launchers := filter(path[:len(path)-1], func(each *process) bool { return !each.isRelay() })
+	init := firstOf(path[:len(path)-1], (*process).signalsGroup)
+	survivor := firstOf(launchers, func(each *process) bool { return each.catches(r.signal) || !each.isPassive(r.signal) })
+	// A launcher that sends no signal itself relies on that init.
+	if init != nil && survivor != nil && !survivor.uses("kill") {
+		launchers = []*process{init}
+	}
+	sparesLaunchers := r.isFirst && game.dependsOnLaunchers(r.all)
+	for _, launcher := range launchers {
 		switch {
-		case launcher.isRelay():
-		case !launcher.isPassive(r.signal):
-			r.entrust(launcher, path[at+1], game)
-		case r.isFirst && game.dependsOnScripts(r.all):
+		case launcher == init || !launcher.isPassive(r.signal):
+			r.entrust(launcher, path[slices.Index(path, launcher)+1], game, init)
+		case sparesLaunchers:
 		case launcher.catches(syscall.SIGTERM):
 			r.ask(launcher, r.signal)
 		default:
@@ -129,23 +145,19 @@ func (r *round) deliver(game *process) {
 	}
 	r.ask(game, r.signal)
 	if !r.until(game.isGone, reactionTime) {
-		r.wake(game)
+		r.wake(game, game)
 	}
 	r.until(game.isGone, forever)
 }
 
 // entrust lets a launcher stop the game in its own way. It returns when the game has exited, or needs the signal after all.
-func (r *round) entrust(launcher, child, game *process) {
-	// A script that sends no signal may rely on an init that signals the whole group.
-	if parent := find(r.all, launcher.parent); parent != nil && parent.isInit() && launcher.mayUse("wait") && !launcher.mayUse("kill") {
-		r.ask(parent, r.signal)
-	} else {
-		r.ask(launcher, r.signal)
-	}
+// The init is one that signals the whole group.
+func (r *round) entrust(launcher, child, game, init *process) {
+	r.ask(launcher, r.signal)
 	// A shell runs its trap only in `wait`, or between two commands.
 	isHeldUp := child.parent == launcher.pid && !launcher.mayUse("wait") && !child.isInBackground()
 	isOver := func() bool { return launcher.isGone() || game.isGone() }
-	if !r.until(isOver, reactionTime) && !r.wake(launcher) {
+	if !r.until(isOver, reactionTime) && !r.wake(launcher, child) {
 		hasReacted := func() bool {
 			newest := launcher.newestChild(descendants())
 			return newest == nil || find(r.all, newest.pid) == nil
@@ -157,14 +169,17 @@ func (r *round) entrust(launcher, child, game *process) {
 			}
 		}
 	}
-	r.until(isOver, forever)
-	mayHaveAsked := !isHeldUp || launcher.mayUse("kill")
+	// Below such an init, a script may be waiting for a game that it has not asked.
+	if init == nil || launcher == init {
+		r.until(isOver, forever)
+	}
+	mayHaveAsked := !isHeldUp || launcher.mayKillAny()
 	if !launcher.isShell() {
-		mayHaveAsked = r.hasActed(launcher, game)
+		mayHaveAsked = launcher == init || r.hasActed(launcher, game)
 	}
 	// Nothing shows whether the game has had a signal. If it is saving, a second one could end that.
 	if mayHaveAsked && !r.until(game.isGone, time.Until(r.doubtEndsAt)) {
-		say("%s has exited before %s, which gets signal %d now: make it stop the game and wait", launcher.name, game.name, r.signal)
+		say("%s has not stopped %s, which gets signal %d now: make it pass the signal on, and wait", launcher.name, game.name, r.signal)
 	}
 }
 
@@ -177,20 +192,23 @@ func (r *round) hasActed(launcher, game *process) bool {
 	return r.run.exitCode() != codeOf(r.signal) && r.run.exitCode() != codeOf(syscall.SIGTERM)
 }
 
-// wake ends the tail or sleep that keeps a shell from its trap, and returns whether there was one.
-func (r *round) wake(shell *process) bool {
-	child := shell.newestChild(r.all)
-	if !shell.isShell() || !shell.handles(r.signal) || child == nil || !child.isIdle() || child.isInBackground() {
-		return false
+// wake ends a tail or sleep that has started after the game, and keeps a shell from its trap. It returns whether there was one.
+func (r *round) wake(shell, game *process) (wasIdle bool) {
+	for _, each := range r.all[slices.Index(r.all, game)+1:] {
+		if shell.isShell() && shell.handles(r.signal) && each.parent == shell.pid && each.isIdle() && !each.isInBackground() {
+			r.ask(each, syscall.SIGTERM)
+			wasIdle = true
+		}
 	}
-	r.ask(child, syscall.SIGTERM)
-	return true
+	return wasIdle
 }
 
 // outlastLaunchers lets a script make a backup after its game, but not wait for a leftover tail.
 func (r *round) outlastLaunchers() {
+	// The end of any other sleep could start a scheduled job.
+	sleeps := filter(r.all, func(each *process) bool { return each.name == "sleep" && find(r.asked, each.parent) != nil })
 	for !r.outlast(filter(r.asked, isBusy), reactionTime) {
-		for _, each := range append(filter(r.all, (*process).isIdle), filter(descendants(), (*process).idlesForever)...) {
+		for _, each := range slices.Concat(sleeps, filter(descendants(), (*process).idlesForever)) {
 			r.ask(each, syscall.SIGTERM)
 		}
 	}

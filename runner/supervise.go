@@ -13,6 +13,9 @@ import (
 // The game's own exit code is known only to its parent.
 const gameLostCode = 1
 
+// How long the remaining processes then get to stop. Their server may still be taking players.
+const gameLostGrace = 10 * time.Second
+
 // supervise follows one run until its first process exits or, once a stop has begun, its last. It returns the run's exit code.
 func (game *game) supervise(signals <-chan os.Signal) int {
 	running, cancel := context.WithCancel(context.Background())
@@ -33,7 +36,7 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 		graceOver   <-chan time.Time
 	)
 	stop := func(signal syscall.Signal) {
-		// Many games take a second request as an order to quit without saving. A JVM takes SIGQUIT for no request at all.
+		// Many games take a second request as an order to quit without saving. Some runtimes carry on after SIGQUIT.
 		if stoppedWith != 0 && (stoppedWith != syscall.SIGQUIT || signal == stoppedWith || game.hasOwnStop()) {
 			return
 		}
@@ -42,7 +45,7 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 		cancelStop()
 		stopping, cancel := context.WithCancel(running)
 		stoppedWith, cancelStop = signal, cancel
-		go game.stop(stopping, cmp.Or(game.stopSignal, signal))
+		go game.stop(stopping, cmp.Or(game.stopSignal, signal), game.stopCommand)
 	}
 	for exited := game.exited; ; {
 		select {
@@ -57,7 +60,7 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 		case <-game.empty:
 			return game.result()
 		case received := <-signals:
-			if signal := received.(syscall.Signal); slices.Contains(stopSignals, received) || signal == game.stopSignal {
+			if signal := received.(syscall.Signal); game.isStoppedBy(signal) {
 				game.terminate()
 				stop(signal)
 			} else {
@@ -66,6 +69,11 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 			}
 		case <-lost:
 			say("the game has exited, but the command that started it is still running")
+			go game.stop(running, syscall.SIGTERM, nil)
+			select {
+			case <-game.empty:
+			case <-time.After(gameLostGrace):
+			}
 			return gameLostCode
 		case <-ordered:
 			stop(syscall.SIGTERM)
@@ -77,6 +85,14 @@ func (game *game) supervise(signals <-chan os.Signal) int {
 			return codeOf(syscall.SIGKILL)
 		}
 	}
+}
+
+func (game *game) isStoppedBy(signal syscall.Signal) bool {
+	// It makes a JVM print its threads.
+	if signal == syscall.SIGQUIT && slices.ContainsFunc(descendants(), func(p *process) bool { return p.name == "java" }) {
+		return false
+	}
+	return signal == game.stopSignal || slices.Contains(stopSignals, os.Signal(signal))
 }
 
 func (game *game) result() int {

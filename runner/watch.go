@@ -5,7 +5,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -46,6 +45,13 @@ func (game *game) watch(ctx context.Context) bool {
 	if len(games) == 0 || games[0].pid == game.pid {
 		return false
 	}
+	launchers := filter(games[0].ancestors(known), isBusy)
+	// The script sleeps to stay alive, and not between two steps.
+	sleeps := slices.ContainsFunc(known, func(p *process) bool { return p.name == "sleep" })
+	isWorking := func(p *process) bool {
+		isHelper := find(known, p.pid) != nil && find(launchers, p.pid) == nil
+		return !isHelper && !p.isShell() && !p.isRelay() && !p.idlesForever() && (!sleeps || !p.isIdle())
+	}
 	// The script may work for one grace period after its game, for example to upload a replay.
 	for missing, idle := 0, 0; idle < idleChecks && time.Duration(missing-idleChecks)*watchPause < game.grace; {
 		if !sleep(ctx, watchPause) {
@@ -58,7 +64,7 @@ func (game *game) watch(ctx context.Context) bool {
 		missing, idle = missing+1, idle+1
 		if games = mainAmong(listenersAmong(all, game.port), all); len(games) > 0 {
 			missing, idle = 0, 0
-		} else if slices.ContainsFunc(all, func(p *process) bool { return find(known, p.pid) == nil && !p.isIdle() && !p.isShell() }) {
+		} else if slices.ContainsFunc(all, isWorking) {
 			idle = 0
 		}
 	}
@@ -94,17 +100,5 @@ func holdersAmong(processes []*process, entries []string) []*process {
 	for _, entry := range entries {
 		links = append(links, "socket:["+strings.Fields(entry)[9]+"]")
 	}
-	return filter(processes, func(p *process) (holds bool) {
-		_ = p.withAccess(func() error {
-			descriptors, err := os.ReadDir(p.file("fd"))
-			for _, descriptor := range descriptors {
-				link, err := os.Readlink(p.file("fd/" + descriptor.Name()))
-				if holds = slices.Contains(links, link); holds || errors.Is(err, os.ErrPermission) {
-					return err
-				}
-			}
-			return err
-		})
-		return holds
-	})
+	return filter(processes, func(p *process) bool { return p.holdsAny(links...) })
 }

@@ -20,6 +20,7 @@ interface Stat {
   readonly hasTerminal: boolean;
   readonly hasExited: boolean;
   /** Bit masks of signals. */
+  readonly blocked: number;
   readonly ignored: number;
   readonly caught: number;
   /** Clock ticks since the machine started: no two processes with one pid share it. */
@@ -55,6 +56,7 @@ export function readStat(pid: number): Stat | undefined {
     hasTerminal: field(7) !== 0,
     // A process whose main thread has exited looks like a zombie.
     hasExited: "ZX".includes(state) && field(20) <= 1,
+    blocked: field(32),
     ignored: field(33),
     caught: field(34),
   };

@@ -9,8 +9,16 @@ import type { Readable, Writable } from "node:stream";
 import { isatty } from "node:tty";
 import { systemClock } from "#runtime/clock.ts";
 import { ChildGame, WRAPPER_NAME } from "#runtime/games/child-game.ts";
+import { childrenOf } from "#runtime/games/process-tree.ts";
 import { ASSUMED_GRACE_MS } from "#runtime/games/stop-game.ts";
-import { GAME_LOST, GAME_LOST_CODE, sightGame, untilGameIsLost } from "#runtime/games/watch-game.ts";
+import {
+  GAME_LOST,
+  GAME_LOST_CODE,
+  GAME_LOST_GRACE_MS,
+  sightGame,
+  untilGameIsLost,
+} from "#runtime/games/watch-game.ts";
+import { nameOf } from "#runtime/proc-files.ts";
 import type { ProcessFamily } from "#runtime/socket-owner.ts";
 import type { WrapperOptions } from "./options.ts";
 import { openPipes } from "./pipes.ts";
@@ -125,11 +133,12 @@ export class GameProcess {
   async watch(port: number, signal: AbortSignal): Promise<void> {
     const options = { tree: this.#game, port, graceMs: ASSUMED_GRACE_MS, clock: systemClock, signal };
     const sighting = await sightGame(options);
-    const fail = async (): Promise<void> => {
+    const fail = (): void => {
       if (this.isStopping) return;
       this.#isLost = true;
       this.#log(GAME_LOST);
-      await this.#game.kill();
+      this.#game.stop({});
+      void this.exited.then(systemClock.after(GAME_LOST_GRACE_MS, () => void this.#game.kill()));
     };
     if (sighting) untilGameIsLost(sighting, options).then(fail, () => {});
   }
@@ -146,8 +155,8 @@ export class GameProcess {
 
   #handle(signal: NodeJS.Signals): void {
     const isStop = signal === "SIGTERM" || signal === "SIGINT";
-    // In a terminal, SIGQUIT is the way out of a stop that hangs. Elsewhere it can be an image's STOPSIGNAL.
-    const mayBeStop = isStop || (signal === "SIGQUIT" && !isInTerminal());
+    // In a terminal, SIGQUIT is the way out of a stop that hangs. A JVM prints its threads. Otherwise it can be an image's STOPSIGNAL.
+    const mayBeStop = isStop || (signal === "SIGQUIT" && !isInTerminal() && !runsJava(this.family.pid));
     if (mayBeStop && hasCustomStop(this.#options)) {
       this.#stop();
       return;
@@ -197,6 +206,8 @@ const hasCustomStop = ({ stopSignal, stopCommand }: WrapperOptions): boolean => 
 /** To replace a signal that is sent to the wrapper's whole process group, the game must be outside that group. */
 const hasOwnGroup = (options: WrapperOptions): boolean =>
   hasCustomStop(options) && process.pid !== 1 && process.platform !== "win32";
+
+const runsJava = (pid: number): boolean => nameOf(pid) === "java" || childrenOf(pid).some(runsJava);
 
 const isInTerminal = (): boolean => process.pid !== 1 && isatty(0);
 

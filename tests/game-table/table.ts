@@ -49,6 +49,7 @@ export const FILES: Readonly<Record<string, string>> = {
   note: 'echo "$*" >>events',
   // Like the script that Unreal generates.
   inner: './game "$@"\nexit $?',
+  library: "serve() { trap 'kill $!; wait; exit' TERM; ./game --save-ms=2000 & wait; }",
   // Like a display server or a database.
   helper: "trap './note helper stopped; exit' TERM\nsleep 600 & wait",
 };
@@ -71,6 +72,7 @@ export const TABLE: readonly Row[] = [
     script: `exec "$NODE" -e 'child_process.spawnSync("./inner", { stdio: "inherit" })'`,
   },
   { name: "a pipe to a logger", script: "./game | tee log | cat" },
+  { name: "a script that reads the output", script: "while read -r line; do :; done < <(./game)", shell: "bash" },
   { name: "a pipe from a console", script: "tail -f /dev/null | ./game" },
 
   { name: "a trap that passes the signal on", script: FORWARDS, shell: "bash" },
@@ -84,17 +86,45 @@ export const TABLE: readonly Row[] = [
   { name: "a trap that reaches only an inner script", script: FORWARDS.replace("./game", "./inner"), graceSeconds: 8 },
   {
     name: "a trap that the game holds up",
-    script: "trap 'sleep 0.5; ./note backup; exit' TERM\n# We wait here.\n./game",
+    script: "trap 'sleep 0.5; ./note backup; exit' TERM\necho Starting, please wait\n./game",
     shell: "bash",
     ...thenNotes("backup"),
   },
-  { name: "a trap that tail holds up", script: FORWARDS.replace(/wait \$game$/, "tail -f /dev/null") },
+  { name: "a trap that tail holds up", script: FORWARDS.replace(/wait \$game$/, "tail -f /dev/null | cat") },
   { name: "a trap that also waits for tail", script: "trap 'kill $!; wait' TERM\ntail -f /dev/null &\n./game & wait" },
-  { name: "a trap on EXIT", script: "trap 'rm -f lock' EXIT\n./game", shell: "bash" },
+  { name: "a trap on EXIT", script: "sleep 600 &\ntrap 'kill $!' EXIT\n./game", shell: "bash" },
+  { name: "a trap in a library", script: ". ./library\nserve", shell: "bash" },
+  {
+    name: "a trap that waits with tail, beside a scheduled job",
+    script: `(sleep 600; ./note job) &
+      trap 'kill $game; (sleep 3; ./note backup) & tail --pid=$! -f /dev/null; exit 0' TERM
+      ./game & game=$!; wait $game`,
+    shell: "bash",
+    ...thenNotes("backup"),
+  },
 
   { name: "tini", script: "./game", ...below("tini", "--") },
   { name: "tini -g", script: "./game", ...below("tini", "-g", "--") },
   { name: "tini -g and a trap that only waits", script: "trap wait TERM\n./game & wait", ...below("tini", "-g", "--") },
+  {
+    name: "tini -g and stopSignal",
+    script: "./game\n./note backup",
+    shell: "bash",
+    ...below("tini", "-g", "--"),
+    ...BY_SIGINT,
+    events: ["SIGINT", "saved", "backup"],
+  },
+  {
+    name: "dumb-init and a launcher that only waits",
+    script: `exec "$NODE" -e 'process.on("SIGTERM", () => {}); child_process.spawn("./game")'`,
+    ...below("dumb-init"),
+  },
+  {
+    name: "dumb-init and a trap that stops only a helper",
+    script: "sleep 600 & other=$!\ntrap 'kill $other; wait' TERM\n./game & wait",
+    graceSeconds: 8,
+    ...below("dumb-init"),
+  },
   { name: "dumb-init and a pipeline", script: "./game | cat", ...below("dumb-init") },
   { name: "dumb-init and a trap that passes the signal on", script: FORWARDS, ...below("dumb-init") },
   {
@@ -114,6 +144,7 @@ export const TABLE: readonly Row[] = [
   },
   { name: "a leftover tail", script: "tail -f /dev/null &\nexec ./game" },
   { name: "a leftover that ignores the signal", script: "(trap '' TERM; sleep 600) &\nexec ./game" },
+  { name: "a leftover that carries on", script: "(trap : TERM; while :; do sleep 1; done) &\nexec ./game" },
   { name: "a helper that the save needs", script: "./helper &\n./game", ...thenNotes("helper stopped") },
   { name: "a helper that a trap leaves", script: `./helper &\n${FORWARDS}`, ...thenNotes("helper stopped") },
   { name: "a helper that the game leaves", script: "exec ./game --child=./helper", ...thenNotes("helper stopped") },
@@ -144,6 +175,13 @@ export const TABLE: readonly Row[] = [
   { name: "STOPSIGNAL SIGQUIT and stopSignal", script: "./game", containerSignal: "SIGQUIT", ...BY_SIGINT },
 
   { name: "a save that hangs", script: "./game --hang", graceSeconds: 3, events: ["SIGTERM"], end: "Killed" },
+  {
+    name: "a crash below a loop",
+    script: "./helper &\n./game &\nwhile sleep 1; do :; done",
+    action: "crash",
+    events: ["helper stopped"],
+    end: "Crashed",
+  },
   { name: "a crash below a script", script: "./inner", action: "crash", events: [], end: "Crashed" },
   { name: "a crash below tail", script: "./game &\ntail -f /dev/null", action: "crash", events: [], end: "Crashed" },
   {
@@ -156,7 +194,7 @@ export const TABLE: readonly Row[] = [
   },
   {
     name: "an upload after the match",
-    script: `./game\n"$NODE" -e 'setTimeout(() => {}, 8000)'\n./note uploaded`,
+    script: `"$NODE" -e 'child_process.spawnSync("./game"); setTimeout(() => {}, 7000)'\nsleep 7\n./note uploaded`,
     action: "finish",
     events: ["uploaded"],
   },

@@ -75,6 +75,14 @@ test.each([
   expect(variablesOf(podWith(container, ports).containers[0])).toEqual(expected);
 });
 
+test.each([
+  ["STADION_DEFAULT_PORT", { args: ["$PORT"] }],
+  ["PORT", { args: ["$(PORT)"] }],
+  ["PORT", { readinessProbe: { exec: { command: ["sh", "-c", "ask $PORT"] } } }],
+])("an image's own PORT stays unless the template needs it: %s for %j", (name, container) => {
+  expect(variablesOf(podWith(container, [{ containerPort: 7 }]).containers[0])).toEqual([TMPDIR, `${name}=7`]);
+});
+
 test("the variables get a Passthrough port that the cloud chooses later", () => {
   const ports = [{ containerPort: 9090 }];
   const [built] = podWith({ ports }, [{ name: "game", portPolicy: "Passthrough", hostPort: 1 }]).containers;

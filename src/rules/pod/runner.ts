@@ -9,6 +9,7 @@ import {
   type ResourceRequirements,
 } from "#api/core/pod.ts";
 import { portVariable } from "#api/core/variables.ts";
+import { stringifyJson } from "#api/meta/json.ts";
 import { parseQuantity } from "#api/meta/quantity.ts";
 import { FORWARDER_NAME, NODE_SDK_PORTS } from "./node-sdk.ts";
 
@@ -60,16 +61,23 @@ function defaultVariables(container: Container, ports: readonly GameServerPort[]
   const added = ports.filter((port) => port.container === name);
   const declared = (container.ports?.length ?? 0) - added.length;
   const own = added.map((port, at) => ({ ...port, containerPort: port.containerPort || unknownPort(declared + at) }));
+  const main = own.find(({ portPolicy }) => portPolicy !== "None") ?? own[0];
   const values = {
     TMPDIR: `${RUNNER_FOLDER}/tmp`,
-    PORT: (own.find(({ portPolicy }) => portPolicy !== "None") ?? own[0])?.containerPort,
+    PORT: main?.containerPort,
     ...Object.fromEntries(own.flatMap((port) => (port.name ? [[portVariable(port.name), port.containerPort]] : []))),
   };
-  // An entry of `env` would override what a ConfigMap or Secret sets.
-  const mayBeImported = (key: string): boolean => !key.startsWith("STADION_") && envFrom.some(({ prefix }) => !prefix);
+  // An entry of `env` would override a ConfigMap, a Secret or the image, whose PORT may be another of its ports.
+  const { command: _, args: __, ...outsideRunner } = container;
+  const needsPort =
+    main?.portPolicy === "Passthrough" ||
+    stringifyJson(container).includes("$(PORT)") ||
+    /\$\{?PORT\b/.test(stringifyJson(outsideRunner));
+  const isLeftToRunner = (key: string): boolean =>
+    (key === "PORT" && !needsPort) || (!key.startsWith("STADION_") && envFrom.some(({ prefix }) => !prefix));
   return Object.entries(values)
     .filter(([key, value]) => value && /^[\w.]+$/.test(key) && !env.some((each) => each.name === key))
-    .map(([key, value]) => ({ name: mayBeImported(key) ? DEFAULT_PREFIX + key : key, value: String(value) }));
+    .map(([key, value]) => ({ name: isLeftToRunner(key) ? DEFAULT_PREFIX + key : key, value: String(value) }));
 }
 
 /** Completes the port variables once the container's ports are known. */

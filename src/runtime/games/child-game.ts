@@ -1,9 +1,9 @@
 /** A game that is a child of this process, as in the wrapper, `stadion dev` and the portable keeper. */
 import type { ChildProcess } from "node:child_process";
 import { processesWith, readStat } from "../proc-files.ts";
-import { exitCodeOf, sendSignal } from "../processes.ts";
+import { exitCodeOf } from "../processes.ts";
 import { membersOf, type ProcessTree } from "./process-tree.ts";
-import { entryOf, type StopOptions, type StopRequest, stopGame } from "./stop-game.ts";
+import { entryOf, killAll, type StopOptions, type StopRequest, stopGame } from "./stop-game.ts";
 
 /** On Linux, the process name of a wrapper that forwards SIGTERM. Earlier releases expect the whole group to get it. */
 export const WRAPPER_NAME = "stadion-wrap";
@@ -62,7 +62,7 @@ export class ChildGame implements ProcessTree {
   }
 
   async kill(): Promise<void> {
-    for (const { pid } of await membersOf(this)) sendSignal(pid, "SIGKILL");
+    killAll(await membersOf(this));
   }
 
   /** Call after the first process has exited. If that was part of a stop, resolves once the others have exited too. */

@@ -1,6 +1,6 @@
 /** Reads the processes of one game. The wrapper imports this folder, so it uses only APIs of Node.js 20. */
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { constants } from "node:os";
 import { basename } from "node:path";
 import { listeningSockets } from "../listening-ports.ts";
@@ -19,6 +19,7 @@ export interface Member extends ProcessIdentity {
   readonly script?: string | undefined;
   catches(signal: NodeJS.Signals): boolean;
   ignores(signal: NodeJS.Signals): boolean;
+  mayAwait(signal: NodeJS.Signals): boolean;
 }
 
 /** The container's command, and everything that it has started. */
@@ -59,6 +60,16 @@ export async function listenersAmong<T extends { pid: number }>(members: readonl
   return members.filter((_, at) => holds[at]);
 }
 
+/** Whether the launcher has the other end of the game's output. False except on Linux. */
+export function readsOutput(launcher: Member, game: Member): boolean {
+  const linkOf = ({ pid }: Member, descriptor: string) => attempt(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`));
+  const output = linkOf(game, "1");
+  if (!output?.startsWith("pipe:") || ["1", "2"].some((own) => linkOf(launcher, own) === output)) return false;
+  return (attempt(() => readdirSync(`/proc/${launcher.pid}/fd`)) ?? []).some(
+    (each) => linkOf(launcher, each) === output,
+  );
+}
+
 /** Empty on Windows, and if the process has exited. */
 export function childrenOf(pid: number): number[] {
   if (process.platform === "win32") return [];
@@ -75,12 +86,16 @@ function readMember(pid: number): Member | undefined {
   if (!stat || stat.hasExited) return undefined;
   const has = (mask: number) => (signal: NodeJS.Signals) => (mask & (1 << (constants.signals[signal] - 1))) !== 0;
   const files = SCRIPT_DESCRIPTORS.map((descriptor) => `/proc/${pid}/fd/${descriptor}`);
+  const command = describeCommand(commandLineOf(pid), files);
+  // A program can also take its signals from a descriptor, or in sigwait(3), which shows only in where it sleeps.
+  const mayAwaitSignals = /sig|^0$/.test(attempt(() => readFileSync(`/proc/${pid}/wchan`, "latin1")) ?? "0");
   return {
     pid,
     startTime: stat.startTime,
     parent: stat.parent,
     terminalOwner: stat.hasTerminal ? stat.session : undefined,
-    ...describeCommand(commandLineOf(pid), files),
+    ...command,
+    mayAwait: has(mayAwaitSignals ? -1 : stat.blocked),
     catches: has(stat.caught),
     ignores: has(stat.ignored),
   };
@@ -95,7 +110,15 @@ function guessMember(pid: number): Member | undefined {
   const catches = isShell(command)
     ? /\btrap\b/.test(command.script ?? "trap")
     : !["cat", "tee", "tail", "sleep"].includes(command.name);
-  return { pid, startTime: "", parent: Number(parent), ...command, catches: () => catches, ignores: () => false };
+  return {
+    pid,
+    startTime: "",
+    parent: Number(parent),
+    ...command,
+    catches: () => catches,
+    ignores: () => false,
+    mayAwait: () => true,
+  };
 }
 
 function describeCommand(
@@ -103,6 +126,7 @@ function describeCommand(
   scriptFiles: readonly string[],
 ): Pick<Member, "name" | "args" | "script"> {
   const name = basename(program);
+  if (name === "busybox") return describeCommand(args, scriptFiles);
   if (!isShell({ name })) return { name, args };
   const isInline = args.some((word) => /^-[a-z]*c[a-z]*$/.test(word));
   const text = scriptFiles.map(readScript).find(Boolean) ?? (isInline ? args.join("\n") : undefined);

@@ -1,14 +1,20 @@
 /** Tells a game from its launchers and helpers. `runner/roles.go` has the same rules. */
 import { STOP_SIGNALS, type StopSignal } from "#api/core/supervision.ts";
-import { isShell, type Member } from "./process-tree.ts";
+import { isShell, type Member, readsOutput } from "./process-tree.ts";
 
 const INIT = /^(?:tini.*|dumb-init.*|docker-init|catatonit)$/;
 /** These kill or hang up on their command soon after a signal, or send it twice. */
 const IMPATIENT = /^(?:su|runuser|sudo|timeout|script|screen|SCREEN|tmux.*)$/;
 
 /** An init that rewrites signals must get them, and so counts as an ordinary program. */
-export const isInit = ({ name, args }: Member): boolean =>
+const isInit = ({ name, args }: Member): boolean =>
   INIT.test(name) && !args.slice(0, 3).some((word) => /^(?:-r|--rewrite)/.test(word));
+
+export const signalsGroup = (member: Member): boolean =>
+  isInit(member) &&
+  (member.name.startsWith("dumb-init")
+    ? !["-c", "--single-child"].includes(member.args[0] ?? "")
+    : member.args.slice(0, 3).some((word) => /^-[a-z]*g/.test(word)));
 
 /** It only runs a command, and exits when that does. */
 export const isRelay = (member: Member): boolean => isInit(member) || IMPATIENT.test(member.name);
@@ -16,39 +22,60 @@ export const isRelay = (member: Member): boolean => isInit(member) || IMPATIENT.
 /** Scripts use these to stay alive. */
 export const isIdle = ({ name }: Member): boolean => name === "tail" || name === "sleep";
 
+/** `tail --pid` waits for another process. */
 export const idlesForever = (member: Member): boolean =>
-  isIdle(member) && member.args.some((word) => /^(?:-\w*[fF]|--follow|inf)/.test(word));
+  isIdle(member) &&
+  !member.args.some((word) => word.startsWith("--pid")) &&
+  member.args.some((word) => /^(?:-\w*[fF]|--follow|inf)/.test(word));
 
 /** A script starts its background commands with these signals ignored. A program can undo that. */
 export const isInBackground = (member: Member): boolean => member.ignores("SIGINT") || member.ignores("SIGQUIT");
 
-/** True also if the script cannot be read. */
-export const mayUse = ({ script }: Member, command: "trap" | "wait" | "kill"): boolean =>
-  script === undefined || new RegExp(`\\bp?${command}(?:all)?\\b`).test(script);
+/** Words that can precede a command. */
+const KEYWORDS = ["if", "then", "else", "elif", "while", "until", "do", "!", "builtin", "command", "time", "trap"];
+
+/** Whether the shell's own script has one of the commands. */
+export const uses = ({ script = "" }: Member, ...commands: string[]): boolean =>
+  script.split(/[\n;&|(){}'"`]/).some((part) => {
+    const words = part.trim().split(/\s+/);
+    const end = words.findIndex((word) => !KEYWORDS.includes(word));
+    return words.slice(0, end < 0 ? undefined : end + 1).some((word) => commands.includes(word));
+  });
+
+/** True also if the script cannot be read, or includes another. */
+export const mayUse = (member: Member, command: string): boolean =>
+  member.script === undefined || uses(member, command, "source", ".");
+
+/** Whether a script can signal a game without having its process ID. */
+export const mayKillAny = ({ script = "" }: Member): boolean =>
+  /kill 0|pkill|killall|pidof|pgrep|jobs|-\$\$/.test(script);
 
 /** A shell catches SIGINT even without a trap. */
 export const handles = (member: Member, signal: NodeJS.Signals): boolean =>
   member.catches(signal) &&
-  (signal !== "SIGINT" || !isShell(member) || member.catches("SIGTERM") || mayUse(member, "trap"));
+  (signal !== "SIGINT" || !isShell(member) || member.catches("SIGTERM") || uses(member, "trap"));
 
 /** It cannot pass the signal on. */
 export const isPassive = (member: Member, signal: NodeJS.Signals): boolean =>
-  isIdle(member) || (isShell(member) ? !handles(member, signal) : member.ignores(signal));
+  isIdle(member) ||
+  member.ignores(signal) ||
+  (!handles(member, signal) && (isShell(member) || !member.mayAwait(signal)));
 
 export const handlesAnyStop = (member: Member): boolean =>
   !isRelay(member) && (Object.keys(STOP_SIGNALS) as StopSignal[]).some((signal) => handles(member, signal));
 
 /** Outermost first. */
-function ancestorsOf(member: Member, all: readonly Member[]): Member[] {
+export function ancestorsOf(member: Member, all: readonly Member[]): Member[] {
   const parent = all.find(({ pid }) => pid === member.parent);
   return parent ? [...ancestorsOf(parent, all), parent] : [];
 }
 
-/** When its script ends, the game would get a signal: from dumb-init, or because a terminal of its own closes. */
-export const dependsOnScripts = (game: Member, all: readonly Member[]): boolean =>
-  all.some(({ pid, name }) => pid === game.terminalOwner || name.startsWith("dumb-init"));
+/** When its launcher ends, the game would get a signal: from dumb-init, or because its terminal or its output closes. */
+export const dependsOnLaunchers = (game: Member, all: readonly Member[]): boolean =>
+  all.some(({ pid, name }) => pid === game.terminalOwner || name.startsWith("dumb-init")) ||
+  ancestorsOf(game, all).some((each) => readsOutput(each, game));
 
-export const newestChild = (member: Member, all: readonly Member[]): Member | undefined =>
+const newestChild = (member: Member, all: readonly Member[]): Member | undefined =>
   all.filter(({ parent }) => parent === member.pid).at(-1);
 
 /** Leaves out the scripts that have started another candidate, and then whatever a candidate has started. */

@@ -14,19 +14,20 @@ import {
   type ProcessTree,
 } from "./process-tree.ts";
 import {
-  dependsOnScripts,
+  dependsOnLaunchers,
   handles,
   handlesAnyStop,
   idlesForever,
   isIdle,
   isInBackground,
-  isInit,
   isPassive,
   isRelay,
   launchersOf,
   mainAmong,
+  mayKillAny,
   mayUse,
-  newestChild,
+  signalsGroup,
+  uses,
 } from "./roles.ts";
 
 export interface StopRequest {
@@ -56,6 +57,8 @@ export interface StopOptions {
 export const ASSUMED_GRACE_MS = 30_000;
 /** How long a script gets to run its trap, and a logger to copy the last lines. */
 const REACTION_MS = 1000;
+/** For helpers that outlive both the game and a command that has exited by itself. A container runtime gives them no time. */
+const LEFTOVER_MS = 3000;
 const FIRST_POLL_MS = 2;
 const MAX_POLL_MS = 100;
 
@@ -86,14 +89,21 @@ export async function stopGame(request: StopRequest, options: StopOptions): Prom
     const likely = listeners.length > 0 ? listeners : all.filter(handlesAnyStop);
     const games = mainAmong(likely.length > 0 ? likely : all, all);
     const wanted = isFirst || games.some((each) => handles(each, signal)) ? signal : "SIGTERM";
+    const isLeftover = isGameOver && tree.first() === undefined && tree.exitCode() !== exitCodeOf(null, "SIGTERM");
+    const cancelKill = isLeftover ? clock.after(LEFTOVER_MS, () => killAll(all)) : undefined;
     const round = new Round({ ...options, asked, all, games, doubtEndsAt, isFirst, port, signal: wanted });
     // The game may have exited by itself, just as the stop began.
     isGameOver ||= isFirst && likely.length === 0 && tree.first() === undefined;
-    if (isGameOver) for (const each of games) if (each.ignores(wanted)) sendSignal(each.pid, "SIGKILL");
-    await (isFirst && command.length > 0 ? round.byCommand(command, listeners.length > 0) : round.bySignal());
+    if (isGameOver) killAll(games.filter((each) => each.ignores(wanted)));
+    await (isFirst && command.length > 0 ? round.byCommand(command) : round.bySignal());
+    cancelKill?.();
     isGameOver ||= likely.length > 0;
     await pollUntil(() => all.every((each) => isIdle(each) || isGone(each)), clock, REACTION_MS);
   }
+}
+
+export function killAll(members: readonly Member[]): void {
+  for (const each of members) if (!isGone(each)) sendSignal(each.pid, "SIGKILL");
 }
 
 interface RoundOptions extends StopOptions {
@@ -117,12 +127,12 @@ class Round {
     this.#first = options.tree.first();
   }
 
-  async byCommand(lines: readonly string[], isCertain: boolean): Promise<void> {
+  async byCommand(lines: readonly string[]): Promise<void> {
     const { all, games, asked, write, clock } = this.#options;
     if (!asked.has("command")) write?.(`${lines.join("\n")}\n`);
     asked.add("command");
     for (const each of all) if (each.pid === this.#first) this.#awaited.add(each);
-    await pollUntil(() => games.every(isGone) || (!isCertain && [...this.#awaited].every(isGone)), clock);
+    await pollUntil(() => games.every(isGone) || [...this.#awaited].every(isGone), clock);
     await this.#outlastLaunchers();
   }
 
@@ -134,32 +144,36 @@ class Round {
   /** Goes from the outermost launcher to the game, and ends at the first process that acts on the signal. */
   async #deliver(game: Member): Promise<void> {
     const { all, signal, isFirst, onBypass, clock } = this.#options;
-    const path = [...launchersOf(game, all, this.#first, signal), game];
-    const sparesScripts = isFirst && dependsOnScripts(game, all);
-    for (const [at, launcher] of path.slice(0, -1).entries()) {
-      if (isRelay(launcher)) continue;
-      if (!isPassive(launcher, signal)) await this.#entrust(launcher, path[at - 1], path[at + 1] as Member, game);
+    const launchers = launchersOf(game, all, this.#first, signal);
+    const init = launchers.find(signalsGroup);
+    const survivor = launchers.find((each) => !isRelay(each) && (each.catches(signal) || !isPassive(each, signal)));
+    // A launcher that sends no signal itself relies on that init.
+    const path = init && survivor && !uses(survivor, "kill") ? [init] : launchers.filter((each) => !isRelay(each));
+    const sparesLaunchers = isFirst && dependsOnLaunchers(game, all);
+    for (const launcher of path) {
+      const child = launchers[launchers.indexOf(launcher) + 1] ?? game;
+      if (launcher === init || !isPassive(launcher, signal)) await this.#entrust(launcher, child, game, init);
       // This keeps a loop from starting the game again.
-      else if (!sparesScripts) this.#ask(launcher, launcher.catches("SIGTERM") ? signal : "SIGTERM");
+      else if (!sparesLaunchers) this.#ask(launcher, launcher.catches("SIGTERM") ? signal : "SIGTERM");
       if (isGone(game)) return;
       if (isFirst && isShell(launcher)) onBypass?.();
     }
     this.#ask(game, signal);
-    if (!(await pollUntil(() => isGone(game), clock, REACTION_MS))) this.#wake(game);
+    if (!(await pollUntil(() => isGone(game), clock, REACTION_MS))) this.#wake(game, game);
     await pollUntil(() => isGone(game), clock);
   }
 
-  /** Lets a launcher stop the game in its own way. Resolves when the game has exited, or needs the signal after all. */
-  async #entrust(launcher: Member, parent: Member | undefined, child: Member, game: Member): Promise<void> {
+  /**
+   * Lets a launcher stop the game in its own way. Resolves when the game has exited, or needs the signal after all.
+   * `init` is one that signals the whole group.
+   */
+  async #entrust(launcher: Member, child: Member, game: Member, init: Member | undefined): Promise<void> {
     const { all, signal, port, doubtEndsAt, clock, log } = this.#options;
-    // A script that sends no signal may rely on an init that signals the whole group.
-    const isThroughInit =
-      parent && isInit(parent) && isShell(launcher) && mayUse(launcher, "wait") && !mayUse(launcher, "kill");
-    this.#ask(isThroughInit ? parent : launcher, signal);
+    this.#ask(launcher, signal);
     // A shell runs its trap only in `wait`, or between two commands.
     const isHeldUp = child.parent === launcher.pid && !mayUse(launcher, "wait") && !isInBackground(child);
     const isOver = (): boolean => isGone(launcher) || isGone(game);
-    if (!(await pollUntil(isOver, clock, REACTION_MS)) && !this.#wake(launcher)) {
+    if (!(await pollUntil(isOver, clock, REACTION_MS)) && !this.#wake(launcher, child)) {
       const hasReacted = (): boolean => childrenOf(launcher.pid).some((pid) => !all.some((each) => each.pid === pid));
       while (isHeldUp && !isOver() && !hasReacted()) {
         // What does not listen may be the script's work after its game, such as an upload.
@@ -167,13 +181,16 @@ class Round {
         await pollUntil(isOver, clock, REACTION_MS);
       }
     }
-    await pollUntil(isOver, clock);
+    // Below such an init, a script may be waiting for a game that it has not asked.
+    if (!init || launcher === init) await pollUntil(isOver, clock);
     const mayHaveAsked = isShell(launcher)
-      ? !isHeldUp || mayUse(launcher, "kill")
-      : await this.#hasActed(launcher, game);
+      ? !isHeldUp || mayKillAny(launcher)
+      : launcher === init || (await this.#hasActed(launcher, game));
     // Nothing shows whether the game has had a signal. If it is saving, a second one could end that.
     if (mayHaveAsked && !(await pollUntil(() => isGone(game), clock, doubtEndsAt - clock.monotonic())))
-      log(`${launcher.name} has exited before ${game.name}, which gets ${signal} now: make it stop the game and wait`);
+      log(
+        `${launcher.name} has not stopped ${game.name}, which gets ${signal} now: make it pass the signal on, and wait`,
+      );
   }
 
   /** A program that has died of the signal has passed nothing on. */
@@ -184,19 +201,24 @@ class Round {
     return ![signal, "SIGTERM" as const].some((each) => tree.exitCode() === exitCodeOf(null, each));
   }
 
-  /** Ends the `tail` or `sleep` that keeps a shell from its trap. Returns whether there was one. */
-  #wake(shell: Member): boolean {
-    const child = isShell(shell) && handles(shell, this.#options.signal) && newestChild(shell, this.#options.all);
-    if (!child || !isIdle(child) || isInBackground(child)) return false;
-    this.#ask(child, "SIGTERM");
-    return true;
+  /** Ends a `tail` or `sleep` that has started after the game, and keeps a shell from its trap. Returns whether there was one. */
+  #wake(shell: Member, game: Member): boolean {
+    const { all, signal } = this.#options;
+    const later = isShell(shell) && handles(shell, signal) ? all.slice(all.indexOf(game) + 1) : [];
+    const idle = later.filter((each) => each.parent === shell.pid && isIdle(each) && !isInBackground(each));
+    for (const each of idle) this.#ask(each, "SIGTERM");
+    return idle.length > 0;
   }
 
   /** A script may make a backup after its game, but must not wait for a leftover `tail`. */
   async #outlastLaunchers(): Promise<void> {
     const { all, tree, clock } = this.#options;
+    // The end of any other sleep could start a scheduled job.
+    const sleeps = all.filter(
+      ({ name, parent }) => name === "sleep" && [...this.#awaited].some(({ pid }) => pid === parent),
+    );
     while (!(await pollUntil(() => [...this.#awaited].every(isGone), clock, REACTION_MS)))
-      for (const each of [...all.filter(isIdle), ...(await membersOf(tree, all)).filter(idlesForever)])
+      for (const each of [...sleeps, ...(await membersOf(tree, all)).filter(idlesForever)])
         if (!isGone(each)) sendSignal(each.pid, "SIGTERM");
   }
 

@@ -2,11 +2,14 @@
 import type { Clock } from "../clock.ts";
 import type { ProcessIdentity } from "../proc-files.ts";
 import { isGone, isShell, listenersAmong, membersOf, type ProcessTree } from "./process-tree.ts";
-import { isIdle, mainAmong } from "./roles.ts";
+import { ancestorsOf, idlesForever, isIdle, isRelay, mainAmong } from "./roles.ts";
 
 export const GAME_LOST = "the game has exited, but the command that started it is still running";
 /** The game's own code is known only to its parent. */
 export const GAME_LOST_CODE = 1;
+
+/** How long the remaining processes then get to stop. Their server may still be taking players. */
+export const GAME_LOST_GRACE_MS = 10_000;
 
 const POLL_MS = 1000;
 /** For how many checks in a row a script must have done nothing. It may be about to exit, or to start the game again. */
@@ -15,7 +18,10 @@ const IDLE_CHECKS = 5;
 /** The processes at a time when the game was listening. */
 export interface Sighting {
   readonly games: readonly ProcessIdentity[];
-  readonly pids: readonly number[];
+  /** Those that have not started the game, and so do nothing about its exit. */
+  readonly helpers: readonly number[];
+  /** The script sleeps to stay alive, and not between two steps. */
+  readonly sleeps: boolean;
 }
 
 export interface WatchOptions {
@@ -32,12 +38,18 @@ export async function sightGame({ tree, port }: Pick<WatchOptions, "tree" | "por
   const pid = tree.first();
   if (!pid || (await listenersAmong([{ pid }], port)).length > 0) return undefined;
   const all = await membersOf(tree);
-  const games = mainAmong(await listenersAmong(all, port), all).map(({ pid, startTime }) => ({ pid, startTime }));
-  return games.length > 0 ? { games, pids: all.map((each) => each.pid) } : undefined;
+  const games = mainAmong(await listenersAmong(all, port), all);
+  if (games.length === 0) return undefined;
+  const launchers = games.flatMap((each) => ancestorsOf(each, all)).filter((each) => !isIdle(each));
+  return {
+    games: games.map(({ pid, startTime }) => ({ pid, startTime })),
+    helpers: all.flatMap((each) => (launchers.includes(each) ? [] : each.pid)),
+    sleeps: all.some(({ name }) => name === "sleep"),
+  };
 }
 
 /** Follows the process and not its socket, which a game may close when it is full. Rejects when the signal aborts. */
-export async function untilGameIsLost({ games, pids }: Sighting, options: WatchOptions): Promise<void> {
+export async function untilGameIsLost({ games, helpers, sleeps }: Sighting, options: WatchOptions): Promise<void> {
   const { tree, port, graceMs, clock, signal } = options;
   let [missing, idle] = [0, 0];
   while (idle < IDLE_CHECKS && (missing - IDLE_CHECKS) * POLL_MS < graceMs) {
@@ -45,7 +57,10 @@ export async function untilGameIsLost({ games, pids }: Sighting, options: WatchO
     if (!games.every(isGone)) continue;
     const all = await membersOf(tree);
     games = mainAmong(await listenersAmong(all, port), all);
-    const isWorking = all.some((each) => !pids.includes(each.pid) && !isIdle(each) && !isShell(each));
+    const isWorking = all.some(
+      (each) =>
+        !(helpers.includes(each.pid) || isShell(each) || isRelay(each) || (sleeps ? isIdle : idlesForever)(each)),
+    );
     missing = games.length > 0 ? 0 : missing + 1;
     idle = games.length > 0 || isWorking ? 0 : idle + 1;
   }

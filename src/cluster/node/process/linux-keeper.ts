@@ -4,7 +4,13 @@ import type { Clock } from "#runtime/clock.ts";
 import { WRAPPER_NAME } from "#runtime/games/child-game.ts";
 import { childrenOf, type ProcessTree } from "#runtime/games/process-tree.ts";
 import { pollUntil, type StopOptions, type StopRequest, stopGame } from "#runtime/games/stop-game.ts";
-import { GAME_LOST, GAME_LOST_CODE, sightGame, untilGameIsLost } from "#runtime/games/watch-game.ts";
+import {
+  GAME_LOST,
+  GAME_LOST_CODE,
+  GAME_LOST_GRACE_MS,
+  sightGame,
+  untilGameIsLost,
+} from "#runtime/games/watch-game.ts";
 import { commandLineOf, firstChild, isAlive, isSuspended, nameOf, type ProcessIdentity } from "#runtime/proc-files.ts";
 import { sendSignal } from "#runtime/processes.ts";
 import { type HostProcess, notesFileOf, type ProcessEnd, stdinFileOf } from "./process-host.ts";
@@ -57,7 +63,8 @@ export class RunProcess implements HostProcess {
   readonly #tree: ProcessTree;
   /** Aborts when a stop begins, or the run ends. */
   readonly #playing = new AbortController();
-  #killedWith: number | undefined;
+  #wasKilled = false;
+  #isLost = false;
   #isWatched = false;
 
   constructor({ runFile, identity, ended, marked, clock }: RunProcessOptions) {
@@ -71,9 +78,9 @@ export class RunProcess implements HostProcess {
     };
     this.ended = ended.then((end) => {
       this.#playing.abort();
+      if (this.#isLost) return { exitCode: GAME_LOST_CODE, finishedAt: clock.now() };
       // A keeper that was killed has written no exit file.
-      const wasKilled = this.#killedWith && (end?.exitCode ?? KILLED) === KILLED;
-      return wasKilled ? { exitCode: this.#killedWith as number, finishedAt: clock.now() } : end;
+      return end ?? (this.#wasKilled ? { exitCode: KILLED, finishedAt: clock.now() } : undefined);
     });
   }
 
@@ -120,8 +127,8 @@ export class RunProcess implements HostProcess {
     if (isAlive(identity)) sendSignal(identity.pid, "SIGCONT");
   }
 
-  kill(exitCode: number = KILLED): void {
-    if (isAlive(this.identity) && sendSignal(-this.identity.pid, "SIGKILL")) this.#killedWith ??= exitCode;
+  kill(): void {
+    if (isAlive(this.identity) && sendSignal(-this.identity.pid, "SIGKILL")) this.#wasKilled = true;
   }
 
   async watch(port: number, graceMs: number): Promise<void> {
@@ -138,7 +145,9 @@ export class RunProcess implements HostProcess {
     untilGameIsLost(watch, { ...watch, tree: this.#tree, clock: this.#clock, signal }).then(
       () => {
         logToRun(this.runFile, GAME_LOST);
-        this.kill(GAME_LOST_CODE);
+        this.#isLost = true;
+        this.stop({});
+        void this.ended.then(this.#clock.after(GAME_LOST_GRACE_MS, () => this.kill()));
       },
       () => signal.aborted || this.#follow(watch),
     );

@@ -220,13 +220,16 @@ class LinuxProcessHost implements ProcessHost {
     // A reused server waits for this after each match, so it must not read every other process again.
     const isOfOtherRun = (pid: number): boolean => known.has(pid) && !wanted.has(known.get(pid) ?? "");
     for (;;) {
-      const all = await variableOfAll(RUN_VARIABLE, isOfOtherRun).catch(() => undefined);
-      for (const { pid, value } of this.#withCurrentPaths(all ?? [])) {
-        known.set(pid, value);
-        wanted.get(value)?.push(pid);
+      try {
+        const all = this.#withCurrentPaths(await variableOfAll(RUN_VARIABLE, isOfOtherRun));
+        for (const { pid, value } of all) known.set(pid, value);
+        // A process that has cleared its environment is still in its keeper's session.
+        for (const { pid, value } of all) if (!value) known.set(pid, known.get(readStat(pid)?.session ?? 0) ?? "");
+        for (const { pid } of all) wanted.get(known.get(pid) ?? "")?.push(pid);
+        return;
+      } catch {
+        await this.#clock.sleep(SWEEP_RETRY_MS);
       }
-      if (all) return;
-      await this.#clock.sleep(SWEEP_RETRY_MS);
     }
   }
 
