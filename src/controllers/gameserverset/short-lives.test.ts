@@ -34,14 +34,14 @@ function delaysAfter(scripts: readonly Script[]): number[] {
 const repeated = (script: Script): Script[] => Array(10).fill(script);
 const quits: Script = { 1: "Ready", 2: "Shutdown" };
 
-test.each<[string, Script]>([
-  ["shut down just after Ready", quits],
-  ["start slowly, then shut down", { 30: "Ready", 31: "Ready", 32: "Shutdown" }],
-  ["start slowly, then crash", { 30: "Ready", 31: "Ready", 32: "Unhealthy" }],
-])("servers that always %s back off, but not the first time", (_, script) => {
+test.each<[string, Script, number]>([
+  ["shut down just after Ready", quits, 3000],
+  ["start slowly, then shut down", { 30: "Ready", 31: "Ready", 32: "Shutdown" }, 3000],
+  ["start slowly, then crash", { 30: "Ready", 31: "Ready", 32: "Unhealthy" }, 60_000],
+])("servers that always %s back off, but not the first time", (_, script, leastMs) => {
   const delays = delaysAfter(repeated(script));
   expect(delays[0]).toBe(0);
-  expect(delays.at(-1)).toBeGreaterThan(60_000);
+  expect(delays.at(-1)).toBeGreaterThan(leastMs);
 });
 
 test.each<[string, Script]>([
@@ -63,10 +63,28 @@ test("a fleet whose games shut down when Ready slows down, says why, and recover
     for (const server of await ready()) if (await world.nodes.setState(server, "Shutdown")) ended++;
     await world.pass(500, 500);
   }
-  expect(ended).toBeLessThan(20);
+  // A few rounds without delay, and then one server every four seconds.
+  expect(ended).toBeLessThan(30);
   expect(await problems()).toMatchObject([
     { reason: "FailsAfterReady", detail: expect.stringContaining("without a match") },
   ]);
   await world.pass(80_000, 2000);
   expect([(await ready()).length, await problems()]).toEqual([2, undefined]);
+});
+
+test("a fleet whose games recycle after five idle seconds keeps a server for players", async () => {
+  const world = await withFleet(fleetOf("arena", 3));
+  const readySince = new Map<string | undefined, number>();
+  let empty = 0;
+  for (let second = 0; second < 120; second++) {
+    const ready = (await world.servers()).filter(({ status }) => status?.state === "Ready");
+    if (ready.length === 0 && second >= 60) empty++;
+    for (const server of ready) {
+      const { name } = server.metadata;
+      readySince.set(name, readySince.get(name) ?? second);
+      if (readySince.get(name) === second - 5) await world.nodes.setState(server, "Shutdown");
+    }
+    await world.pass(1000, 500);
+  }
+  expect(empty).toBe(0);
 });

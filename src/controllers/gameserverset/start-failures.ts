@@ -6,6 +6,8 @@ import { type Life, ShortLives } from "./short-lives.ts";
 
 const FIRST_DELAY_MS = 1_000;
 const MAX_FAILURE_DELAY_MS = 600_000;
+/** Limits the delay to 4 seconds. A game that shuts down after a short idle time may work, so players must find a server. */
+const MAX_SHUTDOWN_ROUNDS = 3;
 /** Shorter, because a quota can free up at any time without an event. */
 const MAX_REJECTION_DELAY_MS = 60_000;
 /** A server that fails before this age counts as a failed start, even if it was Ready. */
@@ -83,7 +85,10 @@ export class StartFailures {
     // A caller's bad value must not starve the fleet. The next servers do test runs, which show whether the build is at fault.
     if (this.#failedRounds === 0 || !hasUntestedParameters(failure.server)) this.#failedRounds++;
     this.#failedAfterReady ||= failure.calledReady;
-    this.#notBefore = now + this.#failureDelayMs;
+    const hasShutDown = failure.calledReady && isShutdown(failure.server);
+    // After a clean end, only creations restart the delay.
+    if (hasShutDown) this.#failedRounds = Math.min(this.#failedRounds, MAX_SHUTDOWN_ROUNDS);
+    else this.#notBefore = now + this.#failureDelayMs;
     return failure;
   }
 
