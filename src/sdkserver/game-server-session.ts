@@ -56,7 +56,7 @@ export interface SessionOptions {
   /** What a call of the game means. Undefined if it changes nothing. */
   readonly translate?: (change: Change) => Change | undefined;
   /** True while no process is expected to ping. */
-  readonly pausesHealth?: () => boolean;
+  readonly pausesHealth?: (hasPinged: boolean) => boolean;
   /** True if the game has only just been started, so that its first Ready() or Reserve() cannot mean the end of a match. */
   readonly isNewProcess?: boolean;
   /** Called for each state that the game requests. */
@@ -144,10 +144,10 @@ export class GameServerSession {
       clock,
       log,
       resumed,
-      paused: () => {
-        const { current } = this.#newest;
-        return options.pausesHealth?.() || (current !== undefined && isHealthPaused(current, clock.now()));
-      },
+      paused: (hasPinged) =>
+        this.#changes.waitingState?.state === "Shutdown" ||
+        options.pausesHealth?.(hasPinged) ||
+        (this.#newest.current !== undefined && isHealthPaused(this.#newest.current, clock.now())),
       onUnhealthy: () => this.#failHealth(),
       onSuspended: () =>
         this.#event("Normal", "HealthSuspended", "SDK server restarted: health checking resumes at the next ping"),

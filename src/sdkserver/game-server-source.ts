@@ -1,4 +1,6 @@
 /** Supplies GameServers to sessions from one watch, shared by all servers on the machine. */
+
+import { findContainer, podSpecOf } from "#api/agones/gameserver/containers.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
@@ -20,8 +22,16 @@ export interface GameServerSource {
   load?(): Promise<void>;
 }
 
-/** The Pod template is unused here and is often the largest part of a GameServer. */
 const NO_TEMPLATE: GameServer["spec"]["template"] = { spec: { containers: [] } };
+
+/** The Pod template is often the largest part of a GameServer. Only the game's probes matter here, for its health rules. */
+function trimTemplate(spec: GameServer["spec"]): GameServer["spec"]["template"] {
+  const name = spec.container ?? "";
+  const { livenessProbe, startupProbe } = findContainer(podSpecOf(spec).containers, name) ?? {};
+  return livenessProbe || startupProbe
+    ? { spec: { containers: [{ name, livenessProbe, startupProbe }] } }
+    : NO_TEMPLATE;
+}
 
 /** An informer transform that saves memory by keeping only the fields that the SDK server and node need. */
 export function trimGameServer(gameServer: GameServer): GameServer {
@@ -29,7 +39,7 @@ export function trimGameServer(gameServer: GameServer): GameServer {
   const forReset = reuse && { reuse, counters, lists, players };
   return {
     ...gameServer,
-    spec: { health, container, ports, ...(launch && { launch }), ...forReset, template: NO_TEMPLATE },
+    spec: { health, container, ports, ...(launch && { launch }), ...forReset, template: trimTemplate(gameServer.spec) },
   };
 }
 

@@ -12,8 +12,8 @@ export interface HealthCheckOptions {
    * clients never reopen their Health stream.
    */
   readonly resumed: boolean;
-  /** True while health checks are paused for debugging. */
-  readonly paused: () => boolean;
+  /** True while health checks do not apply. */
+  readonly paused: (hasPinged: boolean) => boolean;
   /** Called after every check that finds the failure threshold reached. */
   readonly onUnhealthy: () => void;
   /** Called once, when a resumed server would have missed its first ping. */
@@ -88,7 +88,7 @@ export class HealthCheck {
 
   #check(): void {
     const now = this.#options.clock.monotonic();
-    if (this.#options.paused()) {
+    if (this.#options.paused(this.#pinged)) {
       // The game gets its full allowance again after a pause.
       this.#lastPing = now;
       this.#failures = 0;

@@ -20,6 +20,7 @@ import {
   EXPIRED_SEATS_ANNOTATION,
   FENCE_ANNOTATION,
   type Kind,
+  LAST_RUN_ANNOTATION,
   LOAD_ANNOTATION,
   MATCH_UID_ANNOTATION,
   POSTPONED_STATE_ANNOTATION,
@@ -59,6 +60,8 @@ export type MatchEvent = Readonly<
   /** The next run begins. A world remains until `CloseWorld`, because the last process may still be saving it. */
   | { type: "Reset"; now: number }
   | { type: "CloseWorld" }
+  /** The server is not reused after this run. */
+  | { type: "MarkLastRun"; reason: string }
   /** A controller asks the SDK server to write every call that it has acknowledged. */
   | { type: "CheckSdk" }
   | { type: "MarkSdkWrite"; mark: string }
@@ -109,6 +112,8 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
       return reset(server, event.now);
     case "CloseWorld":
       return closeWorld(server);
+    case "MarkLastRun":
+      return annotate(server, { [LAST_RUN_ANNOTATION]: event.reason });
     case "CheckSdk":
       return annotate(server, { [SDK_CHECK_ANNOTATION]: resourceVersion, [SDK_REPLY_ANNOTATION]: undefined });
     case "MarkSdkWrite":

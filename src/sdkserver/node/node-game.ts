@@ -7,6 +7,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
 import type { Client } from "#kube/client.ts";
 import type { BoundMethods } from "#net/grpc/handlers.ts";
+import { healthRulesOf } from "#rules/gameserver/health-rules.ts";
 import type { SessionOptions } from "../game-server-session.ts";
 import { GameRuns } from "../runs/game-runs.ts";
 import { runnerRoute } from "../runs/runner-route.ts";
@@ -80,13 +81,13 @@ export async function openNodeGame(options: NodeGameOptions): Promise<NodeGame> 
   return {
     serve: (protocol, socket) => endpoints.serve(protocol, socket),
     writeDelayMs: () => runs.session.writeDelayMs,
-    observe: (pod, { spec: { health } }) => {
+    observe: (pod, { spec }) => {
       const container = gameContainer(pod);
       if (cancelHealthStart || !container?.state?.running || container.started === false) return;
-      // The kubelet's first probe can come up to one period after the initial delay.
-      const delayMs = ((health?.initialDelaySeconds ?? 0) + (health?.periodSeconds ?? 0)) * 1000;
+      const { needsPings, delayMs } = healthRulesOf(spec);
+      if (!needsPings) return;
       const elapsedMs = state.resumed ? clock.now() - Date.parse(container.state.running.startedAt ?? "") || 0 : 0;
-      cancelHealthStart = clock.after(Math.min(Math.max(0, delayMs - elapsedMs), 2 ** 31 - 1), () => runs.probe());
+      cancelHealthStart = clock.after(Math.min(Math.max(0, delayMs - elapsedMs), delayMs), () => runs.probe());
     },
     close: async () => {
       cancelGrace?.();

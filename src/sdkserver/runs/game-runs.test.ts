@@ -5,6 +5,7 @@ import { withDrainWarning } from "#rules/gameserver/drain.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
+import { trimGameServer } from "../game-server-source.ts";
 import type { Fault } from "../testing/fake-gameserver-api.ts";
 import { ReusingServer, TEMPLATE_LABELS } from "../testing/runs-fixture.ts";
 
@@ -248,6 +249,33 @@ test("a later run gets the initial delay, and then fails its health check withou
   }
   await server.pass(20_000);
   expect([server.runs.probe(), server.stored.status?.state]).toEqual([false, "Unhealthy"]);
+});
+
+const PROBE = { tcpSocket: { port: 7000 }, periodSeconds: 10, failureThreshold: 30 };
+
+test.each([
+  ["livenessProbe", false, 900, "Ready"],
+  ["startupProbe", false, 300, "Ready"],
+  ["startupProbe", false, 340, "Unhealthy"],
+  ["startupProbe", true, 60, "Unhealthy"],
+])("a silent later run with a %s (pinged once: %s) is after %i s %s", async (probe, pings, seconds, state) => {
+  const server = await inMatch();
+  const template = { spec: { containers: [{ name: "game", [probe]: PROBE }] } };
+  server.api.create(trimGameServer({ ...server.stored, spec: { ...server.stored.spec, container: "game", template } }));
+  expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");
+  await server.ready();
+  if (pings) server.runs.session.ping();
+  await server.pass(seconds * 1000);
+  expect(server.stored.status?.state).toBe(state);
+});
+
+test("a match that ends during an API outage does not fail its health check", async () => {
+  const server = await inMatch();
+  server.runs.probe();
+  server.api.faults.push(...Array<Fault>(12).fill("unreachable"));
+  await server.until(server.runs.session.shutdown());
+  await server.pass(90_000);
+  expectFresh(server.stored);
 });
 
 test("a request cannot change the run, or what the reset restores", async () => {

@@ -1,34 +1,45 @@
 /**
- * Gives each run of a game a session of its own, and tells the runner what to do. The runner repeats its report until it gets
- * another order than `wait`, so either side can restart or lose a message. A server without `spec.reuse` has one run.
+ * Gives each run of a game a session of its own, and carries out the decisions of `decide-run.ts`.
+ * A server without `spec.reuse` has one run.
  *
  *     Shutdown(), or exit code 0 ─► the reset is stored ─► stop ─► the process has exited ─► a new session ─► start
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { failedStop } from "#api/core/container-exit.ts";
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
-import { FAILED_STOP, whyLastRun } from "#rules/gameserver/reuse.ts";
-import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
-import { readMatch } from "#rules/match/read.ts";
+import { RpcError } from "#net/grpc/rpc-error.ts";
+import { healthRulesOf } from "#rules/gameserver/health-rules.ts";
+import { FAILED_STOP } from "#rules/gameserver/reuse.ts";
 import { transition } from "#rules/match/transition.ts";
 import { GameServerSession, type SessionOptions } from "../game-server-session.ts";
 import { RecoveringGameServer } from "../lost-writes.ts";
 import { NOT_REUSED } from "../writes/decide-write.ts";
 import type { StoredChanges } from "../writes/stored-changes.ts";
-import { TEST_RUN } from "./decide-launch.ts";
-import { Launcher, SETTLE_MS } from "./launcher.ts";
-import { RunHealth } from "./run-health.ts";
+import {
+  checksHealth,
+  decideCall,
+  decideRun,
+  eventOf,
+  launchedIn,
+  type RunEffect,
+  type RunEvent,
+  type RunFacts,
+  type RunState,
+  restoredRunState,
+  withReportedRun,
+} from "./decide-run.ts";
 import { RunView } from "./run-view.ts";
 
 export interface RunsOptions extends SessionOptions {
   /** Closes every connection of the last run, so that none of its calls arrives late, and serves the new session on the same ports. */
   readonly reconnect: () => Promise<void>;
 }
+
+/** How long one report waits for pending writes. */
+const SETTLE_MS = 2000;
 
 export class GameRuns {
   readonly #options: RunsOptions;
@@ -37,13 +48,13 @@ export class GameRuns {
   readonly #closed = new AbortController();
   #view: RunView;
   #session: GameServerSession;
-  #advancing: Promise<void> | undefined;
-  /** Set if the next run could not be prepared. */
-  #isBroken = false;
+  #state: RunState;
+  #preparing: Promise<void> | undefined;
   #isStopped = false;
   #hasWarned = false;
-  readonly #health: RunHealth;
-  readonly #launcher: Launcher;
+  #healthTimers: (() => void)[] = [];
+  /** Releases the reports that wait for a change. */
+  readonly #held = new Set<() => void>();
 
   constructor(options: RunsOptions) {
     this.#options = options;
@@ -53,9 +64,8 @@ export class GameRuns {
       lastSerial: () => this.#session.lastSerial,
       signal: this.#closed.signal,
     });
-    const session = (): GameServerSession => this.#session;
-    this.#health = new RunHealth(options.clock, session);
-    this.#launcher = new Launcher({ ...options, stored: this.#stored, session, health: this.#health });
+    this.#stored.subscribe(() => this.#release());
+    this.#state = restoredRunState(options.kept.launched);
     this.#view = new RunView(options, this.#stored, options.kept.run);
     this.#session = this.#open(options.kept, options.resumed);
   }
@@ -64,43 +74,84 @@ export class GameRuns {
     return this.#session;
   }
 
-  /** Like the session's, but passes between two runs, and for the initial delay of a later one. */
+  /** Like the session's, but passes while no ping is due. */
   probe(): boolean {
-    return this.#view.isOver || this.#health.isPaused || this.#session.probe();
+    return this.#session.probe() || !this.#checksHealth(true);
   }
 
   async stop(budgetMs: number): Promise<void> {
     this.#isStopped = true;
-    await this.#advancing;
-    this.#health.pause();
+    await this.#preparing;
+    this.#cancelHealthTimers();
     await this.#session.stop(budgetMs);
     this.#closed.abort();
   }
 
   /** For a process that is running, resolves only when it must stop, or when `signal` aborts. */
-  async report(
-    { run, exitCode, listening, loopback, isTerminating }: RunReport,
-    signal: AbortSignal,
-  ): Promise<RunOrder> {
-    if (this.#advancing || this.#isStopped) return "wait";
-    if (run !== undefined && run !== TEST_RUN) this.#launcher.gameRuns();
+  async report(report: RunReport, signal: AbortSignal): Promise<RunOrder> {
+    if (this.#state.phase === "Preparing" || this.#isStopped) return "wait";
+    this.#enter(withReportedRun(this.#state, report.run));
     const view = this.#view;
     const server = await this.#session.read(signal);
-    if (view !== this.#view || this.#advancing) return "wait";
-    if (isTerminating) return this.#beforeTermination(server);
-    if (run === undefined) return this.#withoutProcess(view, signal);
-    if (loopback?.length) this.#warnOfLoopback(server, loopback);
-    if (listening) return view.isOver ? "hold" : this.#launcher.listens(run, listening);
-    if (run === TEST_RUN)
-      return exitCode === undefined ? this.#launcher.testRuns(signal) : this.#launcher.testExited(exitCode);
-    if (exitCode !== undefined) {
-      if (run === view.run) return this.#afterExit(view, exitCode);
-      return run + 1 === view.run ? this.#beforeStart(exitCode) : "exit";
+    if (report.loopback?.length) this.#warnOfLoopback(server, report.loopback);
+    return this.#handle(eventOf(report), view, signal);
+  }
+
+  /** `view` is that of the run in which the report arrived. */
+  async #handle(event: RunEvent, view: RunView, signal: AbortSignal): Promise<RunOrder> {
+    if (view !== this.#view || this.#isStopped) return "wait";
+    const { state, effect, order, holdMs } = decideRun(this.#state, event, this.#facts);
+    this.#enter(state);
+    await Promise.all([holdMs && this.#hold(holdMs, signal), effect && this.#perform(effect)]);
+    if (order === "stopWhenOver") {
+      await view.whenOver(signal);
+      return view.isOver ? "stop" : "wait";
     }
-    // The journal was lost while the last process was stopping, so its calls may have reached this run.
-    if (run + 1 === view.run) await this.#session.shutdown();
-    await view.whenOver(signal);
-    return view.isOver ? "stop" : "wait";
+    if (order !== "settle") return order;
+    const writes = view.isOver || (await this.#session.settle(SETTLE_MS)) ? "settled" : "pending";
+    return event.type === "Exited" ? this.#handle({ ...event, writes }, view, signal) : "wait";
+  }
+
+  /** Only once the server has been seen. */
+  get #facts(): RunFacts {
+    const { run = 1, isOver } = this.#view;
+    return { server: this.#stored.current as GameServer, run, isOver, now: this.#options.clock.monotonic() };
+  }
+
+  get #launched(): StoredChanges["launched"] {
+    return launchedIn(this.#state, this.#stored.current);
+  }
+
+  #enter(state: RunState): void {
+    const [{ phase }, launched] = [this.#state, this.#launched];
+    this.#state = state;
+    if (launched !== this.#launched) this.#session.saveJournal();
+    if (phase !== state.phase) this.#release();
+  }
+
+  async #perform(effect: RunEffect): Promise<void> {
+    const { server } = this.#facts;
+    switch (effect) {
+      case "callReady":
+        return this.#session.ready();
+      case "callShutdown":
+        return this.#session.shutdown();
+      case "markLastRun":
+        return this.#session.markLastRun("PodStopping");
+      case "startHealth":
+        return this.#startHealth(server);
+      case "closeWorld":
+        return this.#write(server, transition(server, { type: "CloseWorld" }));
+      case "endServer": {
+        const marked = transition(server, { type: "MarkLastRun", reason: FAILED_STOP });
+        return this.#write(server, { ...marked, status: { ...server.status, state: "Shutdown" } });
+      }
+      // These two close the report's own connection, so they are not awaited.
+      case "reconnect":
+        return void this.#options.reconnect().catch(() => {});
+      case "prepareNextRun":
+        this.#preparing = this.#prepareNextRun();
+    }
   }
 
   /** It is only a warning, because a proxy in the Pod may forward to the game. */
@@ -111,73 +162,67 @@ export class GameRuns {
     this.#options.recorder.event(server, "Warning", "LoopbackOnly", message);
   }
 
-  async #beforeTermination(server: GameServer): Promise<RunOrder> {
-    if (!whyLastRun(server)) await this.#session.markLastRun("PodStopping");
-    return "wait";
+  #checksHealth(hasPinged: boolean): boolean {
+    return !this.#stored.current || checksHealth(this.#state, this.#facts, hasPinged);
   }
 
-  async #afterExit(view: RunView, exitCode: number): Promise<RunOrder> {
-    // Without reuse, the container's exit ends the server. That must not overtake the game's last calls.
-    if (exitCode === 0 && !view.isOver && this.#stored.current?.spec.reuse) await this.#session.shutdown();
-    const isSettled = view.isOver || (await this.#session.settle(SETTLE_MS));
-    if (!view.isOver) return isSettled || exitCode !== 0 ? "exit" : "wait";
-    return this.#leave(view);
+  /** Stands in for the kubelet's first probe, which comes only once for each container. */
+  #startHealth({ spec }: GameServer): void {
+    const { clock } = this.#options;
+    const { needsPings, delayMs, startupMs } = healthRulesOf(spec);
+    this.#cancelHealthTimers();
+    this.#healthTimers = [
+      // Otherwise the session would take the last run's mark for a restart, and wait for a first ping.
+      clock.after(startupMs, () => this.#session.ping()),
+      clock.after(delayMs, () => needsPings && this.#session.probe()),
+    ];
   }
 
-  /** A caller can end a match before its game has started. */
-  async #withoutProcess(view: RunView, signal: AbortSignal): Promise<RunOrder> {
-    if (view.isOver) return this.#leave(view);
-    const stored = this.#stored.current as GameServer;
-    if (stored.status?.state === "Scheduled" && readMatch(stored).hasWorldKeys)
-      return this.#write(stored, transition(stored, { type: "CloseWorld" }));
-    return this.#launcher.idle(view.run ?? 1, signal);
+  #cancelHealthTimers(): void {
+    for (const cancel of this.#healthTimers.splice(0)) cancel();
   }
 
-  #leave(view: RunView): RunOrder {
-    if (view === this.#view && !this.#isStopped)
-      this.#advancing ??= this.#advance().finally(() => {
-        this.#advancing = undefined;
-      });
-    return "wait";
+  #release(): void {
+    for (const done of this.#held) done();
   }
 
-  async #advance(): Promise<void> {
+  #hold(ms: number, signal: AbortSignal): Promise<void> {
+    if (signal.aborted) return Promise.resolve();
+    return new Promise((resolve) => {
+      const done = (): void => {
+        cancel();
+        this.#held.delete(done);
+        signal.removeEventListener("abort", done);
+        resolve();
+      };
+      const cancel = this.#options.clock.after(ms, done);
+      this.#held.add(done);
+      signal.addEventListener("abort", done);
+    });
+  }
+
+  async #prepareNextRun(): Promise<void> {
     const { kept, keep, reconnect, log } = this.#options;
-    const { run = 1 } = this.#view;
+    const run = this.#facts.run + 1;
+    this.#cancelHealthTimers();
     await this.#session.stop(0);
-    const next = { id: kept.id, serial: this.#session.lastSerial, changes: [], run: run + 1 };
-    this.#health.pause();
-    this.#view = new RunView(this.#options, this.#stored, next.run);
+    const next = { id: kept.id, serial: this.#session.lastSerial, changes: [], run, launched: this.#launched };
+    this.#view = new RunView(this.#options, this.#stored, run);
     this.#session = this.#open(next, false);
     this.#session.start();
+    let succeeded = true;
     try {
       // After a restart, the old number would make the new run look finished.
       await Promise.all([keep?.(next), reconnect()]);
     } catch (error) {
       log.error({ error }, "cannot prepare the next run");
-      this.#isBroken = true;
+      succeeded = false;
     }
-  }
-
-  async #beforeStart(exitCode: number): Promise<RunOrder> {
-    const stored = this.#stored.current as GameServer;
-    if (!stored.spec.reuse || stored.status?.state !== "Scheduled" || isBeingDeleted(stored)) return "exit";
-    if (this.#isBroken || failedStop({ exitCode })) {
-      const annotations = { ...stored.metadata.annotations, [LAST_RUN_ANNOTATION]: FAILED_STOP };
-      return this.#write(stored, {
-        ...stored,
-        metadata: { ...stored.metadata, annotations },
-        status: { ...stored.status, state: "Shutdown" },
-      });
-    }
-    if (stored.spec.launch) return "hold";
-    if (readMatch(stored).hasWorldKeys) return this.#write(stored, transition(stored, { type: "CloseWorld" }));
-    this.#health.startAfterDelay(stored.spec.health);
-    return "start";
+    this.#enter(decideRun(this.#state, { type: "Prepared", succeeded }, this.#facts).state);
   }
 
   /** The next report finds the result, or repeats the write. */
-  async #write(stored: GameServer, wanted: GameServer): Promise<RunOrder> {
+  async #write(stored: GameServer, wanted: GameServer): Promise<void> {
     const { namespace, name, log } = this.#options;
     const guard = {
       op: "test",
@@ -188,11 +233,10 @@ export class GameRuns {
     await this.#view.writer
       .patch(GAMESERVERS, namespace, name, { type: "json", operations: [guard, ...changes] })
       .catch((error: unknown) => log.warn({ error }, "GameServer update failed, retrying"));
-    return "wait";
   }
 
   #open(kept: StoredChanges, resumed: boolean): GameServerSession {
-    const { keep, recorder } = this.#options;
+    const { keep, recorder, clock } = this.#options;
     const view = this.#view;
     const runs = (): Pick<StoredChanges, "run"> =>
       this.#stored.current?.spec.reuse ? { run: view.run } : { run: kept.run };
@@ -206,12 +250,17 @@ export class GameRuns {
       source: view.source,
       writer: view.writer,
       recorder: { event },
-      translate: (change) => this.#launcher.translate(change),
-      pausesHealth: () => this.#health.isPaused,
+      translate: (asked) => {
+        const { state, change, refusal } = decideCall(this.#state, asked, this.#stored.current, clock.monotonic());
+        if (refusal) throw new RpcError("FailedPrecondition", refusal);
+        this.#enter(state);
+        return change;
+      },
+      pausesHealth: (hasPinged) => !this.#checksHealth(hasPinged),
       resumed,
       isNewProcess: !resumed && (kept.run ?? 1) > 1,
       kept,
-      keep: keep && ((content) => keep({ ...content, ...runs(), launched: this.#launcher.launched })),
+      keep: keep && ((content) => keep({ ...content, ...runs(), launched: this.#launched })),
     });
   }
 }

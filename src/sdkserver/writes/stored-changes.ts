@@ -16,7 +16,7 @@ export interface StoredChanges {
   readonly seenAllocation?: string;
   /** The run that the changes belong to, on a server with reuse. */
   readonly run?: number;
-  /** What was last started on a server that launches on allocation. It gives a call its meaning until the runner reports again. */
+  /** What runs, or runs next, on a server that launches on allocation. It gives a call its meaning until the runner reports again. */
   readonly launched?: "TestRun" | "Match" | undefined;
 }
 

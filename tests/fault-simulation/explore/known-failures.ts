@@ -26,12 +26,6 @@ interface KnownFailure {
   shows(evidence: Evidence): unknown;
 }
 
-/** The entries of a server since its last process started, unless that is its first. */
-function laterRun(ofServer: History): History {
-  const started = select(ofServer, "started").at(-1);
-  return started && started.number > 1 ? ofServer.slice(ofServer.indexOf(started)) : [];
-}
-
 /** A settled fleet has a server that is still Scheduled, and whose game did this last. */
 const isStuckAfter = ({ past, facts }: Evidence, type: "hung" | "signalled"): boolean =>
   select(past, "settled").some(({ servers, at }) =>
@@ -93,33 +87,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
         ({ servers, replicas }) =>
           servers.filter(({ server }) => select(facts.ofServer(server), "hung").length > 0).length >= replicas,
       ),
-  },
-  {
-    name: "a later run of a game with its own liveness probe must send pings",
-    rules: [
-      "a working game is not called Unhealthy",
-      "no match is cut short",
-      "players reach the game that they were given",
-      "each request is served once the faults have stopped",
-    ],
-    features: ["reuse", "liveness-probe"],
-    shows: ({ ofServer }) => select(laterRun(ofServer), "became", { state: "Unhealthy" }).length > 0,
-  },
-  {
-    name: "a startup probe does not protect a later run",
-    rules: ["a working game is not called Unhealthy"],
-    features: ["reuse", "startup-probe"],
-    shows: ({ ofServer }) =>
-      laterRun(ofServer).length > 0 && select(laterRun(ofServer), "became", { state: "Ready" }).length === 0,
-  },
-  {
-    name: "an API outage turns a finished match into a health failure",
-    rules: ["a working game is not called Unhealthy"],
-    features: [],
-    shows: ({ entry, ofServer, facts }) => {
-      const [quit, closed] = ofServer.filter((each) => "game" in each).slice(-2);
-      return quit?.type === "quit" && closed?.type === "closed" && facts.isDisturbed(quit.at, entry.at);
-    },
   },
   {
     name: "a test run is shown the real allocation",

@@ -16,7 +16,7 @@ import { type ContainerState, type ContainerView, createBackoff, NOT_STARTED, ne
 import type { PodEvents } from "./pod-events.ts";
 import type { PodAddresses } from "./pod-status.ts";
 import { type ProbeTarget, runHook } from "./probe-attempt.ts";
-import { type ProbeResult, startProbes } from "./probes.ts";
+import { inLaterRun, type ProbeResult, startProbes } from "./probes.ts";
 import { awaitLaunch, type Supervision, supervise } from "./supervise.ts";
 
 export interface PodContainersOptions {
@@ -183,7 +183,7 @@ export class PodContainers {
         kind: "running",
         containerID: live.id,
         startedAt,
-        started: !hasHook && (!attempt || startupProbe === undefined),
+        started: !hasHook && (!attempt || startupProbe === undefined || (isContinued && view.restartCount > 0)),
         ready: !attempt || readinessProbe === undefined,
         failed: false,
       },
@@ -271,7 +271,7 @@ export class PodContainers {
     const state = this.#views.get(name)?.state;
     if (!attempt || !spec || state?.kind !== "running" || this.#endProbes.has(name) || this.#hooks.has(name)) return;
     const stop = startProbes({
-      container: spec,
+      container: isSupervised(pod(), name) && this.#views.get(name)?.restartCount ? inLaterRun(spec) : spec,
       startedAt: state.startedAt,
       clock,
       attempt: async (probe) =>

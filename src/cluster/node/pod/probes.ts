@@ -97,3 +97,11 @@ function repeat(
     cancel();
   };
 }
+
+/** To a kubelet, all runs of a game are one container. A later run gets neither the startup probe nor an initial delay. */
+export function inLaterRun({ startupProbe: _, ...container }: Container): Container {
+  const continued = (probe: Probe | undefined): Probe | undefined =>
+    probe && { ...probe, initialDelaySeconds: probe.periodSeconds ?? 10 };
+  const { livenessProbe, readinessProbe } = container;
+  return { ...container, livenessProbe: continued(livenessProbe), readinessProbe: continued(readinessProbe) };
+}

@@ -57,6 +57,18 @@ test("health checks spare an idle server, and begin with the initial delay after
   expect(server.stored.status?.state).toBe("Unhealthy");
 });
 
+test("health checks wait for a load that has a limit", async () => {
+  const server = open();
+  await orderFor(server);
+  server.allocate({ loadSeconds: 120 });
+  await orderFor(server);
+  await probeFor(server, 100);
+  await server.ready();
+  expect(server.stored.status?.state).toBe("Allocated");
+  await probeFor(server, 30);
+  expect(server.stored.status?.state).toBe("Unhealthy");
+});
+
 test("a game without an SDK needs no pings, and has loaded when it listens on both protocols", async () => {
   const server = await launched({ readyOnPort: "game" });
   const report = (...listening: string[]) =>

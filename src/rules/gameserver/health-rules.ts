@@ -1,0 +1,29 @@
+/** When a game process must send health pings. Every run has the rules that the kubelet's probes give a container's first process. */
+import { podSpecOf } from "#api/agones/gameserver/containers.ts";
+import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
+
+/** Times count from the start of the process. */
+export interface HealthRules {
+  /** False if the game's own liveness probe takes their place. */
+  readonly needsPings: boolean;
+  readonly delayMs: number;
+  /** The delay for a game that uses all the time that its startup probe allows. */
+  readonly startupMs: number;
+}
+
+const timerMs = (seconds: number): number => Math.min(seconds * 1000, 2 ** 31 - 1);
+
+export function healthRulesOf(spec: GameServerSpec): HealthRules {
+  const game = podSpecOf(spec).containers.find(({ name }) => name === spec.container);
+  const { livenessProbe: liveness, startupProbe: startup } = game ?? {};
+  const { initialDelaySeconds = 0, periodSeconds = 10 } = liveness ?? spec.health ?? {};
+  const allowance = startup
+    ? (startup.initialDelaySeconds ?? 0) + (startup.periodSeconds || 10) * (startup.failureThreshold || 3)
+    : 0;
+  return {
+    needsPings: !liveness || liveness.httpGet?.path === "/gshealthz",
+    // The kubelet's first probe can come up to one period late.
+    delayMs: timerMs(initialDelaySeconds + periodSeconds),
+    startupMs: timerMs(Math.max(initialDelaySeconds, allowance) + periodSeconds),
+  };
+}
