@@ -8,7 +8,7 @@ import { transition } from "#rules/match/transition.ts";
 import { inState, withFleet } from "#tests/controller-harness/arena.ts";
 import { askForState, changeObject, fleetOf, templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { cordon } from "#tests/controller-harness/node-changes.ts";
-import { fixed } from "#tests/controller-harness/release-fleets.ts";
+import { autoscaled, fixed } from "#tests/controller-harness/release-fleets.ts";
 import { Traffic } from "#tests/controller-harness/traffic.ts";
 import { withState } from "./gameserver/decide-step.ts";
 
@@ -88,4 +88,32 @@ test("a server that replaced another in a drain is an ordinary one in its later 
   await traffic.crash(server);
   await traffic.idle(500);
   expect((await world.sets())[0]?.status?.startProblems).toMatchObject([{ reason: "StartsFail" }]);
+});
+
+test.each([true, false])(
+  "a game that never comes back costs Pods and not players, until it does (SDK replies: %s)",
+  { tags: "slow" },
+  async (replies) => {
+    const { world, traffic } = await autoscaled(6, { everyMs: 5000, turnMs: 1000, spec: { template } });
+    world.nodes.sdkServersReply = replies;
+    traffic.onReused = ({ metadata }) => void traffic.hung.add(metadata.uid);
+    await traffic.run(120_000);
+    expect(traffic.refused).toBe(0);
+    expect(traffic.hung.size).toBeLessThan(traffic.served.length / 4);
+    expect((await world.servers()).filter(({ metadata }) => traffic.hung.has(metadata.uid))).toEqual([]);
+
+    let reused = 0;
+    traffic.onReused = () => void reused++;
+    await traffic.run(150_000);
+    expect(reused).toBeGreaterThan(5);
+  },
+);
+
+test("a game that is as slow in a new Pod is still reused", async () => {
+  const { world, traffic } = await autoscaled(1, { startMs: 90_000, turnMs: 3000, spec: { template } });
+  await traffic.idle(15_000);
+  const before = namesOf(await world.servers());
+  await traffic.request();
+  await traffic.idle(135_000);
+  expect(namesOf(inState(await world.servers(), "Ready").filter((server) => runOf(server) === 2))).toEqual(before);
 });

@@ -7,14 +7,7 @@ import type { JsonObject } from "#api/meta/json.ts";
 import { badRequest, statusError } from "#api/meta/status.ts";
 import { whyNotRestorable } from "#operations/builds.ts";
 import { loadImages } from "#operations/images.ts";
-import {
-  listRevisions,
-  requestRollout,
-  rolesOf,
-  rollbackWarning,
-  setPaused,
-  undoRollout,
-} from "#operations/rollout.ts";
+import { listRevisions, requestRollout, rolesOf, setPaused, undoRollout, undoWarning } from "#operations/rollout.ts";
 import { fallbackRevision, previousRevision, type Revision, whyNotApplicable } from "#rules/fleet/rollout.ts";
 import type { Backend } from "./options.ts";
 import { MAX_DIFF_LINES, PAGE_SIZE, type RevisionRow, type RolloutSummary, type TemplateDiff } from "./protocol.ts";
@@ -63,7 +56,7 @@ export function revisionRows(fleet: Fleet, revisions: readonly Revision[]): Revi
       image: revision.template.spec?.template ? imageOf(revision.template.spec) : "",
       previous: revision === previous,
       outcome: revision.outcome,
-      warning: rollbackWarning(revision),
+      warning: undoWarning(fleet, revision),
       ...rolesOf(fleet, revision),
     }));
 }

@@ -85,14 +85,16 @@ test("without sidecar containers a Fleet cannot start to reuse, but one that alr
   expect(fleets.updateErrors(fleet, fleet)).toEqual([]);
 });
 
-test("warns about the game's liveness probe, hooks and TMPDIR, but not again for each server", () => {
+test("warns about the game's liveness probe, hooks and TMPDIR, and about other containers, but not again for each server", () => {
   const exec = { exec: { command: ["true"] } };
   const env = [{ name: "TMPDIR", value: "/data" }];
   const own = spec({ game: { livenessProbe: exec, lifecycle: { postStart: exec, preStop: exec }, env } });
   const warnings = admission("Fleet").warnings?.(owner(own));
   expect(warnings?.map((warning) => warning.split(":")[0])).toEqual(
-    ["livenessProbe", "lifecycle.postStart", "lifecycle.preStop", "env[0]"].map((at) => `spec.template.${GAME}.${at}`),
+    ["livenessProbe", "lifecycle.postStart", "lifecycle.preStop", "env[0]"]
+      .map((at) => `spec.template.${GAME}.${at}`)
+      .concat("spec.template.spec.reuse"),
   );
-  expect(admission("Fleet").warnings?.(owner(spec()))).toEqual([]);
+  expect(admission("Fleet").warnings?.(owner(spec()))).toEqual([expect.stringContaining("other containers")]);
   expect(admission("GameServer").warnings?.(member(own))).toEqual([]);
 });

@@ -19,6 +19,7 @@ import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
 import { createGameServerSetController, type GameServerSetLimits } from "#controllers/gameserverset/controller.ts";
 import { type ControllerInformers, createControllerInformers } from "#controllers/informers.ts";
 import { createLifetimeController } from "#controllers/lifetime/controller.ts";
+import { createReuseController } from "#controllers/lifetime/reuse-controller.ts";
 import { PortAllocator } from "#controllers/ports/port-allocator.ts";
 import type { PortRange } from "#controllers/ports/port-range.ts";
 import { EndingTracker } from "#kube/caches/endings/tracker.ts";
@@ -133,6 +134,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
     createClaimController({ ...shared, recorder: claimRecorder }),
     createLoadController({ ...shared, recorder: claimRecorder }),
     createLifetimeController({ ...shared, recorder: recorderFor("lifetime-controller") }),
+    createReuseController({ ...shared, recorder: recorderFor("reuse-controller") }),
     createFleetAutoscalerController({
       ...shared,
       autoscalers,

@@ -20,6 +20,7 @@ const CHECKS: Readonly<Record<string, readonly string[]>> = {
   "stadion.dev.DrainController": ["drain-workerqueue"],
   "stadion.dev.FleetHistoryController": ["fleet-history-workerqueue"],
   "stadion.dev.LifetimeController": ["lifetime-workerqueue"],
+  "stadion.dev.ReuseController": ["reuse-workerqueue"],
 };
 
 /** Adds a liveness check per controller, which fails if workers are missing. It passes before the controller starts. */

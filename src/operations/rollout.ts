@@ -75,6 +75,14 @@ export function rollbackWarning({ number, outcome, matches }: Revision): string 
   return `revision ${number} ${outcome ? RISKS[outcome] : "is not known to have worked"}`;
 }
 
+/** `rollbackWarning`, and the launch parameters that callers could no longer send. */
+export function undoWarning({ spec }: Fleet, revision: Revision): string | undefined {
+  const kept = new Set(revision.template.spec.launch?.parameters?.map(({ name }) => name));
+  const lost = (spec.template.spec.launch?.parameters ?? []).map(({ name }) => name).filter((name) => !kept.has(name));
+  const refusal = `revision ${revision.number} refuses requests that set the launch parameter ${lost.join(" or ")}`;
+  return [rollbackWarning(revision), lost.length > 0 && refusal].filter(Boolean).join("; ") || undefined;
+}
+
 /** Restores a revision's template. Returns `fleet` itself if it already has that template. */
 export async function undoRollout(client: Client, fleet: Fleet, revision: Revision): Promise<Fleet> {
   if (semanticEqual(fleet.spec.template, revision.template)) return fleet;

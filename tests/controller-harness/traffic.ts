@@ -9,6 +9,7 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import { type RolloutRequest, requestPatch } from "#rules/fleet/rollout.ts";
+import { isTestServer } from "#rules/gameserver/launch.ts";
 import { whyNotReused } from "#rules/gameserver/reuse.ts";
 import { transition } from "#rules/match/transition.ts";
 import { currentAllocation } from "#rules/match/write-ids.ts";
@@ -186,7 +187,7 @@ export class Traffic {
     const { nodes, clock } = this.#world;
     const { startMs, matchMs, backgroundFailures } = this.#options;
     const { uid } = server.metadata;
-    const state = server.status?.state;
+    const state = isTestServer(server) && server.status?.state === "RequestReady" ? "Ready" : server.status?.state;
     if (state !== "Scheduled" && state !== "Ready" && state !== "Allocated") return;
     const is = (build: Build): boolean => versionOf(server).startsWith(build);
     const now = clock.now();

@@ -22,6 +22,7 @@ import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
 import { createGameServerSetController } from "#controllers/gameserverset/controller.ts";
 import { createControllerInformers } from "#controllers/informers.ts";
 import { createLifetimeController } from "#controllers/lifetime/controller.ts";
+import { createReuseController } from "#controllers/lifetime/reuse-controller.ts";
 import { PortAllocator } from "#controllers/ports/port-allocator.ts";
 import { portRanges } from "#controllers/ports/port-range.ts";
 import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
@@ -110,6 +111,7 @@ export class World {
       ...(this.#options.endings ? [endings, records] : []),
       createLifetimeController(shared),
       createLoadController(shared),
+      createReuseController(shared),
       ...(consolidator ? [consolidator] : []),
       createDrainController({ ...shared, consolidator }),
       ...createGameServerControllers({ ...shared, ports, pod: { ...pod, vacatedNode: () => consolidator?.node } }),

@@ -100,11 +100,13 @@ export class ClusterOracle {
     const { cordonedNode = "none" } = this.#records;
     const running = this.#serversOf(set).filter(({ stored }) => !isEnding(stored));
     const replicas = this.#recentReplicas(set);
-    // A server that has to move, or has been Ready for too long, runs beside its replacement, within the surge.
+    // A server that has to move, has been Ready for too long or should not be reused runs beside its replacement, within the surge.
     const maxAgeMs = (server.spec.lifetime?.maxReadySeconds ?? Number.POSITIVE_INFINITY) * 1000;
     const moving = running.filter(
       ({ stored }) =>
-        stored?.status?.nodeName === cordonedNode || createdAt(server) - createdAt(stored) >= maxAgeMs - MAX_SKEW_MS,
+        stored?.metadata.annotations?.["stadion.dev/replace"] === "SlowRestart" ||
+        stored?.status?.nodeName === cordonedNode ||
+        createdAt(server) - createdAt(stored) >= maxAgeMs - MAX_SKEW_MS,
     ).length;
     const surge = Math.ceil(this.#recentReplicas(ownerOf(this.#sets.get(set))) * SURGE);
     if (running.length > replicas + Math.min(moving, Math.max(1, surge)))

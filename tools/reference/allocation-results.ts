@@ -57,7 +57,12 @@ const CASES: Readonly<Record<Reason, readonly Case[]>> = {
   KEYS_UNAVAILABLE: [["The cluster cannot store idempotency keys.", failure("Unknown", "")]],
   SERVER_ENDED: [["The match ended, or its claim timed out.", notConfirmed("SERVER_ENDED", "").failure]],
   UNKNOWN_KEY: [["A confirmation's key allocated nothing, or has expired.", notConfirmed("UNKNOWN_KEY", "").failure]],
-  LOAD_TIMEOUT: [["Each server that was tried failed or did not load in time.", statusFailure("Gone", "")]],
+  LOAD_TIMEOUT: [
+    [
+      "Each server that was tried failed or did not load in time. If the request's values may be at fault, the metadata `parameters` names them.",
+      statusFailure("Gone", ""),
+    ],
+  ],
   CONFIRM_UNSUPPORTED: [["A confirmation's cluster runs Agones or an older Stadion.", unsupported("")]],
   BAD_POLICY: [["No multi-cluster policy matches, or its Secret or address is unusable.", badPolicy("").failure]],
   UNAUTHENTICATED: [["The token is missing or invalid.", statusFailure("Unauthorized", "")]],

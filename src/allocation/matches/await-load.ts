@@ -3,7 +3,7 @@ import { create } from "@bufbuild/protobuf";
 import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import { DEFAULT_MAX_API_WAITS, MAX_WAIT_SECONDS, MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
 import { type Match, MatchRequestSchema } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
-import { hasParameters } from "#rules/allocation/parameters.ts";
+import { hasParameters, SUSPECTED_PARAMETERS } from "#rules/allocation/parameters.ts";
 import { MATCH_UID_ANNOTATION } from "#rules/match/keys.ts";
 import { beganWithLoad, isLoaded } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -19,7 +19,7 @@ import { type Input, LOAD_WAIT_MS, type Output, reasonOf, refusal } from "./serv
 
 /** A build that never loads must not use up a fleet. */
 export const MAX_SERVERS = 3;
-/** A value that crashes the game does so on every server, and each failure counts against the build. */
+/** A value that crashes the game does so on every server. */
 const MAX_FAILED_LAUNCHES = 2;
 /** A crash can show as `Unhealthy`, like a lost node. */
 const FAILED_LAUNCHES: readonly string[] = ["Crashed", "Unhealthy", "LaunchFailed"];
@@ -113,7 +113,7 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
       if (match === null || match?.state === "Ended") return match?.endReason ?? "Unknown";
       if (match && isLoaded(match.annotations)) return finish(true, match);
       // Another request has joined without waiting, so the server is not ended.
-      if (match?.state === "Running" && due.hasPassed) return finish(false, match);
+      if ((match?.state === "Running" || match?.address) && due.hasPassed) return finish(false, match);
     }
     abandon(request.metadata.namespace ?? "", status, call);
     const timeout = statusFailure("Timeout", `game server ${status.gameServerName} has not loaded yet`);
@@ -137,9 +137,10 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
         return refused(refusal("Gone", "SERVER_ENDED", `the match was ended while ${server} was loading`).failure);
       const suspectsValues = hasParameters(request.spec ?? {}) && FAILED_LAUNCHES.includes(result);
       const limit = result === "LoadTimeout" ? ` within ${loadSeconds}s` : "";
-      const hint = suspectsValues ? ", so the game may not accept the parameters" : "";
+      const parameters = suspectsValues ? Object.keys(request.spec?.parameters ?? {}).join() : "";
+      const hint = parameters && `, so ${SUSPECTED_PARAMETERS} ${parameters}`;
       const message = `no server loaded${limit}: ${tries} tried, and ${server} ended with the reason ${result}${hint}`;
-      timeout = refused(refusal("Gone", "LOAD_TIMEOUT", message).failure);
+      timeout = refused(refusal("Gone", "LOAD_TIMEOUT", message, parameters ? { parameters } : {}).failure);
       if (tries >= (suspectsValues ? MAX_FAILED_LAUNCHES : MAX_SERVERS) || call.deadline.remainingMs < MIN_TRY_MS)
         return timeout;
       call = { ...first, arrived: clock.monotonic(), waitUntil: first.deadline.minus(MIN_TRY_MS).atMost(waitMs) };

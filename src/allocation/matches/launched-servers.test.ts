@@ -31,3 +31,20 @@ test.each([
   await call("endMatch", match);
   expect(matchOutcome(before, await world.get("a"), { pod: undefined, node: undefined })).toBe(outcome);
 });
+
+test.each([
+  [false, "Loading"],
+  [true, "Running"],
+])("without loadSeconds, a match with loaded: %s is %s, and has its address", async (hasLoaded, state) => {
+  const { call, world } = await launched(hasLoaded);
+  expect(await call("getMatch", match)).toMatchObject({ state, address: (await world.get("a")).status?.address });
+});
+
+test("a game that was listening before its allocation has loaded", async () => {
+  const server = lobbyServer("a");
+  const { allocate } = await openMatches({
+    ...server,
+    spec: { ...server.spec, ports: [{ name: "default", containerPort: 7000 }], launch: { readyOnPort: "default" } },
+  });
+  expect(await allocate({ ...match, loadSeconds: 10 })).toMatchObject({ gameServerName: "a", loaded: true });
+});

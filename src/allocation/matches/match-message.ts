@@ -23,12 +23,16 @@ const fieldsOf = ({ fleet, gameServerName, matchId, matchUids, world }: Names) =
 
 export function runningMessage({ names, server }: RunningMatch, includeValues: boolean): Match {
   const { metadata, status = {} } = server;
-  const isLoading = readMatch(server).pendingLoad !== undefined;
+  const { isLoading, pendingLoad } = readMatch(server);
   return create(MatchSchema, {
     ...fieldsOf(names),
     state: isLoading ? "Loading" : "Running",
     // A server that does not load is shut down, so no player may be on the way.
-    ...(!isLoading && { address: status.address, addresses: status.addresses?.slice(), ports: status.ports?.slice() }),
+    ...(!pendingLoad && {
+      address: status.address,
+      addresses: status.addresses?.slice(),
+      ports: status.ports?.slice(),
+    }),
     nodeName: status.nodeName,
     labels: metadata.labels,
     // Stadion's own include the held seats.

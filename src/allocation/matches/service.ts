@@ -42,8 +42,12 @@ export const MAX_PAGE_SIZE = 500;
 /** How long one `awaitLoad` waits. */
 export const LOAD_WAIT_MS = 5000;
 
-export const refusal = (status: StatusReason, reason: Reason, message: string): Refusal =>
-  new Refusal({ ...statusFailure(status, message), info: { reason, metadata: { message } } });
+export const refusal = (
+  status: StatusReason,
+  reason: Reason,
+  message: string,
+  details: Readonly<Record<string, string>> = {},
+): Refusal => new Refusal({ ...statusFailure(status, message), info: { reason, metadata: { message, ...details } } });
 
 export const reasonOf = (error: unknown): Reason | undefined =>
   error instanceof Refusal ? error.failure.info.reason : undefined;

@@ -42,6 +42,8 @@ export const END_REASONS = {
   NodeLeaving: reason("Cancelled", "The server was idle and was replaced because its node is leaving"),
   Consolidation: reason("Cancelled", "The server was idle and was replaced to free its node"),
   MaxReadySeconds: reason("Cancelled", "The server was idle for lifetime.maxReadySeconds"),
+  SlowRestart: reason("Cancelled", "The server was not reused, because its game is slow to restart or fails to"),
+  TestPassed: reason("Cancelled", "The server was removed after its test run had passed"),
   ClaimTimeout: reason("Cancelled", "The match was not confirmed within its claim timeout"),
   Abandoned: reason("Cancelled", "The game shut down after an allocation whose caller had left"),
   Restored: reason("Cancelled", "The cluster was restored from a backup, which does not hold running games"),

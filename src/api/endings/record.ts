@@ -49,6 +49,11 @@ const Ending = Type.Object({
   labels: Type.Optional(
     MapOf(Type.String(), { description: "The labels that were not in its template, such as its allocation's." }),
   ),
+  parameters: Type.Optional(
+    Type.Array(Type.String(), {
+      description: "If its game had not loaded, the names of the launch parameters that differed from their defaults.",
+    }),
+  ),
   exitCode: Type.Optional(Int32({ description: "The game's exit code, if it was reported." })),
   signal: text("The signal that the exit code stands for, such as SIGSEGV."),
   stopFailure: Type.Optional(

@@ -13,10 +13,10 @@ import {
   observedFleet,
   requestRollout,
   restartRollout,
-  rollbackWarning,
   setPaused,
   startsCanary,
   undoRollout,
+  undoWarning,
 } from "#operations/rollout.ts";
 import { describeMatches, matchesOf, type RolloutRequest, rolloutState, templateHash } from "#rules/fleet/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
@@ -139,7 +139,7 @@ async function undo(session: Session, client: Client, fleet: Fleet, options: Und
   const { name, namespace = "" } = fleet.metadata;
   if (problem) session.terminal.err(`Warning: ${problem}`);
   if (changed === fleet) return [fleet, `is already at revision ${number}`];
-  const risk = rollbackWarning(revision);
+  const risk = undoWarning(fleet, revision);
   if (risk) session.terminal.err(`Warning: ${risk}`);
   if (startsCanary(fleet, revision))
     session.terminal.err(

@@ -2,13 +2,14 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
-import { isLaunching, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
+import { isLaunching, isTestServer, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
 
 /** Undefined for any other server, and for one that has ended. It leaves out the parameters, which may hold a password. */
 export function describeLaunch(server: GameServer): string | undefined {
   if (!launchesOnAllocation(server.spec) || hasEnded(server)) return undefined;
   if (server.status?.state === "Allocated")
     return `the allocation has started its game, which ${isLaunching(server) ? "is still loading" : "has loaded"}`;
+  if (isTestServer(server)) return "it tests a new revision with the default parameters, and will host no match";
   const testMs = testRunMs(server);
   if (testMs === undefined) return "no game runs until it is allocated";
   if (isBeforeReadyCall(server)) return "its revision is new, so the game has a test run with the default parameters";

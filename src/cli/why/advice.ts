@@ -2,7 +2,7 @@
 import type { StopFailure } from "#api/core/container-exit.ts";
 import type { EndReason } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
-import { LOAD_ADVICE } from "#operations/allocation-status/decide-match-cause.ts";
+import { LOAD_ADVICE, parameterAdvice } from "#operations/allocation-status/decide-match-cause.ts";
 
 const READ_OUTPUT = `Read the game's output. If its last lines are missing, the game buffers them: put "stdbuf -oL" before the program, or set PYTHONUNBUFFERED=1 for Python.`;
 
@@ -19,6 +19,8 @@ const BY_REASON: Partial<Record<EndReason, string>> = {
   MaxAllocatedSeconds: "Check that the game calls Shutdown() after a match, or raise lifetime.maxAllocatedSeconds.",
   LoadTimeout: `${LOAD_ADVICE}.`,
   ClaimTimeout: "Check that players can reach the server, and that the matchmaker or the game confirms each match.",
+  SlowRestart:
+    "Check that the game stops promptly, and can start again in the same Pod. A lock file or a port without SO_REUSEADDR can prevent that.",
   NodeLost: "Check the node's events and your provider's log for a reboot, an outage or a reclaimed instance.",
   ClusterStopped: "To let matches finish, drain the host before you stop the cluster, or stop it with --keep-servers.",
   Drained: "Set eviction.safe to Never, so that drains wait for matches.",
@@ -50,10 +52,12 @@ const BY_STOP_FAILURE: Record<StopFailure, string> = {
   Killed: "Check that the game exits on SIGTERM. If it needs longer to save, raise terminationGracePeriodSeconds.",
 };
 
-type Failure = Pick<Ending, "reason"> & Partial<Pick<Ending, "inMatch" | "signal" | "stopFailure">>;
+type Failure = Pick<Ending, "reason"> & Partial<Pick<Ending, "inMatch" | "signal" | "stopFailure" | "parameters">>;
 
-export function adviceFor({ reason, inMatch, signal, stopFailure }: Failure): string | undefined {
+export function adviceFor({ reason, inMatch, signal, stopFailure, parameters }: Failure): string | undefined {
   if (stopFailure) return BY_STOP_FAILURE[stopFailure];
+  if (parameters && (reason === "Crashed" || reason === "LaunchFailed"))
+    return `${parameterAdvice(parameters)}. ${READ_OUTPUT}`;
   if (reason !== "Crashed") return BY_REASON[reason];
   return BY_SIGNAL.get(signal) ?? (inMatch === false ? CRASHED_IDLE : BY_REASON.Crashed);
 }

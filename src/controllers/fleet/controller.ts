@@ -21,6 +21,7 @@ import { decideSets } from "./decide-sets.ts";
 import { decideStatus } from "./decide-status.ts";
 import type { MatchCounts } from "./decide-verdict.ts";
 import { eventsFor } from "./events.ts";
+import { LaunchBlame } from "./launch-blame.ts";
 import { MatchTally } from "./match-tally.ts";
 import { RolloutObserver } from "./rollout-observer.ts";
 import { type SetRequestOptions, SetRequests } from "./set-requests.ts";
@@ -39,8 +40,13 @@ export function createFleetController(options: FleetOptions): Controller {
   const { informers, clock, log, metrics, workers } = options;
   // The status update of a set normally causes a pass sooner.
   const totals = new AllocationTotals(informers, (key) => controller.enqueueAfter(key, LATE_MS));
-  const observer = new RolloutObserver(options, (key, ms) => controller.enqueueAfter(key, ms));
-  const fleets = new FleetReconciler(options, totals, observer);
+  const blame = new LaunchBlame();
+  informers.gameServers.addHandler({
+    add: (server) => blame.observe(server),
+    update: (server, old) => blame.observe(server, old),
+  });
+  const observer = new RolloutObserver({ ...options, blame }, (key, ms) => controller.enqueueAfter(key, ms));
+  const fleets = new FleetReconciler(options, totals, observer, blame);
   const controller = createController({
     name: "agones.dev.FleetController",
     logKey: "fleetKey",
@@ -104,11 +110,11 @@ class FleetReconciler {
   readonly #sets: SetRequests;
   readonly #own: OwnWrites<Fleet>;
 
-  constructor(options: FleetOptions, totals: AllocationTotals, observer: RolloutObserver) {
+  constructor(options: FleetOptions, totals: AllocationTotals, observer: RolloutObserver, blame: LaunchBlame) {
     this.#options = options;
     this.#totals = totals;
     this.#observer = observer;
-    this.#matches = new MatchTally(options.informers, options.clock);
+    this.#matches = new MatchTally(options.informers, options.clock, blame);
     this.#sets = new SetRequests(options);
     this.#own = new OwnWrites(options.informers.fleets);
   }

@@ -4,19 +4,21 @@ import { controllerOf } from "#api/meta/object.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { type ControllerInformers, surroundingsOf } from "../informers.ts";
 import { countsAs, type EndedMatches } from "./decide-matches.ts";
+import type { LaunchBlame } from "./launch-blame.ts";
 
 /** Counts the matches that end in each set, from the informers' events. It misses those that end while no controller runs. */
 export class MatchTally {
   /** By the set's UID. */
   readonly #totals = new Map<string | undefined, EndedMatches>();
 
-  constructor(informers: ControllerInformers, clock: Clock) {
+  constructor(informers: ControllerInformers, clock: Clock, blame: LaunchBlame) {
     const count = (after: GameServer, before: GameServer): void => {
       if (before.status?.state !== "Allocated" || after.status?.state === "Allocated") return;
       const set = controllerOf(after)?.uid;
       const total = this.#totals.get(set);
       if (!total) return;
       const field = countsAs(before, after, surroundingsOf(informers, after), clock.now());
+      if (field === "failed" && blame.isCallersFault(after)) return;
       if (field) this.#totals.set(set, { ...total, [field]: total[field] + 1 });
     };
     informers.gameServers.addHandler({ update: count });

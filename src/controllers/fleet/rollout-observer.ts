@@ -18,6 +18,7 @@ import { BY_OWNER, type ControllerInformers, serversOfFleet, surroundingsOf } fr
 import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, type Observation, probationMs } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
 import { addCounts, type MatchCounts, NO_MATCHES, withExpectedFailures } from "./decide-verdict.ts";
+import type { LaunchBlame } from "./launch-blame.ts";
 
 /** How long a failure waits to be judged, so that the stable revision's failures in a shared outage are seen with it. */
 const PERIOD_MS = 5000;
@@ -58,6 +59,7 @@ interface Watch {
 interface ObserverOptions {
   readonly informers: ControllerInformers;
   readonly clock: Clock;
+  readonly blame: LaunchBlame;
   readonly taints?: NodeTaints | undefined;
 }
 
@@ -68,14 +70,19 @@ interface ObserverOptions {
 export class RolloutObserver {
   readonly #informers: ControllerInformers;
   readonly #clock: Clock;
+  readonly #blame: LaunchBlame;
   readonly #taints: NodeTaints | undefined;
   readonly #recheck: (fleetKey: string, afterMs: number) => void;
   readonly #byFleet = new Map<string, Watch>();
   readonly #bySet = new Map<string | undefined, Watch>();
 
-  constructor({ informers, clock, taints }: ObserverOptions, recheck: (fleetKey: string, afterMs: number) => void) {
+  constructor(
+    { informers, clock, taints, blame }: ObserverOptions,
+    recheck: (fleetKey: string, afterMs: number) => void,
+  ) {
     this.#informers = informers;
     this.#clock = clock;
+    this.#blame = blame;
     this.#taints = taints;
     this.#recheck = recheck;
     informers.gameServers.addHandler({ update: (server, old) => this.#changed(old, server) });
@@ -180,9 +187,14 @@ export class RolloutObserver {
     // Otherwise no server would grow older than `lifetime.maxReadySeconds`.
     const inherited = isActive(after) ? watch.upSince.get(annotations?.[REPLACES_ANNOTATION]) : undefined;
     if (inherited !== undefined) watch.upSince.getOrInsert(name, inherited);
-    if (!isActive(before)) return;
+    if (isActive(before)) this.#leftState(watch, before, after);
+  }
+
+  #leftState(watch: Watch, before: GameServer, after: GameServer): void {
+    const [set, { name }] = [controllerOf(after)?.uid, after.metadata];
     const surroundings = surroundingsOf(this.#informers, after);
     const outcome = matchOutcome(before, after, surroundings);
+    if (outcome === "Failed" && this.#blame.isCallersFault(after)) return;
     if (watch.stable && (outcome === "Completed" || outcome === "Failed") && !missedUnprovenLimit(watch, after))
       this.#count(watch, set === watch.stable, outcome === "Failed");
     if (set !== watch.current) return;

@@ -207,3 +207,15 @@ test("minBufferSize and maxBufferSize bound a percentage bufferSize", async () =
   await traffic.idle(4000);
   expect([traffic.refused, (await traffic.ready()).length]).toEqual([0, 4]);
 });
+
+test("measures a reused server from the end of its match", async () => {
+  const template = { spec: { ...templateOf("good").spec, reuse: { maxMatches: 100 } } };
+  const { world, traffic } = await autoscaled(1, { everyMs: 4000, matchMs: 4000, spec: { template } });
+  await change(world, { ...ADAPTIVE, sync: { fixedInterval: { seconds: 2 } } });
+  traffic.onReused = ({ metadata: { uid } }) => {
+    traffic.hung.add(uid);
+    world.clock.after(8000, () => traffic.hung.delete(uid));
+  };
+  await traffic.run(70_000);
+  expect((await adaptiveStatus(world))?.startSeconds).toBeGreaterThan(5);
+});

@@ -6,6 +6,7 @@ import { type BufferUnit, buffersOf, describeUnit } from "#api/autoscaling/buffe
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { isRetired } from "#rules/gameserver/drain.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
 import { readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_FLEET, type ControllerInformers, fleetKeyOf } from "../informers.ts";
@@ -142,7 +143,7 @@ export class FleetActivity {
     const [before, after] = [old && capacityOf(old, unit), server && capacityOf(server, unit)];
 
     if (server && isStarting(server)) {
-      if (!old) starting.set(metadata.uid, now);
+      if (!old || runOf(server) > runOf(old)) starting.set(metadata.uid, now);
     } else if (starting.has(metadata.uid)) {
       const since = starting.get(metadata.uid);
       starting.delete(metadata.uid);

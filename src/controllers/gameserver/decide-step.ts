@@ -8,6 +8,7 @@ import { isDevelopment, isInSet } from "#api/agones/gameserver/predicates.ts";
 import type { EventType } from "#api/core/event.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
+import { isTestServer } from "#rules/gameserver/launch.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { transition } from "#rules/match/transition.ts";
 
@@ -82,6 +83,7 @@ export function decideStep(snapshot: StepSnapshot, rules: PodRules): Step {
     case "Starting":
       return development ? done : decideScheduled(snapshot, rules);
     case "RequestReady":
+      if (isTestServer(gameServer)) return decideTestServer(snapshot, rules);
       return development ? write(asReady(gameServer)) : decideReady(snapshot, rules);
     case "Ready":
     case "Reserved":
@@ -143,6 +145,12 @@ function decideReady({ gameServer, pod, node }: StepSnapshot, rules: PodRules): 
   };
   if (gameServer.status?.nodeName) return become(withPodAddresses(gameServer, pod));
   return placed(gameServer, pod, node, rules, (there) => become(there, normal("Ready", "Address and port populated")));
+}
+
+/** It never becomes Ready, but drains and the node SDK server need to know its node. */
+function decideTestServer({ gameServer, pod, node }: StepSnapshot, rules: PodRules): Step {
+  if (gameServer.status?.nodeName) return done;
+  return pod ? placed(gameServer, pod, node, rules, write) : waitFor("Pod in the cache");
 }
 
 /** Stores Pod IPs that were assigned after the server became Ready. */

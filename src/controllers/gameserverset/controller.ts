@@ -14,7 +14,8 @@ import { type Controller, createController, type Outcome } from "#kube/runtime/c
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { describeProblem, isFailedStart } from "#rules/fleet/start-messages.ts";
-import { type FailedStart, type PodEvidence, podEvidence, stuckAfter } from "#rules/fleet/start-problems.ts";
+import { type FailedStart, type PodEvidence, podEvidence, stuckAfter, timeLeft } from "#rules/fleet/start-problems.ts";
+import { isTestServer } from "#rules/gameserver/launch.ts";
 import { endedWithNode, heldUpBy } from "#rules/gameserver/why-not-ready.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -29,8 +30,9 @@ import { decideUnlinks, isReplacement, replacementSurge, withoutSurge } from "./
 import { decideScale } from "./decide-scale.ts";
 import { decideStatus } from "./decide-status.ts";
 import { PassPacer } from "./pass-pacer.ts";
-import { ServerRequests, testRunSeconds } from "./server-requests.ts";
+import { ServerRequests } from "./server-requests.ts";
 import { type StartFailure, StartFailures } from "./start-failures.ts";
+import { TestRuns } from "./test-runs.ts";
 
 export interface GameServerSetLimits {
   /** The maximum creations and deletions per pass. */
@@ -77,6 +79,7 @@ interface Memory {
   /** For the servers that replace marked ones. */
   readonly replacementFailures: StartFailures;
   readonly pacer: PassPacer;
+  readonly tests: TestRuns;
   /** The most recent start failure. */
   failure?: FailedStart;
   /** Why the latest replacement failed. */
@@ -131,7 +134,7 @@ export function createGameServerSetController(options: GameServerSetOptions): Co
     add: (server) => enqueueOwner(server, isStarting(server)),
     update: (server, old) => {
       sets.serverChanged(server);
-      enqueueOwner(server, (isStarting(server) && isStarting(old)) || isBeingDeleted(old));
+      enqueueOwner(server, (isStarting(server) && isStarting(old) && !isTestServer(server)) || isBeingDeleted(old));
     },
     delete: (server) => {
       sets.serverGone(server);
@@ -219,13 +222,19 @@ class SetReconciler {
       };
     }
     const fleet = this.#fleetOf(set);
+    const isStuck = (server: GameServer): boolean => timeLeft(server, { ...why, now }) <= 0;
+    const test = memory.tests.plan({ set, fleet, servers, isStuck, now: clock.monotonic() });
+    for (const server of test.finished) {
+      this.#failuresOf(server)?.onTestPassed(server);
+      await requests.remove(set, server, server.status?.state === "RequestReady" ? "TestPassed" : undefined);
+    }
     const decision = decideScale({
       set,
-      servers,
+      servers: test.finished.length > 0 ? this.#servers.ownedBy(set) : servers,
       nodes: nodeCounts.counts,
       limits,
       now,
-      creationBudget: failures.budget(now),
+      creationBudget: Math.min(failures.budget(now), test.budget),
       surge: replacementSurge(set, fleet, informers.gameServerSets.lister.byIndex(BY_OWNER, fleet?.metadata.uid ?? "")),
       availabilityOf: (node) => nodeCounts.availabilityOf(node),
       needsRoom: (server) =>
@@ -234,8 +243,8 @@ class SetReconciler {
     });
 
     const failed: unknown[] = [];
-    await this.#create(set, memory, Array.from<undefined>({ length: decision.create }), failed);
-    await this.#create(set, memory, decision.replace, failed);
+    await this.#create(set, memory, Array.from<undefined>({ length: decision.create }), test.seconds, failed);
+    await this.#create(set, memory, decision.replace, test.seconds, failed);
     for (const each of [failures, replacementFailures]) each.onScaleDown(decision.remove);
     await forEachConcurrently(
       limits.deletionParallelism,
@@ -256,6 +265,7 @@ class SetReconciler {
     if (decision.again) return { requeueAfterMs: 0 };
     const waits = [
       decision.recheckAfterMs,
+      test.recheckAfterMs,
       failures.delay(now) || undefined,
       failures.recheckAfter(regular, now),
       replacementFailures.delay(now) || undefined,
@@ -272,6 +282,7 @@ class SetReconciler {
     set: GameServerSet,
     memory: Memory,
     items: readonly (GameServer | undefined)[],
+    testSeconds: number | undefined,
     failed: unknown[],
   ): Promise<void> {
     if (items.length === 0) return;
@@ -280,7 +291,6 @@ class SetReconciler {
     const [now, began] = [clock.now(), clock.monotonic()];
     const errors: unknown[] = [];
     failures.onCreating(items.length, now);
-    const testSeconds = testRunSeconds(set, this.#fleetOf(set), failures.pauseMs !== undefined);
     await forEachConcurrently(
       limits.creationParallelism,
       items,
@@ -314,6 +324,7 @@ class SetReconciler {
         requests,
         failures: new StartFailures(),
         replacementFailures: new StartFailures(),
+        tests: new TestRuns(),
         pacer: new PassPacer(this.#options.clock),
       };
       this.#memory.set(key, memory);

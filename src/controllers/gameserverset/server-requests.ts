@@ -1,5 +1,5 @@
 import { END_REASON_ANNOTATION, REPLACES_ANNOTATION } from "#api/agones/constants.ts";
-import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { generatedName, randomSuffix } from "#api/meta/names.ts";
@@ -8,10 +8,8 @@ import { isAlreadyExists, isRejected, isThrottled, unlessDeleted } from "#api/me
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { gameServerFromSet } from "#rules/fleet/children.ts";
-import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
-import { TEST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { probationMs } from "../fleet/decide-health.ts";
 import type { OwnWrites } from "../own-writes.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";
 import { endReasonOf } from "./decide-replacements.ts";
@@ -46,7 +44,7 @@ export class ServerRequests {
   async create(set: GameServerSet, testSeconds: number | undefined, replaced?: GameServer): Promise<void> {
     const { ports, recorder, random } = this.#options;
     const name = this.#reusable.pop() ?? generatedName(`${set.metadata.name}-`, randomSuffix(random));
-    const server = annotated(gameServerFromSet(set, name), TEST_RUN_ANNOTATION, testSeconds?.toString());
+    const server = withTestRun(gameServerFromSet(set, name), testSeconds);
     const wanted = replaced ? annotated(server, REPLACES_ANNOTATION, replaced.metadata.name) : server;
     try {
       await this.#own.create(wanted, () => this.#post(set, wanted));
@@ -61,9 +59,9 @@ export class ServerRequests {
   }
 
   /** Uses a conditional update instead of a delete, so that it fails if the server was allocated first. */
-  async remove(set: GameServerSet, server: GameServer): Promise<void> {
+  async remove(set: GameServerSet, server: GameServer, reason = endReasonOf(server)): Promise<void> {
     const { client, recorder } = this.#options;
-    const ended = annotated(server, END_REASON_ANNOTATION, endReasonOf(server));
+    const ended = annotated(server, END_REASON_ANNOTATION, reason);
     const send = () => client.update(GAMESERVERS, { ...ended, status: { ...server.status, state: "Shutdown" } });
     if (!(await unlessDeleted(this.#own.update(server, send)))) return;
     const state = server.status?.state ?? "";
@@ -101,15 +99,6 @@ export class ServerRequests {
   }
 }
 
-/**
- * Until a revision is stable, a game that would start only on allocation also runs for the probation. So it does while starts
- * fail, because a revision without a fallback is stable before its first test run has ended.
- */
-export function testRunSeconds(set: GameServerSet, fleet: Fleet | undefined, isFailing: boolean): number | undefined {
-  const isProved = !fleet || (!isFailing && fleet.status?.rollout?.stableGameServerSet === set.metadata.name);
-  return isProved || !launchesOnAllocation(set.spec.template.spec) ? undefined : probationMs(fleet, set) / 1000;
-}
-
 /** Admission webhooks and policies choose their own status code and message, so only other causes can be ruled out. */
 const mayBeAboutPorts = (error: unknown): boolean =>
   isRejected(error) && !error.message.includes("exceeded quota") && !isAlreadyExists(error) && !isThrottled(error);
@@ -118,3 +107,6 @@ const annotated = (server: GameServer, name: string, value: string | undefined):
   value === undefined
     ? server
     : { ...server, metadata: { ...server.metadata, annotations: { ...server.metadata.annotations, [name]: value } } };
+
+const withTestRun = (server: GameServer, seconds: number | undefined): GameServer =>
+  seconds ? annotated(annotated(server, TEST_RUN_ANNOTATION, `${seconds}`), TEST_SERVER_ANNOTATION, "true") : server;

@@ -33,7 +33,7 @@ describe("StartFailures", () => {
   });
 
   test.each([
-    ["a caller's value", "dm99", 1000],
+    ["a caller's value", "dm99", 0],
     ["the default value", "dm1", 32_000],
   ])("after six launches that crash with %s, %s, new servers wait for %i ms", (_, MAP, delayMs) => {
     const failures = new StartFailures();

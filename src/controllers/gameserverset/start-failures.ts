@@ -1,7 +1,8 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive } from "#api/agones/gameserver/predicates.ts";
-import { hasUntestedParameters } from "#rules/gameserver/launch.ts";
-import { hasFailedToStop, runOf, runStart } from "#rules/gameserver/reuse.ts";
+import { suspectedParameters } from "#rules/endings/classify.ts";
+import { isTestServer } from "#rules/gameserver/launch.ts";
+import { endedBetweenRuns, runOf, runStart } from "#rules/gameserver/reuse.ts";
 import { type Life, ShortLives } from "./short-lives.ts";
 
 const FIRST_DELAY_MS = 1_000;
@@ -82,8 +83,7 @@ export class StartFailures {
     if (!failure) return undefined;
     if (this.#failedRounds === 0) this.#settleStable(servers, now);
     this.#round++;
-    // A caller's bad value must not starve the fleet. The next servers do test runs, which show whether the build is at fault.
-    if (this.#failedRounds === 0 || !hasUntestedParameters(failure.server)) this.#failedRounds++;
+    this.#failedRounds++;
     this.#failedAfterReady ||= failure.calledReady;
     const hasShutDown = failure.calledReady && isShutdown(failure.server);
     // After a clean end, only creations restart the delay.
@@ -133,6 +133,11 @@ export class StartFailures {
       const tracked = this.#servers.get(nameOf(server));
       if (tracked) tracked.start = "settled";
     }
+  }
+
+  onTestPassed(server: GameServer): void {
+    this.onScaleDown([server]);
+    this.#resetFailures();
   }
 
   /** The current delay between attempts; undefined unless starts are failing. */
@@ -195,7 +200,8 @@ export class StartFailures {
       return undefined;
     }
     tracked.start = "settled";
-    if (isExempt(server) || hasFailedToStop(server)) return undefined;
+    // A caller's bad value must not starve the fleet.
+    if (isExempt(server) || endedBetweenRuns(server) || suspectedParameters(server).length > 0) return undefined;
     const succeeded = calledReady && (isShutdown(server) || isStable(server, now));
     if (!succeeded || this.#shortLives.onEnded(tracked.life, server, now))
       return tracked.round === this.#round ? { server, calledReady } : undefined;
@@ -248,4 +254,6 @@ const ageOf = (server: GameServer, now: number): number => now - (runStart(serve
 const isStable = (server: GameServer, now: number): boolean => ageOf(server, now) >= STABLE_AFTER_MS;
 const hasFailed = ({ status }: GameServer): boolean => status?.state === "Unhealthy" || status?.state === "Error";
 const isShutdown = ({ status }: GameServer): boolean => status?.state === "Shutdown";
-const hasCalledReady = (server: GameServer): boolean => server.status?.state === "RequestReady" || isActive(server);
+/** A test server is starting until its test has passed. */
+const hasCalledReady = (server: GameServer): boolean =>
+  (server.status?.state === "RequestReady" && !isTestServer(server)) || isActive(server);

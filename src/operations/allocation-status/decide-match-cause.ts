@@ -65,8 +65,15 @@ const endOf = ({ endedAt }: Ending): number => Date.parse(endedAt);
 const outcomeOf = ({ reason }: Ending) =>
   Object.hasOwn(END_REASONS, reason) ? END_REASONS[reason].outcome : undefined;
 
+/** A failed launch with a caller's values is the build's fault only if the fleet's controller has found so. */
+const suspectsCaller = (fleet: Fleet | undefined, { parameters }: Ending): boolean =>
+  parameters !== undefined && !fleet?.status?.rollout?.matches?.failing;
+
+export const parameterAdvice = (names: readonly string[]): string =>
+  `The game did not load. Check that it accepts the caller's values of ${names.join(", ")}`;
+
 export const undoMayHelp = (fleet: Fleet, ending: Ending): boolean =>
-  outcomeOf(ending) === "Failed" && canUndo(fleet, ending.gameServerSetName);
+  outcomeOf(ending) === "Failed" && !suspectsCaller(fleet, ending) && canUndo(fleet, ending.gameServerSetName);
 
 const areMany = ({ failed, total }: MatchCounts): boolean => failed >= MIN_FAILED && failed >= total * NOTABLE_SHARE;
 
@@ -173,6 +180,11 @@ function describe(
     );
   if (outcome === "Disrupted") return found("MatchesDisrupted", "The game is not at fault. To see what ended them");
   const [cause, check] = reason === "LoadTimeout" ? [reason, `${LOAD_ADVICE}. `] : ["MatchesFail" as const, ""];
+  const suspects = main.filter((each) => suspectsCaller(facts?.fleet, each));
+  if (2 * suspects.length > main.length) {
+    const names = new Set(suspects.flatMap(({ parameters = [] }) => parameters));
+    return found(cause, `${parameterAdvice([...names])}. To see its output`);
+  }
   return facts && 2 * main.filter((each) => undoMayHelp(facts.fleet, each)).length >= main.length
     ? found(
         cause,

@@ -2,6 +2,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import type { ClusterState } from "#api/multicluster/health-report.ts";
+import { SUSPECTED_PARAMETERS } from "#rules/allocation/parameters.ts";
 import { nodeDeparture } from "#rules/gameserver/leaving-node.ts";
 import {
   decideEmptyBuffer,
@@ -85,7 +86,7 @@ function causeOf(requests: Requests, facts: FleetFacts | undefined, place: Place
       reason: "LoadTimeout",
       subject: `${facts?.fleet.metadata.namespace ?? namespace}/${requests.fleet}`,
       message: `Calls waited for the game in vain: ${requests.message}.`,
-      advice: LOAD_ADVICE,
+      advice: loadAdvice(requests),
     };
   if (outcome === "TooFar")
     return {
@@ -206,3 +207,8 @@ const describeSelector = ({ matchLabels, matchExpressions, counters, lists }: Ga
       ),
     ),
   ].join(", ");
+
+const loadAdvice = ({ message }: Requests): string =>
+  message?.includes(SUSPECTED_PARAMETERS)
+    ? "Check the values that callers send. More servers would not help"
+    : LOAD_ADVICE;

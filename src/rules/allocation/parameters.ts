@@ -12,12 +12,16 @@ export const hasParameters = <Spec extends Pick<GameServerAllocationSpec, "param
   spec: Spec,
 ): spec is Spec & { readonly parameters: Parameters } => Object.keys(spec.parameters ?? {}).length > 0;
 
+/** In the message of a `LOAD_TIMEOUT`, before their names. */
+export const SUSPECTED_PARAMETERS = "the game may not accept the parameters";
+
 /** No error repeats a value, which may be a password. */
 export function parameterErrors(launch: Launch, given: Parameters): FieldError[] {
   const declared = launch?.parameters ?? [];
   const names = declared.map(({ name }) => name).join(", ") || "none";
   return Object.entries(given).flatMap(([name, value]): FieldError | [] => {
     const parameter = declared.find((each) => each.name === name);
+    if (parameter && value === (parameter.default ?? "")) return [];
     const problem = parameter
       ? valueProblem(parameter, value)
       : `must be declared in the template's launch.parameters, which has ${names}`;

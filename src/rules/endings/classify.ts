@@ -7,7 +7,7 @@ import type { Node } from "#api/core/node.ts";
 import type { Pod, PodCondition } from "#api/core/pod.ts";
 import { END_REASONS, type EndReason, type Outcome, storedEndReason } from "#api/endings/end-reason.ts";
 import { isControlledBy } from "#api/meta/object.ts";
-import { isLaunching } from "../gameserver/launch.ts";
+import { isLaunching, untestedParameters } from "../gameserver/launch.ts";
 import { hasFailedToStop } from "../gameserver/reuse.ts";
 import { readMatch } from "../match/read.ts";
 import { inRunOf } from "../match/transition.ts";
@@ -160,3 +160,7 @@ export function matchOutcome(before: GameServer, later: GameServer, surroundings
 /** True if something other than the game explains why a server is Unhealthy. */
 export const isDisrupted = (server: GameServer, surroundings: Surroundings): boolean =>
   END_REASONS[classifyEnding(undefined, server, surroundings)].outcome === "Disrupted";
+
+/** The caller's values that may explain why a server failed. Once its game has loaded, none does. */
+export const suspectedParameters = (server: GameServer): [string, string][] =>
+  isLaunching(server) ? untestedParameters(server) : [];

@@ -6,6 +6,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
+import { isTestServer, testRunMs } from "../gameserver/launch.ts";
 import { lastStopMs, runOf, runStart } from "../gameserver/reuse.ts";
 import { type Obstacle, obstacleOf, scheduledAt, whyNotReady } from "../gameserver/why-not-ready.ts";
 
@@ -60,7 +61,8 @@ type Timing = Pick<StartSnapshot, "scheduledAt" | "now">;
 /** Milliseconds until a starting server counts as stuck. A wait for its node, or for its last process, is not held against it. */
 export function timeLeft(server: GameServer, { scheduledAt, now }: Timing): number {
   const start = (runOf(server) > 1 ? undefined : scheduledAt(server)) ?? runStart(server) ?? now;
-  return start + lastStopMs(server) + STUCK_MS - now;
+  const testMs = server.status?.state === "RequestReady" ? (testRunMs(server) ?? 0) : 0;
+  return start + lastStopMs(server) + testMs + STUCK_MS - now;
 }
 
 /** Servers that are not Ready, in use, being deleted or returning to Ready after a match. */
@@ -119,7 +121,10 @@ function presentProblems(wanted: number, snapshot: StartSnapshot): StartProblem[
       return obstacle ? [{ ...obstacle, gameServerName: server.metadata.name }] : [];
     });
   const stuck = starting.find((server) => timeLeft(server, snapshot) <= 0);
-  if (!stuck) return living < wanted ? [] : [...obstaclesOf(starting.slice(0, LOOKED_AT)).take(1)];
+  if (!stuck)
+    return living < wanted && !starting.some(isTestServer)
+      ? []
+      : [...obstaclesOf(starting.slice(0, LOOKED_AT)).take(1)];
   const unschedulable = obstaclesOf(starting).filter(({ reason }) => reason === "ServersUnschedulable");
   return [
     { reason: "ServersStuck", detail: why(stuck), gameServerName: stuck.metadata.name },

@@ -1,7 +1,8 @@
 /** A server with `launch.when: Allocated` is Ready without a game. An allocation records its parameters, and the SDK server starts the game. */
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
+import { isActive } from "#api/agones/gameserver/predicates.ts";
 import { isJsonObject } from "#api/meta/json.ts";
-import { PARAMETERS_ANNOTATION, TEST_RUN_ANNOTATION } from "../match/keys.ts";
+import { PARAMETERS_ANNOTATION, TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "../match/keys.ts";
 import { isLoaded } from "../match/read.ts";
 
 export const launchesOnAllocation = ({ launch }: GameServerSpec): boolean => launch?.when === "Allocated";
@@ -28,10 +29,10 @@ export function parametersOf({ spec, metadata }: GameServer): Record<string, str
   );
 }
 
-/** True if the match has a value that no test run has tried. */
-export function hasUntestedParameters(server: GameServer): boolean {
+/** The names and values of the match's parameters that no test run has tried. */
+export function untestedParameters(server: GameServer): [string, string][] {
   const defaults = defaultParameters(server.spec);
-  return Object.entries(parametersOf(server)).some(([name, value]) => value !== defaults[name]);
+  return Object.entries(parametersOf(server)).filter(([name, value]) => value !== defaults[name]);
 }
 
 function parse(text = "{}"): Readonly<Record<string, unknown>> {
@@ -48,3 +49,7 @@ export function testRunMs({ spec, metadata }: GameServer): number | undefined {
   const seconds = Number(metadata.annotations?.[TEST_RUN_ANNOTATION]);
   return launchesOnAllocation(spec) && seconds > 0 ? seconds * 1000 : undefined;
 }
+
+/** Such a server stays in RequestReady, where no allocator takes it. A controller of 0.4.0 makes it an ordinary one. */
+export const isTestServer = (server: GameServer): boolean =>
+  server.metadata.annotations?.[TEST_SERVER_ANNOTATION] !== undefined && !isActive(server);

@@ -37,6 +37,10 @@ export const FAILED_STOP = "FailedStop";
 export const hasFailedToStop = ({ metadata }: GameServer): boolean =>
   metadata.annotations?.[LAST_RUN_ANNOTATION] === FAILED_STOP;
 
+/** True if the server ended between two runs, so that an exit may be that of its last match's process. */
+export const endedBetweenRuns = (server: GameServer): boolean =>
+  hasFailedToStop(server) || server.metadata.annotations?.[END_REASON_ANNOTATION] === "SlowRestart";
+
 /** Why the current run is the server's last, however it ends. Undefined if another may follow. */
 export function whyLastRun(server: GameServer): string | undefined {
   const { reuse } = server.spec;

@@ -7,6 +7,7 @@ import { containerFailure } from "#api/core/pod-failure.ts";
 import { AWAITS_LAUNCH_ANNOTATION } from "#api/core/supervision.ts";
 import { portVariable } from "#api/core/variables.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
+import { isTestServer } from "./launch.ts";
 import { runOf } from "./reuse.ts";
 
 /** A problem that blocks a server's start and will not clear on its own. */
@@ -117,7 +118,7 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   if (failure) return failure;
   const ended = pod?.status?.containerStatuses?.find(({ state: container }) => container?.terminated)?.name;
   const must = `a game must ${listen ?? "call Ready"} and keep running`;
-  const before = listen ? "before it was ready" : "before calling Ready";
+  const before = whenEnded(server);
   if (state === "Shutdown" && ended) return `container ${ended} exited with code 0 ${before}: ${must}`;
   if (state === "Shutdown") return `the server was shut down ${before}: ${must}`;
   if (ended) return `container ${ended} exited with code 0`;
@@ -136,6 +137,11 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   if (state === "Scheduled" && phase === "Running")
     return `${game} ${listen ? `does not ${listen}` : "has not called the SDK's Ready()"}`;
   return `the server is ${state} and its Pod is ${phase ?? "new"}`;
+}
+
+function whenEnded(server: GameServer): string {
+  if (isTestServer(server)) return "during its test run";
+  return server.spec.launch?.readyOnPort === undefined ? "before calling Ready" : "before it was ready";
 }
 
 /** What a game without an SDK must do to be ready. The local cluster does not forward to the container port. */

@@ -43,8 +43,6 @@ export function allocate(server: GameServer, request: Request, now: number): Gam
   const needsUid = world || matchId || request.idempotencyKey || request.loadSeconds;
   const uid = match.uid ?? (needsUid ? `${server.metadata.uid}/${server.metadata.resourceVersion}` : undefined);
   const hosted = hostedAfter(base, matchId, request);
-  // A join that does not wait cancels the limit, because its players have the address.
-  const loadSeconds = isJoin ? request.loadSeconds && match.pendingLoad?.seconds : request.loadSeconds;
   const stamp = timestamp(now);
   return edit(asAllocated(base), {
     labels: { ...given.labels, [WORLD_LABEL]: world && worldLabelOf(world) },
@@ -57,7 +55,7 @@ export function allocate(server: GameServer, request: Request, now: number): Gam
       [MATCH_UID_ANNOTATION]: uid,
       [WORLD_ANNOTATION]: world,
       ...(hosted.length > 0 && { [HOSTED_ANNOTATION]: [uid, stamp, ...hosted].join() }),
-      ...(loadSeconds && { [LOAD_ANNOTATION]: [uid, stamp, loadSeconds].join(), [LOADED_ANNOTATION]: undefined }),
+      ...load(base, request, uid, stamp),
       // An earlier check would make this claim look as if it had timed out.
       [SDK_CHECK_ANNOTATION]: undefined,
       [SDK_REPLY_ANNOTATION]: undefined,
@@ -102,6 +100,17 @@ const permitted = ({ metadata }: Request, kind: Kind): Entries =>
 
 const isFromResponse = (annotations: Entries | undefined): boolean =>
   annotations?.[LAST_ALLOCATED_ANNOTATION] !== undefined;
+
+/** A join that does not wait cancels the limit by its new stamp, because its players have the address. */
+function load(server: GameServer, { loadSeconds }: Request, uid: string | undefined, stamp: string): Changes {
+  if (!loadSeconds) return {};
+  const { when, readyOnPort } = server.spec.launch ?? {};
+  // Its game was listening before the server became Ready.
+  if (readyOnPort && when !== "Allocated") return { [LOAD_ANNOTATION]: uid, [LOADED_ANNOTATION]: "true" };
+  const seconds = isAllocated(server) ? readMatch(server).pendingLoad?.seconds : loadSeconds;
+  if (seconds) return { [LOAD_ANNOTATION]: [uid, stamp, seconds].join(), [LOADED_ANNOTATION]: undefined };
+  return when === "Allocated" ? { [LOAD_ANNOTATION]: uid } : {};
+}
 
 function claim({ claimTimeoutSeconds, idempotencyKey }: Request, now: number): Changes {
   if (!claimTimeoutSeconds) return {};

@@ -49,6 +49,8 @@ export const LOADED_ANNOTATION = "agones.dev/sdk-loaded";
 export const PARAMETERS_ANNOTATION = "stadion.dev/launch-parameters";
 /** On a server of an unproved revision: for how many seconds after Ready a test run of the game continues. */
 export const TEST_RUN_ANNOTATION = "stadion.dev/test-run-seconds";
+/** The server exists only for its test run. Servers of 0.4.0 have a test run without this, and host matches after it. */
+export const TEST_SERVER_ANNOTATION = "stadion.dev/test-server";
 
 /** A JSON array of `SeatHold`. Absent if no seat is held. */
 export const HELD_SEATS_ANNOTATION = "stadion.dev/held-seats";
@@ -145,6 +147,7 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [READY_SINCE_ANNOTATION]: { lasts: "run", setBy: "transition", hidden: "always" },
   [REPLACED_ANNOTATION]: { lasts: "run", setBy: "transition", hidden: "always" },
   [REPLACES_ANNOTATION]: { lasts: "run", setBy: "other" },
+  [TEST_SERVER_ANNOTATION]: { lasts: "run", setBy: "other" },
   [TEST_RUN_ANNOTATION]: { lasts: "run", setBy: "other" },
 
   // These three order writes across matches and runs.

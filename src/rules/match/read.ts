@@ -154,9 +154,15 @@ class MatchState {
     return Number(seconds) > 0 ? { matchUid, seconds: Number(seconds) } : undefined;
   }
 
+  /** A game that an allocation starts always says when it has loaded. Any other is known to do so only if a request waits for it. */
+  get isLoading(): boolean {
+    if (!isInMatch(this.#server) || isLoaded(this.#annotations)) return false;
+    return this.#server.spec.launch?.when === "Allocated" || this.loadLimit !== undefined;
+  }
+
   /** The limit of a match that is still loading, and whose address no caller has. */
   get pendingLoad(): LoadLimit | undefined {
-    return isInMatch(this.#server) && !isLoaded(this.#annotations) ? this.loadLimit : undefined;
+    return this.isLoading ? this.loadLimit : undefined;
   }
 
   /** The held seats, including those of players who are confirmed from an earlier visit. */
@@ -209,7 +215,7 @@ export function isSameMatch(allocated: GameServer, current: GameServer | undefin
 /** Takes the annotations of a server or of a response. */
 export const isLoaded = (annotations: Entries | undefined): boolean => annotations?.[LOADED_ANNOTATION] === "true";
 
-/** True if the match's first request had `loadSeconds`. Takes the annotations of a server or of a response. */
+/** True if a request with `loadSeconds` can wait for the match's load. Takes the annotations of a server or of a response. */
 export function beganWithLoad(annotations: Entries | undefined): boolean {
   const uid = annotations?.[MATCH_UID_ANNOTATION];
   return Boolean(uid) && uid === annotations?.[LOAD_ANNOTATION]?.split(",")[0];

@@ -1,6 +1,7 @@
 /** The one function that changes the state of a match on its server. */
 import {
   LAST_ALLOCATED_ANNOTATION,
+  REPLACE_ANNOTATION,
   SDK_CHECK_ANNOTATION,
   SDK_REPLY_ANNOTATION,
   WORLD_LABEL,
@@ -62,6 +63,8 @@ export type MatchEvent = Readonly<
   | { type: "CloseWorld" }
   /** The server is not reused after this run. */
   | { type: "MarkLastRun"; reason: string }
+  /** Its set replaces it while it is idle. */
+  | { type: "MarkForReplacement"; reason: string }
   /** A controller asks the SDK server to write every call that it has acknowledged. */
   | { type: "CheckSdk" }
   | { type: "MarkSdkWrite"; mark: string }
@@ -114,6 +117,8 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
       return closeWorld(server);
     case "MarkLastRun":
       return annotate(server, { [LAST_RUN_ANNOTATION]: event.reason });
+    case "MarkForReplacement":
+      return annotate(server, { [REPLACE_ANNOTATION]: event.reason });
     case "CheckSdk":
       return annotate(server, { [SDK_CHECK_ANNOTATION]: resourceVersion, [SDK_REPLY_ANNOTATION]: undefined });
     case "MarkSdkWrite":

@@ -115,7 +115,25 @@ export function runnerWarnings(spec: GameServerSpec | undefined, path: string): 
   return [
     ...warnings.flatMap((warning) => (warning ? [child(game.path, warning)] : [])),
     ...launchWarnings(spec, game),
+    ...sdkWarnings(spec, path, game),
   ];
+}
+
+/** Warns about SDK calls that would come at the wrong time, or never. */
+function sdkWarnings(spec: GameServerSpec, path: string, game: Located): string[] {
+  const { containers, initContainers = [] } = podSpecOf(spec);
+  const others = [...containers, ...initContainers.filter(({ restartPolicy }) => restartPolicy === "Always")]
+    .map(({ name }) => name)
+    .filter((name) => name !== game.container.name);
+  const warnings = [
+    spec.reuse &&
+      others.length > 0 &&
+      `reuse: only the game restarts, so other containers (${others.join(", ")}) must not call Ready() or Shutdown(). A late call can end the next match`,
+    spec.launch?.readyOnPort &&
+      Object.keys(spec.lists ?? {}).length > 0 &&
+      "lists: a game without an SDK cannot confirm held seats, so they expire. Add values without holdSeconds",
+  ];
+  return warnings.flatMap((warning) => (warning ? [child(path, warning)] : []));
 }
 
 const containersOf = (pod: PodSpec, podPath: string): Located[] =>

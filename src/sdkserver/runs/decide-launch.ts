@@ -2,11 +2,17 @@
 import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserver.ts";
 import { type Launch, placeholderOf, protocolsOf } from "#api/core/supervision.ts";
 import { isBeforeReadyCall } from "#rules/endings/classify.ts";
-import { defaultParameters, launchesOnAllocation, parametersOf, testRunMs } from "#rules/gameserver/launch.ts";
+import {
+  defaultParameters,
+  isTestServer,
+  launchesOnAllocation,
+  parametersOf,
+  testRunMs,
+} from "#rules/gameserver/launch.ts";
 
 /** The number under which a test run is reported. Other runs count from 1. */
 export const TEST_RUN = 0;
-/** Players may be waiting for the server, and a test run has nothing to save. */
+/** For the test run of a server that 0.4.0 created, because players may be waiting for that server. */
 const TEST_GRACE_SECONDS = 2;
 
 /** For a server without a process. Undefined if it must wait for an allocation. */
@@ -14,7 +20,8 @@ export function decideLaunch(server: GameServer, run: number): Launch | undefine
   if (!launchesOnAllocation(server.spec) || server.status?.state === "Allocated")
     return launchOf(server, run, parametersOf(server));
   if (!isBeforeReadyCall(server) || testRunMs(server) === undefined) return undefined;
-  return { ...launchOf(server, TEST_RUN, defaultParameters(server.spec)), graceSeconds: TEST_GRACE_SECONDS };
+  const launch = launchOf(server, TEST_RUN, defaultParameters(server.spec));
+  return isTestServer(server) ? launch : { ...launch, graceSeconds: TEST_GRACE_SECONDS };
 }
 
 function launchOf(server: GameServer, run: number, values: Readonly<Record<string, string>>): Launch {

@@ -26,16 +26,6 @@ interface KnownFailure {
   shows(evidence: Evidence): unknown;
 }
 
-/** A settled fleet has a server that is still Scheduled, and whose game did this last. */
-const isStuckAfter = ({ past, facts }: Evidence, type: "hung" | "signalled"): boolean =>
-  select(past, "settled").some(({ servers, at }) =>
-    servers.some(
-      ({ server, state }) =>
-        state === "Scheduled" &&
-        facts.ofServer(server, at).findLast((each) => "game" in each && each.type !== "began")?.type === type,
-    ),
-  );
-
 /** How many servers have been allocated for a match. */
 const serversOf = (ofMatch: History): number => select(ofMatch, "became", { state: "Allocated" }).length;
 const isCall = (entry: Entry, ...calls: string[]): boolean => entry.type === "called" && calls.includes(entry.call);
@@ -44,35 +34,13 @@ const hasReplaced = (ofMatch: History): boolean => ofMatch.some((each) => isCall
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   // Reuse and launch
   {
-    name: "a second run that hangs is never replaced",
-    rules: [
-      "each fleet refills",
-      "a release finishes",
-      "a drain finishes",
-      "each request is served once the faults have stopped",
-    ],
-    features: ["reuse", "hangs-on-second-start"],
-    shows: (evidence) => isStuckAfter(evidence, "hung"),
-  },
-  {
-    name: "a game that is slow to stop holds its place in the fleet",
-    rules: [
-      "each fleet refills",
-      "a release finishes",
-      "a drain finishes",
-      "each request is served once the faults have stopped",
-    ],
-    features: ["reuse", "outlasts-sigterm"],
-    shows: (evidence) => isStuckAfter(evidence, "signalled"),
-  },
-  {
     name: "players are given a launch that hangs because its Pod has run the game before",
     rules: [
       "players reach the game that they were given",
       "no server leaks",
       "each request is served once the faults have stopped",
     ],
-    features: ["launch", "hangs-on-second-start"],
+    features: ["reuse", "launch", "hangs-on-second-start"],
     shows: ({ entry, ofMatch, facts }) =>
       (entry.server ? [entry] : ofMatch).some(
         ({ server }) => select(facts.ofServer(server, entry.at), "hung").length > 0,
@@ -81,37 +49,12 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
     name: "launches that hang on their Pod's second start fill the fleet",
     rules: ["each request is served once the faults have stopped"],
-    features: ["launch", "hangs-on-second-start"],
+    features: ["reuse", "launch", "hangs-on-second-start"],
     shows: ({ past, facts }) =>
       select(past, "settled").every(
         ({ servers, replicas }) =>
           servers.filter(({ server }) => select(facts.ofServer(server), "hung").length > 0).length >= replicas,
       ),
-  },
-  {
-    name: "a test run is shown the real allocation",
-    rules: ["one process sees each allocation"],
-    features: ["launch"],
-    shows: ({ entry, ofServer }) =>
-      entry.type === "began" &&
-      select(ofServer, "started", { isTestRun: true }).some(
-        ({ game }) => select(ofServer, "began", { game, allocation: entry.allocation }).length > 0,
-      ),
-  },
-  {
-    name: "players reach the test run in place of their match",
-    rules: ["players get the settings that they asked for", "no match is cut short"],
-    features: ["launch"],
-    shows: ({ ofServer }) => select(ofServer, "started").at(-1)?.isTestRun,
-  },
-  {
-    name: "a match plays the map that the test run has left in a file",
-    rules: ["players get the settings that they asked for"],
-    features: ["writes-file"],
-    shows: ({ entry, ofServer, facts }) =>
-      entry.type === "joined" &&
-      entry.settings?.MAP !== facts.request(entry.match)?.settings?.MAP &&
-      select(ofServer, "started")[0]?.isTestRun,
   },
 
   // Match IDs

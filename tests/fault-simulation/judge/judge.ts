@@ -142,12 +142,21 @@ function inherits({ state, isConfirmed, match, at }: EntryOf<"began">, facts: Fa
   return Boolean(isConfirmed && request && !request.echoes && !confirmations.some(({ since }) => since <= at));
 }
 
+/** True if a process that was not the first in its Pod has hung, or failed before it loaded, other than for a caller's map. */
+const hasRestartFailed = (facts: Facts, at: number): boolean =>
+  select(between(facts.history, 0, at), "started").some((started) => {
+    const past = facts.ofServer(started.server, at);
+    const next = past.slice(past.indexOf(started)).find(({ type }) => /^(loaded|hung|fault)$/.test(type));
+    return started.number > 1 && (next?.type === "hung" || (next?.type === "fault" && next.fault !== "missing map"));
+  });
+
 const losesIdleServer: Check = (facts) => {
   const firstChange = select(facts.history, "operated")[0]?.at ?? Number.POSITIVE_INFINITY;
   return select(facts.history, "became", { state: "Shutdown" }).filter(({ server, at }) => {
     const past = facts.ofServer(server, at);
     const before = select(past, "became").at(-2);
     if (before?.state !== "Ready" || at >= firstChange || facts.isDisturbed(at, at)) return false;
+    if (select(past, "started").length > 0 && hasRestartFailed(facts, at)) return false;
     return !facts.hasFailed(server, before.at, at) && !select(past, "quit").some((quit) => quit.at >= before.at);
   });
 };

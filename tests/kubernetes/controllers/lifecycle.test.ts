@@ -171,6 +171,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", (kind
       "gameserverset-workerqueue",
       "lifetime-workerqueue",
       "load-workerqueue",
+      "reuse-workerqueue",
     ]);
     expect(new Set(Object.values(checks))).toEqual(new Set(["OK"]));
     const lines = controller.process.output

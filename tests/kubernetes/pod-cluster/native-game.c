@@ -6,7 +6,8 @@
  *   LABEL check VALUE       The same, after it has set that label.
  *   anything else           Its user, its process ID, and whether it was the first to create a file in TMPDIR.
  *
- * With the variable NO_SDK, it calls neither Ready() nor Health().
+ * With the variable NO_SDK, it calls neither Ready() nor Health(), and with NO_PINGS only Ready().
+ * It hangs if an earlier process has created LOCK_FILE, and crashes if MAP is "missing". With the argument "probe", it only exits.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -45,8 +46,11 @@ static void *report_health(void *unused) {
 
 static void stop(int signal) { _exit(signal != SIGTERM); }
 
-int main(void) {
+int main(int count, char **arguments) {
+  if (count > 1 && !strcmp(arguments[1], "probe")) return 0;
+  if (!strcmp(setting("MAP", ""), "missing")) return 1;
   signal(SIGTERM, stop);
+  if (getenv("LOCK_FILE") && open(getenv("LOCK_FILE"), O_CREAT | O_EXCL, 0400) < 0) pause();
   char file[256];
   snprintf(file, sizeof file, "%s/match", setting("TMPDIR", "/tmp"));
   int is_first = open(file, O_CREAT | O_EXCL, 0400) >= 0;
@@ -55,7 +59,7 @@ int main(void) {
   if (bind(game, (struct sockaddr *)&own, sizeof own) != 0) return 2;
   pthread_t thread;
   if (!getenv("NO_SDK")) {
-    pthread_create(&thread, NULL, report_health, NULL);
+    if (!getenv("NO_PINGS")) pthread_create(&thread, NULL, report_health, NULL);
     call("POST /ready", "{}");
   }
   for (;;) {

@@ -50,7 +50,7 @@ describe.skipIf(!existsSync(OPENTTD)).for([
   { sdkServer: "sidecar", matches: 20 },
   { sdkServer: "node", matches: 9 },
 ])("the guide's OpenTTD fleet with the $sdkServer SDK server", ({ sdkServer, matches }) => {
-  const [fleet, SERVERS, DEFAULT_YEAR] = ["openttd", 3, 1950];
+  const [fleet, SERVERS] = ["openttd", 3];
   let stadion: AllocatorClient;
 
   const yearOf = ({ status }: GameServer) => startYear(status as Match);
@@ -93,8 +93,7 @@ describe.skipIf(!existsSync(OPENTTD)).for([
 
   test(`three servers host ${matches} matches, each with its own settings`, async () => {
     const servers = await untilReady(cluster, fleet, SERVERS);
-    // The first matches replace the test runs.
-    for (const server of servers) expect(await yearOf(server)).toBe(DEFAULT_YEAR);
+    for (const server of servers) await expect(yearOf(server)).rejects.toThrow("ECONNREFUSED");
     const times: number[] = [];
     while (times.length < matches) {
       const round = [];

@@ -129,7 +129,9 @@ test("runners and SDK servers of 0.4.0 work with new ones, through an upgrade an
   };
   const playing = new Map<string, { match: Match; process: string }>();
   const play = async (name: string) => {
-    const match = await retry(() => apiAllocator(cluster)(name));
+    // On a server of 0.4.0, the test run can reply until the match has loaded.
+    const fields = name.endsWith("launched") ? { loadSeconds: 30 } : {};
+    const match = await retry(() => apiAllocator(cluster)(name, fields));
     playing.set(name, { match, process: await retry(() => send(match, "WHO")) });
     return match.gameServerName;
   };

@@ -111,7 +111,7 @@ describe.runIf(canRun)("a server with spec.launch", { timeout: 90_000 }, () => {
     await pod.exitsWith(0, 0);
   });
 
-  describe("on an unproved revision", () => {
+  describe("with a test run, as 0.4.0 created it", () => {
     const tested = (script: string, seconds: number) => start(script, {}, {}, { [TEST_RUN_ANNOTATION]: `${seconds}` });
 
     test("is Ready only when its test run is, and that run leaves nothing", async () => {

@@ -10,7 +10,7 @@ import { runOf } from "#rules/gameserver/reuse.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { allocateWith, applyLaunchFleet, idleServer, playWith } from "#tests/process-harness/launch.ts";
-import { isAlive, killAll } from "#tests/process-harness/processes.ts";
+import { killAll } from "#tests/process-harness/processes.ts";
 import { echoedToken } from "#tests/process-harness/teeworlds.ts";
 
 const cluster = useCluster("--no-quick-start");
@@ -28,11 +28,11 @@ async function restartAgent(): Promise<void> {
   await cluster.containers();
 }
 
-test("after its test run a server has no process, and a match starts with its own values", async () => {
+test("an idle server has had no process, and a match starts with its own values", async () => {
   await applyLaunchFleet(cluster, "plain");
   const name = await idleServer(cluster, "plain");
   expect(await cluster.tryStadion(`logs ${name}`)).toMatchObject({
-    out: "map harbor\nstopped by SIGTERM\n",
+    out: "",
     err: expect.stringContaining("no game runs until it is allocated"),
   });
   await prints(`why ${name}`, /It is Ready.* no game runs until it is allocated/);
@@ -51,18 +51,15 @@ test("after its test run a server has no process, and a match starts with its ow
   expect(await cluster.stadion("get events")).not.toContain("PortNotListening");
 });
 
-test("a test run, an idle server and a match each outlive the node agent", async () => {
+test("an idle server and a match each outlive the node agent", async () => {
   await applyLaunchFleet(cluster, "reused", { spec: { ...REUSE, ...LONG_PROBATION } });
   const name = (await cluster.servers("reused", 1))[0]?.metadata.name ?? "";
   const follower = cluster.startStadion(`logs -f ${name}`);
-  await follower.prints(/map harbor/);
-  const testRun = await cluster.pid(name);
-  await restartAgent();
-  expect(await cluster.pid(name)).toBe(testRun);
 
   const first = await playWith(cluster, "reused", { MAP: "dunes" });
   const { pid } = await first.ask("look");
-  expect([first.name, isAlive(testRun)]).toEqual([name, false]);
+  await follower.prints(/map dunes/);
+  expect(first.name).toBe(name);
   await restartAgent();
   expect(await first.ask("shutdown")).toMatchObject({ pid, MAP: "dunes" });
 
@@ -75,9 +72,7 @@ test("a test run, an idle server and a match each outlive the node agent", async
   expect(runOf(await cluster.server(name))).toBe(3);
 
   await cluster.stadion("delete fleet reused");
-  expect((await follower.ended).out).toBe(
-    "map harbor\nstopped by SIGTERM\nmap dunes\nstopped by SIGTERM\nmap harbor\n",
-  );
+  expect((await follower.ended).out).toBe("map dunes\nstopped by SIGTERM\nmap harbor\n");
 });
 
 test("an idle server stays healthy through a restart of the cluster, and its game finds the SDK", async () => {
@@ -134,22 +129,20 @@ test.skipIf(!existsSync(TEEWORLDS))("Teeworlds starts with its match's map, and 
   await prints(`logs ${name}`, /maps\/ctf2\.map/);
 });
 
-test("a launch that fails during the probation blocks the release", async () => {
+test("a launch that fails on its caller's value does not block the release", async () => {
   const rollout = async () => (await cluster.fleet("picky")).status?.rollout;
   await applyLaunchFleet(cluster, "picky");
   await eventually(async () => expect((await rollout())?.stableGameServerSet).toBeDefined());
   const parameters = [{ name: "MAP", default: "harbor" }, { name: "MODE" }];
-  await applyLaunchFleet(cluster, "picky", { launch: { parameters }, spec: LONG_PROBATION });
-  await eventually(async () => expect((await rollout())?.reason).toBe("Verifying"));
-  await allocateWith(cluster, "picky", { MAP: "missing", MODE: "duel" });
-  await eventually(async () =>
-    expect(await rollout()).toMatchObject({
-      phase: "Blocked",
-      message: expect.stringContaining("before it had loaded"),
-    }),
-  );
+  await applyLaunchFleet(cluster, "picky", { launch: { parameters } });
+  for (let tries = 0; tries < 4; tries++) await allocateWith(cluster, "picky", { MAP: "missing", MODE: "duel" });
+  await eventually(async () => expect(await rollout()).toMatchObject({ phase: "Complete", stableRevision: 2 }));
+  expect((await rollout())?.matches?.failing).toBeUndefined();
+  await eventually(async () => expect((await cluster.tryStadion("status")).out).toContain("values of MAP, MODE"));
+  expect((await cluster.tryStadion("status")).out).not.toContain("rollout undo");
+  expect((await cluster.tryStadion("rollout undo picky")).err).toContain("launch parameter MODE");
   await cluster.stadion("delete fleet picky");
-});
+}, 150_000);
 
 test.concurrent.each(["crashes", "crashes-later", "never-pings"])(
   "a release of a build that %s is Blocked, and the old one keeps serving",

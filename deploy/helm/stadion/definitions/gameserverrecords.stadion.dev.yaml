@@ -103,6 +103,11 @@ spec:
                   additionalProperties:
                     type: string
                   description: The labels that were not in its template, such as its allocation's.
+                parameters:
+                  type: array
+                  items:
+                    type: string
+                  description: If its game had not loaded, the names of the launch parameters that differed from their defaults.
                 exitCode:
                   type: integer
                   format: int32

@@ -6,10 +6,10 @@ import type { Pod } from "#api/core/pod.ts";
 import { lastRunOutput } from "#api/core/supervision.ts";
 import { type EndReason, isFailure, matchEndedBy } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
-import { disruptionTarget } from "#rules/endings/classify.ts";
+import { disruptionTarget, suspectedParameters } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, signalOf } from "#rules/endings/game-exit.ts";
 import { templateHash } from "#rules/fleet/rollout.ts";
-import { hasFailedToStop, runOf } from "#rules/gameserver/reuse.ts";
+import { endedBetweenRuns, runOf } from "#rules/gameserver/reuse.ts";
 import { describeObstacle, obstacleOf } from "#rules/gameserver/why-not-ready.ts";
 import { readMatch } from "#rules/match/read.ts";
 
@@ -44,10 +44,12 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
   const exited = Date.parse(gameExit(server, pod)?.finishedAt ?? "");
   const endedAt = now - exited > 5000 && exited > 0 ? exited : now;
   const matchSeconds = inMatch && started ? { allocated: Math.max(0, Math.round((endedAt - started) / 1000)) } : {};
+  const parameters = suspectedParameters(server).map(([parameter]) => parameter);
   return {
+    ...(parameters.length > 0 && { parameters }),
     gameServerName: name,
     gameServerUID: uid,
-    run: server.spec.reuse && runOf(server) - (hasFailedToStop(server) ? 1 : 0),
+    run: server.spec.reuse && runOf(server) - (endedBetweenRuns(server) ? 1 : 0),
     fleetName: labels?.[FLEET_LABEL] || undefined,
     gameServerSetName: labels?.[GAMESERVERSET_LABEL],
     revision: set && revisionOf(set, fleet),

@@ -18,7 +18,7 @@ import {
   unusedMatch,
 } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, previousExit } from "#rules/endings/game-exit.ts";
-import { hasFailedToStop, runOf } from "#rules/gameserver/reuse.ts";
+import { endedBetweenRuns, runOf } from "#rules/gameserver/reuse.ts";
 import { inRunOf } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -193,7 +193,7 @@ export class EndingTracker implements Runnable {
       set: informers.gameServerSets.lister.get(`${namespace}/${labels?.[GAMESERVERSET_LABEL]}`),
       fleet: informers.fleets.lister.get(`${namespace}/${labels?.[FLEET_LABEL]}`),
       stateSeconds: before && timing && this.#timer.stop(timing, before),
-      runLabels: timing && hasFailedToStop(server) ? this.#lastLabels.get(timing) : undefined,
+      runLabels: timing && endedBetweenRuns(server) ? this.#lastLabels.get(timing) : undefined,
       now: clock.now(),
     };
   }
@@ -309,7 +309,7 @@ function verdictOf(moment: Moment, around: Surroundings): Verdict {
   return {
     ending: describeEnding({ ...moment, reason, pod }),
     exit: gameExit(server, pod) ?? (hasCrashed ? previousExit(server, pod) : undefined),
-    isOrderly: hasFailedToStop(server) || isOrderlyStop(reason, before ?? server),
+    isOrderly: endedBetweenRuns(server) || isOrderlyStop(reason, before ?? server),
     hasPod: pod !== undefined,
   };
 }
