@@ -62,6 +62,7 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 		body, e := c.tryEndpoints(ctx)
 		if body != nil {
 			c.client.budget.earn()
+			c.reportDelivery(ctx, body, e)
 			return body, e, nil
 		}
 		if c.isOver {
@@ -82,6 +83,21 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 		}
 	}
 	return nil, nil, withContext(ctx, &Error{Kind: ErrUnavailable, Message: "the deadline passed before any attempt"})
+}
+
+// reportDelivery tells the allocator which of the match's servers the players get after a failover.
+// If that fails, a confirmation keeps them all.
+func (c *call) reportDelivery(ctx context.Context, body *responseBody, e *endpoint) {
+	c.resolve(e)
+	if !c.isMatch || c.confirms != "" || len(c.unknown) == 0 || !e.has("current-server") {
+		return
+	}
+	annotations := body.Metadata.Annotations
+	mark := encode(map[string]any{
+		"namespace": c.body["namespace"], "matchId": annotations["match"], "gameServerName": body.GameServerName,
+		"matchUid": annotations["stadion.dev/match-id"], "generation": 2*len(c.replaces) + 1,
+	})
+	e.send(ctx, mark, "/matches/mark", "", max(time.Millisecond, min(firstAttempt/2, c.remaining())))
 }
 
 // isCanceled ignores the context's deadline, because the call ends by then with an error that says more.
@@ -200,6 +216,7 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 		case body != nil && !body.Ended && !slices.Contains(c.replaces, body.GameServerName):
 			return body, nil
 		case body != nil:
+			// Only an allocator of 0.4.0 or earlier returns an ended or lost server for a match.
 			c.resolve(e)
 			switch {
 			case !slices.Contains(c.replaces, body.GameServerName):
@@ -287,6 +304,9 @@ func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wa
 // header lets the allocator count the call once, and only when it has ended.
 func (c *call) header(wait time.Duration) string {
 	header := digest(c.identity)
+	if c.isMatch && len(c.unknown) > 0 {
+		header += fmt.Sprintf(";retry=%d", (c.timeout-c.remaining()).Milliseconds()+1)
+	}
 	if c.hasNextCluster {
 		return header + ";next=url"
 	}

@@ -98,6 +98,7 @@ func (c *Client) Allocate(ctx context.Context, request Request) (*Allocation, er
 	if !sameCluster && (last.isUnknown || len(p.replaces) == 0) {
 		call.earlier = last.endpoints
 	}
+	call.startAtHome(ctx, request)
 	body, source, err := call.run(ctx)
 	if err != nil {
 		if trail := call.trail; p.isMatch && len(trail.endpoints) > 0 {

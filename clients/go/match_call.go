@@ -1,6 +1,7 @@
 package allocator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,6 +15,10 @@ type question struct {
 	endpoints []*endpoint
 	// isExact says that only one cluster can have the match, and hasOthers that the caller has other clusters to go on with.
 	sameCluster, isExact, hasOthers bool
+	// withGeneration replaces body at the endpoints that know generations.
+	withGeneration []byte
+	// deadline is zero for that of the context or the client.
+	deadline time.Time
 }
 
 type answer struct {
@@ -41,17 +46,18 @@ func (a *answer) rank() int {
 }
 
 func (c *Client) ask(ctx context.Context, q question) (*answer, error) {
-	deadline, open, errors := c.deadline(ctx, 0), slices.Clone(q.endpoints), map[*endpoint]*Error{}
+	deadline, open, errors := cmp.Or(q.deadline, c.deadline(ctx, 0)), slices.Clone(q.endpoints), map[*endpoint]*Error{}
 	isFair := time.Until(deadline) >= fairTimeout
 	var best *answer
-	for round := 0; len(open) > 0 && best.rank() != rankRunning; round++ {
+	isDone := func() bool { return best.rank() == rankRunning && q.method != "confirm" && q.method != "end" }
+	for round := 0; len(open) > 0 && !isDone(); round++ {
 		if round > 0 && !c.budget.pause(ctx, round, open, errors, deadline) {
 			break
 		}
 		queue := preferring(open, func(e *endpoint) bool { return !e.isDown() })
 		for i, e := range queue {
 			if e.isDown() {
-				if e.recheck(); best.rank() == rankRunning {
+				if e.recheck(); isDone() {
 					continue
 				}
 			}
@@ -74,8 +80,8 @@ func (c *Client) ask(ctx context.Context, q question) (*answer, error) {
 				if q.sameCluster || (q.isExact && a.rank() > rankUnknown) {
 					return a, nil
 				}
-				// A replacement may run beside a lost server in another cluster, so the newest wins.
-				if best == nil || a.rank() > best.rank() || (a.rank() == best.rank() && parseTime(a.StartedAt).After(parseTime(best.StartedAt))) {
+				// A replacement may run beside a lost server in another cluster, so the highest generation wins.
+				if best == nil || cmp.Or(a.rank()-best.rank(), a.Generation-best.Generation, parseTime(a.StartedAt).Compare(parseTime(best.StartedAt))) > 0 {
 					best = a
 				}
 			case isCanceled(ctx), err.is(ErrServerEnded) && (q.sameCluster || q.isExact), err.is(ErrMatchNotFound) && q.sameCluster:
@@ -83,6 +89,11 @@ func (c *Client) ask(ctx context.Context, q question) (*answer, error) {
 			case hasFailed && err.Reason == "" && isFair: // With a reason, the failure is behind the allocator.
 				e.markDown(started)
 			}
+		}
+	}
+	for e, err := range errors {
+		if best.rank() == rankRunning && err != nil && (err.is(ErrServerEnded) || err.Reason == "UNSUPPORTED") {
+			delete(errors, e)
 		}
 	}
 	first := func(kinds ...error) *Error {
@@ -95,7 +106,7 @@ func (c *Client) ask(ctx context.Context, q question) (*answer, error) {
 		}
 		return nil
 	}
-	if doubt := first(doubts...); doubt != nil && best.rank() != rankRunning {
+	if doubt := first(doubts...); doubt != nil && !isDone() {
 		return nil, withContext(ctx, doubt)
 	} else if best != nil {
 		return best, nil
@@ -114,6 +125,9 @@ func (q question) send(ctx context.Context, e *endpoint, limit time.Duration) (*
 			return nil, refusal
 		}
 	}
+	if q.withGeneration != nil && e.has("current-server") {
+		q.body = q.withGeneration
+	}
 	r, failure := e.send(ctx, q.body, "/matches/"+q.method, "", time.Until(end))
 	kind := ErrUnavailable
 	if (failure == nil || failure.wasConnected) && (q.method == "confirm" || q.method == "end") {
@@ -126,7 +140,7 @@ func (q question) send(ctx context.Context, e *endpoint, limit time.Duration) (*
 		return nil, e.error(kind, failure.message)
 	}
 	// Without one of these fields, the response is not the allocator's.
-	if b := &r.body; r.status == 200 && (b.GameServerName != "" || b.Result != "" || b.Matches != nil) {
+	if b := &r.body; r.status == 200 && (b.GameServerName != "" || b.State != "" || b.Result != "" || b.Matches != nil) {
 		return &answer{b, e.url}, nil
 	}
 	if r.status != 200 && !e.has("matches") {

@@ -146,10 +146,22 @@ func (c *Client) askAbout(ctx context.Context, method string, m MatchName) (*ans
 		return nil, invalid("with several clusters, ending a match by its ID needs its Fleet")
 	}
 	q.endpoints = preferring(q.endpoints, func(e *endpoint) bool { return e.url == m.Endpoint })
-	q.body = encode(map[string]string{
+	q.isExact = q.isExact || m.Name != ""
+	fields := map[string]any{
 		"namespace": cmp.Or(m.Namespace, c.namespace), "fleet": m.Fleet, "matchId": m.MatchID, "world": m.World,
 		"region": m.Region, "gameServerName": m.Name, "matchUid": m.MatchUID,
-	})
+	}
+	q.body = encode(fields)
+	if method == "confirm" && !q.sameCluster && !q.isExact && len(q.endpoints) > 1 {
+		// Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.
+		q.deadline = c.deadline(ctx, 0)
+		lookup := q
+		lookup.method, lookup.hasOthers, lookup.deadline = "resolve", true, time.Now().Add(min(time.Until(q.deadline)/3, firstAttempt))
+		if found, err := c.ask(ctx, lookup); err == nil && found.Generation > 0 {
+			fields["generation"] = found.Generation
+			q.withGeneration = encode(fields)
+		}
+	}
 	return c.ask(ctx, q)
 }
 

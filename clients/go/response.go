@@ -79,6 +79,7 @@ type responseBody struct {
 	Result                                 EndResult
 	Matches                                []responseBody
 	NextPageToken                          string
+	Generation                             int
 	Unreachable                            []string
 
 	Code    int

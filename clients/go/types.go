@@ -13,7 +13,7 @@ type Request struct {
 	Selectors []Selector
 	// Namespace defaults to the client's.
 	Namespace string
-	// MatchID is any text, unique to the match. For 10 minutes, a repeat of the call gets the same server, and a different request is refused.
+	// MatchID is any text, unique to the match. While it runs, a repeat of the call gets the same server, and a different request is refused.
 	MatchID string
 	// Replaces names a server that the players have lost. It is never the result, even if Stadion has not noticed its crash yet.
 	Replaces string

@@ -20,7 +20,7 @@ const PLAYERS_PER_MATCH = 2;
 
 type Reply = readonly [status: number, body: object];
 
-const stadion = new AllocatorClient({ url: ALLOCATOR_URL, tokenFile: TOKEN_FILE, caFile: CA_FILE });
+const stadion = new AllocatorClient({ url: ALLOCATOR_URL.split(","), tokenFile: TOKEN_FILE, caFile: CA_FILE });
 let lobby = new Map<ServerResponse, string>();
 
 async function findServer(matchId: string, replaces: string[], players?: string[]): Promise<Reply> {

@@ -1,5 +1,7 @@
 /** Everything about a request that is not in its body. The listener makes it, and later steps can only narrow it. */
+
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
+import type { GameServerAllocationPolicy } from "#api/multicluster/gameserverallocationpolicy.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import { Refusal, SHUTTING_DOWN, statusFailure } from "./failure.ts";
@@ -12,7 +14,7 @@ export interface Timing {
   readonly deadline: Deadline;
 }
 
-/** From the header `Stadion-Call`. It affects only how the request is counted. */
+/** From the header `Stadion-Call`. */
 export interface CallHint {
   /** The same in every request of a matchmaker's call. */
   readonly id: string;
@@ -20,10 +22,14 @@ export interface CallHint {
   readonly next: "url" | "wait" | undefined;
   /** The call's previous request was refused as overloaded, possibly by another replica. */
   readonly followsOverload: boolean;
+  /** How long the call has run, if an earlier request of it may have taken a server. */
+  readonly retryMs?: number;
 }
 
 export interface Caller {
   readonly hint?: CallHint | undefined;
+  /** The same for each server that a request with `loadSeconds` tries. */
+  readonly loadId?: string;
   /** The namespaces that policies may send the request to. Absent if the caller has no limit. */
   readonly namespaces?: readonly string[] | undefined;
   /** The request and its response pass through the API server, which does not deduct that time from the timeout. */
@@ -48,6 +54,10 @@ export interface Call extends Timing {
   readonly mayBePinned?: boolean;
   /** A dry run that looks for a named match. Nobody reads why it finds none. */
   readonly isSearch?: boolean;
+  /** An allocator chose the key for the request's match ID, and chooses another if this key's server no longer counts. */
+  readonly followsMatch?: boolean;
+  /** Where the match's current server is. Without a policy, that is the request's own namespace. */
+  readonly home?: { readonly policy?: GameServerAllocationPolicy } | undefined;
 }
 
 export interface CallSource {

@@ -62,7 +62,9 @@ export function chain(steps: readonly Step[], last: Allocate): Allocate {
       let isInDoubt = false;
       const watched: Allocate = async (request, call) => {
         const outcome = await next(request, call);
-        isInDoubt ||= outcome.type !== "refused" && !call.dryRun;
+        const mayHaveTaken =
+          outcome.type === "allocated" ? !outcome.response.status?.ended : outcome.type === "unknown";
+        isInDoubt ||= mayHaveTaken && !call.dryRun;
         return outcome;
       };
       const outcome = await step(request, call, watched).catch(outcomeOfError);

@@ -1,4 +1,5 @@
 /** The steps of every allocation request, in order. docs/allocation-path.md follows a request through them. */
+
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import { convertSelectors, defaultAllocation } from "#api/allocation/defaults.ts";
 import { GROUP } from "#api/allocation/gameserverallocation.ts";
@@ -10,8 +11,10 @@ import { limitRequests, type RequestLimitOptions } from "./admit/request-limits.
 import type { RestorePause } from "./admit/restore-pause.ts";
 import { awaitingLoad } from "./matches/await-load.ts";
 import type { FindPlaces } from "./matches/clusters.ts";
+import { currentServer } from "./matches/current-server.ts";
 import { type MatchServiceOptions, matchService } from "./matches/match-service.ts";
 import { matchesOnDemand, type OnDemandOptions } from "./matches/on-demand.ts";
+import { restoreKey } from "./matches/restore-key.ts";
 import type { ServeMatches } from "./matches/service.ts";
 import { type Allocate, chain, type Step } from "./outcome.ts";
 import { Observer, type ObserverOptions } from "./report/observe.ts";
@@ -64,12 +67,17 @@ export function pipelineToEngine(
   const observer = new Observer(options);
   const clusters = multiCluster(engine.keys, options);
   const names = new UnknownNames(options);
+  const matches = matchService({ ...options, policies: clusters.monitor, restores });
   const steps = [
     ...entrySteps(observer, options),
+    // For a match ID, chooses the key of its current server or of a replacement.
+    currentServer(matches.placesOf),
     // Tries the clusters that policies name. For this cluster it calls the remaining steps, possibly more than once.
     clusters.route,
     // Refuses a request for a while after an etcd restore.
     ...(restores ? [restores.refuse] : []),
+    // Restores the expired key of a match that still runs.
+    restoreKey(matches.index, engine.keys),
     // Refuses launch parameters that no server's template takes.
     names.checkParameters,
     // If no server matched, looks for a misspelled fleet or namespace.
@@ -77,7 +85,6 @@ export function pipelineToEngine(
   ];
   // The engine selects a server or waits for one, waits for admission, records the keys and updates the server.
   const allocate = chain(steps, engine.allocate);
-  const matches = matchService({ ...options, policies: clusters.monitor, restores });
   return {
     allocate: options.isProcessor ? allocate : forCaller(allocate, observer, matches.placesOf, options),
     matches: matches.serve,

@@ -19,7 +19,7 @@ export interface TokenOptions {
   /** Where the token may allocate. Default: `["default"]`. */
   readonly namespaces?: readonly string[];
   /** What it may do with matches, besides allocating and confirming them. Default: nothing. */
-  readonly permissions?: readonly ("read" | "end")[];
+  readonly permissions?: readonly ("read" | "end" | "read-only")[];
   /** Default: it does not expire. */
   readonly expiresInSeconds?: number;
 }
@@ -40,7 +40,7 @@ export interface AllocateOptions {
   readonly namespace?: string;
   /** The `spec` of a GameServerAllocation: selectors, metadata, counter and list actions, and so on. */
   readonly spec?: object;
-  /** Names the match, as in the clients. Repeating the request within 10 minutes returns the same server. */
+  /** Names the match, as in the clients. Repeating the request while it runs returns the same server. */
   readonly matchId?: string;
   /** Like `matchId`, but is sent unchanged and sets no label. */
   readonly idempotencyKey?: string;

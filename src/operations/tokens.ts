@@ -1,7 +1,6 @@
 /** Creates and copies the bearer tokens of the allocator service. */
 import { randomBytes } from "node:crypto";
-import type { Permission } from "#api/allocation/permissions.ts";
-import { ALLOCATORTOKENS, type AllocatorToken, TOKEN_PREFIX } from "#api/allocation/token.ts";
+import { ALLOCATORTOKENS, type AllocatorToken, TOKEN_PREFIX, type TokenPermission } from "#api/allocation/token.ts";
 import { isAlreadyExists, unlessDeleted } from "#api/meta/status.ts";
 import { timeText } from "#api/meta/time.ts";
 import type { Client, Writer } from "#kube/client.ts";
@@ -14,7 +13,7 @@ export async function createToken(
   name: string,
   namespaces: readonly string[],
   expiresAt?: number,
-  permissions: readonly Permission[] = [],
+  permissions: readonly TokenPermission[] = [],
 ): Promise<string> {
   const token = TOKEN_PREFIX + randomBytes(32).toString("hex");
   const { group, version, kind } = ALLOCATORTOKENS;
@@ -52,7 +51,7 @@ export async function copyToken(
 }
 
 /** The definition of an earlier release drops the field without a word. */
-function checkPermissions({ metadata, spec }: AllocatorToken, wanted: readonly Permission[] = []): void {
+function checkPermissions({ metadata, spec }: AllocatorToken, wanted: readonly TokenPermission[] = []): void {
   if (wanted.length > 0 && !spec.permissions)
     throw new StadionError(
       "Refused",

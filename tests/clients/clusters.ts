@@ -1,4 +1,5 @@
 /** Real allocators on in-process API servers, for the clients to call. Each ends with its test. */
+
 import { expect, onTestFinished } from "vitest";
 import { outcomeOfError } from "#allocation/outcome.ts";
 import type { AllocatorServiceOptions } from "#allocation/serve/allocator-service.ts";
@@ -6,6 +7,7 @@ import { TokenStore } from "#allocation/serve/token-store.ts";
 import type { GameServer, GameServerStatus } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { parseClientPermissions } from "#api/allocation/permissions.ts";
+import type { TokenPermission } from "#api/allocation/token.ts";
 import { SECRETS } from "#api/core/resources.ts";
 import { GAMESERVERALLOCATIONPOLICIES } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { listAll } from "#kube/list-all.ts";
@@ -96,8 +98,10 @@ export class Cluster {
   }
 
   /** Creates a token for the namespace `default`. `tokens` is the service's option. */
-  async acceptToken(): Promise<{ readonly token: string; readonly tokens: { readonly store: TokenStore } }> {
-    const token = await createToken(this.api.client, "matchmaker", [namespace]);
+  async acceptToken(
+    ...permissions: TokenPermission[]
+  ): Promise<{ readonly token: string; readonly tokens: { readonly store: TokenStore } }> {
+    const token = await createToken(this.api.client, "matchmaker", [namespace], undefined, permissions);
     const store = new TokenStore(this.api.client, { clock, log });
     runDuringTest(store);
     await store.ready();

@@ -22,7 +22,7 @@ interface Post {
 
 const STADION_HEADERS = ["stadion-features", "stadion-reason", "retry-after"];
 const STADION_FIELDS = ["idempotencyKey", "waitSeconds", "claimTimeoutSeconds", "exclusiveKey", "confirm"];
-const FEATURES_AFTER_030 = ["exclude", "world-region", "matches", "load", "parameters"];
+const FEATURES_AFTER_030 = ["exclude", "world-region", "matches", "load", "parameters", "current-server"];
 
 export class FaultProxy {
   /** For the next POST requests, one each. */
@@ -79,7 +79,8 @@ export class FaultProxy {
     let body = await text(incoming);
     if (this.#stale.has(socket)) return void socket.resetAndDestroy();
     let fault: Fault | undefined;
-    if (method === "POST") {
+    // A lookup changes nothing, like a probe.
+    if (method === "POST" && url !== "/matches/resolve") {
       const timeoutMs = Number(/^(\d+)m$/.exec(String(incoming.headers["grpc-timeout"]))?.[1]);
       const call = String(incoming.headers["stadion-call"] ?? "");
       this.posts.push({ body: JSON.parse(body), url, timeoutMs, call, at: performance.now() });

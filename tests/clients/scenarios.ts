@@ -1,10 +1,12 @@
 /** The one table of scenarios that every client passes. */
+
 import { afterAll, beforeAll, onTestFinished, test } from "vitest";
 import { BUILD_TIMEOUT_MS, type Command } from "#tests/conformance/workspace.ts";
 import type { ClientOptions } from "../../clients/node/src/index.ts";
 import { type Client, Driver } from "./driver.ts";
 import { CALLS } from "./scenarios/calls.ts";
 import { CREDENTIALS } from "./scenarios/credentials.ts";
+import { CURRENT_SERVER } from "./scenarios/current-server.ts";
 import { FAILURES, SLOW_FAILURES } from "./scenarios/failures.ts";
 import { LOADS, SLOW_LOADS } from "./scenarios/loads.ts";
 import { MATCH_CALLS } from "./scenarios/match-calls.ts";
@@ -33,6 +35,7 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     ...MATCH_CALLS,
     ...LOADS,
     ...REPLACEMENTS,
+    ...CURRENT_SERVER,
     ...WORLDS,
     ...FAILURES,
     ...CREDENTIALS,

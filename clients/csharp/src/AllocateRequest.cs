@@ -14,7 +14,7 @@ public sealed record AllocateRequest
     /// <summary>Default: the client's.</summary>
     public string? Namespace { get; init; }
 
-    /// <summary>Any text, unique to the match. For 10 minutes, a repeat of the call gets the same server, and a different request is refused.</summary>
+    /// <summary>Any text, unique to the match. While it runs, a repeat of the call gets the same server, and a different request is refused.</summary>
     public string? MatchId { get; init; }
 
     /// <summary>The names of all servers that the players have lost. None is the result, even if Stadion has not noticed its crash yet.</summary>

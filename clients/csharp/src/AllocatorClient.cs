@@ -113,7 +113,9 @@ public sealed class AllocatorClient : IDisposable
             string? pageToken = null;
             do
             {
-                var filter = new { @namespace, request.Fleet, request.Region, labels, request.IncludeValues, request.PageSize, pageToken };
+                var filter = Json.Object(
+                    ("namespace", @namespace), ("fleet", request.Fleet), ("region", request.Region), ("labels", Json.ToNode(labels)),
+                    ("includeValues", request.IncludeValues), ("pageSize", request.PageSize), ("pageToken", pageToken));
                 (Body Body, Endpoint Endpoint) page;
                 try
                 {
@@ -162,8 +164,10 @@ public sealed class AllocatorClient : IDisposable
         var isAmbiguous = !sameCluster && allowed.Length > 1 && !isExact && matchId is not null && fleet is null;
         Check(method != "end" || !isAmbiguous, "with several clusters, ending a match by its ID needs its Fleet");
         var context = Context([.. allowed.OrderBy(each => each.Url != match.Endpoint)], sameCluster, timeout, cancellationToken);
-        var request = new { @namespace, fleet, matchId, world, region, GameServerName = match.Name, match.MatchUid };
-        return await new MatchCall(method, request, context) { IsExact = isExact }.RunAsync().ConfigureAwait(false);
+        var request = Json.Object(
+            ("namespace", @namespace), ("fleet", fleet), ("matchId", matchId), ("world", world), ("region", region),
+            ("gameServerName", match.Name), ("matchUid", match.MatchUid));
+        return await new MatchCall(method, request, context) { IsExact = isExact || match.Name is not null }.RunAsync().ConfigureAwait(false);
     }
 
     private CallContext Context(Endpoint[] allowed, bool sameCluster, TimeSpan? timeout, CancellationToken cancellationToken, double extraMs = 0)

@@ -5,7 +5,8 @@ namespace Stadion.Client;
 /// <summary>An allocation, a response of the match service, or an error's status.</summary>
 internal sealed record Body
 {
-    public string GameServerName { get; init; } = "";
+    /// <summary>A generated serializer would set an init-only property to null if the field is missing.</summary>
+    public string GameServerName { get; set; } = "";
     public string? Address { get; init; }
     public PortBody[]? Ports { get; init; }
     public ServerAddress[]? Addresses { get; init; }
@@ -26,6 +27,7 @@ internal sealed record Body
     public string? MatchUid { get; init; }
     public Dictionary<string, string>? Labels { get; init; }
     public Dictionary<string, string>? Annotations { get; init; }
+    public int Generation { get; init; }
     public bool Shared { get; init; }
     public bool Draining { get; init; }
     public string? StartedAt { get; init; }

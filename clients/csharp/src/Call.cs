@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using static Stadion.Client.RetryBudget;
 
@@ -24,6 +23,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private const double MinLoadMs = 1000;
     /// <summary>Left for the allocation after a wait.</summary>
     private const double AfterWaitMs = 500;
+    private const double LookupMs = 500;
     private const double MaxWaitSeconds = 50;
     private const double MaxTurnSeconds = 8;
     /// <summary>Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.</summary>
@@ -61,15 +61,61 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     public async Task<Result> RunAsync()
     {
         if (plan.Replaces.Count > 0) ChangeKey(string.Join(',', plan.Replaces));
+        if (plan.Lookup is not null && !context.SameCluster) await StartAtHomeAsync().ConfigureAwait(false);
         for (; open.Count > 0; round++)
         {
             if (round > 0 && !await PauseAsync().ConfigureAwait(false)) break;
             if (await TryEndpointsAsync().ConfigureAwait(false) is not { } result) continue;
             context.Budget.Earn();
+            await ReportDeliveryAsync(result.Body, result.Endpoint).ConfigureAwait(false);
             return result;
         }
         var ranked = Precedence.SelectMany(kind => errors.Values.Where(kind.IsInstanceOfType));
         throw unknown.Select(each => each.Error).Concat(ranked).FirstOrDefault() ?? new UnavailableException("the deadline passed before any attempt");
+    }
+
+    /// <summary>Among separate clusters, finds the one that runs the match which a request names.</summary>
+    private async Task StartAtHomeAsync()
+    {
+        (Endpoint? home, var highest) = (null, 0);
+        foreach (var endpoint in Enumerable.Reverse(open).Where(each => !each.IsDown && (!each.HasKeys || each.Has("current-server"))))
+        {
+            // The first gets the request anyway.
+            if ((endpoint == open[0] && home is null) || RemainingMs < 4 * LookupMs) break;
+            var started = Clock.NowMs;
+            try
+            {
+                var response = await endpoint.SendAsync(new(LookupMs, "/matches/resolve", plan.Lookup), context.Cancellation).ConfigureAwait(false);
+                if (response.Body is { State: MatchState.Running } body && body.Generation >= highest) (home, highest) = (endpoint, body.Generation);
+            }
+            catch (TransportException)
+            {
+                endpoint.MarkDown(started);
+            }
+        }
+        if (home is not null && open.Remove(home)) open.Insert(0, home);
+    }
+
+    /// <summary>After a failover, tells the allocator which of the match's servers the players get.</summary>
+    private async Task ReportDeliveryAsync(Body body, Endpoint endpoint)
+    {
+        Resolve(endpoint);
+        if (!plan.IsMatch || plan.Confirms is not null || unknown.Count == 0 || !endpoint.Has("current-server")) return;
+        var mark = Json.Object(
+            ("namespace", JsonNode.Parse(plan.Body)!["namespace"]!.DeepClone()),
+            ("matchId", body.Metadata?.Annotations?.GetValueOrDefault("match")),
+            ("gameServerName", body.GameServerName),
+            ("matchUid", body.Metadata?.Annotations?.GetValueOrDefault("stadion.dev/match-id")),
+            ("generation", 2 * plan.Replaces.Count + 1));
+        try
+        {
+            var exchange = new Exchange(Math.Clamp(RemainingMs, 1, FirstAttemptMs / 2), "/matches/mark", mark.ToJsonString());
+            await endpoint.SendAsync(exchange, context.Cancellation).ConfigureAwait(false);
+        }
+        catch (TransportException)
+        {
+            // A confirmation then keeps all of the match's servers.
+        }
     }
 
     private async Task<Result?> TryEndpointsAsync()
@@ -137,6 +183,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
                 case Body body:
                     var isLost = plan.Replaces.Contains(body.GameServerName);
                     if (!body.Ended && !isLost) return body;
+                    // Only an allocator of 0.4.0 or earlier returns an ended or lost server for a match.
                     Resolve(endpoint);
                     if (!isLost) ChangeKey(body.GameServerName);
                     else if (plan.ReadyBody is not null && !IsReadyOnly) key += ReadyOnly;
@@ -185,7 +232,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private async Task<object> PostAsync(Endpoint endpoint, bool hasKeys, bool canExclude, int waitSeconds, double limitMs)
     {
         var body = JsonNode.Parse((IsReadyOnly ? plan.ReadyBody : null) ?? plan.Body)!;
-        if (plan.Replaces.Count > 0 && canExclude) body["excludeServers"] = JsonSerializer.SerializeToNode(plan.Replaces);
+        if (plan.Replaces.Count > 0 && canExclude) body["excludeServers"] = Json.ToNode(plan.Replaces);
         if (hasKeys && !plan.IsDryRun) body["idempotencyKey"] = key;
         if (waitSeconds > 0) body["waitSeconds"] = waitSeconds;
         if (plan.Confirms is not null) body["confirm"] = true;
@@ -211,6 +258,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private string CallHeader(int waitSeconds)
     {
         var id = Plan.Digest(plan.Identity);
+        if (plan.IsMatch && unknown.Count > 0) id += $";retry={(long)(context.TimeoutMs - RemainingMs) + 1}";
         if (hasNextCluster) return $"{id};next=url";
         var waitsLater = Clock.NowMs + waitSeconds * 1000 < Math.Min(waitEnd, deadline - AfterWaitMs - plan.LoadMs - 1000);
         return id + (waitsLater ? ";next=wait" : "") + (wasOverloaded ? ";after=overload" : "");

@@ -1,9 +1,9 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Stadion.Client;
 
 /// <summary>One call of the match service. Every request is safe to repeat, so a call only has to combine what its clusters say.</summary>
-internal sealed class MatchCall(string method, object request, CallContext context)
+internal sealed class MatchCall(string method, JsonObject request, CallContext context)
 {
     /// <summary>A match is not called ended or unknown while a cluster that may have it has not said so.</summary>
     private static readonly Type[] Precedence =
@@ -16,7 +16,8 @@ internal sealed class MatchCall(string method, object request, CallContext conte
         typeof(InvalidRequestException),
     ];
 
-    private readonly string json = JsonSerializer.Serialize(request, Json.Options);
+    /// <summary>For a confirmation: the highest in any cluster.</summary>
+    private int generation;
 
     private enum Rank { Unknown, Ended, Running }
 
@@ -36,12 +37,14 @@ internal sealed class MatchCall(string method, object request, CallContext conte
         var errors = new Dictionary<Endpoint, AllocatorException>();
         (Body Body, Endpoint Endpoint)? best = null;
         bool IsFound() => best is { } answer && RankOf(answer.Body) == Rank.Running;
-        for (var round = 0; open.Count > 0 && !IsFound(); round++)
+        bool IsDone() => IsFound() && !IsWrite;
+        if (method == "confirm" && !sameCluster && !IsExact && open.Count > 1) generation = await ResolveAsync().ConfigureAwait(false);
+        for (var round = 0; open.Count > 0 && !IsDone(); round++)
         {
             if (round > 0 && !await budget.PauseAsync(round, open.Select(errors.GetValueOrDefault), deadline, cancellation).ConfigureAwait(false)) break;
             foreach (var endpoint in endpoints) _ = endpoint.RecheckAsync();
             var queue = open.OrderBy(each => each.IsDown).ToList();
-            foreach (var endpoint in queue.Where(each => !(IsFound() && each.IsDown)))
+            foreach (var endpoint in queue.Where(each => !(IsDone() && each.IsDown)))
             {
                 var started = Clock.NowMs;
                 var remainingMs = Math.Max(1, deadline - started);
@@ -65,9 +68,24 @@ internal sealed class MatchCall(string method, object request, CallContext conte
                 if (!open.Contains(endpoint) || errors.GetValueOrDefault(endpoint) is not OutcomeUnknownException) errors[endpoint] = error;
             }
         }
-        var doubt = Precedence.SelectMany(kind => errors.Values.Where(kind.IsInstanceOfType)).FirstOrDefault(each => each.Reason != "UNKNOWN_REGION");
-        if (best is { } found && (IsFound() || doubt is null)) return found;
+        var failures = errors.Values.Where(each => !(IsFound() && (each is ServerEndedException || each.Reason == "UNSUPPORTED")));
+        var doubt = Precedence.SelectMany(kind => failures.Where(kind.IsInstanceOfType)).FirstOrDefault(each => each.Reason != "UNKNOWN_REGION");
+        if (best is { } found && (IsDone() || doubt is null)) return found;
         throw doubt ?? errors.Values.FirstOrDefault(each => each is MatchNotFoundException) ?? errors.Values.First();
+    }
+
+    /// <summary>Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.</summary>
+    private async Task<int> ResolveAsync()
+    {
+        try
+        {
+            var brief = context with { TimeoutMs = Math.Min(context.TimeoutMs / 3, Call.FirstAttemptMs) };
+            return (await new MatchCall("resolve", request, brief) { RetriesUnavailable = false }.RunAsync().ConfigureAwait(false)).Body.Generation;
+        }
+        catch (AllocatorException)
+        {
+            return 0;
+        }
     }
 
     /// <summary>Returns a Body or an AllocatorException.</summary>
@@ -77,6 +95,9 @@ internal sealed class MatchCall(string method, object request, CallContext conte
         if ((endpoint.IsDown || !endpoint.Has("matches"))
             && (await endpoint.ProbeAsync(end - Clock.NowMs, context.Cancellation).ConfigureAwait(false) ?? Refusal()) is { } unusable)
             return unusable;
+        var fields = request.DeepClone();
+        if (generation > 0 && endpoint.Has("current-server")) fields["generation"] = generation;
+        var json = fields.ToJsonString();
         for (var isRepeat = false; ; isRepeat = true)
         {
             try
@@ -99,7 +120,7 @@ internal sealed class MatchCall(string method, object request, CallContext conte
     /// <summary>Without this field, a response with the status 200 is not the allocator's.</summary>
     private bool IsAnswer(Body? body) => method switch
     {
-        "get" => body?.State is not null,
+        "get" or "resolve" => body?.State is not null,
         "list" => body?.Matches is not null,
         "end" => body?.Result is not null,
         _ => body?.GameServerName is { Length: > 0 },
@@ -112,6 +133,7 @@ internal sealed class MatchCall(string method, object request, CallContext conte
         _ => Rank.Running,
     };
 
-    /// <summary>A replacement may run beside a lost server in another cluster, so the newest wins.</summary>
-    private static bool IsBetter(Body a, Body b) => RankOf(a) == RankOf(b) ? Body.Time(a.StartedAt) > Body.Time(b.StartedAt) : RankOf(a) > RankOf(b);
+    /// <summary>A replacement may run beside a lost server in another cluster, so the highest generation wins.</summary>
+    private static bool IsBetter(Body a, Body b) =>
+        (RankOf(a), a.Generation, Body.Time(a.StartedAt)).CompareTo((RankOf(b), b.Generation, Body.Time(b.StartedAt))) > 0;
 }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using static Stadion.Client.InvalidRequestException;
 
@@ -33,40 +34,43 @@ internal sealed record Plan
             each with { Ms = each.Ms is >= 0 and < UnreachableMs ? Math.Round(Math.Abs(each.Ms.Value), MidpointRounding.AwayFromZero) : UnreachableMs });
         var tried = (request.Selectors is { Count: > 0 } given ? given : [new Selector()]).SelectMany<Selector, Selector>(each =>
             request.Backfill && each.GameServerState != GameServerState.Allocated ? [each with { GameServerState = GameServerState.Allocated }, each] : [each]);
-        var selectors = tried.Select(each => new
-        {
-            MatchLabels = With(each.MatchLabels, FleetLabel, fleet),
-            each.MatchExpressions,
-            GameServerState = each.GameServerState?.Name?.ToUpperInvariant(),
-            each.Counters,
-            each.Lists,
-        });
+        var selectors = tried.Select(each => Json.Object(
+            ("matchLabels", Json.ToNode(With(each.MatchLabels, FleetLabel, fleet))),
+            ("matchExpressions", Json.ToNode(each.MatchExpressions)),
+            ("gameServerState", each.GameServerState?.Name?.ToUpperInvariant()),
+            ("counters", Json.ToNode(each.Counters)),
+            ("lists", Json.ToNode(each.Lists))));
         IsMultiCluster = request.MultiCluster || policies is not null || request.Latencies?.Count > 0;
-        var body = Json.ToObject(new
-        {
-            Namespace = @namespace,
-            GameServerSelectors = selectors,
-            Metadata = new { Labels = With(request.Labels, MatchLabel, label), Annotations = With(request.Annotations, MatchLabel, matchId) },
-            request.Counters,
-            Lists = WithSeats(request),
-            request.Scheduling,
-            request.Priorities,
-            ClaimTimeoutSeconds = Seconds(request.ClaimTimeout),
-            LoadSeconds = request.Load > TimeSpan.Zero ? Seconds(request.Load) : null,
-            Parameters = request.Parameters?.Count > 0 ? request.Parameters : null,
-            ExclusiveKey = world,
-            MultiClusterSetting = IsMultiCluster ? new { Enabled = true, PolicySelector = policies, Latencies = latencies, request.MaxLatencyMs } : null,
-        });
+        var setting = Json.Object(
+            ("enabled", true), ("policySelector", Json.ToNode(policies)), ("latencies", Json.ToNode(latencies)), ("maxLatencyMs", request.MaxLatencyMs));
+        var metadata = Json.Object(
+            ("labels", Json.ToNode(With(request.Labels, MatchLabel, label))), ("annotations", Json.ToNode(With(request.Annotations, MatchLabel, matchId))));
+        var body = Json.Object(
+            ("namespace", @namespace),
+            ("gameServerSelectors", new JsonArray(selectors.ToArray<JsonNode?>())),
+            ("metadata", metadata),
+            ("counters", Json.ToNode(request.Counters)),
+            ("lists", WithSeats(request)),
+            ("scheduling", Json.ToNode(request.Scheduling)),
+            ("priorities", Json.ToNode(request.Priorities)),
+            ("claimTimeoutSeconds", Seconds(request.ClaimTimeout)),
+            ("loadSeconds", request.Load > TimeSpan.Zero ? Seconds(request.Load) : null),
+            ("parameters", request.Parameters?.Count > 0 ? Json.ToNode(request.Parameters) : null),
+            ("exclusiveKey", world),
+            ("multiClusterSetting", IsMultiCluster ? setting : null));
         Body = body.ToJsonString();
-        var ready = selectors.Where(each => each.GameServerState != "ALLOCATED");
-        body["gameServerSelectors"] = Json.ToObject(new { ready })["ready"]!.DeepClone();
-        ReadyBody = world is null && ready.Any() ? body.ToJsonString() : null;
+        var ready = selectors.Where(each => (string?)each["gameServerState"] != "ALLOCATED").ToArray<JsonNode?>();
+        body["gameServerSelectors"] = new JsonArray(ready);
+        ReadyBody = world is null && ready.Length > 0 ? body.ToJsonString() : null;
 
         // Players may come back to a world, and a replay would not admit them again.
         IsMatch = matchId is not null && world is null && !request.DryRun;
         Identity = IsMatch ? $"{@namespace}\n{fleet}\n{matchId}" : Guid.NewGuid().ToString();
         Key = Digest(Identity);
         (IsWorld, IsDryRun) = (world is not null, request.DryRun);
+        var first = request.Selectors is [var selector, ..] ? selector.MatchLabels : null;
+        if (!IsMultiCluster && !IsWorld && (matchId ?? first?.GetValueOrDefault(MatchLabel)) is { } id)
+            Lookup = Json.Object(("namespace", @namespace), ("fleet", fleet ?? first?.GetValueOrDefault(FleetLabel)), ("matchId", id)).ToJsonString();
         WaitMs = IsDryRun ? 0 : request.Wait.TotalMilliseconds;
         LoadMs = IsDryRun ? 0 : Math.Ceiling(request.Load.TotalSeconds) * 1000;
         (string Feature, bool IsUsed)[] uses =
@@ -88,6 +92,9 @@ internal sealed record Plan
 
     /// <summary>With only the selectors that cannot match a running server. A world has none, because a join ignores them.</summary>
     public string? ReadyBody { get; }
+
+    /// <summary>The match that the request names, unless the allocator looks for it in other clusters itself.</summary>
+    public string? Lookup { get; }
 
     /// <summary>Every key of the call is derived from this.</summary>
     public string Identity { get; }
@@ -124,16 +131,18 @@ internal sealed record Plan
         return copy;
     }
 
-    private static Dictionary<string, object>? WithSeats(AllocateRequest request)
+    private static JsonNode? WithSeats(AllocateRequest request)
     {
-        var lists = request.Lists?.ToDictionary(each => each.Key, each => (object)each.Value);
+        var lists = Json.ToNode(request.Lists);
         if (request.Seats is not { } seats) return lists;
         var action = request.Lists?.GetValueOrDefault(seats.List) ?? new();
         Check(seats.Players?.Count > 0, "Seats.Players must list at least one player");
         Check(seats.Hold > TimeSpan.Zero, $"Seats.Hold must be positive: {seats.Hold}");
         Check(action.AddValues is null, $"Seats adds to the list \"{seats.List}\", so Lists must not");
-        var held = Json.ToObject(action with { AddValues = seats.Players });
+        var held = Json.ToNode(action with { AddValues = seats.Players })!;
         held["holdSeconds"] = Seconds(seats.Hold);
-        return new(lists ?? []) { [seats.List] = held };
+        lists ??= new JsonObject();
+        lists[seats.List] = held;
+        return lists;
     }
 }

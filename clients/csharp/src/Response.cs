@@ -62,7 +62,7 @@ internal sealed class Response(int status, TimeSpan? retryAfter, string? feature
     {
         try
         {
-            return JsonSerializer.Deserialize<Body>(text, Json.Options);
+            return JsonSerializer.Deserialize(text, JsonTypes.Default.Body);
         }
         catch (JsonException)
         {

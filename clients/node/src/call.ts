@@ -1,4 +1,5 @@
 /** One call: which endpoint gets the next attempt, for how long, and when to give up. */
+
 import type { Endpoint } from "./endpoint.ts";
 import {
   AllocatorError,
@@ -10,6 +11,7 @@ import {
   ServerEndedError,
   UnavailableError,
 } from "./errors.ts";
+import { findHome, MIN_TIME_FOR_LOOKUP_MS } from "./find-home.ts";
 import { digest, type Plan } from "./request.ts";
 import { type Body, toError } from "./response.ts";
 import { MIN_RETRY_MS, type RetryBudget } from "./retry-budget.ts";
@@ -68,7 +70,7 @@ export class Call {
   readonly #deadline: number;
   #waitEnd: number;
   /** The endpoints that are worth another attempt. */
-  readonly #open: Set<Endpoint>;
+  #open: Set<Endpoint>;
   readonly #errors = new Map<Endpoint, AllocatorError>();
   /** Where a server may have been allocated: at an endpoint, or in a cluster behind one. */
   readonly #unknown = new Map<Endpoint | string, { error: OutcomeUnknownError; endpoint: Endpoint; key: string }>();
@@ -104,17 +106,39 @@ export class Call {
   }
 
   async run(): Promise<Result> {
+    await this.#startAtHome();
     for (; this.#open.size > 0; this.#round++) {
       if (this.#round > 0 && !(await this.#pause())) break;
       const result = await this.#tryEndpoints();
       if (!result) continue;
       this.#context.budget.earn();
+      await this.#reportDelivery(result);
       return result;
     }
     const errors = [...this.#errors.values()];
     const ranked = PRECEDENCE.flatMap((kind) => errors.filter((error) => error instanceof kind));
     const [unknown] = this.#unknown.values();
     throw unknown?.error ?? ranked[0] ?? new UnavailableError("the deadline passed before any attempt");
+  }
+
+  async #startAtHome(): Promise<void> {
+    const { sameCluster, timeoutMs, signal } = this.#context;
+    const { lookup } = this.#plan;
+    if (!lookup || sameCluster || this.#open.size < 2 || timeoutMs < MIN_TIME_FOR_LOOKUP_MS) return;
+    signal?.throwIfAborted();
+    const home = await findHome([...this.#open], lookup, signal);
+    if (home) this.#open = new Set([home, ...this.#open]);
+  }
+
+  /** After a failover, tells the allocator which of the match's servers the players get. If that fails, a confirmation keeps them all. */
+  async #reportDelivery({ body: { gameServerName, metadata }, endpoint }: Result): Promise<void> {
+    const { isMatch, confirms, names, replaces } = this.#plan;
+    this.#resolve(endpoint);
+    if (!isMatch || confirms || this.#unknown.size === 0 || !endpoint.hasGenerations) return;
+    const matchUid = metadata?.annotations?.["stadion.dev/match-id"];
+    const body = JSON.stringify({ ...names, gameServerName, matchUid, generation: 2 * replaces.length + 1 });
+    const limitMs = Math.max(1, Math.min(FIRST_ATTEMPT_MS / 2, this.#remainingMs));
+    await endpoint.send({ path: "/matches/mark", body, limitMs, signal: this.#context.signal });
   }
 
   get #remainingMs(): number {
@@ -196,6 +220,7 @@ export class Call {
           return new ServerEndedError("the server has ended", details);
         const isLost = replaces.includes(outcome.gameServerName ?? "");
         if (!outcome.ended && !isLost) return outcome;
+        // Only an allocator of 0.4.0 or earlier returns an ended or lost server for a match.
         this.#resolve(endpoint);
         if (!isLost) this.#changeKey(outcome.gameServerName ?? "");
         else if (readySelectors.length > 0 && !this.#key.endsWith(READY_ONLY)) this.#key += READY_ONLY;
@@ -273,7 +298,9 @@ export class Call {
 
   /** Lets the allocator count the call once, and only when it has ended. */
   #callHeader(waitSeconds: number): string {
-    const id = digest(this.#plan.identity);
+    const isRetry = this.#plan.isMatch && this.#unknown.size > 0;
+    const id =
+      digest(this.#plan.identity) + (isRetry ? `;retry=${Math.ceil(this.#context.timeoutMs - this.#remainingMs)}` : "");
     if (this.#hasNextCluster) return `${id};next=url`;
     const lastWait = Math.min(this.#waitEnd, this.#deadline - this.#afterWaitMs - 1000);
     const waitsLater = performance.now() + waitSeconds * 1000 < lastWait;

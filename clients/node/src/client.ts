@@ -3,7 +3,7 @@ import { Call, type CallContext, MAX_LOADS, type Trail } from "./call.ts";
 import { type CredentialOptions, Credentials } from "./credentials.ts";
 import { Endpoint } from "./endpoint.ts";
 import { AllocatorError, UnavailableError } from "./errors.ts";
-import { type Answer, askClusters, type Question } from "./match-call.ts";
+import { type Answer, askClusters, confirmCurrent, type Question } from "./match-call.ts";
 import { toListRequest, toMatch, toMatchRequest } from "./matches.ts";
 import { check, type Plan, refuseUnknown, toPlan } from "./request.ts";
 import { toAllocation } from "./response.ts";
@@ -179,7 +179,10 @@ export class AllocatorClient {
     const isAmbiguous = !sameCluster && allowed.length > 1 && !isExact && match.matchId && !match.fleet;
     check(method !== "end" || !isAmbiguous, "with several clusters, ending a match by its ID needs its fleet");
     const endpoints = [...new Set([...allowed.filter(({ url }) => url === match.endpoint), ...allowed])];
-    return askClusters({ method, body, isExact }, this.#context(endpoints, sameCluster, options));
+    const namesServer = isExact || Boolean(match.name);
+    const ask =
+      method === "confirm" && !sameCluster && !namesServer && endpoints.length > 1 ? confirmCurrent : askClusters;
+    return ask({ method, body, isExact: namesServer }, this.#context(endpoints, sameCluster, options));
   }
 
   #context(endpoints: readonly Endpoint[], sameCluster: boolean, options: CallOptions, extraMs = 0): CallContext {

@@ -15,10 +15,12 @@ import { type Body, toError } from "./response.ts";
 import { TransportError } from "./transport.ts";
 
 export interface Question {
-  readonly method: "get" | "list" | "confirm" | "end";
+  readonly method: "get" | "list" | "confirm" | "end" | "resolve";
   readonly body: object;
   /** Only one cluster can have the match. */
   readonly isExact?: boolean;
+  /** For a confirmation: the highest in any cluster. */
+  readonly generation?: number;
   /** False if the caller has other clusters to go on with. */
   readonly retriesUnavailable?: boolean;
 }
@@ -38,7 +40,7 @@ const PRECEDENCE = [
   InvalidRequestError,
 ];
 /** Without this field, a response with the status 200 is not the allocator's. */
-const PROOF = { get: "state", list: "matches", confirm: "gameServerName", end: "result" } as const;
+const PROOF = { get: "state", list: "matches", confirm: "gameServerName", end: "result", resolve: "state" } as const;
 
 const RANK = { unknown: 0, ended: 1, running: 2 };
 
@@ -47,12 +49,30 @@ function rankOf({ state, result }: Body): number {
   return state === "Ended" || result === "AlreadyEnded" ? RANK.ended : RANK.running;
 }
 
-/** A replacement may run beside a lost server in another cluster, so the newest wins. */
+/** A replacement may run beside a lost server in another cluster, so the highest generation wins. */
 const isBetter = (a: Body, b: Body): boolean =>
-  (rankOf(a) - rankOf(b) || Date.parse(a.startedAt ?? "") - Date.parse(b.startedAt ?? "")) > 0;
+  (rankOf(a) - rankOf(b) ||
+    (a.generation ?? 0) - (b.generation ?? 0) ||
+    Date.parse(a.startedAt ?? "") - Date.parse(b.startedAt ?? "")) > 0;
+
+const hasNoCurrent = (error: AllocatorError): boolean =>
+  error instanceof ServerEndedError || error.reason === "UNSUPPORTED";
 
 const isElsewhere = (error: AllocatorError): boolean =>
   error instanceof MatchNotFoundError || error.reason === "UNKNOWN_REGION";
+
+/** Separate clusters do not know each other's servers. Without the highest generation, each confirms its own. */
+export async function confirmCurrent(question: Question, context: CallContext): Promise<Answer> {
+  const deadline = performance.now() + context.timeoutMs;
+  const brief = { ...context, timeoutMs: Math.min(context.timeoutMs / 3, FIRST_ATTEMPT_MS) };
+  const found = await askClusters({ ...question, method: "resolve", retriesUnavailable: false }, brief).catch(
+    () => undefined,
+  );
+  return askClusters(
+    { ...question, generation: found?.body.generation },
+    { ...context, timeoutMs: deadline - performance.now() },
+  );
+}
 
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
 export async function askClusters(question: Question, context: CallContext): Promise<Answer> {
@@ -63,13 +83,15 @@ export async function askClusters(question: Question, context: CallContext): Pro
   const errors = new Map<Endpoint, AllocatorError>();
   let best: Answer | undefined;
   const isFound = () => best !== undefined && rankOf(best.body) === RANK.running;
-  for (let round = 0; open.size > 0 && !isFound(); round++) {
+  const needsAll = question.method === "confirm" || question.method === "end";
+  const isDone = () => isFound() && !needsAll;
+  for (let round = 0; open.size > 0 && !isDone(); round++) {
     const lastErrors = [...open].map((each) => errors.get(each));
     if (round > 0 && !(await budget.pause(round, lastErrors, deadline, signal))) break;
     for (const endpoint of endpoints) endpoint.recheck();
     const queue = [...open].sort((a, b) => Number(a.isDown) - Number(b.isDown));
     for (const endpoint of queue) {
-      if (isFound() && endpoint.isDown) continue;
+      if (isDone() && endpoint.isDown) continue;
       const started = performance.now();
       const remainingMs = Math.max(1, deadline - started);
       const isLastChance = endpoint === queue.at(-1) && round > 0;
@@ -96,15 +118,15 @@ export async function askClusters(question: Question, context: CallContext): Pro
       if (!open.has(endpoint) || !(errors.get(endpoint) instanceof OutcomeUnknownError)) errors.set(endpoint, outcome);
     }
   }
-  const all = [...errors.values()];
+  const all = [...errors.values()].filter((each) => !(isFound() && hasNoCurrent(each)));
   const [doubt] = PRECEDENCE.flatMap((kind) => all.filter((each) => each instanceof kind && !isElsewhere(each)));
-  if (best && (isFound() || !doubt)) return best;
+  if (best && (isDone() || !doubt)) return best;
   throw doubt ?? all.find((each) => each instanceof MatchNotFoundError) ?? all[0];
 }
 
 async function ask(
   endpoint: Endpoint,
-  { method, body }: Question,
+  { method, body, generation }: Question,
   limitMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Body | AllocatorError> {
@@ -117,7 +139,8 @@ async function ask(
     signal?.throwIfAborted();
     if (error || lacksService()) return error ?? refusal();
   }
-  const exchange = { path: `/matches/${method}`, body: JSON.stringify(body), signal };
+  const fields = generation && endpoint.hasGenerations ? { ...body, generation } : body;
+  const exchange = { path: `/matches/${method}`, body: JSON.stringify(fields), signal };
   const send = () => endpoint.send({ ...exchange, limitMs: Math.max(1, end - performance.now()) });
   let outcome = await send();
   const wasSent = !(outcome instanceof TransportError) || outcome.wasConnected;

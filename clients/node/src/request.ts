@@ -12,6 +12,8 @@ export interface Plan {
   readonly key: string;
   /** For the result. */
   readonly names: { readonly namespace: string; readonly matchId: string; readonly world: string };
+  /** The match that the request names, unless the allocator looks for it in other clusters itself. */
+  readonly lookup: object | undefined;
   /** Sorted, and without repeats. */
   readonly replaces: readonly string[];
   /** The selectors that cannot match a running server. A world has none, because a join ignores them. */
@@ -120,6 +122,7 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     identity,
     key: digest(identity),
     names: { namespace, matchId: matchId ?? "", world: world ?? "" },
+    lookup: lookupOf(request, namespace, isMultiCluster),
     replaces,
     readySelectors: world ? [] : copy.gameServerSelectors.filter((each) => each.gameServerState !== "ALLOCATED"),
     needs: Object.entries(uses).flatMap(([feature, isUsed]) => (isUsed ? [feature] : [])),
@@ -130,6 +133,17 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     isMultiCluster,
     isDryRun: dryRun,
   };
+}
+
+function lookupOf(
+  { fleet, matchId, selectors, world }: AllocateRequest,
+  namespace: string,
+  isMultiCluster: boolean,
+): object | undefined {
+  if (isMultiCluster || world) return undefined;
+  const labels = selectors?.[0]?.matchLabels;
+  const id = matchId ?? labels?.[MATCH];
+  return id ? { namespace, fleet: fleet ?? labels?.[FLEET_LABEL], matchId: id } : undefined;
 }
 
 const wholeMs = (ms: unknown): number => {

@@ -37,6 +37,7 @@ export interface Body extends Partial<MatchFields> {
   readonly nextPageToken?: string;
   readonly unreachable?: readonly string[];
   readonly result?: EndResult;
+  readonly generation?: number;
   readonly code?: number;
   readonly message?: string;
   readonly details?: readonly { domain?: string; reason?: string; metadata?: Record<string, string> }[];

@@ -55,7 +55,7 @@ export interface AllocateRequest extends CallOptions {
   readonly selectors?: readonly Selector[];
   /** Default: the client's. */
   readonly namespace?: string;
-  /** Any text, unique to the match. For 10 minutes, a repeat of the call gets the same server, and a different request is refused. */
+  /** Any text, unique to the match. While it runs, a repeat of the call gets the same server, and a different request is refused. */
   readonly matchId?: string;
   /** The names of all servers that the players have lost. None is the result, even if Stadion has not noticed its crash yet. */
   readonly replaces?: string | readonly string[];

@@ -20,7 +20,7 @@ export class ClusterPin {
   registrations = 0;
   readonly #context: KeyContext;
   readonly #record: KeyRecord;
-  readonly #sender = randomUUID();
+  readonly #sender: string;
   /** A write of this request may have been applied although it failed. */
   #inDoubt = false;
   /** This request has withdrawn, and the record does not say so yet. */
@@ -30,6 +30,8 @@ export class ClusterPin {
 
   constructor(context: KeyContext, requester: Requester) {
     this.#context = context;
+    // After a server that did not load, the next try can withdraw the earlier one, and so leave the cluster.
+    this.#sender = requester.call.caller.loadId || randomUUID();
     this.#record = new KeyRecord(context, "cluster", requester);
   }
 

@@ -1,7 +1,10 @@
 /** Confirms the claim of an earlier request, which it finds by its idempotency key. It never selects a server. */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Reason } from "#api/allocation/error-info.ts";
 import { quoted } from "#api/meta/quote.ts";
+import { markOf } from "#rules/match/marks.ts";
+import { matchIdIn } from "#rules/match/names.ts";
 import { isSameMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import { Refusal, statusFailure } from "../failure.ts";
@@ -30,7 +33,7 @@ export function confirmClaim(context: KeyContext, ticket: Ticket): Promise<GameS
     // The server shows the key's attempt only until its match ends.
     if (state.type === "held" && !call.dryRun) await record.storeResult(state.server, "confirm");
     const allocated = state.type === "done" ? state.result : state.server;
-    if (!isSameMatch(allocated, server))
+    if (!isSameMatch(allocated, server) || markOf(server, matchIdIn(spec.metadata)).replaced)
       throw notConfirmed(
         "SERVER_ENDED",
         `the match of the idempotency key ${key} on game server ${allocated.metadata.name} has ended, or its claim has timed out`,

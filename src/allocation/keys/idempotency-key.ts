@@ -13,8 +13,10 @@ import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
-import { keyTag } from "#rules/match/names.ts";
-import { isInMatch, isSameMatch, readMatch } from "#rules/match/read.ts";
+import { markOf } from "#rules/match/marks.ts";
+import { keyTag, matchIdIn } from "#rules/match/names.ts";
+import { isSameMatch, readMatch } from "#rules/match/read.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Ticket } from "../write/ticket.ts";
 import { attemptId } from "../write/write-marks.ts";
 import type { Key } from "./key-record.ts";
@@ -54,15 +56,29 @@ export class IdempotencyKey implements Key {
     const state = await record.inspect();
     if (state.type === "done") {
       const { result, server } = state;
-      // This is how a request tries another server after one that did not load.
-      if (this.#ticket.spec.loadSeconds && !isSameMatch(result, server)) return undefined;
-      if (readMatch(result).pendingClaim && this.#isReclaimed(result, server)) return undefined;
-      return { state: "Allocated", gameServer: result, replayed, ended: replayed && !isSameMatch(result, server) };
+      const { spec, call } = this.#ticket;
+      // This is how a request without a match ID tries another server after one that did not load.
+      if (spec.loadSeconds && !call.followsMatch && !isSameMatch(result, server)) return undefined;
+      if (readMatch(result).pendingClaim && this.#isReclaimed(result, server) && !call.followsMatch) return undefined;
+      return this.#replay(result, server, replayed);
     }
     if (state.type !== "held") return void (await record.free(state));
     this.#awaitClaimCheck(state.server);
     await this.#recordResult(state.server);
-    return { state: "Allocated", gameServer: state.server, replayed, ended: replayed && !isInMatch(state.server) };
+    return this.#replay(state.server, state.server, replayed);
+  }
+
+  async #replay(result: GameServer, server: GameServer | undefined, replayed: boolean): Promise<AllocationResult> {
+    const { metadata, loadSeconds, excludeServers } = this.#ticket.spec;
+    const goesOn = isSameMatch(result, server) && !markOf(server, matchIdIn(metadata)).replaced;
+    if (
+      goesOn &&
+      !loadSeconds &&
+      readMatch(server).pendingLoad &&
+      !excludeServers?.includes(server.metadata.name ?? "")
+    )
+      await this.#record.updateServer(transition(server, { type: "CancelLoadLimit" }));
+    return { state: "Allocated", gameServer: result, replayed, ended: replayed && !goesOn };
   }
 
   async record(server: GameServer): Promise<string> {

@@ -145,8 +145,17 @@ export class KeyRecord {
   async inspect(kind: CallKind = "record"): Promise<KeyState> {
     const { state } = this;
     const name = state?.attempt?.gameServerName;
-    const read = (client: Client) => unlessDeleted(client.get(GAMESERVERS, this.#requester.namespace, name ?? ""));
-    return decideKey(this.#purpose, state, name ? await this.#call(kind, read, true) : undefined);
+    return decideKey(this.#purpose, state, name ? await this.readServer(name, kind) : undefined);
+  }
+
+  readServer(name: string, kind: CallKind = "record"): Promise<GameServer | undefined> {
+    return this.#call(kind, (client) => unlessDeleted(client.get(GAMESERVERS, this.#requester.namespace, name)), true);
+  }
+
+  /** Creates the record for a server that already runs the key's match. */
+  restore(server: GameServer): Promise<void> {
+    const attempt = { id: "", gameServerName: server.metadata.name ?? "", resourceVersion: "" };
+    return this.write({ attempt, result: resultOf(server) });
   }
 
   /** Names the version of a server that the request is about to replace. */
@@ -196,9 +205,8 @@ export class KeyRecord {
   }
 
   /** Stores the server as the attempt allocated it. A confirmation may lack the request's fields, so it changes nothing else. */
-  async storeResult({ metadata, status }: GameServer, kind: CallKind = "record"): Promise<void> {
-    const { name, namespace, uid, labels, annotations } = metadata;
-    const result = stringifyJson({ metadata: { name, namespace, uid, labels, annotations }, status });
+  async storeResult(server: GameServer, kind: CallKind = "record"): Promise<void> {
+    const result = resultOf(server);
     const stored = this.#stored;
     if (!stored || !this.#requester.spec.confirm) return this.write({ attempt: this.state?.attempt, result }, kind);
     const record = { ...stored, spec: { ...stored.spec, result } };
@@ -251,6 +259,9 @@ export async function retrying<T>(
     }
   }
 }
+
+const resultOf = ({ metadata: { name, namespace, uid, labels, annotations }, status }: GameServer): string =>
+  stringifyJson({ metadata: { name, namespace, uid, labels, annotations }, status });
 
 const nounOf = (purpose: KeyPurpose): string => (purpose === "world" ? "world name" : "idempotency key");
 

@@ -23,7 +23,7 @@ export async function allocateWithKeys({ clock, dispatcher }: KeyedContext, tick
   const pass = async (isRetry: boolean, waits: boolean): Promise<AllocationResult> => {
     for (const key of keys) {
       const earlier = await key.check?.(isRetry);
-      if (earlier) return unlessExcluded(earlier, spec);
+      if (earlier) return call.followsMatch ? earlier : unlessExcluded(earlier, spec);
     }
     ticket.waits = waits;
     const result = await dispatcher.submit(ticket);

@@ -146,7 +146,9 @@ test("a region that is down hides only its own matches, and is never taken to ha
   expect(await call("listMatches", {})).toMatchObject({ matches: [match], unreachable: ["asia"] });
   for (const method of ["getMatch", "confirmMatch", "endMatch"] as const)
     await expect(call(method, { ...match, matchId: "m-2" })).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
-  expect(await call("endMatch", match)).toMatchObject({ result: "Ended" });
+  for (const method of ["confirmMatch", "endMatch"] as const)
+    await expect(call(method, match)).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
+  expect(await call("endMatch", { ...match, region: "us" })).toMatchObject({ result: "AlreadyEnded" });
 });
 
 test("a match is not called ended while the region that may have its replacement is down", async () => {
@@ -228,7 +230,7 @@ test("a caller that leaves during a load in another region abandons the server t
   const { allocate, asia } = await open({ clientPermissions: undefined });
   const caller = new AbortController();
   const allocating = allocate({ ...inRegion("asia"), matchId: "m-1", loadSeconds: 30 }, { signal: caller.signal });
-  await eventually(() => expect(asia.asked).toMatchObject([{ method: "awaitLoad" }]), { every: 5 });
+  await eventually(() => expect(asia.asked.at(-1)).toMatchObject({ method: "awaitLoad" }), { every: 5 });
   caller.abort();
   await expect(allocating).rejects.toThrow("OUTCOME_UNKNOWN");
   const { gameServerName } = await asia.call("getMatch", match);

@@ -9,14 +9,16 @@ import {
   type ListMatchesRequest,
   type ListMatchesResponse,
   ListMatchesResponseSchema,
+  type MarkMatchResponse,
   type Match,
   type MatchRequest,
+  type ResolveMatchResponse,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TIMED_OUT } from "#runtime/deadline.ts";
-import { type FindPlaces, isLocal, type Place } from "./clusters.ts";
-import { positionOf } from "./decide-match.ts";
-import { fillPage, newest } from "./match-message.ts";
+import { type FindPlaces, isLocal, type Place, Unsupported } from "./clusters.ts";
+import { isExact, positionOf } from "./decide-match.ts";
+import { bestOf, fillPage, resolution } from "./match-message.ts";
 import {
   ambiguous,
   checkOneFleet,
@@ -40,15 +42,20 @@ const CACHED_MS = 2000;
 /** How long a cluster that is down has for a read. It may only be slow, and a confirmation that is given up ends a match. */
 const DOWN_MS = 500;
 
+interface Failed {
+  readonly place: Place;
+  readonly error: unknown;
+}
+
 interface Replies<T> {
   readonly values: readonly { readonly place: Place; readonly value: T }[];
   /** Without those that say that the match is not there. */
-  readonly errors: readonly { readonly place: Place; readonly error: unknown }[];
+  readonly errors: readonly Failed[];
 }
 
 const isRunning = ({ state }: Match): boolean => state !== "Ended";
-/** Only one cluster can have the match. */
-const isExact = ({ gameServerName, matchUid }: MatchRequest): boolean => Boolean(gameServerName || matchUid);
+/** Several clusters can have a server for it. */
+const isById = (request: MatchRequest): boolean => Boolean(request.matchId) && !isExact(request);
 
 /** Asks every place of a namespace at once. */
 export class AcrossClusters implements Handlers {
@@ -69,11 +76,12 @@ export class AcrossClusters implements Handlers {
     checkOneFleet(request, running);
     // Worlds with one name are unrelated, and an allocation without a region would join this cluster's.
     const own = values.find(({ place, value }) => !request.matchId && isLocal(place) && isRunning(value));
-    const match = own?.value ?? newest(matches);
+    const match = own?.value ?? bestOf(matches);
     const invalid = errors.find(({ error }) => reasonOf(error) === "INVALID_REQUEST");
     // A match that has ended may have been replaced in a cluster that did not respond.
     const isFinal = match && (isRunning(match) || isExact(request));
-    const failure = invalid ?? errors.find(({ error }) => !isFinal && reasonOf(error) !== "BAD_POLICY");
+    const unsure = errors.filter(({ error }) => !isFinal || reasonOf(error) === "BAD_POLICY");
+    const failure = invalid ?? (await this.#doubt(unsure, request, call, isFinal ? match.generation : undefined));
     if (match && !failure) return match;
     throw (failure ?? errors[0])?.error ?? notFound(request);
   }
@@ -105,27 +113,96 @@ export class AcrossClusters implements Handlers {
   }
 
   async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
-    const places = await this.#placesOfMatch(request, call);
-    const { values, errors } = await this.#ask(places, "confirmMatch", request, call, () => true);
-    if (values[0]) return values[0].value;
-    // The match may have been replaced in a cluster that did not respond.
-    const failure = errors.find(({ error }) => reasonOf(error) !== "SERVER_ENDED" && reasonOf(error) !== "BAD_POLICY");
-    throw (
-      (failure ?? errors.find(({ error }) => reasonOf(error) === "SERVER_ENDED") ?? errors[0])?.error ??
-      notFound(request)
+    const found = await this.#placesOfMatch(request, call);
+    const needsAll = isById(request);
+    const places =
+      needsAll && (found.length > 1 || request.generation > 0)
+        ? await this.#withGeneration(found, request, call)
+        : found;
+    const { values, errors } = await this.#ask(places, "confirmMatch", request, call, () => !needsAll);
+    const ended = errors.filter(({ error }) => reasonOf(error) === "SERVER_ENDED");
+    const failure = await this.#doubt(
+      errors.filter((each) => !ended.includes(each)),
+      request,
+      call,
     );
+    if (values[0] && !(needsAll && failure)) return values[0].value;
+    throw (failure ?? ended[0] ?? errors[0])?.error ?? notFound(request);
   }
 
   async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
     const places = await this.#placesOfMatch(request, call);
     const narrowed = places.length > 1 ? await this.#narrow(places, request, call) : request;
-    const { values, errors } = await this.#ask(places, "endMatch", narrowed, call, ({ result }) => result === "Ended");
+    const isFinal = ({ result }: EndMatchResponse): boolean => result === "Ended" && !isById(request);
+    const { values, errors } = await this.#ask(places, "endMatch", narrowed, call, isFinal);
     const withResult = (result: string) => values.find(({ value }) => value.result === result)?.value;
-    const failure = errors.find(({ error }) => reasonOf(error) !== "BAD_POLICY");
-    const response = withResult("Ended") ?? (failure ? undefined : withResult("AlreadyEnded"));
-    if (response) return response;
+    const failure = await this.#doubt(errors, narrowed, call);
+    const response = withResult("Ended") ?? withResult("AlreadyEnded");
+    if (response && (!failure || isFinal(response))) return response;
     if (errors[0] || !values[0]) throw (failure ?? errors[0])?.error;
     return values[0].value;
+  }
+
+  /** Leaves out the clusters that do not respond. */
+  async resolveMatch(request: MatchRequest, call: MatchCall): Promise<ResolveMatchResponse> {
+    const { values } = await this.#resolve(await this.#placesOf(request, call), request, call);
+    const servers = values.flatMap(({ value }) => value.servers);
+    checkOneFleet(
+      request,
+      servers.filter(({ state }) => state === "Running"),
+    );
+    return resolution(servers);
+  }
+
+  async markMatch(request: MatchRequest, call: MatchCall): Promise<MarkMatchResponse> {
+    const { values, errors } = await this.#ask(
+      await this.#placesOf(request, call),
+      "markMatch",
+      request,
+      call,
+      () => true,
+    );
+    if (values[0]) return values[0].value;
+    throw errors[0]?.error ?? notFound(request);
+  }
+
+  #resolve(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<Replies<ResolveMatchResponse>> {
+    const brief = { ...call, deadline: call.deadline.atMost(call.deadline.remainingMs / 3) };
+    return this.#ask(places, "resolveMatch", request, brief, ({ state }) => state === "Running", true);
+  }
+
+  /** Makes each place confirm only the highest generation. One that has not named its servers may not know generations. */
+  async #withGeneration(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<Place[]> {
+    const { values } = await this.#resolve(places, request, call);
+    const running = values.flatMap(({ value }) => value.servers).filter(({ state }) => state === "Running");
+    const isOneMatch = new Set(running.map(({ fleet }) => fleet)).size <= 1;
+    // Without a fleet, the caller's generation may be that of another fleet's match.
+    const highest = isOneMatch ? Math.max(request.fleet ? request.generation : 0, resolution(running).generation) : 0;
+    return places.map((place) => {
+      const generation = values.some((each) => each.place === place) ? highest : 0;
+      return { ...place, serve: (method, sent, own) => place.serve(method, { ...sent, generation }, own) };
+    });
+  }
+
+  /**
+   * The error of a cluster that may have the match. One that grants no permission still says whether it has it.
+   * With `found`, the generation of a running server, only a cluster that is known to have a higher one counts.
+   */
+  async #doubt(
+    errors: readonly Failed[],
+    request: MatchRequest,
+    call: MatchCall,
+    found?: number,
+  ): Promise<Failed | undefined> {
+    const failure = errors.find(({ error }) => reasonOf(error) !== "BAD_POLICY");
+    const refusing = errors.filter(({ error }) => !(error instanceof Unsupported));
+    if (failure || refusing.length === 0 || !isById(request)) return failure;
+    const places = refusing.map(({ place }) => place);
+    const { values } = await this.#ask(places, "resolveMatch", request, call, () => false, found !== undefined);
+    return refusing.find(({ place }) => {
+      const reply = values.find((each) => each.place === place)?.value;
+      return found === undefined ? reply?.state !== "Ended" : (reply?.generation ?? 0) > found;
+    });
   }
 
   /** Its caller knows the cluster. */
@@ -183,7 +260,7 @@ export class AcrossClusters implements Handlers {
     cacheOnly = false,
   ): Promise<Replies<Output<M>>> {
     const values: { place: Place; value: Output<M> }[] = [];
-    const errors: { place: Place; error: unknown }[] = [];
+    const errors: Failed[] = [];
     const pending = new Set(places);
     const done = Promise.withResolvers<void>();
     const isOnlyOne = "matchUid" in request && isExact(request);

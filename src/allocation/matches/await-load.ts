@@ -1,4 +1,5 @@
 /** The loop of `loadSeconds`. It is outside the pipeline, so a request that waits for its game holds no place there. */
+import { randomUUID } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
 import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import { DEFAULT_MAX_API_WAITS, MAX_WAIT_SECONDS, MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
@@ -121,7 +122,8 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
   };
 
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
-  const run = async (request: GameServerAllocation, first: Call): Promise<Outcome> => {
+  const run = async (request: GameServerAllocation, received: Call): Promise<Outcome> => {
+    const first: Call = { ...received, caller: { ...received.caller, loadId: randomUUID() } };
     const { loadSeconds = 0, waitSeconds = 0, exclusiveKey } = request.spec ?? {};
     // A world opens again only once its game has stopped.
     const waitMs = 1000 * (exclusiveKey ? MAX_WAIT_SECONDS : waitSeconds);

@@ -1,4 +1,5 @@
 /** Validates the requests of the match service. A field that is dropped would widen a request, so unknown ones are refused. */
+
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
 import { MAX_KEY_LENGTH, MAX_MATCH_ID_LENGTH } from "#api/allocation/limits.ts";
 import { isJsonObject } from "#api/meta/json.ts";
@@ -13,6 +14,7 @@ import {
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { misspelled } from "../protocol/mistakes.ts";
+import { isDerivedKey } from "./decide-key-chain.ts";
 import { isPosition } from "./decide-match.ts";
 import { type Input, MAX_PAGE_SIZE, type Method } from "./service.ts";
 
@@ -42,7 +44,9 @@ export function checkRequest(request: MatchRequest | ListMatchesRequest): void {
   else checkName(request);
 }
 
-function checkName({ matchId, world, gameServerName, matchUid }: MatchRequest): void {
+function checkName({ matchId, world, gameServerName, matchUid, key, generation }: MatchRequest): void {
+  check("key", key, (text) => (isDerivedKey(text) ? [] : ["must be 32 hexadecimal digits"]));
+  if (generation < 0) throw badRequest(`generation must be 0 or more, got ${generation}`);
   check("matchId", matchId, atMost(MAX_MATCH_ID_LENGTH));
   check("world", world, atMost(MAX_KEY_LENGTH));
   check("gameServerName", gameServerName, isDns1123Subdomain);

@@ -11,7 +11,7 @@ import { ErrorInfoSchema } from "#proto/gen/google/rpc/error_details_pb.ts";
 import { MatchService } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { LOCAL_SOURCE } from "#rules/allocation/response.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import type { Refusal } from "../failure.ts";
+import { Refusal } from "../failure.ts";
 import { fromErrorInfos } from "../protocol/details.ts";
 import type { ClusterMonitor } from "../route/cluster-monitor.ts";
 import { RemoteCluster } from "../route/remote-cluster.ts";
@@ -26,6 +26,7 @@ export interface Place {
   readonly sources: readonly string[];
   /** It is still asked, because its cache may outlast its API server, but no call waits long for it. */
   readonly isDown: boolean;
+  readonly policy?: Policy;
   readonly serve: ServeMatches;
 }
 
@@ -48,7 +49,12 @@ export function findPlaces(local: ServeMatches, monitor: Policies): FindPlaces {
   });
   const placeOf = (policy: Policy): Place => {
     const [cluster, name] = [monitor.clusterOf(policy), clusterNameOf(policy)];
-    const place = { ...here(policy.spec?.connectionInfo?.namespace ?? ""), cluster: name, region: regionOf(policy) };
+    const place = {
+      ...here(policy.spec?.connectionInfo?.namespace ?? ""),
+      cluster: name,
+      region: regionOf(policy),
+      policy,
+    };
     if (!(cluster instanceof RemoteCluster)) return place;
     const sources = endpointsOf(policy).map(withPort);
     return { ...place, sources, isDown: cluster.standing() === "down", serve: remoteMatches(name, cluster) };
@@ -111,6 +117,9 @@ const ANSWERS = {
   INVALID_REQUEST: "BadRequest",
 } as const;
 
+/** The cluster does not have the method. */
+export class Unsupported extends Refusal {}
+
 function failureIn(cluster: string, cause: unknown): Refusal {
   const error = cause instanceof ConnectError ? cause : undefined;
   const reason = error && fromErrorInfos(error.findDetails(ErrorInfoSchema))?.reason;
@@ -118,10 +127,12 @@ function failureIn(cluster: string, cause: unknown): Refusal {
   if (reason && Object.hasOwn(ANSWERS, reason))
     return refusal(ANSWERS[reason as keyof typeof ANSWERS], reason, message);
   if (error?.code === Code.Unimplemented)
-    return refusal(
-      "Gone",
-      "BAD_POLICY",
-      `cluster ${shown(cluster)} cannot look for matches: it runs Agones or an earlier Stadion`,
+    return new Unsupported(
+      refusal(
+        "Gone",
+        "BAD_POLICY",
+        `cluster ${shown(cluster)} cannot look for matches: it runs Agones or an earlier Stadion`,
+      ).failure,
     );
   if (error?.code === Code.PermissionDenied || error?.code === Code.Unauthenticated)
     return refusal("Gone", "BAD_POLICY", `cluster ${shown(cluster)} refused the policy's credentials: ${message}`);

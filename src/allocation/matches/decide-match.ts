@@ -1,9 +1,11 @@
 /** Which match a server shows, whether a request names it, and how it ended. */
+
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { type EndReason, matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
 import { shutdownReason, unusedMatch } from "#rules/endings/classify.ts";
+import { type Mark, matchMarks, UNMARKED } from "#rules/match/marks.ts";
 import { matchLabelOf } from "#rules/match/names.ts";
 import { isInMatch, readMatch } from "#rules/match/read.ts";
 import { inRunOf } from "#rules/match/transition.ts";
@@ -19,9 +21,10 @@ export interface Names {
   /** Of the latest ID and of all earlier ones. */
   readonly matchLabels: readonly string[];
   readonly world: string;
+  readonly marks?: ReadonlyMap<string, Mark> | undefined;
 }
 
-export type Query = Omit<Names, "matchUids" | "matchLabels"> & { readonly matchUid: string };
+export type Query = Omit<Names, "matchUids" | "matchLabels" | "marks"> & { readonly matchUid: string };
 
 export interface RunningMatch {
   readonly names: Names;
@@ -31,7 +34,7 @@ export interface RunningMatch {
 export interface EndedMatch {
   readonly names: Names;
   /** Only the Pod shows why a server is Unhealthy. */
-  readonly reason: EndReason | "Unhealthy" | "Unknown";
+  readonly reason: EndReason | "Unhealthy" | "Replaced" | "Unknown";
   readonly endedBy: string | undefined;
   /** Milliseconds since the epoch. */
   readonly startedAt: number | undefined;
@@ -50,6 +53,7 @@ export function namesOf(server: GameServer): Names {
     matchId: match.id ?? "",
     matchLabels: match.idLabels,
     world: match.world ?? "",
+    marks: matchMarks(server),
   };
 }
 
@@ -63,6 +67,30 @@ export function isNamedBy(names: Names, query: Query): boolean {
     (!query.matchUid || names.matchUids.includes(query.matchUid)) &&
     (!query.matchId || isVisit || names.matchLabels.includes(matchLabelOf(query.matchId)))
   );
+}
+
+export const markIn = ({ marks }: Names, matchId: string): Mark => marks?.get(matchLabelOf(matchId)) ?? UNMARKED;
+
+/** Only one cluster can have the match, and its server counts even if it was replaced. */
+export const isExact = ({ gameServerName, matchUid }: Query): boolean => Boolean(gameServerName || matchUid);
+
+export interface Found {
+  readonly running: readonly RunningMatch[];
+  readonly ended: readonly EndedMatch[];
+}
+
+/** For a query by ID, a server that was replaced or has a lower generation counts as ended. */
+export function currentOf(found: Found, query: Query & { readonly generation: number }): Found {
+  if (!query.matchId || isExact(query)) return found;
+  const markOf = ({ names }: RunningMatch): Mark => markIn(names, query.matchId);
+  const candidates = found.running.filter((match) => !markOf(match).replaced);
+  const highestIn = (fleet: string): number =>
+    Math.max(query.generation, ...candidates.map((each) => (each.names.fleet === fleet ? markOf(each).generation : 0)));
+  const running = candidates.filter((match) => markOf(match).generation >= highestIn(match.names.fleet));
+  const replaced = found.running
+    .filter((match) => !running.includes(match))
+    .map((match): EndedMatch => ({ ...endOf(match, undefined), reason: "Replaced" }));
+  return { running, ended: [...found.ended, ...replaced] };
 }
 
 /** Whether the match goes on in a later version of its server. */

@@ -1,8 +1,10 @@
 import { create } from "@bufbuild/protobuf";
+import { LRUCache } from "lru-cache";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { objectKey } from "#api/meta/object.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
-import { isConflict, isObjectNotFound } from "#api/meta/status.ts";
+import { badRequest, isConflict, isObjectNotFound } from "#api/meta/status.ts";
 import type { Client } from "#kube/client.ts";
 import {
   type AbandonLoadResponse,
@@ -14,21 +16,36 @@ import {
   type ListMatchesRequest,
   type ListMatchesResponse,
   ListMatchesResponseSchema,
+  type MarkMatchResponse,
+  MarkMatchResponseSchema,
   type Match,
   type MatchRequest,
+  type ResolveMatchResponse,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
-import { beganWithLoad, isInMatch, isLoaded, readMatch } from "#rules/match/read.ts";
+import { isReplacedBy, type Mark, markOf } from "#rules/match/marks.ts";
+import { beganWithLoad, isInMatch, isLoaded, isSameMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { Admission } from "../admit/admission.ts";
 import { Refusal } from "../failure.ts";
 import { retryDelayMs } from "../write/guarded-write.ts";
-import { type EndedMatch, endOf, isNamedBy, namesOf, positionOf, type RunningMatch } from "./decide-match.ts";
+import {
+  currentOf,
+  type EndedMatch,
+  endOf,
+  type Found,
+  goesOn,
+  isNamedBy,
+  markIn,
+  namesOf,
+  positionOf,
+  type RunningMatch,
+} from "./decide-match.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import type { MatchIndex } from "./match-index.ts";
-import { endedMessage, fillPage, newest, runningMessage } from "./match-message.ts";
+import { bestOf, endedMessage, fillPage, resolution, runningMessage, serversMessage } from "./match-message.ts";
 import {
   checkOneFleet,
   DEFAULT_PAGE_SIZE,
@@ -43,11 +60,6 @@ import {
 /** How long the response to a write waits for the cache to show it. */
 const CACHE_WAIT_MS = 250;
 
-interface Found {
-  readonly running: readonly RunningMatch[];
-  readonly ended: readonly EndedMatch[];
-}
-
 /** Readers, confirmations and endings share no limit. A late confirmation ends a match. */
 interface Lane {
   readonly reads: FreshReads;
@@ -61,9 +73,12 @@ export class LocalMatches implements Handlers {
   readonly #clock: Clock;
   readonly #misses: FreshReads;
   readonly #confirmations: Lane;
+  readonly #replacements: Lane;
   readonly #endings: Lane;
   readonly #abandonments: Lane;
   readonly #onAbandoned: () => void;
+  /** The last servers that this replica has marked. A stalled watch must not bring back one that it has replaced. */
+  readonly #marked = new LRUCache<string, GameServer>({ max: 256 });
 
   constructor(index: MatchIndex, client: Client, clock: Clock, onAbandoned: () => void) {
     const lane = (slots: number, perSecond: number): Lane => ({
@@ -75,18 +90,19 @@ export class LocalMatches implements Handlers {
     this.#clock = clock;
     this.#misses = new FreshReads(client, { slots: 4, perSecond: 50 }, clock);
     this.#confirmations = lane(16, 400);
+    this.#replacements = lane(16, 400);
     this.#endings = lane(8, 100);
     this.#abandonments = lane(2, 50);
     this.#onAbandoned = onAbandoned;
   }
 
   async getMatch(request: MatchRequest, call: MatchCall): Promise<Match> {
-    const cached = this.#cached(request);
+    const cached = currentOf(this.#cached(request), request);
     if (cached.running.length > 0 || request.forwarded?.cacheOnly) return this.#best(request, cached);
     // An ID can start again, but a matchUid cannot.
     if (cached.ended.length > 0 && request.matchUid) return this.#best(request, cached);
     const found = await this.#read(request, this.#misses, call).catch((error: unknown) => {
-      if (cached.ended.length === 0) throw error;
+      if (cached.ended.length === 0 || cached.ended.some(({ reason }) => reason === "Replaced")) throw error;
       return cached;
     });
     return this.#best(request, found);
@@ -107,16 +123,21 @@ export class LocalMatches implements Handlers {
   }
 
   async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
-    const found = await this.#update(request, this.#confirmations, call, ({ server }) =>
-      readMatch(server).needsConfirmation ? transition(server, { type: "Confirm" }) : undefined,
-    );
+    const found = await this.#update(request, this.#confirmations, call, ({ server }, isCurrent) => {
+      const { needsConfirmation } = readMatch(server);
+      if (isCurrent) return needsConfirmation ? transition(server, { type: "Confirm" }) : undefined;
+      const isUnused =
+        needsConfirmation || isReplacedBy(markOf(server, request.matchId).generation, request.generation);
+      return isUnused ? marked(server, request.matchId, { replaced: true }) : undefined;
+    });
     const { state, endReason, gameServerName } = this.#best(request, found);
     if (state === "Ended") throw refusal("Gone", "SERVER_ENDED", `${describeMatch(request)} has ended: ${endReason}`);
     return create(ConfirmMatchResponseSchema, { gameServerName });
   }
 
   async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
-    const { running, ended } = await this.#update(request, this.#endings, call, ({ names, server }) => {
+    const found = await this.#update(request, this.#endings, call, ({ names, server }, isCurrent) => {
+      if (!isCurrent && readMatch(server).isShared) return marked(server, request.matchId, { replaced: true });
       // A world is one match, but the ID of one of its visits does not name it.
       if (!(names.world && (request.world || !request.matchId)) && readMatch(server).isShared)
         throw refusal(
@@ -126,9 +147,30 @@ export class LocalMatches implements Handlers {
         );
       return transition(server, { type: "EndByCaller", caller: call.callerName, now: this.#clock.now() });
     });
+    const { running, ended } = currentOf(found, request);
     const [match] = [...running, ...ended];
     const result = running.length > 0 ? "Ended" : match ? "AlreadyEnded" : "NotFound";
     return create(EndMatchResponseSchema, { result, gameServerName: match?.names.gameServerName });
+  }
+
+  async resolveMatch(request: MatchRequest, call: MatchCall): Promise<ResolveMatchResponse> {
+    if (!request.matchId) throw notFound(request);
+    const cached = this.#cached(request);
+    // A generation makes other servers lose the match, so it must not be that of a server which has ended.
+    const outranks = cached.running.some(({ names }) => markIn(names, request.matchId).generation > 0);
+    const found =
+      request.forwarded?.cacheOnly && !outranks ? cached : await this.#read(request, this.#replacements.reads, call);
+    return resolution(serversMessage(found, request.matchId, this.#clock.now()));
+  }
+
+  async markMatch(request: MatchRequest, call: MatchCall): Promise<MarkMatchResponse> {
+    const { matchId, gameServerName, matchUid } = request;
+    if (!matchId || !gameServerName || !matchUid) throw badRequest("matchId, gameServerName and matchUid are required");
+    const found = await this.#update(request, this.#replacements, call, ({ server }) =>
+      marked(server, matchId, request),
+    );
+    if (found.running.length === 0) throw notFound(request);
+    return create(MarkMatchResponseSchema, { gameServerName });
   }
 
   async awaitLoad(request: MatchRequest, call: MatchCall): Promise<Match> {
@@ -162,16 +204,24 @@ export class LocalMatches implements Handlers {
   }
 
   #cached(request: MatchRequest): Found {
-    return { running: this.#index.running(request), ended: this.#index.ended(request) };
+    const running = this.#index.running(request).map((match) => {
+      const server = this.#marked.peek(objectKey(match.server));
+      const isAhead = server && isSameMatch(match.server, server) && isNewerVersion(server, match.server);
+      return isAhead ? { names: namesOf(server), server } : match;
+    });
+    return { running, ended: this.#index.ended(request) };
   }
 
-  #best(request: MatchRequest, { running, ended }: Found, includeValues = true): Match {
+  #best(request: MatchRequest, found: Found, includeValues = true): Match {
+    const { running, ended } = currentOf(found, request);
     checkOneFleet(
       request,
       running.map(({ names }) => names),
     );
-    const match = newest(
-      running.length > 0 ? running.map((each) => runningMessage(each, includeValues)) : ended.map(endedMessage),
+    const match = bestOf(
+      running.length > 0
+        ? running.map((each) => runningMessage(each, includeValues, request.matchId))
+        : ended.map(endedMessage),
     );
     if (!match) throw notFound(request);
     return { ...match, matchId: request.matchId || match.matchId };
@@ -189,7 +239,10 @@ export class LocalMatches implements Handlers {
     // A list misses the servers that have lost the ID's label, to a later match or to a request that joined.
     const ended: EndedMatch[] = [];
     const cached = this.#cached(request);
-    for (const known of cached.running) ended.push(endOf(known, await serverNamed(known.names.gameServerName)));
+    for (const known of cached.running) {
+      const later = await serverNamed(known.names.gameServerName);
+      if (!goesOn(known, later)) ended.push(endOf(known, later));
+    }
     if (!request.gameServerName && !request.world && servers.length + ended.length + cached.ended.length === 0) {
       const name = await reads.serverOfKey(request, signal).catch(unavailable);
       if (name) await serverNamed(name);
@@ -209,7 +262,7 @@ export class LocalMatches implements Handlers {
     request: MatchRequest,
     { reads, writes }: Lane,
     call: MatchCall,
-    change: (match: RunningMatch) => GameServer | undefined,
+    change: (match: RunningMatch, isCurrent: boolean) => GameServer | undefined,
   ): Promise<Found> {
     const requester = { namespace: request.namespace, fleets: `${request.namespace}/${request.fleet}`, spec: {}, call };
     for (let conflicts = 0; ; conflicts++) {
@@ -219,10 +272,12 @@ export class LocalMatches implements Handlers {
         request,
         found.running.map(({ names }) => names),
       );
-      const updates = found.running.flatMap((match) => change(match) ?? []);
+      const current = currentOf(found, request).running;
+      const updates = found.running.flatMap((match) => change(match, current.includes(match)) ?? []);
       try {
         for (const server of updates) {
           const stored = await writes.run("confirm", requester, () => this.#client.update(GAMESERVERS, server));
+          if (namesOf(stored).marks) this.#marked.set(objectKey(stored), stored);
           if (!isInMatch(stored)) await this.#untilCached(request, stored, call);
         }
         return found;
@@ -238,6 +293,12 @@ export class LocalMatches implements Handlers {
     const isCached = (): boolean => !this.#index.running(query).some(({ server }) => isNewerVersion(stored, server));
     return this.#index.until(query, isCached, call.deadline.minus(CACHE_WAIT_MS).atMost(CACHE_WAIT_MS), call.signal);
   }
+}
+
+/** Undefined if the server already has the mark. */
+function marked(server: GameServer, matchId: string, mark: Partial<Mark>): GameServer | undefined {
+  const next = transition(server, { type: "Mark", matchId, mark });
+  return next === server ? undefined : next;
 }
 
 /** The API server's own codes, such as NotFound and Forbidden, would mean something else to the caller. */

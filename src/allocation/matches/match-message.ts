@@ -2,11 +2,18 @@
 import { create } from "@bufbuild/protobuf";
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import { order } from "#api/meta/object-order.ts";
-import { type Match, MatchSchema } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import {
+  type Match,
+  MatchSchema,
+  type MatchServer,
+  MatchServerSchema,
+  type ResolveMatchResponse,
+  ResolveMatchResponseSchema,
+} from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { mapValues } from "../protocol/fields.ts";
-import type { EndedMatch, Names, RunningMatch } from "./decide-match.ts";
+import { type EndedMatch, endOf, type Found, markIn, type Names, type RunningMatch } from "./decide-match.ts";
 
 /** Of one page. gRPC clients accept 4 MiB by default, and a character takes up to three bytes. */
 const MAX_PAGE_CHARACTERS = 1_000_000;
@@ -21,7 +28,7 @@ const fieldsOf = ({ fleet, gameServerName, matchId, matchUids, world }: Names) =
   world,
 });
 
-export function runningMessage({ names, server }: RunningMatch, includeValues: boolean): Match {
+export function runningMessage({ names, server }: RunningMatch, includeValues: boolean, matchId = ""): Match {
   const { metadata, status = {} } = server;
   const { isLoading, pendingLoad } = readMatch(server);
   return create(MatchSchema, {
@@ -33,6 +40,7 @@ export function runningMessage({ names, server }: RunningMatch, includeValues: b
       addresses: status.addresses?.slice(),
       ports: status.ports?.slice(),
     }),
+    generation: markIn(names, matchId || names.matchId).generation,
     nodeName: status.nodeName,
     labels: metadata.labels,
     // Stadion's own include the held seats.
@@ -62,14 +70,40 @@ export const endedMessage = ({ names, reason, endedBy, startedAt, endedAt }: End
     endedAt: timeOf(endedAt),
   });
 
-/** Of several matches with one name, a replacement is newer than the server that it replaces. Every replica chooses the same. */
-export const newest = (matches: readonly Match[]): Match | undefined =>
-  matches.toSorted(
-    (a, b) =>
-      Number(a.state === "Ended") - Number(b.state === "Ended") ||
-      order(b.lastAllocatedAt || b.startedAt, a.lastAllocatedAt || a.startedAt) ||
-      order(a.matchUid, b.matchUid),
-  )[0];
+type Ranked = Pick<Match, "state" | "generation" | "startedAt" | "matchUid">;
+
+const runningGeneration = ({ state, generation }: Ranked): number => (state === "Ended" ? -1 : generation);
+
+/** Orders matches with one name alike on every replica. The start only breaks ties, in which nothing says which server counts. */
+export const byPrecedence = (a: Ranked, b: Ranked): number =>
+  runningGeneration(b) - runningGeneration(a) || order(b.startedAt, a.startedAt) || order(a.matchUid, b.matchUid);
+
+export const bestOf = (matches: readonly Match[]): Match | undefined => matches.toSorted(byPrecedence)[0];
+
+/** A visit to a world has an ID too, but the world decides its server. */
+export function serversMessage({ running, ended }: Found, matchId: string, now: number): MatchServer[] {
+  const message = ({ names, startedAt, endedAt = now, reason }: EndedMatch, isRunning: boolean): MatchServer => {
+    const { replaced, ...mark } = markIn(names, matchId);
+    const state = isRunning
+      ? { state: replaced ? "Replaced" : "Running" }
+      : // Ending a replaced server does not end the match.
+        { state: "Ended", endReason: replaced ? "Replaced" : reason, endedMsAgo: Math.round(now - endedAt) };
+    return create(MatchServerSchema, { ...fieldsOf(names), ...mark, ...state, startedAt: timeOf(startedAt) });
+  };
+  // The first report of an end is the one that has its time.
+  const distinct = Map.groupBy(ended, ({ names }) => names.matchUids[0])
+    .values()
+    .flatMap((same) => same.slice(0, 1));
+  return [...running.map((match) => endOf(match, undefined)), ...distinct].flatMap((match, at) =>
+    match.names.world ? [] : message(match, at < running.length),
+  );
+}
+
+export function resolution(servers: MatchServer[]): ResolveMatchResponse {
+  const generations = servers.flatMap(({ state, generation }) => (state === "Running" ? generation : []));
+  const state = generations.length > 0 ? "Running" : "Ended";
+  return create(ResolveMatchResponseSchema, { state, generation: Math.max(0, ...generations), servers });
+}
 
 /** Takes matches until the page is full. `hasMore` is true if one was left. */
 export function fillPage(matches: Iterable<Match>, size: number): { page: Match[]; hasMore: boolean } {

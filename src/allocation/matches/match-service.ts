@@ -33,7 +33,7 @@ export interface Matches {
   readonly placesOf: FindPlaces;
 }
 
-export function matchService(options: MatchServiceOptions): Matches {
+export function matchService(options: MatchServiceOptions): Matches & { readonly index: MatchIndex } {
   const { client, gameServers, policies, restores, metrics, clock } = options;
   const index = new MatchIndex(clock);
   gameServers.addHandler(index);
@@ -67,5 +67,5 @@ export function matchService(options: MatchServiceOptions): Matches {
           : error;
       });
   };
-  return { serve, placesOf };
+  return { serve, placesOf, index };
 }

@@ -152,6 +152,9 @@ export class ProcessorClient implements Runnable {
       requests.push({
         namespaces: caller.namespaces?.slice(),
         viaApiServer: caller.viaApiServer,
+        callId: caller.hint?.id,
+        retryMs: caller.hint?.retryMs,
+        loadId: caller.loadId,
         requestId,
         request: { ...pending.request, waitSeconds: waitSecondsOf(pending.call) },
         dryRun,

@@ -18,9 +18,17 @@ const CONFIRMATION_LABEL = "stadion.dev/forwarded-confirmation";
 /** In the policy selector of a setting that is not enabled, which every version ignores. Its value is the request's age in milliseconds. */
 const FORWARDED_LABEL = "stadion.dev/forwarded";
 
+/** Beside it, for a call with `followsMatch`. */
+const FOLLOWS_MATCH_LABEL = "stadion.dev/follows-match";
+
+export const followsMatch = ({ multiClusterSetting }: GameServerAllocationSpec): boolean =>
+  multiClusterSetting?.policySelector?.matchLabels?.[FOLLOWS_MATCH_LABEL] !== undefined;
+
 /** Such a request follows no pin, because two clusters can each pin one key to the other. Earlier releases mark only confirmations. */
-export const isForwarded = ({ selectors, multiClusterSetting }: GameServerAllocationSpec): boolean =>
-  selectors?.[0]?.matchLabels?.[CONFIRMATION_LABEL] !== undefined ||
+export const isForwarded = (spec: GameServerAllocationSpec): boolean =>
+  spec.selectors?.[0]?.matchLabels?.[CONFIRMATION_LABEL] !== undefined || hasForwardedLabel(spec);
+
+export const hasForwardedLabel = ({ multiClusterSetting }: GameServerAllocationSpec): boolean =>
   multiClusterSetting?.policySelector?.matchLabels?.[FORWARDED_LABEL] !== undefined;
 
 /** The time that a request spent in other clusters before it was sent here. */
@@ -35,10 +43,15 @@ export function forwardedRequest(
   namespace: string,
   ageMs = 0,
   pinId?: string,
+  isFollowing = false,
 ): AllocationRequest {
   const { spec = {} } = allocation;
   const policySelector = {
-    matchLabels: { [FORWARDED_LABEL]: String(Math.round(ageMs)), ...(pinId && { [SOURCE_PIN]: pinId }) },
+    matchLabels: {
+      [FORWARDED_LABEL]: String(Math.round(ageMs)),
+      ...(pinId && { [SOURCE_PIN]: pinId }),
+      ...(isFollowing && { [FOLLOWS_MATCH_LABEL]: "true" }),
+    },
   };
   const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>
     toRequest({ ...allocation, spec: { ...spec, selectors, multiClusterSetting: { enabled: false, policySelector } } });

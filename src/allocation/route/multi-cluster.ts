@@ -1,4 +1,5 @@
 /** Sends requests with `multiClusterSetting.enabled` to the clusters that GameServerAllocationPolicies name. */
+
 import { type GameServerAllocation, GROUP } from "#api/allocation/gameserverallocation.ts";
 import { invalid } from "#api/meta/field.ts";
 import { labelSelectorMatcher, SelectorError } from "#api/meta/label-selector.ts";
@@ -15,10 +16,11 @@ import { type Allocate, allocated, type Outcome, refused, type Step } from "../o
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
 import { type Choice, decideClusters } from "./decide-clusters.ts";
-import { forwardedAgeMs, isForwarded } from "./forwarded-request.ts";
+import { followsMatch, forwardedAgeMs, isForwarded } from "./forwarded-request.ts";
 import { leadsHere, MultiClusterRequest } from "./multi-cluster-request.ts";
 import { policyScope } from "./policy-scope.ts";
 import { routeConfirmation } from "./route-confirmation.ts";
+import { routeHome } from "./route-home.ts";
 
 const NO_REMOTE_DRY_RUN = "a dry run cannot be sent to another cluster";
 /** How often a request follows its key between this cluster and its pin. */
@@ -36,6 +38,7 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
   const { client, clock, log, random = Math.random } = options;
   const checkApi = apiCheck(client, clock);
   const monitor = new ClusterMonitor(checkApi, options);
+  const goHome = routeHome(monitor);
   const inScope = policyScope(log);
 
   const policiesOf = async (allocation: GameServerAllocation, call: Call) => {
@@ -98,7 +101,12 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   const route: Step = async (request, received, local) => {
     const { spec = {}, metadata } = request;
-    const call = { ...received, firstArrived: received.firstArrived - forwardedAgeMs(spec) };
+    const call = {
+      ...received,
+      firstArrived: received.firstArrived - forwardedAgeMs(spec),
+      ...(followsMatch(spec) && { followsMatch: true }),
+    };
+    if (call.home) return goHome(request, call, local);
     if (spec.confirm) return confirm(request, call, local);
     if (call.dryRun && isForwarded(spec)) return local(request, { ...call, isSearch: true });
     const { enabled = false } = spec.multiClusterSetting ?? {};

@@ -53,8 +53,14 @@ export class RemoteCall {
   }
 
   async send(routes: readonly Route[], namespace: string): Promise<Outcome> {
-    const { firstArrived, pinId } = this.#visit;
-    const request = forwardedRequest(this.#allocation, namespace, this.#clock.monotonic() - firstArrived, pinId);
+    const { firstArrived, pinId, followsMatch } = this.#visit;
+    const request = forwardedRequest(
+      this.#allocation,
+      namespace,
+      this.#clock.monotonic() - firstArrived,
+      pinId,
+      followsMatch,
+    );
     let outcome = await this.#retry(
       routes,
       this.#hasKey ? request : { ...request, idempotencyKey: this.#visit.fallbackKey },

@@ -9,8 +9,8 @@ import { ClusterPin } from "../keys/cluster-pin.ts";
 import type { KeyContext } from "../keys/key-record.ts";
 import { refused, type Step } from "../outcome.ts";
 import type { Cluster } from "./cluster.ts";
-import { responseMs } from "./decide-time.ts";
 import { isForwarded } from "./forwarded-request.ts";
+import { onlyVisit } from "./route-home.ts";
 
 /** The cluster of the request's policy with this cluster name. Rejects if the request may not go there. */
 type FindCluster = (request: GameServerAllocation, call: Call, name: string) => Promise<Cluster | undefined>;
@@ -25,15 +25,7 @@ export function routeConfirmation(keys: KeyContext, find: FindCluster): Step {
     const cluster = await find(request, call, name);
     if (!cluster)
       throw badPolicy(`the idempotency key was used in cluster ${quoted(name)}, which no selected policy names`);
-    const outcome = await cluster.choose()(request, {
-      ...call,
-      deadline: call.deadline.minus(responseMs(call.deadline.remainingMs)),
-      waitUntil: call.waitUntil.atMost(0),
-      local,
-      hasFallback: false,
-      isOptional: false,
-      fallbackKey: "",
-    });
+    const outcome = await cluster.choose()(request, onlyVisit(call, local));
     const isIgnored =
       outcome.type !== "allocated" && ["ResourceExhausted", "AlreadyExists"].includes(outcome.failure.code);
     return isIgnored ? refused(unsupported(name)) : outcome;

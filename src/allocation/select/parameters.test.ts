@@ -107,3 +107,12 @@ test.for([{}, { exclusiveKey: "island" }])(
     expect(await ask(fromRequest(message, gates).spec ?? {})).toBe("a dunes");
   },
 );
+
+test("a parameter that is left out means its default, unless the request names its match", async () => {
+  const { ask } = await open(...["a", "b"].map((name) => launching(name, MAP, { name: "PASSWORD", default: "none" })));
+  const closed = await ask({ matchId: "m", parameters: { PASSWORD: "secret" } });
+  const opened = await ask({ ...BACKFILL, parameters: { MAP: "harbor" } });
+  expect([closed.slice(2), opened.slice(2)]).toEqual(["harbor secret", "harbor none"]);
+  expect(await ask(BACKFILL)).toBe(opened);
+  expect(await ask({ selectors: [{ gameServerState: "Allocated", matchLabels: { match: "m" } }] })).toBe(closed);
+});

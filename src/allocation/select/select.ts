@@ -6,7 +6,7 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import { stringifyJson } from "#api/meta/json.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
 import { nameTest } from "#rules/allocation/named-match.ts";
-import { parametersMatcher } from "#rules/allocation/parameters.ts";
+import { hasParameters, joinsStrangers, parametersMatcher } from "#rules/allocation/parameters.ts";
 import { avoidsWorlds, selectorMatcher } from "#rules/allocation/selectors.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { readMatch } from "#rules/match/read.ts";
@@ -53,8 +53,7 @@ export function compileSelectors(
   const excluded = new Set(spec.excludeServers);
   const isAllowed: Matcher | undefined =
     excluded.size > 0 ? ({ metadata }) => !excluded.has(metadata.name ?? "") : undefined;
-  const takesParameters = parametersMatcher(spec);
-  const requestKey = [need, isAllowed && [...excluded], takesParameters && spec.parameters]
+  const requestKey = [need, isAllowed && [...excluded], hasParameters(spec) && spec.parameters]
     .map((each) => (each ? keyOf(each) : ""))
     .join("");
   return selectors.map(({ selector, state, matches }) => {
@@ -66,8 +65,8 @@ export function compileSelectors(
       source: selector,
       namesMatch: nameTest(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
-      matches: [hasSeats, isAllowed, takesParameters].reduce<Matcher>(both, matches),
-      selectorKey: keyOf(selector) + requestKey,
+      matches: [hasSeats, isAllowed, parametersMatcher(spec, selector)].reduce<Matcher>(both, matches),
+      selectorKey: keyOf(selector) + requestKey + joinsStrangers(spec, selector),
       preference,
       preferenceKey,
     };

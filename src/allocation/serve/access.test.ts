@@ -99,33 +99,36 @@ test("concurrent callers each keep their own scope while they queue", async () =
 });
 
 describe.each(["revoked", "expired"])("a token that is %s", (how) => {
-  test("fails its waiting requests, streams and next calls, and others on the connection go on", async () => {
-    const held = new HeldAllocator();
-    const { port, create, revoke, clock } = await open({}, held.allocate);
-    const [token, other] = [await create("old", ["default"], clock.now() + 2000), await create("new")];
-    using grpc = new GrpcClient(port);
-    const send = (each: string) => grpc.allocate({ ...DEFAULT, waitSeconds: 30 }, bearer(each)).catch((error) => error);
-    const waiting = send(token);
-    const ended = await held.call(0);
-    const unaffected = send(other);
-    const running = await held.call(1);
-    const health = createClient(Health, createGrpcTransport({ baseUrl: `http://127.0.0.1:${port}` }));
-    const watch = health.watch({}, bearer(token))[Symbol.asyncIterator]();
-    await watch.next();
-    const watchEnded = watch.next().then(
-      () => "continued",
-      () => "failed",
-    );
+  test.each(["waitSeconds", "loadSeconds"])(
+    "fails its requests with %s, streams and next calls, and no others",
+    async (field) => {
+      const held = new HeldAllocator();
+      const { port, create, revoke, clock } = await open({}, held.allocate);
+      const [token, other] = [await create("old", ["default"], clock.now() + 2000), await create("new")];
+      using grpc = new GrpcClient(port);
+      const send = (each: string) => grpc.allocate({ ...DEFAULT, [field]: 30 }, bearer(each)).catch((error) => error);
+      const waiting = send(token);
+      const ended = await held.call(0);
+      const unaffected = send(other);
+      const running = await held.call(1);
+      const health = createClient(Health, createGrpcTransport({ baseUrl: `http://127.0.0.1:${port}` }));
+      const watch = health.watch({}, bearer(token))[Symbol.asyncIterator]();
+      await watch.next();
+      const watchEnded = watch.next().then(
+        () => "continued",
+        () => "failed",
+      );
 
-    await (how === "revoked" ? revoke("old") : clock.advance(3000));
-    await clock.advance(RECHECK_MS);
-    const refused = { code: 16, details: expect.stringContaining(how) };
-    expect([await waiting, await send(token), await watchEnded]).toMatchObject([refused, refused, "failed"]);
-    expect(hasLeft(ended)).toBe(false);
-    await clock.advance(3 * UNAUTHENTICATED_MS);
-    running.succeed("a");
-    expect(await unaffected).toMatchObject({ gameServerName: "a" });
-  });
+      await (how === "revoked" ? revoke("old") : clock.advance(3000));
+      await clock.advance(RECHECK_MS);
+      const refused = { code: 16, details: expect.stringContaining(how) };
+      expect([await waiting, await send(token), await watchEnded]).toMatchObject([refused, refused, "failed"]);
+      expect(hasLeft(ended)).toBe(false);
+      await clock.advance(3 * UNAUTHENTICATED_MS);
+      running.succeed("a");
+      expect(await unaffected).toMatchObject({ gameServerName: "a" });
+    },
+  );
 });
 
 describe("a caller without credentials", () => {

@@ -1,7 +1,9 @@
 /** Admits the requests of the allocator service, and keeps each within its token's namespaces. */
+
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServerAllocation } from "#api/allocation/gameserverallocation.ts";
 import type { ClientPermissions, Permission } from "#api/allocation/permissions.ts";
+import { isReadOnly } from "#api/allocation/token.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import type { HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
 import type { Peer } from "#net/connect/peer.ts";
@@ -103,6 +105,8 @@ export class Access {
     const current = caller.token ? this.#check(caller.token.sha256, namespace) : caller;
     if ("reason" in current) return this.#reject(address, current);
     const { token, name } = current;
+    if (isReadOnly(token))
+      return needed === "read" ? { namespaces: token?.namespaces } : this.#refuseReader(address, current);
     const names = ["*", ...(name.startsWith("certificate:") ? [name.slice("certificate:".length)] : [])];
     const granted = token
       ? token.permissions
@@ -149,8 +153,9 @@ export class Access {
         });
       return refused(this.#reject(address, caller));
     }
+    if (isReadOnly(caller.token)) return refused(this.#refuseReader(address, caller));
     const scoped = { ...call, caller: { ...call.caller, namespaces: caller.token?.namespaces ?? [] } };
-    if (call.waitUntil.hasPassed) return next(request, scoped);
+    if (call.waitUntil.hasPassed && !request.spec?.loadSeconds) return next(request, scoped);
     const ended = new AbortController();
     let rejection: Failure | undefined;
     const cancel = this.#whenInvalid(sha256, namespace, (why) => {
@@ -160,6 +165,12 @@ export class Access {
     const outcome = await next(request, { ...scoped, signal: AbortSignal.any([call.signal, ended.signal]) });
     cancel();
     return rejection && outcome.type === "refused" ? refused(rejection) : outcome;
+  }
+
+  #refuseReader(address: string, { name }: Caller): Failure {
+    const message = `${name} may only read matches: create a token without --read-only`;
+    this.#report.rejected(address, { reason: "Permission", message, caller: name });
+    return statusFailure("Forbidden", message);
   }
 
   #check(sha256: string, namespace: string | undefined): Caller | Rejection {

@@ -86,6 +86,8 @@ export function matchRoutes(serve: ServeMatches, access: Access, waitsEnd: Abort
         confirmMatch: overGrpc("confirmMatch"),
         endMatch: overGrpc("endMatch"),
         awaitLoad: overGrpc("awaitLoad"),
+        resolveMatch: overGrpc("resolveMatch"),
+        markMatch: overGrpc("markMatch"),
         abandonLoad: overGrpc("abandonLoad"),
       }),
     rest: (request, response, arrival) =>

@@ -43,7 +43,8 @@ export function callHintOf(header: string | string[] | undefined): CallHint | un
   const [id = "", ...parameters] = String(header ?? "").split(/; */);
   if (!/^[\w-]{1,64}$/.test(id)) return undefined;
   const next = (["url", "wait"] as const).find((each) => parameters.includes(`next=${each}`));
-  return { id, next, followsOverload: parameters.includes("after=overload") };
+  const retryMs = Number(parameters.find((each) => /^retry=\d{1,9}$/.test(each))?.split("=")[1]);
+  return { id, next, followsOverload: parameters.includes("after=overload"), ...(retryMs > 0 && { retryMs }) };
 }
 
 export type CountMistakes = (mistakes: readonly Mistake[]) => void;

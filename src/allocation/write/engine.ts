@@ -9,6 +9,7 @@ import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { worldRequest } from "#rules/allocation/join-world.ts";
+import { withoutParameters } from "#rules/allocation/parameters.ts";
 import { type AllocationResult, allocationResponse, type ServerResult } from "#rules/allocation/response.ts";
 import { allocationWeight, eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -169,7 +170,9 @@ export class AllocationEngine {
   readonly allocate: Allocate = async (request, call) => {
     const outcome = await this.take(request, call);
     if (outcome.type !== "allocated") return outcome;
-    return allocated(allocationResponse(request, outcome.response, this.#options.gates));
+    const { gameServer } = outcome.response;
+    const result = call.dryRun ? { ...outcome.response, gameServer: withoutParameters(gameServer) } : outcome.response;
+    return allocated(allocationResponse(request, result, this.#options.gates));
   };
 
   /** The same, with the whole server as the response. */

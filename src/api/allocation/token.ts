@@ -13,6 +13,13 @@ export const MAX_TOKEN_NAMESPACES = 100;
 
 export const isToken = (text: string): boolean => /^stadion_[0-9a-f]{64}$/.test(text);
 
+/** It is a permission and not a field, so that an earlier release refuses the token instead of storing it with more rights. */
+export const READ_ONLY = "read-only";
+export type TokenPermission = Permission | typeof READ_ONLY;
+
+export const isReadOnly = (spec: Pick<AllocatorToken["spec"], "permissions"> | undefined): boolean =>
+  spec?.permissions?.includes(READ_ONLY) ?? false;
+
 const Spec = Type.Object({
   sha256: Type.String({ pattern: "^[0-9a-f]{64}$", description: "The token's SHA-256 hash, in hexadecimal." }),
   namespaces: ArrayOf(Type.String({ maxLength: 63, pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$" }), {
@@ -21,8 +28,9 @@ const Spec = Type.Object({
     description: "The namespaces in which the token may allocate.",
   }),
   permissions: Type.Optional(
-    ArrayOf(Type.Unsafe<Permission>({ type: "string", enum: PERMISSIONS }), {
-      description: "What it may do with matches there, besides allocating and confirming them.",
+    ArrayOf(Type.Unsafe<TokenPermission>({ type: "string", enum: [...PERMISSIONS, READ_ONLY] }), {
+      description:
+        "What it may do with matches there, besides allocating and confirming them. With read-only, it can only get and list them.",
     }),
   ),
   expiresAt: Type.Optional(Type.String({ format: "date-time", description: "When it expires. Default: never." })),

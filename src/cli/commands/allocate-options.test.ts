@@ -56,6 +56,13 @@ test("--match-id sets the key and the label that the clients set, and for a worl
     expect(await run(`allocate ${flags}`)).toMatchObject({ code: 2 });
 });
 
+test("the address of a match that has ended is not printed as a success", async () => {
+  const status = { state: "Allocated", gameServerName: "a", source: "local", ended: true } as const;
+  const { run } = await open(async (request) => allocated({ ...request, status }));
+  expect(await run("allocate --key k")).toMatchObject({ code: 4, out: "", err: expect.stringContaining("has ended") });
+  expect(await run("allocate --key k -o json")).toMatchObject({ code: 4, out: expect.stringContaining('"ended"') });
+});
+
 test("--exclude and --region are sent in the spec, and neither can be empty", async () => {
   const { run } = await open(echo);
   const { out } = await run("allocate --exclude a --exclude gameservers/b --exclusive-key castle --region eu -o json");

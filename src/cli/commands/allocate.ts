@@ -250,7 +250,13 @@ export async function printAllocation(terminal: Terminal, sent: JsonObject, outp
   const response = GAMESERVERALLOCATIONS.decode(sent);
   const { state = "", gameServerName = "", address = "", ports = [], nodeName = "", region } = response.status ?? {};
   if (output === "json" || output === "yaml") terminal.out(await formatted(response as unknown as JsonValue, output));
-  else if (state === "Allocated") {
+  if (response.status?.ended)
+    throw new StadionError(
+      "NotAllocated",
+      `the match on ${gameServerName} has ended: use a new key or match ID to get another server`,
+    );
+  if (output === "json" || output === "yaml") return state;
+  if (state === "Allocated") {
     const shownPorts = ports.map(({ name, port }) => (name ? `${name}:${port}` : String(port))).join(",");
     terminal.out(
       output === "name"
@@ -262,12 +268,9 @@ export async function printAllocation(terminal: Terminal, sent: JsonObject, outp
     );
     if (response.status?.loaded === false) terminal.err("The match was not waited for, so it may still be loading.");
     if (response.spec?.confirm) terminal.err("The match is confirmed.");
-    else if (response.status?.ended)
-      terminal.err("This key was used before, and its match has ended. Use a new key to get another server.");
     else if (response.status?.replayed)
       terminal.err("This key was used before: showing the server that it allocated then.");
   }
-  if (output === "json" || output === "yaml") return state;
   const { explanation, clusters = [] } = response.status ?? {};
   for (const cluster of clusters) terminal.err(describeCluster(cluster));
   if (explanation) terminal.err(explanationTable(explanation));

@@ -1,6 +1,13 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { type Permission, parsePermissions } from "#api/allocation/permissions.ts";
-import { ALLOCATORTOKENS, type AllocatorToken, hasExpired, TOKEN_PREFIX } from "#api/allocation/token.ts";
+import {
+  ALLOCATORTOKENS,
+  type AllocatorToken,
+  hasExpired,
+  isReadOnly,
+  READ_ONLY,
+  TOKEN_PREFIX,
+} from "#api/allocation/token.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { builtIn } from "#api/core/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
@@ -31,6 +38,7 @@ const DEPLOYMENTS = builtIn<KubeObject & { readonly spec: { readonly template: P
 interface CreateOptions {
   readonly namespace: readonly string[];
   readonly allow?: readonly Permission[];
+  readonly readOnly?: boolean;
   readonly expires?: number;
 }
 
@@ -61,6 +69,9 @@ export function addToken(program: Command, session: Session): void {
         ...parsePermissions(readableBy(parsePermissions)(text)),
       ],
     )
+    .addOption(
+      new Option("--read-only", "let it only get and list matches, as for a server browser").conflicts("allow"),
+    )
     .option(
       "--expires <duration>",
       "how long it is valid, such as 12h or 90d; by default until it is revoked",
@@ -74,11 +85,13 @@ Examples:
   npx stadion token create backend --namespace default --allow read,end
   npx stadion --context production token create playtest -n staging -n qa --expires 30d`,
     )
-    .action(async (name: string, { namespace, allow, expires }: CreateOptions) => {
+    .action(async (name: string, { namespace, allow, readOnly, expires }: CreateOptions) => {
       await using connection = session.connect();
       const expiresAt = expires === undefined ? undefined : clock.now() + expires;
       session.terminal.out(
-        await createToken(connection.client, name, namespace, expiresAt, allow).catch(explainMissingKind),
+        await createToken(connection.client, name, namespace, expiresAt, readOnly ? [READ_ONLY] : allow).catch(
+          explainMissingKind,
+        ),
       );
       const step = await missingOptIn(session, connection.client);
       if (step) session.terminal.err(`Warning: the allocator ignores tokens until ${step}.`);
@@ -98,7 +111,7 @@ Examples:
         const rows = items.map(({ name, namespaces, permissions, createdAt, expiresAt = "never", expired }) => [
           name,
           namespaces.join(","),
-          ["allocate", ...permissions].join(","),
+          isReadOnly({ permissions }) ? READ_ONLY : ["allocate", ...permissions].join(","),
           createdAt,
           expired ? `${expiresAt} (expired)` : expiresAt,
         ]);

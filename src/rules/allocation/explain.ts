@@ -39,20 +39,20 @@ export interface ClauseContext {
 export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContext): IteratorObject<Clauses> {
   const { gates, maxListItems, peers, eligibilityOf, chosen, extra = [] } = context;
   const excluded = new Set(spec.excludeServers);
-  const takesParameters = parametersMatcher(spec);
   const ofRequest: Clause[] = [
-    ...(takesParameters ? [{ clause: "takes the parameters", matches: takesParameters }] : []),
     ...seatClauses(spec, maxListItems),
     ...when(excluded.size > 0, "is not in excludeServers", ({ metadata }) => !excluded.has(metadata.name ?? "")),
     ...eligibilityClauses(eligibilityOf, chosen),
     ...when(!!spec.exclusiveKey, "has room, and hosts no other world", (server) => canOpen(spec, server)),
   ];
   return (spec.selectors ?? []).values().map((selector) => {
+    const takesParameters = parametersMatcher(spec, selector);
     const isUnusable = !!spec.exclusiveKey && !mayOpenWorld(selector, spec, peers);
     return {
       own: splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) })),
       implied: [
         ...when(avoidsWorlds(selector), "hosts no named world", (server) => !readMatch(server).world),
+        ...(takesParameters ? [{ clause: "takes the parameters", matches: takesParameters }] : []),
         ...ofRequest,
         ...when(isUnusable, "has no match, or one that the request names", () => false),
         ...extra,

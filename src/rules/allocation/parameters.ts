@@ -1,9 +1,13 @@
 /** Which servers take a request's launch parameters. */
+
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
-import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
 import { type FieldError, key } from "#api/meta/field.ts";
-import { parametersOf } from "../gameserver/launch.ts";
+import { defaultParameters, parametersOf } from "../gameserver/launch.ts";
 import { valueProblem } from "../gameserver/parameter-values.ts";
+import { PARAMETERS_ANNOTATION } from "../match/keys.ts";
+import { surelyNamesMatch } from "./named-match.ts";
+import { avoidsWorlds } from "./selectors.ts";
 
 type Parameters = Readonly<Record<string, string>>;
 type Launch = GameServerSpec["launch"];
@@ -38,14 +42,36 @@ export function templateMatcher(given: Parameters): (server: GameServer) => bool
     launch !== undefined && results.getOrInsertComputed(launch, () => parameterErrors(launch, given).length === 0);
 }
 
-/** A running match cannot change its settings, so it must have the same values. Undefined without parameters. */
-export function parametersMatcher(spec: GameServerAllocationSpec): ((server: GameServer) => boolean) | undefined {
-  if (!hasParameters(spec)) return undefined;
-  const isDeclared = templateMatcher(spec.parameters);
-  const given = Object.entries(spec.parameters);
+/**
+ * A running match cannot change its settings, so it must have the same values. A parameter that is left out means its default,
+ * unless the request names the match. Undefined if every server passes.
+ */
+export function parametersMatcher(
+  spec: GameServerAllocationSpec,
+  selector: GameServerSelector,
+): ((server: GameServer) => boolean) | undefined {
+  if (selector.gameServerState !== "Allocated")
+    return hasParameters(spec) ? templateMatcher(spec.parameters) : undefined;
+  const usesDefaults = joinsStrangers(spec, selector);
+  const isGiven = hasParameters(spec);
+  if (!usesDefaults && !isGiven) return undefined;
   return (server) => {
-    if (server.status?.state !== "Allocated") return isDeclared(server);
+    if (!server.spec.launch) return !isGiven;
     const running = new Map(Object.entries(parametersOf(server)));
-    return given.every(([name, value]) => running.get(name) === value);
+    const wanted = { ...(usesDefaults && defaultParameters(server.spec)), ...spec.parameters };
+    return Object.entries(wanted).every(([name, value]) => running.get(name) === value);
   };
+}
+
+/** True if the selector takes a running match that the request does not name. */
+export const joinsStrangers = (spec: GameServerAllocationSpec, selector: GameServerSelector): boolean =>
+  selector.gameServerState === "Allocated" &&
+  !spec.exclusiveKey &&
+  avoidsWorlds(selector) &&
+  !surelyNamesMatch(selector, spec);
+
+/** A dry run joins no match, so it is not told one's values. */
+export function withoutParameters(server: GameServer): GameServer {
+  const { [PARAMETERS_ANNOTATION]: values, ...annotations } = server.metadata.annotations ?? {};
+  return values === undefined ? server : { ...server, metadata: { ...server.metadata, annotations } };
 }

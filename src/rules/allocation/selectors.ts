@@ -1,10 +1,13 @@
 /** Matches game servers against selectors. */
+
 import type { CounterStatus, ListStatus } from "#api/agones/common.ts";
 import { FLEET_LABEL, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { CounterSelector, GameServerSelector, ListSelector } from "#api/allocation/gameserverallocation.ts";
 import { labelSelectorMatcher } from "#api/meta/label-selector.ts";
+import { markOf } from "../match/marks.ts";
+import { MATCH_LABEL } from "../match/names.ts";
 
 type Test = (gameServer: GameServer) => boolean;
 
@@ -33,6 +36,8 @@ export function selectorMatcher(selector: GameServerSelector, gates: FeatureGate
     matchExpressions: matchExpressions ?? undefined,
   });
   const tests: Test[] = [({ metadata }) => labels(metadata.labels)];
+  const match = matchLabels?.[MATCH_LABEL];
+  if (match) tests.push((server) => !markOf(server, match).replaced);
   if (gameServerState) tests.push(({ status }) => status?.state === gameServerState);
   if (gates.PlayerAllocationFilter && selector.players) tests.push(playersTest(selector.players));
   if (gates.CountsAndLists) {

@@ -36,6 +36,8 @@ export const MATCH_UID_ANNOTATION = "stadion.dev/match-id";
 export const WORLD_ANNOTATION = WORLD_LABEL;
 /** `MATCH_UID,LAST_ALLOCATED,LABEL,…`: the IDs of a match that was joined or is not its server's first, oldest first. */
 export const HOSTED_ANNOTATION = "stadion.dev/hosted-matches";
+/** `MATCH_UID,LABEL:GENERATION:KEY[:replaced],…`: for each match ID that has had another server, whether this one counts. */
+export const MARKS_ANNOTATION = "stadion.dev/match-marks";
 /** `TIME/LAST_ALLOCATED`: when the match began. It is set by a join, which moves `agones.dev/last-allocated`. */
 export const MATCH_START_ANNOTATION = "stadion.dev/match-start";
 /** `TIME/LAST_ALLOCATED`. It is set when a server becomes Ready after a match, or with `maxReadySeconds`. */
@@ -127,6 +129,7 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [LOAD_ANNOTATION]: { lasts: "match", setBy: "transition" },
   [PARAMETERS_ANNOTATION]: { lasts: "match", setBy: "transition" },
   [HOSTED_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
+  [MARKS_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [ATTEMPTS_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [SDK_ALLOCATION_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [POSTPONED_STATE_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },

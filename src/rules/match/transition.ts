@@ -1,4 +1,5 @@
 /** The one function that changes the state of a match on its server. */
+
 import {
   LAST_ALLOCATED_ANNOTATION,
   REPLACE_ANNOTATION,
@@ -30,6 +31,7 @@ import {
   SDK_WRITE_ANNOTATION,
   WORLD_ANNOTATION,
 } from "./keys.ts";
+import { type Mark, withMark } from "./marks.ts";
 import { beganWithLoad, isBetweenMatches, isLoaded } from "./read.ts";
 import { initialRecord, reset } from "./reset.ts";
 import { type SeatHold, seatRecords } from "./seats.ts";
@@ -48,6 +50,10 @@ export type MatchEvent = Readonly<
   /** Says whether the caller left without its response. */
   | { type: "SetAbandoned"; abandoned: boolean }
   | { type: "Confirm" }
+  /** An allocator ranks the server among those of a match ID. */
+  | { type: "Mark"; matchId: string; mark: Partial<Mark> }
+  /** A caller that does not wait for the load gets the address. */
+  | { type: "CancelLoadLimit" }
   /** The SDK server writes entries for its game. */
   | { type: "SetMetadata"; labels: Entries; annotations: Entries }
   /** Replaces all holds, leaving out values that are not in their list. `expired` is the run's total. */
@@ -96,6 +102,10 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
       return edit(server, { labels: { [ABANDONED_LABEL]: event.abandoned ? "true" : undefined } });
     case "Confirm":
       return setMetadata(server, {}, { [CLAIMED_ANNOTATION]: "true" });
+    case "Mark":
+      return withMark(server, event.matchId, event.mark);
+    case "CancelLoadLimit":
+      return annotate(server, { [LOAD_ANNOTATION]: annotations?.[MATCH_UID_ANNOTATION] });
     case "SetMetadata":
       return setMetadata(server, event.labels, event.annotations);
     case "SetSeats":

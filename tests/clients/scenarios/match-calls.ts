@@ -123,6 +123,16 @@ export const MATCH_CALLS: Scenarios = {
     expect(await client.listMatches()).toMatchObject({ matches: [], error: denied });
   },
 
+  async "a read-only token finds matches, and can do nothing else"(open) {
+    const cluster = await Cluster.open("a", "b");
+    await (await open({ url: await cluster.serve() })).allocate(match);
+    const { token, tokens } = await cluster.acceptToken("read-only");
+    const client = await open({ url: await cluster.serve({ tokens }), token });
+    expect(await client.getMatch(match)).toMatchObject({ state: "Running" });
+    const calls = [client.allocate(), client.allocate({ dryRun: true }), client.confirm(match), client.endMatch(match)];
+    await Promise.all(calls.map((call) => expect(call).rejects.toMatchObject({ reason: "PERMISSION_DENIED" })));
+  },
+
   async "a server with several matches is not ended, but a world is"(open) {
     const client = await open({ url: await (await Cluster.open("a", "b")).serve() });
     await client.allocate(match);
@@ -153,7 +163,7 @@ export const MATCH_CALLS: Scenarios = {
     expect(await client.listMatches({ fleet: "other" })).toEqual({ matches: [] });
   },
 
-  async "with separate clusters, a match is found in any, and its ID confirms and ends all its servers"(open) {
+  async "with separate clusters, a match is found in any, and its ID confirms the current server and ends all"(open) {
     const [near, far] = [await Cluster.open("near"), await Cluster.open("far")];
     const url = [await near.serve(), await far.serve()];
     const client = await open({ url });
@@ -163,7 +173,7 @@ export const MATCH_CALLS: Scenarios = {
     expect(await other.getMatch(match)).toMatchObject({ name: "far", endpoint: url[1] });
     await other.confirm(match);
     expect([readMatch(await near.get("near")).pendingClaim, readMatch(await far.get("far")).pendingClaim]).toEqual([
-      undefined,
+      expect.anything(),
       undefined,
     ]);
     await expect(other.endMatch({ matchId: "m" })).rejects.toMatchObject({ kind: "InvalidRequest" });

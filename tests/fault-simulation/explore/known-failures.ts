@@ -26,11 +26,6 @@ interface KnownFailure {
   shows(evidence: Evidence): unknown;
 }
 
-/** How many servers have been allocated for a match. */
-const serversOf = (ofMatch: History): number => select(ofMatch, "became", { state: "Allocated" }).length;
-const isCall = (entry: Entry, ...calls: string[]): boolean => entry.type === "called" && calls.includes(entry.call);
-const hasReplaced = (ofMatch: History): boolean => ofMatch.some((each) => isCall(each, "replace"));
-
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   // Reuse and launch
   {
@@ -55,80 +50,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
         ({ servers, replicas }) =>
           servers.filter(({ server }) => select(facts.ofServer(server), "hung").length > 0).length >= replicas,
       ),
-  },
-
-  // Match IDs
-  {
-    name: "a backfill that leaves a parameter out enters a match with another value",
-    rules: ["players get the settings that they asked for"],
-    features: ["launch", "backfill"],
-    shows: ({ entry, facts }) => {
-      const { kind, settings } = facts.request(entry.match) ?? {};
-      return kind === "backfill" && entry.type === "joined" && [entry.settings?.MAP, "harbor"].includes(settings?.MAP);
-    },
-  },
-  {
-    name: "returning players are sent to the server that was replaced",
-    rules: ["all players of a match meet on one server"],
-    features: ["replaces"],
-    shows: ({ entry, ofMatch }) =>
-      hasReplaced(ofMatch) && ofMatch.some(({ type, server }) => /cut|stranded/.test(type) && server === entry.server),
-  },
-  {
-    name: "a repeat after a replacement takes another server",
-    rules: ["all players of a match meet on one server"],
-    features: ["repeats", "replaces"],
-    shows: ({ entry, ofMatch }) => isCall(entry, "repeat") && hasReplaced(ofMatch),
-  },
-  {
-    name: "a repeat with another region takes a second server",
-    rules: ["all players of a match meet on one server"],
-    features: ["repeats", "regions"],
-    shows: ({ entry, facts }) =>
-      select(facts.ofMatch(entry.match), "called").some(
-        ({ region, server, since }) => region && (server ?? entry.server) === entry.server && since <= entry.at,
-      ),
-  },
-  {
-    name: "returning players are sent to an unused server with the same match ID",
-    rules: ["all players of a match meet on one server"],
-    features: ["rejoins"],
-    shows: ({ entry, ofMatch }) =>
-      isCall(entry, "get", "rejoin") && select(ofMatch, "became", { server: entry.server }).length > 0,
-  },
-  {
-    name: "a confirmation by ID keeps an unused server",
-    rules: ["no server leaks"],
-    features: ["keys", "claims"],
-    shows: ({ ofMatch }) => serversOf(ofMatch) > 1 && ofMatch.some((each) => isCall(each, "confirm")),
-  },
-  {
-    name: "a confirmation or an end by ID succeeds on another server than the players'",
-    rules: ["no match is cut short", "a running match is not reported as over"],
-    features: ["keys"],
-    shows: ({ entry, ofMatch, facts }) =>
-      new Set(select(ofMatch, "became").map(({ region }) => region)).size > 1 &&
-      facts.isDisturbed(ofMatch[0]?.at ?? 0, entry.at) &&
-      (entry.type === "cut" ? ofMatch.some((each) => isCall(each, "confirm")) : isCall(entry, "end")),
-  },
-  {
-    name: "a match that goes on in a cluster without permissions is reported as ended",
-    rules: ["a running match is not reported as over"],
-    features: ["default-permissions"],
-    shows: ({ entry, ofMatch }) =>
-      isCall(entry, "get", "end") && new Set(select(ofMatch, "became").map(({ region }) => region)).size > 1,
-  },
-  {
-    name: "with loadSeconds, a match cannot leave the region of its failed server",
-    rules: ["no request is refused while a server is Ready"],
-    features: ["load-seconds", "regions"],
-    shows: ({ ofMatch }) => serversOf(ofMatch) > 0,
-  },
-  {
-    name: "a replacement is refused because a repeat has used its key",
-    rules: ["a valid request is not called invalid"],
-    features: ["keys", "replaces"],
-    shows: ({ entry, ofMatch }) => entry.type === "called" && entry.reason === "KEY_REUSED" && hasReplaced(ofMatch),
   },
 ];
 

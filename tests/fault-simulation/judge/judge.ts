@@ -53,6 +53,18 @@ function isStranded(entry: EntryOf<"stranded">, facts: Facts): boolean {
   return !(isGuest && mayBeEnded(entry, since, facts));
 }
 
+/** A repeat after the end starts a new match, which a backend has then confirmed although it has no players. */
+function isConfirmedRestart({ match, server }: Entry, facts: Facts): boolean {
+  const story = facts.ofMatch(match);
+  const [finished] = select(story, "finished");
+  const taken = select(story, "became", { server, state: "Allocated" }).at(-1);
+  if (!finished || !taken || taken.at < finished.at) return false;
+  return (
+    select(story, "called", { call: "repeat", server }).length > 0 &&
+    select(story, "called", { call: "confirm" }).some(({ at }) => at >= taken.at)
+  );
+}
+
 function sharesGame({ server, game, match, at }: EntryOf<"joined">, facts: Facts): boolean {
   const ownerOf = (name: string): string | undefined => {
     const request = facts.request(name);
@@ -63,10 +75,12 @@ function sharesGame({ server, game, match, at }: EntryOf<"joined">, facts: Facts
   return owner !== undefined && others.some((other) => (ownerOf(other.match) ?? owner) !== owner);
 }
 
-/** With several clusters, the clients' reference allows a repeat a second server after a failover or a fault. */
-function maySplit({ match, at }: EntryOf<"called">, isElsewhere: boolean, facts: Facts): boolean {
-  const request = facts.request(match);
-  return request?.routing === "policies" ? facts.isDisturbed(request.at, at) : isElsewhere;
+/** A repeat that cannot reach its match's cluster takes a server in another, which later calls may then name. */
+function maySplit({ match, server, at }: EntryOf<"called">, facts: Facts): boolean {
+  const takenAt = select(facts.ofServer(server, at), "became", { state: "Allocated", match }).at(-1)?.at ?? at;
+  return select(facts.ofMatch(match), "called", { call: "repeat" }).some(
+    (repeat) => repeat.since <= takenAt && takenAt <= repeat.at && facts.isDisturbed(repeat.since, repeat.at),
+  );
 }
 
 function namesWrongServer(entry: EntryOf<"called">, facts: Facts): boolean {
@@ -75,7 +89,7 @@ function namesWrongServer(entry: EntryOf<"called">, facts: Facts): boolean {
   if (!["repeat", "rejoin", "get"].includes(call) || !playing || !server || server === playing.server) return false;
   if (result === "Ended" || facts.hasLostData(playing.at, at)) return false;
   const isElsewhere = facts.stateAt(server, at)?.region !== facts.stateAt(playing.server, at)?.region;
-  return !(call === "repeat" && maySplit(entry, isElsewhere, facts));
+  return !(isElsewhere && (maySplit(entry, facts) || (call === "repeat" && facts.isDisturbed(since, at))));
 }
 
 function deniesMatch({ call, match, server, since, at, result, error }: EntryOf<"called">, facts: Facts): boolean {
@@ -208,7 +222,8 @@ const RULES = {
   "an idle server is not replaced without a reason": losesIdleServer,
   "an Update changes only what its author changed": each("updated", ({ lost }) => lost.length > 0),
   "an Update that adds an annotation is accepted": each("updated", ({ error }) => error),
-  "no server leaks": eachSettledServer(({ state }) => state === "Allocated"),
+  "no server leaks": (facts) =>
+    eachSettledServer(({ state }) => state === "Allocated")(facts).filter((entry) => !isConfirmedRestart(entry, facts)),
   "each fleet refills": each(
     "settled",
     ({ servers, replicas }) =>

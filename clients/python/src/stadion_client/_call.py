@@ -5,6 +5,7 @@ import json
 import math
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -35,6 +36,7 @@ MIN_LOAD = 1.0
 FAIR_TIMEOUT = 0.5
 # Left for the allocation after a wait.
 AFTER_WAIT = 0.5
+LOOKUP = 0.5
 MAX_WAIT = 50
 MAX_TURN = 8
 # Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.
@@ -100,9 +102,11 @@ class Call:
         return Trail([endpoint for _, endpoint, _ in attempts], attempts[-1][2], True) if attempts else None
 
     async def run(self) -> tuple[Body, Endpoint]:
+        await self._start_at_home()
         while self._open and (self._round == 0 or await self._pause()):
             if result := await self._try_endpoints():
                 self._budget.earn()
+                await self._report_delivery(*result)
                 return result
             self._round += 1
         ranked = [error for kind in PRECEDENCE for error in self._errors.values() if isinstance(error, kind)]
@@ -112,6 +116,49 @@ class Call:
             UnavailableError("the deadline passed before any attempt"),
         ]
         raise errors[0]
+
+    async def _start_at_home(self) -> None:
+        """Among separate clusters, finds the one that runs the match which a request names."""
+        plan = self._plan
+        labels = plan.body["gameServerSelectors"][0].get("matchLabels") or {}
+        match_id = plan.body["metadata"]["annotations"]["match"] if plan.is_match else labels.get("match")
+        if not match_id or self._same_cluster or plan.is_multi_cluster or plan.is_world:
+            return
+        match = {"namespace": plan.body["namespace"], "fleet": labels.get("agones.dev/fleet"), "matchId": match_id}
+        home, highest = None, 0
+        for endpoint in reversed(self._open):
+            # The first gets the request anyway.
+            if (endpoint is self._open[0] and not home) or self._remaining < 4 * LOOKUP:
+                break
+            if endpoint.is_down or (endpoint.has_keys and "current-server" not in endpoint.features):
+                continue
+            started = time.monotonic()
+            try:
+                body = (await endpoint.send(json.dumps(match).encode(), "/matches/resolve", LOOKUP, self._cancel)).body
+            except TransportError:
+                endpoint.mark_down(started)
+                continue
+            if body and body.get("state") == "Running" and body.get("generation", 0) >= highest:
+                home, highest = endpoint, body.get("generation", 0)
+        self._open.sort(key=lambda each: each is not home)
+
+    async def _report_delivery(self, body: Body, endpoint: Endpoint) -> None:
+        """After a failover, tells the allocator which of the match's servers the players get."""
+        plan = self._plan
+        self._resolve(endpoint)
+        if not plan.is_match or plan.confirms or not self._unknown or "current-server" not in endpoint.features:
+            return
+        mark = {
+            "namespace": plan.body["namespace"],
+            "matchId": plan.body["metadata"]["annotations"]["match"],
+            "gameServerName": body["gameServerName"],
+            "matchUid": body.get("metadata", {}).get("annotations", {}).get("stadion.dev/match-id"),
+            "generation": 2 * len(plan.replaces) + 1,
+        }
+        limit = max(0.001, min(FIRST_ATTEMPT / 2, self._remaining))
+        # If that fails, a confirmation keeps them all.
+        with suppress(TransportError):
+            await endpoint.send(json.dumps(mark).encode(), "/matches/mark", limit, self._cancel)
 
     @property
     def _remaining(self) -> float:
@@ -197,6 +244,7 @@ class Call:
                 is_lost = outcome["gameServerName"] in plan.replaces
                 if not outcome.get("ended") and not is_lost:
                     return outcome
+                # Only an allocator of 0.4.0 or earlier returns an ended or lost server for a match.
                 self._resolve(endpoint)
                 if not is_lost:
                     self._change_key(outcome["gameServerName"])
@@ -271,6 +319,8 @@ class Call:
     def _header(self, wait: int) -> str:
         """Lets the allocator count the call once, and only when it has ended."""
         call = digest(self._plan.identity)
+        if self._plan.is_match and self._unknown:
+            call += f";retry={math.ceil((self._timeout - self._remaining) * 1000)}"
         if self._has_next_cluster:
             return f"{call};next=url"
         waits_later = time.monotonic() + wait < min(self._wait_end, self._deadline - self._after_wait - 1)

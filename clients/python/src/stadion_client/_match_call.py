@@ -3,7 +3,8 @@
 import json
 import math
 import time
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 
 from ._call import FAIR_TIMEOUT, FIRST_ATTEMPT, Body, Context, unsupported
 from ._endpoint import Endpoint
@@ -30,7 +31,7 @@ PRECEDENCE = (
     InvalidRequestError,
 )
 # Without this field, a response with the status 200 is not the allocator's.
-PROOF = {"get": "state", "list": "matches", "confirm": "gameServerName", "end": "result"}
+PROOF = {"get": "state", "list": "matches", "confirm": "gameServerName", "end": "result", "resolve": "state"}
 UNKNOWN, ENDED, RUNNING = range(3)
 
 
@@ -42,6 +43,8 @@ class Question:
     """Only one cluster can have the match."""
     retries_unavailable: bool = True
     """False if the caller has other clusters to go on with."""
+    generation: int = 0
+    """For a confirmation: the highest in any cluster."""
 
 
 def _rank(body: Body) -> int:
@@ -50,19 +53,30 @@ def _rank(body: Body) -> int:
     return ENDED if body.get("state") == "Ended" or body.get("result") == "AlreadyEnded" else RUNNING
 
 
+def _precedence(body: Body) -> tuple[int, int, str]:
+    """A replacement may run beside a lost server in another cluster, so the highest generation wins."""
+    return _rank(body), body.get("generation", 0), body.get("startedAt", "").removesuffix("Z")
+
+
 async def ask_clusters(question: Question, context: Context) -> tuple[Body, Endpoint]:
     deadline, pending, number = time.monotonic() + context.timeout, list(context.endpoints), 0
     errors: dict[Endpoint, AllocatorError] = {}
     answers: list[tuple[Body, Endpoint]] = []
-    is_found = False
-    while pending and not is_found:
+    if question.method == "confirm" and not context.same_cluster and not question.is_exact and len(pending) > 1:
+        # Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.
+        with suppress(*PRECEDENCE, MatchNotFoundError):
+            brief = replace(context, timeout=min(context.timeout / 3, FIRST_ATTEMPT))
+            found, _ = await ask_clusters(replace(question, method="resolve", retries_unavailable=False), brief)
+            question = replace(question, generation=found.get("generation", 0))
+    is_found = is_done = False
+    while pending and not is_done:
         if number and not await context.budget.pause(number, map(errors.get, pending), deadline, context.cancel):
             break
         for endpoint in context.endpoints:
             endpoint.recheck(context.cancel)
         queue = sorted(pending, key=lambda each: each.is_down)
         for endpoint in queue:
-            if is_found and endpoint.is_down:
+            if is_done and endpoint.is_down:
                 continue
             started = time.monotonic()
             limit = max(0.001, deadline - started)
@@ -75,6 +89,7 @@ async def ask_clusters(question: Question, context: Context) -> tuple[Body, Endp
                     return outcome, endpoint
                 answers.append((outcome, endpoint))
                 is_found |= _rank(outcome) == RUNNING
+                is_done = is_found and question.method not in ("confirm", "end")
                 errors.pop(endpoint, None)
                 pending.remove(endpoint)
                 continue
@@ -92,10 +107,11 @@ async def ask_clusters(question: Question, context: Context) -> tuple[Body, Endp
                 errors[endpoint] = outcome
         number += 1
     failures = list(errors.values())
+    if is_found:
+        failures = [it for it in failures if not isinstance(it, ServerEndedError) and it.reason != "UNSUPPORTED"]
     doubts = [it for kind in PRECEDENCE for it in failures if isinstance(it, kind) and it.reason != "UNKNOWN_REGION"]
-    if answers and (is_found or not doubts):
-        # A replacement may run beside a lost server in another cluster, so the newest wins.
-        return max(answers, key=lambda each: (_rank(each[0]), each[0].get("startedAt", "").removesuffix("Z")))
+    if answers and (is_done or not doubts):
+        return max(answers, key=lambda each: _precedence(each[0]))
     raise [*doubts, *(it for it in failures if isinstance(it, MatchNotFoundError)), *failures][0]
 
 
@@ -107,7 +123,10 @@ async def _ask(
         return error
     if "matches" not in endpoint.features:
         return refusal
-    body, path = json.dumps(question.body).encode(), f"/matches/{question.method}"
+    fields = dict(question.body)
+    if question.generation and "current-server" in endpoint.features:
+        fields["generation"] = question.generation
+    body, path = json.dumps(fields).encode(), f"/matches/{question.method}"
     kind: type[AllocatorError] = OutcomeUnknownError if question.method in ("confirm", "end") else UnavailableError
     for is_repeat in (False, True):
         try:

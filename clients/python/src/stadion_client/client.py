@@ -237,7 +237,8 @@ class AllocatorClient:
         check(method != "end" or not is_ambiguous, "with several clusters, ending a match by its ID needs its fleet")
         endpoints = sorted(allowed, key=lambda each: each.url != name.get("endpoint", fields.get("endpoint")))
         context = self._context(endpoints, same_cluster, timeout, cancel)
-        answer, source = await ask_clusters(Question(method, body, is_exact), context)
+        question = Question(method, body, is_exact or bool(body["gameServerName"]))
+        answer, source = await ask_clusters(question, context)
         return answer, body["namespace"], source.url
 
     async def _list(

@@ -94,7 +94,7 @@ class Request(TypedDict, total=False):
     """The first one that matches is used. Default: any Ready server of the fleet."""
     namespace: str
     match_id: str
-    """Any text, unique to the match. For 10 minutes, a repeat gets the same server, and a different request fails."""
+    """Any text, unique to the match. While it runs, a repeat gets the same server, and a different request fails."""
     replaces: str | Sequence[str] | None
     """The names of all servers that the players have lost. None is the result, even if it still looks healthy."""
     world: str

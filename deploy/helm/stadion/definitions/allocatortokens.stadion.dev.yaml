@@ -49,7 +49,8 @@ spec:
                     enum:
                       - read
                       - end
-                  description: What it may do with matches there, besides allocating and confirming them.
+                      - read-only
+                  description: What it may do with matches there, besides allocating and confirming them. With read-only, it can only get and list them.
                 expiresAt:
                   type: string
                   format: date-time

@@ -3,10 +3,13 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Stadion.Client;
 
+var plain = new JsonSerializerOptions { TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
 var json = new JsonSerializerOptions(JsonSerializerDefaults.Web)
 {
+    TypeInfoResolver = plain.TypeInfoResolver,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
     NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
     Converters = { new JsonStringEnumConverter(), new Int64AsString() },
@@ -89,8 +92,8 @@ object Describe(Exception failure, int of) => new
     text = $"{failure} {clients.GetValueOrDefault(of)}",
 };
 
-static MatchServer StoreAndLoad(MatchServer result) =>
-    (MatchServer)JsonSerializer.Deserialize(JsonSerializer.Serialize(result, result.GetType()), result.GetType())!;
+MatchServer StoreAndLoad(MatchServer result) =>
+    (MatchServer)JsonSerializer.Deserialize(JsonSerializer.Serialize(result, result.GetType(), plain), result.GetType(), plain)!;
 
 T Read<T>(JsonNode? node) => Respell(node).Deserialize<T>(json)!;
 

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file stadion/matches/v1/matches.proto.
  */
 export const file_stadion_matches_v1_matches: GenFile = /*@__PURE__*/
-  fileDesc("CiBzdGFkaW9uL21hdGNoZXMvdjEvbWF0Y2hlcy5wcm90bxISc3RhZGlvbi5tYXRjaGVzLnYxIrwBCgxNYXRjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBWZsZWV0GAIgASgJEg8KB21hdGNoSWQYAyABKAkSDQoFd29ybGQYBCABKAkSDgoGcmVnaW9uGAUgASgJEhYKDmdhbWVTZXJ2ZXJOYW1lGAYgASgJEhAKCG1hdGNoVWlkGAcgASgJEjAKCWZvcndhcmRlZBgIIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQiLgoJRm9yd2FyZGVkEg4KBmNhbGxlchgBIAEoCRIRCgljYWNoZU9ubHkYAiABKAgiqggKBU1hdGNoEg0KBXN0YXRlGAEgASgJEg8KB21hdGNoSWQYAiABKAkSDQoFd29ybGQYAyABKAkSDQoFZmxlZXQYBCABKAkSFgoOZ2FtZVNlcnZlck5hbWUYBSABKAkSEAoIbWF0Y2hVaWQYBiABKAkSDgoGcmVnaW9uGAcgASgJEg8KB2FkZHJlc3MYCCABKAkSNAoJYWRkcmVzc2VzGAkgAygLMiEuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkFkZHJlc3MSLQoFcG9ydHMYCiADKAsyHi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guUG9ydBIQCghub2RlTmFtZRgLIAEoCRI1CgZsYWJlbHMYDCADKAsyJS5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guTGFiZWxzRW50cnkSPwoLYW5ub3RhdGlvbnMYDSADKAsyKi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guQW5ub3RhdGlvbnNFbnRyeRI5Cghjb3VudGVycxgOIAMoCzInLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5Db3VudGVyc0VudHJ5EjMKBWxpc3RzGA8gAygLMiQuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkxpc3RzRW50cnkSDgoGc2hhcmVkGBAgASgIEhAKCGRyYWluaW5nGBEgASgIEhEKCXN0YXJ0ZWRBdBgSIAEoCRIXCg9sYXN0QWxsb2NhdGVkQXQYEyABKAkSDwoHZW5kZWRBdBgUIAEoCRIRCgllbmRSZWFzb24YFSABKAkSDwoHZW5kZWRCeRgWIAEoCRoiCgRQb3J0EgwKBG5hbWUYASABKAkSDAoEcG9ydBgCIAEoBRooCgdBZGRyZXNzEgwKBHR5cGUYASABKAkSDwoHYWRkcmVzcxgCIAEoCRoqCgdDb3VudGVyEg0KBWNvdW50GAEgASgDEhAKCGNhcGFjaXR5GAIgASgDGjcKBExpc3QSDQoFY291bnQYASABKAUSEAoIY2FwYWNpdHkYAiABKAUSDgoGdmFsdWVzGAMgAygJGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGlIKDUNvdW50ZXJzRW50cnkSCwoDa2V5GAEgASgJEjAKBXZhbHVlGAIgASgLMiEuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkNvdW50ZXI6AjgBGkwKCkxpc3RzRW50cnkSCwoDa2V5GAEgASgJEi0KBXZhbHVlGAIgASgLMh4uc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkxpc3Q6AjgBIqcCChJMaXN0TWF0Y2hlc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBWZsZWV0GAIgASgJEkIKBmxhYmVscxgDIAMoCzIyLnN0YWRpb24ubWF0Y2hlcy52MS5MaXN0TWF0Y2hlc1JlcXVlc3QuTGFiZWxzRW50cnkSDgoGcmVnaW9uGAQgASgJEhAKCHBhZ2VTaXplGAUgASgFEhEKCXBhZ2VUb2tlbhgGIAEoCRIVCg1pbmNsdWRlVmFsdWVzGAcgASgIEjAKCWZvcndhcmRlZBgIIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJtChNMaXN0TWF0Y2hlc1Jlc3BvbnNlEioKB21hdGNoZXMYASADKAsyGS5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2gSFQoNbmV4dFBhZ2VUb2tlbhgCIAEoCRITCgt1bnJlYWNoYWJsZRgDIAMoCSIuChRDb25maXJtTWF0Y2hSZXNwb25zZRIWCg5nYW1lU2VydmVyTmFtZRgBIAEoCSI6ChBFbmRNYXRjaFJlc3BvbnNlEg4KBnJlc3VsdBgBIAEoCRIWCg5nYW1lU2VydmVyTmFtZRgCIAEoCSIVChNBYmFuZG9uTG9hZFJlc3BvbnNlMvQECgxNYXRjaFNlcnZpY2USYAoIR2V0TWF0Y2gSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Ghkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoIheC0+STAhE6ASoiDC9tYXRjaGVzL2dldBJ4CgtMaXN0TWF0Y2hlcxImLnN0YWRpb24ubWF0Y2hlcy52MS5MaXN0TWF0Y2hlc1JlcXVlc3QaJy5zdGFkaW9uLm1hdGNoZXMudjEuTGlzdE1hdGNoZXNSZXNwb25zZSIYgtPkkwISOgEqIg0vbWF0Y2hlcy9saXN0EncKDENvbmZpcm1NYXRjaBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaKC5zdGFkaW9uLm1hdGNoZXMudjEuQ29uZmlybU1hdGNoUmVzcG9uc2UiG4LT5JMCFToBKiIQL21hdGNoZXMvY29uZmlybRJrCghFbmRNYXRjaBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaJC5zdGFkaW9uLm1hdGNoZXMudjEuRW5kTWF0Y2hSZXNwb25zZSIXgtPkkwIROgEqIgwvbWF0Y2hlcy9lbmQSSAoJQXdhaXRMb2FkEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBoZLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaBJYCgtBYmFuZG9uTG9hZBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaJy5zdGFkaW9uLm1hdGNoZXMudjEuQWJhbmRvbkxvYWRSZXNwb25zZUILWgkuL21hdGNoZXNiBnByb3RvMw", [file_google_api_annotations]);
+  fileDesc("CiBzdGFkaW9uL21hdGNoZXMvdjEvbWF0Y2hlcy5wcm90bxISc3RhZGlvbi5tYXRjaGVzLnYxIu8BCgxNYXRjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBWZsZWV0GAIgASgJEg8KB21hdGNoSWQYAyABKAkSDQoFd29ybGQYBCABKAkSDgoGcmVnaW9uGAUgASgJEhYKDmdhbWVTZXJ2ZXJOYW1lGAYgASgJEhAKCG1hdGNoVWlkGAcgASgJEjAKCWZvcndhcmRlZBgIIAEoCzIdLnN0YWRpb24ubWF0Y2hlcy52MS5Gb3J3YXJkZWQSEgoKZ2VuZXJhdGlvbhgJIAEoBRILCgNrZXkYCiABKAkSEAoIcmVwbGFjZWQYCyABKAgiLgoJRm9yd2FyZGVkEg4KBmNhbGxlchgBIAEoCRIRCgljYWNoZU9ubHkYAiABKAgivggKBU1hdGNoEg0KBXN0YXRlGAEgASgJEg8KB21hdGNoSWQYAiABKAkSDQoFd29ybGQYAyABKAkSDQoFZmxlZXQYBCABKAkSFgoOZ2FtZVNlcnZlck5hbWUYBSABKAkSEAoIbWF0Y2hVaWQYBiABKAkSDgoGcmVnaW9uGAcgASgJEg8KB2FkZHJlc3MYCCABKAkSNAoJYWRkcmVzc2VzGAkgAygLMiEuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkFkZHJlc3MSLQoFcG9ydHMYCiADKAsyHi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guUG9ydBIQCghub2RlTmFtZRgLIAEoCRI1CgZsYWJlbHMYDCADKAsyJS5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guTGFiZWxzRW50cnkSPwoLYW5ub3RhdGlvbnMYDSADKAsyKi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guQW5ub3RhdGlvbnNFbnRyeRI5Cghjb3VudGVycxgOIAMoCzInLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaC5Db3VudGVyc0VudHJ5EjMKBWxpc3RzGA8gAygLMiQuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoLkxpc3RzRW50cnkSDgoGc2hhcmVkGBAgASgIEhAKCGRyYWluaW5nGBEgASgIEhEKCXN0YXJ0ZWRBdBgSIAEoCRIXCg9sYXN0QWxsb2NhdGVkQXQYEyABKAkSDwoHZW5kZWRBdBgUIAEoCRIRCgllbmRSZWFzb24YFSABKAkSDwoHZW5kZWRCeRgWIAEoCRISCgpnZW5lcmF0aW9uGBcgASgFGiIKBFBvcnQSDAoEbmFtZRgBIAEoCRIMCgRwb3J0GAIgASgFGigKB0FkZHJlc3MSDAoEdHlwZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJGioKB0NvdW50ZXISDQoFY291bnQYASABKAMSEAoIY2FwYWNpdHkYAiABKAMaNwoETGlzdBINCgVjb3VudBgBIAEoBRIQCghjYXBhY2l0eRgCIAEoBRIOCgZ2YWx1ZXMYAyADKAkaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARoyChBBbm5vdGF0aW9uc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaUgoNQ291bnRlcnNFbnRyeRILCgNrZXkYASABKAkSMAoFdmFsdWUYAiABKAsyIS5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guQ291bnRlcjoCOAEaTAoKTGlzdHNFbnRyeRILCgNrZXkYASABKAkSLQoFdmFsdWUYAiABKAsyHi5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2guTGlzdDoCOAEipwIKEkxpc3RNYXRjaGVzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDQoFZmxlZXQYAiABKAkSQgoGbGFiZWxzGAMgAygLMjIuc3RhZGlvbi5tYXRjaGVzLnYxLkxpc3RNYXRjaGVzUmVxdWVzdC5MYWJlbHNFbnRyeRIOCgZyZWdpb24YBCABKAkSEAoIcGFnZVNpemUYBSABKAUSEQoJcGFnZVRva2VuGAYgASgJEhUKDWluY2x1ZGVWYWx1ZXMYByABKAgSMAoJZm9yd2FyZGVkGAggASgLMh0uc3RhZGlvbi5tYXRjaGVzLnYxLkZvcndhcmRlZBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIm0KE0xpc3RNYXRjaGVzUmVzcG9uc2USKgoHbWF0Y2hlcxgBIAMoCzIZLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaBIVCg1uZXh0UGFnZVRva2VuGAIgASgJEhMKC3VucmVhY2hhYmxlGAMgAygJIi4KFENvbmZpcm1NYXRjaFJlc3BvbnNlEhYKDmdhbWVTZXJ2ZXJOYW1lGAEgASgJIjoKEEVuZE1hdGNoUmVzcG9uc2USDgoGcmVzdWx0GAEgASgJEhYKDmdhbWVTZXJ2ZXJOYW1lGAIgASgJIhUKE0FiYW5kb25Mb2FkUmVzcG9uc2UisAEKC01hdGNoU2VydmVyEg0KBXN0YXRlGAEgASgJEg0KBWZsZWV0GAIgASgJEhYKDmdhbWVTZXJ2ZXJOYW1lGAMgASgJEhAKCG1hdGNoVWlkGAQgASgJEhIKCmdlbmVyYXRpb24YBSABKAUSCwoDa2V5GAYgASgJEhEKCXN0YXJ0ZWRBdBgHIAEoCRIRCgllbmRSZWFzb24YCCABKAkSEgoKZW5kZWRNc0FnbxgJIAEoBSJrChRSZXNvbHZlTWF0Y2hSZXNwb25zZRINCgVzdGF0ZRgBIAEoCRISCgpnZW5lcmF0aW9uGAIgASgFEjAKB3NlcnZlcnMYAyADKAsyHy5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hTZXJ2ZXIiKwoRTWFya01hdGNoUmVzcG9uc2USFgoOZ2FtZVNlcnZlck5hbWUYASABKAky3QYKDE1hdGNoU2VydmljZRJgCghHZXRNYXRjaBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaGS5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2giF4LT5JMCEToBKiIML21hdGNoZXMvZ2V0EngKC0xpc3RNYXRjaGVzEiYuc3RhZGlvbi5tYXRjaGVzLnYxLkxpc3RNYXRjaGVzUmVxdWVzdBonLnN0YWRpb24ubWF0Y2hlcy52MS5MaXN0TWF0Y2hlc1Jlc3BvbnNlIhiC0+STAhI6ASoiDS9tYXRjaGVzL2xpc3QSdwoMQ29uZmlybU1hdGNoEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBooLnN0YWRpb24ubWF0Y2hlcy52MS5Db25maXJtTWF0Y2hSZXNwb25zZSIbgtPkkwIVOgEqIhAvbWF0Y2hlcy9jb25maXJtEmsKCEVuZE1hdGNoEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBokLnN0YWRpb24ubWF0Y2hlcy52MS5FbmRNYXRjaFJlc3BvbnNlIheC0+STAhE6ASoiDC9tYXRjaGVzL2VuZBJICglBd2FpdExvYWQSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0Ghkuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoElgKC0FiYW5kb25Mb2FkEiAuc3RhZGlvbi5tYXRjaGVzLnYxLk1hdGNoUmVxdWVzdBonLnN0YWRpb24ubWF0Y2hlcy52MS5BYmFuZG9uTG9hZFJlc3BvbnNlEncKDFJlc29sdmVNYXRjaBIgLnN0YWRpb24ubWF0Y2hlcy52MS5NYXRjaFJlcXVlc3QaKC5zdGFkaW9uLm1hdGNoZXMudjEuUmVzb2x2ZU1hdGNoUmVzcG9uc2UiG4LT5JMCFToBKiIQL21hdGNoZXMvcmVzb2x2ZRJuCglNYXJrTWF0Y2gSIC5zdGFkaW9uLm1hdGNoZXMudjEuTWF0Y2hSZXF1ZXN0GiUuc3RhZGlvbi5tYXRjaGVzLnYxLk1hcmtNYXRjaFJlc3BvbnNlIhiC0+STAhI6ASoiDS9tYXRjaGVzL21hcmtCC1oJLi9tYXRjaGVzYgZwcm90bzM", [file_google_api_annotations]);
 
 /**
  * It needs matchId, world, or gameServerName with matchUid. All given fields must match.
@@ -64,6 +64,27 @@ export type MatchRequest = Message<"stadion.matches.v1.MatchRequest"> & {
    * @generated from field: stadion.matches.v1.Forwarded forwarded = 8;
    */
   forwarded?: Forwarded | undefined;
+
+  /**
+   * For MarkMatch: the server's generation. For ConfirmMatch: the highest in any cluster.
+   *
+   * @generated from field: int32 generation = 9;
+   */
+  generation: number;
+
+  /**
+   * For MarkMatch: the idempotency key that took the server.
+   *
+   * @generated from field: string key = 10;
+   */
+  key: string;
+
+  /**
+   * For MarkMatch: the server no longer counts for the ID.
+   *
+   * @generated from field: bool replaced = 11;
+   */
+  replaced: boolean;
 };
 
 /**
@@ -232,6 +253,13 @@ export type Match = Message<"stadion.matches.v1.Match"> & {
    * @generated from field: string endedBy = 22;
    */
   endedBy: string;
+
+  /**
+   * Of several running servers with one ID, the highest counts.
+   *
+   * @generated from field: int32 generation = 23;
+   */
+  generation: number;
 };
 
 /**
@@ -478,6 +506,115 @@ export const AbandonLoadResponseSchema: GenMessage<AbandonLoadResponse> = /*@__P
   messageDesc(file_stadion_matches_v1_matches, 7);
 
 /**
+ * @generated from message stadion.matches.v1.MatchServer
+ */
+export type MatchServer = Message<"stadion.matches.v1.MatchServer"> & {
+  /**
+   * Running, Replaced or Ended.
+   *
+   * @generated from field: string state = 1;
+   */
+  state: string;
+
+  /**
+   * @generated from field: string fleet = 2;
+   */
+  fleet: string;
+
+  /**
+   * @generated from field: string gameServerName = 3;
+   */
+  gameServerName: string;
+
+  /**
+   * @generated from field: string matchUid = 4;
+   */
+  matchUid: string;
+
+  /**
+   * @generated from field: int32 generation = 5;
+   */
+  generation: number;
+
+  /**
+   * The idempotency key that took the server. Empty for the ID's first key.
+   *
+   * @generated from field: string key = 6;
+   */
+  key: string;
+
+  /**
+   * @generated from field: string startedAt = 7;
+   */
+  startedAt: string;
+
+  /**
+   * @generated from field: string endReason = 8;
+   */
+  endReason: string;
+
+  /**
+   * @generated from field: int32 endedMsAgo = 9;
+   */
+  endedMsAgo: number;
+};
+
+/**
+ * Describes the message stadion.matches.v1.MatchServer.
+ * Use `create(MatchServerSchema)` to create a new message.
+ */
+export const MatchServerSchema: GenMessage<MatchServer> = /*@__PURE__*/
+  messageDesc(file_stadion_matches_v1_matches, 8);
+
+/**
+ * @generated from message stadion.matches.v1.ResolveMatchResponse
+ */
+export type ResolveMatchResponse = Message<"stadion.matches.v1.ResolveMatchResponse"> & {
+  /**
+   * Running, or Ended if no server is.
+   *
+   * @generated from field: string state = 1;
+   */
+  state: string;
+
+  /**
+   * The highest of the running servers.
+   *
+   * @generated from field: int32 generation = 2;
+   */
+  generation: number;
+
+  /**
+   * @generated from field: repeated stadion.matches.v1.MatchServer servers = 3;
+   */
+  servers: MatchServer[];
+};
+
+/**
+ * Describes the message stadion.matches.v1.ResolveMatchResponse.
+ * Use `create(ResolveMatchResponseSchema)` to create a new message.
+ */
+export const ResolveMatchResponseSchema: GenMessage<ResolveMatchResponse> = /*@__PURE__*/
+  messageDesc(file_stadion_matches_v1_matches, 9);
+
+/**
+ * @generated from message stadion.matches.v1.MarkMatchResponse
+ */
+export type MarkMatchResponse = Message<"stadion.matches.v1.MarkMatchResponse"> & {
+  /**
+   * @generated from field: string gameServerName = 1;
+   */
+  gameServerName: string;
+};
+
+/**
+ * Describes the message stadion.matches.v1.MarkMatchResponse.
+ * Use `create(MarkMatchResponseSchema)` to create a new message.
+ */
+export const MarkMatchResponseSchema: GenMessage<MarkMatchResponse> = /*@__PURE__*/
+  messageDesc(file_stadion_matches_v1_matches, 10);
+
+/**
  * An error has a google.rpc.ErrorInfo of domain stadion.dev. Every call is safe to repeat.
  *
  * @generated from service stadion.matches.v1.MatchService
@@ -542,6 +679,26 @@ export const MatchService: GenService<{
     methodKind: "unary";
     input: typeof MatchRequestSchema;
     output: typeof AbandonLoadResponseSchema;
+  },
+  /**
+   * For allocators and clients: names the servers of a match ID, without their addresses or metadata.
+   *
+   * @generated from rpc stadion.matches.v1.MatchService.ResolveMatch
+   */
+  resolveMatch: {
+    methodKind: "unary";
+    input: typeof MatchRequestSchema;
+    output: typeof ResolveMatchResponseSchema;
+  },
+  /**
+   * For allocators and clients: ranks one server among those of its match ID. It needs matchId, gameServerName and matchUid.
+   *
+   * @generated from rpc stadion.matches.v1.MatchService.MarkMatch
+   */
+  markMatch: {
+    methodKind: "unary";
+    input: typeof MatchRequestSchema;
+    output: typeof MarkMatchResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_stadion_matches_v1_matches, 0);

@@ -1,0 +1,33 @@
+/** Among separate clusters, finds the one that runs the match which a request names. */
+import type { Endpoint } from "./endpoint.ts";
+import { TransportError } from "./transport.ts";
+
+const LOOKUP_MS = 500;
+/** A call with less time needs it all for the allocation. */
+export const MIN_TIME_FOR_LOOKUP_MS = 4 * LOOKUP_MS;
+
+export async function findHome(
+  endpoints: readonly Endpoint[],
+  match: object,
+  signal: AbortSignal | undefined,
+): Promise<Endpoint | undefined> {
+  const generationAt = async (endpoint: Endpoint): Promise<number> => {
+    if (endpoint.isDown || (endpoint.hasKeys && !endpoint.hasGenerations)) return -1;
+    const started = performance.now();
+    const outcome = await endpoint.send({
+      path: "/matches/resolve",
+      body: JSON.stringify(match),
+      limitMs: LOOKUP_MS,
+      signal,
+    });
+    if (!(outcome instanceof TransportError))
+      return outcome.body?.state === "Running" ? (outcome.body.generation ?? 0) : -1;
+    if (!signal?.aborted) endpoint.markDown(started);
+    return -1;
+  };
+  const others = await Promise.all(endpoints.slice(1).map(generationAt));
+  // The first gets the request anyway.
+  if (others.every((each) => each < 0)) return undefined;
+  const all = [await generationAt(endpoints[0] as Endpoint), ...others];
+  return endpoints[all.indexOf(Math.max(...all))];
+}

@@ -1,0 +1,78 @@
+/** tests/clients/scenarios/current-server.ts has the cases with several clusters. */
+import { expect, test } from "vitest";
+import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
+import { matchKeyOf } from "#rules/match/names.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { blind, serverOf } from "#tests/controller-harness/allocation.ts";
+import { JOIN, openMatches } from "#tests/controller-harness/matches.ts";
+
+const match = { matchId: "m" };
+
+test("a normal match takes one request for its server", async () => {
+  const { allocate, requests } = await openMatches("a");
+  await allocate(match);
+  expect(requests).toEqual(["update"]);
+});
+
+test("replicas whose watches have stalled agree on a replacement", async () => {
+  const { allocate, replica } = await openMatches("a", "b", "c");
+  const before = await replica(blind);
+  const lost = await allocate(match);
+  const [maker, other] = [await replica(blind), await replica(blind)];
+  const { gameServerName } = await maker.allocate({ ...match, excludeServers: [lost.gameServerName] });
+  expect(gameServerName).not.toBe(lost.gameServerName);
+  expect(await maker.call("getMatch", match)).toMatchObject({ gameServerName });
+  for (const each of [before, other]) expect(await each.allocate(match)).toMatchObject({ gameServerName });
+});
+
+test("a client of 0.3.0 replaces a server by its key alone", async () => {
+  const { allocate, world } = await openMatches("a", "b", "c");
+  const lost = await allocate(match);
+  await world.settle();
+  const idempotencyKey = matchKeyOf("default", "arena", `m\n${lost.gameServerName}\n0`);
+  const { gameServerName } = await allocate({ ...match, idempotencyKey });
+  expect(gameServerName).not.toBe(lost.gameServerName);
+  expect(await allocate(match)).toMatchObject({ gameServerName });
+});
+
+test("a party that leaves a lobby takes only its own ID along", async () => {
+  const { allocate, call, stateOf } = await openMatches("a", "b");
+  const { gameServerName } = await allocate({ matchId: "host" });
+  await allocate({ ...JOIN, ...match });
+  await allocate({ ...JOIN, ...match, excludeServers: [gameServerName] });
+  expect(await call("endMatch", match)).toMatchObject({ result: "Ended" });
+  expect(await call("getMatch", { matchId: "host" })).toMatchObject({ state: "Running", gameServerName });
+  expect(await stateOf(gameServerName)).toBe("Allocated");
+});
+
+test("a repeat that does not wait for the load cancels its limit", async () => {
+  const { start, allocate, clock, world } = await openMatches("a");
+  const waiting = start.allocate({ ...match, loadSeconds: 5 });
+  await clock.advance(100);
+  await allocate(match);
+  expect(readMatch(await world.get("a")).pendingLoad).toBeUndefined();
+  expect(await world.until(waiting)).toMatchObject({ loaded: false });
+});
+
+test("neither a dry run nor a different request with an expired key learns a match's parameters", async () => {
+  const server = serverOf("a");
+  const launch = { when: "Allocated" as const, parameters: [{ name: "PASSWORD" }] };
+  const { allocate, client } = await openMatches({ ...server, spec: { ...server.spec, launch } });
+  const request = { ...match, parameters: { PASSWORD: "secret" } };
+  await allocate(request);
+  const selectors = [{ gameServerState: "Allocated" as const, matchLabels: { match: "m" } }];
+  expect(JSON.stringify((await allocate({ selectors }, { dryRun: true })).metadata)).not.toContain("secret");
+  for (const { metadata } of (await client.list(ALLOCATIONKEYS)).items)
+    await client.delete(ALLOCATIONKEYS, "default", metadata.name ?? "");
+  await expect(allocate(match)).rejects.toThrow("KEY_REUSED");
+  expect(await allocate(request)).toMatchObject({ gameServerName: "a", replayed: true });
+});
+
+test("a confirmation that 0.3.0 forwards reaches the replacement", async () => {
+  const { allocate, edit } = await openMatches("a", "b");
+  await edit((await allocate(match)).gameServerName, { state: "Unhealthy" });
+  const { gameServerName } = await allocate(match);
+  const selectors = [{ matchLabels: { "stadion.dev/forwarded-confirmation": "1" } }];
+  const idempotencyKey = matchKeyOf("default", "arena", "m");
+  expect(await allocate({ ...match, selectors, idempotencyKey, confirm: true })).toMatchObject({ gameServerName });
+});

@@ -1,0 +1,194 @@
+/** Gives a request with a match ID its current server, or a replacement. docs/adr/0026-a-match-id-has-one-current-server.md has the rules. */
+
+import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
+import { MAX_EXCLUDED_SERVERS } from "#api/allocation/limits.ts";
+import { searchOf } from "#rules/allocation/named-match.ts";
+import { MATCH_UID_ANNOTATION } from "#rules/match/keys.ts";
+import { isReplacedBy } from "#rules/match/marks.ts";
+import { MATCH_LABEL, matchIdIn } from "#rules/match/names.ts";
+import type { Call } from "../call.ts";
+import { failureOf } from "../failure.ts";
+import { type Allocate, type Outcome, refused, type Step } from "../outcome.ts";
+import { hasForwardedLabel } from "../route/forwarded-request.ts";
+import type { FindPlaces } from "./clusters.ts";
+import { chainsOf, type KeyChain, type Link } from "./decide-key-chain.ts";
+import { type Located, MatchServers } from "./match-servers.ts";
+import { refusal } from "./service.ts";
+
+const ENDED = refused(refusal("Gone", "SERVER_ENDED", "the match was ended during this call").failure);
+
+export const currentServer =
+  (placesOf: FindPlaces): Step =>
+  async (request, call, next) => {
+    const {
+      spec = {},
+      metadata: { namespace = "" },
+    } = request;
+    // What 0.3.0 forwards looks like a caller's own request, so its confirmation must be treated alike.
+    if (call.dryRun || hasForwardedLabel(spec)) return next(request, call);
+    const chains = chainsOf(request);
+    const matchId = chains.length > 0 ? matchIdIn(spec.metadata) : searchOf(spec)[0]?.matchLabels?.[MATCH_LABEL];
+    if (!matchId) return next(request, call);
+    const places = await placesOf({ namespace, region: "" }, call).catch(() => []);
+    const servers = new MatchServers(matchId, request, places, call);
+    await servers.find(namespace, true);
+    for (const chain of chainsOf(request, servers.all)) {
+      const lost = lostServers(chain, request, call, servers);
+      if (lost) return new MatchAllocation({ request, call, next, chain, servers, lost }).run();
+    }
+    // A returning player selects the match by its label. A caller with a key of its own manages its servers itself.
+    return next(chains.length > 0 ? request : excluding(request, servers.superseded), call);
+  };
+
+/** The names of the servers that the caller has lost, sorted. Undefined if its key is not of this chain. */
+function lostServers(
+  chain: KeyChain,
+  { spec = {} }: GameServerAllocation,
+  { caller }: Call,
+  { all }: MatchServers,
+): string[] | undefined {
+  const lost = [...new Set(spec.excludeServers)].sort();
+  const keys = [chain.first, chain.avoiding(lost.join())];
+  if (keys.includes(spec.idempotencyKey ?? "") || caller.hint?.id === chain.first) return lost;
+  // A client of 0.3.0 names the server only through its key.
+  const named = all.find(({ gameServerName }) => chain.avoiding(gameServerName) === spec.idempotencyKey);
+  if (!named) return undefined;
+  return named.state === "Ended" || all.some(({ key }) => key === spec.idempotencyKey) ? lost : [named.gameServerName];
+}
+
+function excluding(request: GameServerAllocation, servers: readonly Link[]): GameServerAllocation {
+  if (servers.length === 0) return request;
+  const names = new Set([...(request.spec?.excludeServers ?? []), ...servers.map((each) => each.gameServerName)]);
+  return { ...request, spec: { ...request.spec, excludeServers: [...names].slice(0, MAX_EXCLUDED_SERVERS) } };
+}
+
+interface Context {
+  readonly request: GameServerAllocation;
+  readonly call: Call;
+  readonly next: Allocate;
+  readonly chain: KeyChain;
+  readonly servers: MatchServers;
+  readonly lost: readonly string[];
+}
+
+class MatchAllocation {
+  readonly #context: Context;
+  readonly #givenKey: string;
+  /** The servers that keys have led to, and that no longer count. A cache may still show them as running. */
+  readonly #passed: Link[] = [];
+  /** The client has given up on this cluster, so that its players get a game elsewhere. */
+  readonly #avoided: string | undefined;
+  #isFresh = false;
+
+  constructor(context: Context) {
+    const { request, chain, servers } = context;
+    const key = request.spec?.idempotencyKey ?? "";
+    this.#context = context;
+    this.#givenKey = key;
+    this.#avoided = servers.all.some((each) => each.key === key)
+      ? undefined
+      : servers.places.find(({ cluster }) => [0, 1, 2].some((times) => chain.avoiding(cluster, times) === key))
+          ?.cluster;
+  }
+
+  async run(): Promise<Outcome> {
+    const { request, call, chain, servers, lost } = this.#context;
+    if (request.spec?.confirm) return this.#confirm();
+    while (!call.signal.aborted) {
+      await servers.replace(servers.running.filter(({ gameServerName }) => lost.includes(gameServerName)));
+      const highest = servers.running[0]?.generation ?? 0;
+      await servers.replace(servers.superseded.filter(({ generation }) => isReplacedBy(generation, highest)));
+      const current = this.#current;
+      if (!current && this.#wasEndedDuringCall) return ENDED;
+      const key = current ? chain.keyOf(current) : this.#unusedKey;
+      const outcome = await this.#send(key, current);
+      if (await this.#isFinal(outcome, key, current)) return outcome;
+    }
+    return refused(failureOf(call.signal.reason));
+  }
+
+  async #isFinal(outcome: Outcome, key: string, current: Located | undefined): Promise<boolean> {
+    const { chain, servers, lost } = this.#context;
+    if (outcome.type !== "allocated") {
+      // The key belongs to an earlier request or another region, whose server the caches may not show yet.
+      const isTaken = outcome.failure.code === "AlreadyExists" || outcome.failure.info.reason === "BAD_POLICY";
+      if (!isTaken || !(await this.#refresh())) return true;
+      return this.#current ? this.#current.matchUid === current?.matchUid : this.#unusedKey === key;
+    }
+    const status = outcome.response.status as GameServerAllocationStatus;
+    const { gameServerName, ended, replayed, metadata } = status;
+    const mark = { key: key === chain.first ? "" : key, generation: 2 * lost.length };
+    if (ended || (replayed && lost.includes(gameServerName))) {
+      if (!ended) await servers.mark(status, { key: mark.key, replaced: true });
+      this.#passed.push({ gameServerName, key: mark.key });
+      await this.#refresh();
+      return false;
+    }
+    const known = current?.matchUid === metadata?.annotations?.[MATCH_UID_ANNOTATION] ? current : undefined;
+    if (mark.key !== (known?.key ?? "") || mark.generation > (known?.generation ?? 0)) await servers.mark(status, mark);
+    return true;
+  }
+
+  /** The caller has only the key that it sent, which this step may have changed. */
+  async #confirm(): Promise<Outcome> {
+    const { chain, servers } = this.#context;
+    let server =
+      servers.running.find((each) => chain.keyOf(each) === this.#givenKey && !servers.superseded.includes(each)) ??
+      this.#current;
+    let key = server ? chain.keyOf(server) : this.#givenKey;
+    let ended: Outcome | undefined;
+    for (const tried = new Set<string>(); ; ) {
+      const outcome = await this.#send(key, server);
+      if (outcome.type === "allocated" || !["SERVER_ENDED", "UNKNOWN_KEY"].includes(outcome.failure.info.reason))
+        return outcome;
+      // A cluster of 0.4.0 or earlier names the key's server only here.
+      const gameServerName = /on game server (\S+) has ended/.exec(outcome.failure.message)?.[1];
+      if (gameServerName) {
+        ended ??= outcome;
+        this.#passed.push({ gameServerName, key: key === chain.first ? "" : key });
+      }
+      tried.add(key);
+      await this.#refresh();
+      server = this.#current;
+      key = server ? chain.keyOf(server) : this.#unusedKey;
+      if (tried.has(key)) return ended ?? outcome;
+    }
+  }
+
+  #send(idempotencyKey: string, current: Located | undefined): Promise<Outcome> {
+    const { request, call, next, servers } = this.#context;
+    const replaced = request.spec?.confirm ? [] : servers.all.filter(({ state }) => state === "Replaced");
+    const keyed = { ...request, spec: { ...request.spec, idempotencyKey } };
+    return next(excluding(keyed, replaced), { ...call, followsMatch: true, home: current?.place });
+  }
+
+  /** Resolves with false if the API servers have already been asked. */
+  async #refresh(): Promise<boolean> {
+    if (this.#isFresh) return false;
+    this.#isFresh = true;
+    await this.#context.servers.find(this.#context.request.metadata.namespace ?? "", false);
+    return true;
+  }
+
+  get #current(): Located | undefined {
+    return this.#context.servers.running.find(
+      ({ key, place }) => place.cluster !== this.#avoided && !this.#passed.some((each) => each.key === key),
+    );
+  }
+
+  get #unusedKey(): string {
+    const { chain, servers, lost } = this.#context;
+    const known = servers.all.filter(({ state }) => state !== "Running");
+    const over = [...known, ...this.#passed];
+    if (this.#avoided) return chain.unused(this.#givenKey, over);
+    // The first key may be pinned to the cluster that has gone dark with the lost server.
+    const isUnseen = lost.some((name) => !known.some(({ gameServerName }) => gameServerName === name));
+    return chain.unused(isUnseen ? chain.avoiding(lost.join()) : (chain.start(known) ?? this.#givenKey), over);
+  }
+
+  get #wasEndedDuringCall(): boolean {
+    const { call, servers } = this.#context;
+    const ageMs = call.caller.hint?.retryMs ?? 0;
+    return servers.all.some(({ endReason, endedMsAgo }) => endReason === "MatchEnded" && endedMsAgo < ageMs);
+  }
+}

@@ -1,0 +1,93 @@
+/** One allocation's view of the servers that its match ID has, or recently had, in every cluster. */
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
+import { MatchRequestSchema, type MatchServer } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { fleetsNamedBy } from "#rules/allocation/selectors.ts";
+import { MATCH_UID_ANNOTATION } from "#rules/match/keys.ts";
+import type { Mark } from "#rules/match/marks.ts";
+import type { Call } from "../call.ts";
+import { isLocal, type Place } from "./clusters.ts";
+import { byPrecedence } from "./match-message.ts";
+import type { Input, Output } from "./service.ts";
+
+/** A cluster that hangs delays a new match by this much, until its probes fail. */
+const LOOKUP_MS = 500;
+const MARK_MS = 1000;
+
+export type Located = MatchServer & { readonly place: Place };
+
+/** No method rejects, because the keys still keep a match together while a cluster is silent or has an earlier version. */
+export class MatchServers {
+  /** Best first. */
+  all: readonly Located[] = [];
+  readonly places: readonly Place[];
+  readonly #matchId: string;
+  readonly #fleets: readonly string[] | undefined;
+  readonly #isLocalOnly: boolean;
+  readonly #call: Call;
+
+  constructor(matchId: string, { spec = {} }: GameServerAllocation, places: readonly Place[], call: Call) {
+    this.places = places;
+    this.#matchId = matchId;
+    this.#fleets = fleetsNamedBy(spec.selectors ?? []);
+    this.#isLocalOnly = !spec.multiClusterSetting?.enabled && !spec.excludeServers?.length;
+    this.#call = call;
+  }
+
+  get running(): Located[] {
+    return this.all.filter(({ state }) => state === "Running");
+  }
+
+  /** The running servers that a later generation has superseded. */
+  get superseded(): Located[] {
+    const [best, ...others] = this.running;
+    return others.filter(({ fleet, generation }) => fleet === best?.fleet && generation < best.generation);
+  }
+
+  async find(namespace: string, cacheOnly: boolean): Promise<void> {
+    const fleet = this.#fleets?.length === 1 ? this.#fleets[0] : "";
+    const replies = this.places
+      .filter((place) => (this.#isLocalOnly ? isLocal(place) && place.namespace === namespace : !place.isDown))
+      .map(async (place) => {
+        const reply = await this.#send(place, "resolveMatch", { fleet, forwarded: { cacheOnly } }, LOOKUP_MS);
+        return (
+          reply?.servers.map((server) => ({ ...server, place })) ?? this.all.filter((each) => each.place === place)
+        );
+      });
+    this.all = (await Promise.all(replies))
+      .flat()
+      .filter((server) => this.#fleets?.includes(server.fleet) ?? true)
+      .sort(byPrecedence);
+  }
+
+  async replace(servers: readonly Located[]): Promise<void> {
+    this.all = this.all.map((each) => (servers.includes(each) ? { ...each, state: "Replaced" } : each));
+    await Promise.all(
+      servers.map(({ place, gameServerName, matchUid }) =>
+        this.#send(place, "markMatch", { gameServerName, matchUid, replaced: true }, MARK_MS),
+      ),
+    );
+  }
+
+  /** Marks the server of an allocation's result. */
+  async mark({ gameServerName, source, metadata }: GameServerAllocationStatus, mark: Partial<Mark>): Promise<void> {
+    const fields = { gameServerName, matchUid: metadata?.annotations?.[MATCH_UID_ANNOTATION], ...mark };
+    const places = this.places.filter(({ sources }) => sources.includes(source));
+    await Promise.all(places.map((place) => this.#send(place, "markMatch", fields, MARK_MS)));
+  }
+
+  #send<M extends "resolveMatch" | "markMatch">(
+    place: Place,
+    method: M,
+    fields: Omit<MessageInitShape<typeof MatchRequestSchema>, "$typeName" | "$unknown">,
+    limitMs: number,
+  ): Promise<Output<M> | undefined> {
+    const call = this.#call;
+    const deadline = call.deadline.atMost(Math.min(limitMs, call.deadline.remainingMs / 4));
+    const named = { namespace: place.namespace, matchId: this.#matchId, forwarded: {}, ...fields };
+    const request = create(MatchRequestSchema, named) as Input<M>;
+    return deadline
+      .run(call.signal, (signal) => place.serve(method, request, { ...call, deadline, signal, callerName: "" }))
+      .catch(() => undefined);
+  }
+}

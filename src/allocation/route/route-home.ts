@@ -1,0 +1,31 @@
+/** Sends a request straight to the cluster that has its server. */
+import { clusterNameOf, regionOf } from "#api/multicluster/gameserverallocationpolicy.ts";
+import type { Call } from "../call.ts";
+import { type Allocate, allocated, type Step } from "../outcome.ts";
+import type { Visit } from "./cluster.ts";
+import type { ClusterMonitor } from "./cluster-monitor.ts";
+import { responseMs } from "./decide-time.ts";
+
+export const onlyVisit = (call: Call, local: Allocate): Visit => ({
+  ...call,
+  deadline: call.deadline.minus(responseMs(call.deadline.remainingMs)),
+  waitUntil: call.waitUntil.atMost(0),
+  local,
+  hasFallback: false,
+  isOptional: false,
+  fallbackKey: "",
+});
+
+/** For a call with a `home`. Its pin may have expired, or be in the cluster that received the first request. */
+export const routeHome =
+  (monitor: Pick<ClusterMonitor, "clusterOf">): Step =>
+  async (request, call, local) => {
+    const policy = call.home?.policy;
+    if (!policy) return local(request, call);
+    const outcome = await monitor.clusterOf(policy).choose()(request, onlyVisit(call, local));
+    if (outcome.type === "unknown")
+      return { ...outcome, failure: { ...outcome.failure, pinnedCluster: clusterNameOf(policy) } };
+    const region = request.spec?.multiClusterSetting?.enabled && regionOf(policy);
+    if (outcome.type !== "allocated" || !region || !outcome.response.status) return outcome;
+    return allocated({ ...outcome.response, status: { ...outcome.response.status, region } });
+  };

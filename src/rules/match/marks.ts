@@ -1,0 +1,50 @@
+/** What allocators have decided about a server for each of its match IDs. docs/adr/0026-a-match-id-has-one-current-server.md has the rules. */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { annotate } from "./edit.ts";
+import { MARKS_ANNOTATION } from "./keys.ts";
+import { matchLabelOf } from "./names.ts";
+import { readMatch } from "./read.ts";
+
+export interface Mark {
+  readonly generation: number;
+  /** The idempotency key that took the server. Empty for the ID's first key. */
+  readonly key: string;
+  readonly replaced: boolean;
+}
+
+export const UNMARKED: Mark = { generation: 0, key: "", replaced: false };
+
+/** True if the higher generation is a replacement. A failover alone does not show that the lower one has no players. */
+export const isReplacedBy = (lower: number, higher: number): boolean => Math.floor(lower / 2) < Math.floor(higher / 2);
+
+/** By the label value of each ID. */
+export function matchMarks(server: GameServer): ReadonlyMap<string, Mark> | undefined {
+  const [uid, ...entries] = server.metadata.annotations?.[MARKS_ANNOTATION]?.split(",") ?? [];
+  if (!uid || uid !== readMatch(server).uid) return undefined;
+  return new Map(
+    entries.map((entry) => {
+      const [label = "", generation, key = "", state] = entry.split(":");
+      return [label, { generation: Number(generation) || 0, key, replaced: state === "replaced" }];
+    }),
+  );
+}
+
+/** Takes an ID or its label value. */
+export const markOf = (server: GameServer, matchId: string | undefined): Mark =>
+  (matchId && matchMarks(server)?.get(matchLabelOf(matchId))) || UNMARKED;
+
+/** A generation never falls, and a replacement is never undone. */
+export function withMark(server: GameServer, matchId: string, change: Partial<Mark>): GameServer {
+  const { uid, idLabels } = readMatch(server);
+  if (!uid) return server;
+  const before = markOf(server, matchId);
+  const marks = new Map(matchMarks(server)).set(matchLabelOf(matchId), {
+    generation: Math.max(before.generation, change.generation ?? 0),
+    key: before.key || (change.key ?? ""),
+    replaced: before.replaced || Boolean(change.replaced),
+  });
+  const entries = [...marks]
+    .filter(([label]) => idLabels.includes(label))
+    .map(([label, { generation, key, replaced }]) => `${label}:${generation}:${key}${replaced ? ":replaced" : ""}`);
+  return annotate(server, { [MARKS_ANNOTATION]: [uid, ...entries].join() });
+}

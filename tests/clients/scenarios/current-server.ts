@@ -1,0 +1,182 @@
+/** After a crash or a failover, every call agrees on the server of a match ID. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect } from "vitest";
+import { refusal, type ServeMatches } from "#allocation/matches/service.ts";
+import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { editServer } from "#tests/controller-harness/matches.ts";
+import { arenaServer, Cluster, latencies, MTLS, POLL } from "../clusters.ts";
+import type { Request } from "../driver.ts";
+import type { Scenarios } from "../scenarios.ts";
+
+const match = { fleet: "arena", matchId: "m" };
+const CLAIMED = { ...match, claimTimeoutSeconds: 60 };
+const NEAR_EU = { latencies: latencies(10, 80) };
+const REJOIN: Request = { fleet: "arena", selectors: [{ gameServerState: "Allocated", matchLabels: { match: "m" } }] };
+const BUSY = { status: 503, body: '{"code":14,"message":"too many requests"}' };
+
+const crash = (cluster: Cluster, name: string) => editServer(cluster.api.client, name, { state: "Unhealthy" });
+const isConfirmed = async (cluster: Cluster, name: string) => !readMatch(await cluster.get(name)).pendingClaim;
+const loading = async <T>(cluster: Cluster, call: Promise<T>) => (await Promise.all([call, cluster.load()]))[0];
+
+/** `optionsOf` changes the service of `us`. */
+async function regions(optionsOf: (us: Cluster) => Parameters<Cluster["serve"]>[0] = () => ({})) {
+  const [hub, eu, us] = [await Cluster.open(), await Cluster.open("eu-1"), await Cluster.open("us-1")];
+  await hub.forwardTo({ eu, us: new URL(await us.serve({ tls: MTLS, ...optionsOf(us) })).host });
+  return { hub, eu, us, url: await hub.serve() };
+}
+
+/** `eu` allocates, but its responses are lost, so the players go to `us`. */
+async function failOver(open: Parameters<Scenarios[string]>[0]) {
+  const [eu, us] = [await Cluster.open("eu-1"), await Cluster.open("us-1")];
+  const [near, far] = [await eu.endpoint(), await us.endpoint()];
+  const url = [near.url, far.url];
+  near.always = "lost";
+  const { name } = await (await open({ url })).allocate(CLAIMED);
+  expect([name, await eu.allocated()]).toEqual(["us-1", ["eu-1"]]);
+  near.always = undefined;
+  return { eu, us, far, client: await open({ url }) };
+}
+
+export const CURRENT_SERVER: Scenarios = {
+  async "after a crash, a replacement and another process's repeat wait for the same load"(open) {
+    const cluster = await Cluster.open("a", "b", "c");
+    const url = await cluster.serve();
+    const [one, two, request] = [await open({ url }), await open({ url }), { ...CLAIMED, loadSeconds: 20 }];
+    const lost = await loading(cluster, one.allocate(request));
+    await crash(cluster, lost.name);
+    const calls = [one.allocate({ ...request, replaces: lost.name }), two.allocate(request)] as const;
+    const [replacement, repeat] = await loading(cluster, Promise.all(calls));
+    expect(await cluster.allocated()).toEqual([replacement.name]);
+    await repeat.confirm();
+    expect(await isConfirmed(cluster, replacement.name)).toBe(true);
+  },
+
+  async "a frozen server that was replaced never gets its match back"(open) {
+    const cluster = await Cluster.open("a", "b", "c");
+    const url = await cluster.serve();
+    const [one, two] = [await open({ url }), await open({ url })];
+    const frozen = await one.allocate(match);
+    const { name } = await one.allocate({ ...match, replaces: frozen.name });
+    for (const found of [await two.allocate(REJOIN), await two.allocate(match), await two.getMatch(match)])
+      expect(found.name).toBe(name);
+    await crash(cluster, name);
+    await expect.poll(() => two.getMatch(match), POLL).toMatchObject({ state: "Ended", name });
+    await expect(two.allocate(REJOIN)).rejects.toMatchObject({ kind: "NoServer" });
+    expect([frozen.name, name]).not.toContain((await two.allocate(match)).name);
+  },
+
+  async "a repeat with another region gets the same server, also after its key has expired"(open) {
+    const { hub, eu, url } = await regions();
+    const client = await open({ url });
+    await client.allocate({ ...match, region: "eu" });
+    const same = { name: "eu-1", region: "eu", replayed: true };
+    expect(await client.allocate({ ...match, region: "us" })).toMatchObject(same);
+    for (const { api } of [hub, eu])
+      for (const { metadata } of (await api.client.list(ALLOCATIONKEYS)).items)
+        await api.client.delete(ALLOCATIONKEYS, "default", metadata.name ?? "");
+    expect(await client.allocate({ ...match, region: "us" })).toMatchObject(same);
+  },
+
+  async "a call whose only near server fails to load tries the next region, with or without an ID"(open) {
+    for (const name of [match, {}]) {
+      const { eu, us, url } = await regions();
+      const call = (await open({ url })).allocate({ ...name, ...NEAR_EU, loadSeconds: 20 });
+      await expect.poll(() => eu.allocated(), POLL).toEqual(["eu-1"]);
+      await crash(eu, "eu-1");
+      expect((await loading(us, call)).name).toBe("us-1");
+    }
+  },
+
+  async "a loaded match that crashes in a full region goes on in the next"(open) {
+    const { eu, us, url } = await regions();
+    const [client, request] = [await open({ url }), { ...match, ...NEAR_EU, loadSeconds: 20 }];
+    await crash(eu, (await loading(eu, client.allocate(request))).name);
+    for (const _ of [1, 2]) expect((await loading(us, client.allocate(request))).name).toBe("us-1");
+  },
+
+  async "an ended ID starts a different match on its reused server, which can then be replaced"(open) {
+    const { metadata, spec, ...server } = arenaServer("a");
+    const set = { apiVersion: "agones.dev/v1", kind: "GameServerSet", name: "set", uid: "1", controller: true };
+    const cluster = await Cluster.open({
+      ...server,
+      metadata: { ...metadata, ownerReferences: [set] },
+      spec: { ...spec, reuse: { maxMatches: 9 } },
+    });
+    const client = await open({ url: await cluster.serve() });
+    await client.allocate(match);
+    await client.endMatch(match);
+    await editServer(cluster.api.client, "a", { state: "Ready" });
+    const rematch = { ...match, labels: { map: "dunes" }, waitSeconds: 5 };
+    expect((await client.allocate(rematch)).name).toBe("a");
+    await cluster.add("b");
+    await crash(cluster, "a");
+    expect((await client.allocate({ ...rematch, replaces: "a" })).name).toBe("b");
+  },
+
+  async "a retry does not start a match that was ended meanwhile, but a new call does"(open) {
+    const cluster = await Cluster.open("a", "b");
+    const endpoint = await cluster.endpoint();
+    const [client, other] = [await open({ url: endpoint.url }), await open({ url: await cluster.serve() })];
+    endpoint.faults.push("lost");
+    const failed = expect(client.allocate({ ...match, loadSeconds: 20 })).rejects.toMatchObject({
+      kind: "ServerEnded",
+    });
+    await expect.poll(() => cluster.allocated(), POLL).toHaveLength(1);
+    // The retry's own way to the allocator does not count toward its age.
+    await sleep(200);
+    await other.endMatch(match);
+    await failed;
+    expect(await cluster.allocated()).toEqual([]);
+    await sleep(5);
+    endpoint.faults.push("dropped");
+    expect([(await client.allocate(match)).name]).toEqual(await cluster.allocated());
+  },
+
+  async "after a failover, a confirmation keeps only the players' server"(open) {
+    const { eu, us, client } = await failOver(open);
+    for (const request of [REJOIN, CLAIMED]) expect((await client.allocate(request)).name).toBe("us-1");
+    await client.confirm(match);
+    expect([await isConfirmed(eu, "eu-1"), await isConfirmed(us, "us-1")]).toEqual([false, true]);
+    await editServer(us.api.client, "us-1", { state: "Shutdown" });
+    await expect.poll(() => client.getMatch(match), POLL).toMatchObject({ state: "Ended", name: "us-1" });
+  },
+
+  async "after a failover, no write succeeds without the players' cluster"(open) {
+    const { us, far, client } = await failOver(open);
+    far.always = BUSY;
+    await expect(client.confirm(match, { timeoutMs: 600 })).rejects.toMatchObject({ kind: "Overloaded" });
+    far.always = undefined;
+    far.faults.push(BUSY);
+    await client.confirm(match);
+    expect(await isConfirmed(us, "us-1")).toBe(true);
+    far.faults.push(BUSY);
+    expect([await client.endMatch(match), await us.allocated()]).toEqual(["Ended", []]);
+  },
+
+  async "through policies too, a confirmation succeeds only on the replacement"(open) {
+    let failures = 1;
+    const { eu, us, url } = await regions(({ api }) => {
+      const matches: ServeMatches = (...call) =>
+        call[0] === "confirmMatch" && failures-- > 0
+          ? Promise.reject(refusal("ServiceUnavailable", "UNAVAILABLE", "busy"))
+          : api.matches(...call);
+      return { matches };
+    });
+    const client = await open({ url });
+    await client.allocate({ ...CLAIMED, ...NEAR_EU });
+    await client.allocate({ ...CLAIMED, ...NEAR_EU, replaces: "eu-1" });
+    await client.confirm(match);
+    expect([await isConfirmed(eu, "eu-1"), await isConfirmed(us, "us-1")]).toEqual([false, true]);
+  },
+
+  async "a match is called ended only if a cluster that grants no permission does not have it"(open) {
+    const { url } = await regions(() => ({ clientPermissions: undefined }));
+    const client = await open({ url });
+    await client.allocate({ ...match, ...NEAR_EU });
+    expect([await client.endMatch(match), (await client.getMatch(match)).state]).toEqual(["Ended", "Ended"]);
+    expect((await client.allocate({ ...match, ...NEAR_EU })).name).toBe("us-1");
+    await expect(client.getMatch(match)).rejects.toMatchObject({ reason: "BAD_POLICY" });
+    await expect(client.endMatch(match)).rejects.toMatchObject({ reason: "BAD_POLICY" });
+  },
+};
