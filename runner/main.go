@@ -97,7 +97,9 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 	for _, each := range passedSignals {
 		signal.Notify(signals, each)
 	}
-	terminating, _ := signal.NotifyContext(context.Background(), stopSignals...)
+	// During a run, the meaning of SIGQUIT depends on the game.
+	interrupted, _ := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	terminating, forgetQuit := signal.NotifyContext(interrupted, syscall.SIGQUIT)
 	temporary := filepath.Join(filepath.Dir(self), "tmp")
 	if err := emptyFolder(temporary); err != nil {
 		return err
@@ -133,6 +135,8 @@ func run(graceSeconds string, command []string, awaitsOrder bool) error {
 		// Go would otherwise keep over 1 MB of free heap.
 		debug.FreeOSMemory()
 		code = game.supervise(signals)
+		forgetQuit()
+		terminating, forgetQuit = signal.NotifyContext(interrupted, syscall.SIGQUIT)
 		if err := errors.Join(game.release(), emptyFolder(temporary)); err != nil {
 			say("cannot clean up after run %d: %v", number, err)
 			os.Exit(code)

@@ -79,11 +79,11 @@ func (p *process) isInBackground() bool {
 // Words that can precede a command.
 var keywords = []string{"if", "then", "else", "elif", "while", "until", "do", "!", "builtin", "command", "time", "trap"}
 
-// uses is true if the shell's own script has one of the commands.
-func (p *process) uses(commands ...string) bool {
+// uses is true if the shell's own script has the command.
+func (p *process) uses(command string) bool {
 	for part := range strings.FieldsFuncSeq(p.script, func(c rune) bool { return strings.ContainsRune("\n;&|(){}'\"`", c) }) {
 		for word := range strings.FieldsSeq(part) {
-			if slices.Contains(commands, word) {
+			if word == command {
 				return true
 			}
 			if !slices.Contains(keywords, word) {
@@ -94,10 +94,14 @@ func (p *process) uses(commands ...string) bool {
 	return false
 }
 
-// mayUse is true also if the script cannot be read, or includes another.
-func (p *process) mayUse(command string) bool {
-	return p.script == "" || p.uses(command, "source", ".")
+// cannotRunTrap relies on a shell running its trap only in `wait`, or between two commands.
+// A trap from another file may come with its own `wait`.
+func (p *process) cannotRunTrap(child *process) bool {
+	return child.parent == p.pid && !child.isInBackground() && p.uses("trap") && !p.uses("wait")
 }
+
+// sendsNoSignal is true for a script that relies on an init to signal the whole group.
+func (p *process) sendsNoSignal() bool { return p.script != "" && !strings.Contains(p.script, "kill") }
 
 // mayKillAny is true if a script can signal a game without having its process ID.
 func (p *process) mayKillAny() bool {

@@ -15,7 +15,7 @@ import (
 const (
 	// How long a script gets to run its trap, and a logger to copy the last lines.
 	reactionTime = time.Second
-	// For helpers that outlive both the game and a command that has exited by itself. A container runtime gives them no time.
+	// For scripts that outlive both the game and a command that has exited by itself. A container runtime gives them no time.
 	leftoverTime = 3 * time.Second
 	forever      = time.Duration(1 << 62)
 )
@@ -50,7 +50,7 @@ func (game *game) stop(ctx context.Context, signal syscall.Signal, command []str
 		r := &round{ctx: ctx, run: game, all: all, signal: syscall.SIGTERM, isFirst: isFirst, doubtEndsAt: doubtEndsAt}
 		if isGameOver && find(all, game.pid) == nil && game.exitCode() != codeOf(syscall.SIGTERM) {
 			time.AfterFunc(leftoverTime, func() {
-				for _, each := range all {
+				for _, each := range filter(all, func(p *process) bool { return p.isShell() || p.isIdle() }) {
 					_ = each.send(syscall.SIGKILL)
 				}
 			})
@@ -103,6 +103,10 @@ func (r *round) byCommand(lines []string) {
 	}
 	r.asked = filter(r.all, func(each *process) bool { return each.pid == r.run.pid })
 	r.until(func() bool { return areGone(r.games) || areGone(r.asked) }, forever)
+	// A script may have passed the command on without waiting.
+	if slices.ContainsFunc(r.asked, func(p *process) bool { return p.isShell() || p.isRelay() }) {
+		r.until(func() bool { return slices.ContainsFunc(r.games, (*process).isGone) }, time.Until(r.doubtEndsAt))
+	}
 }
 
 func (r *round) bySignal() {
@@ -123,8 +127,8 @@ func (r *round) deliver(game *process) {
 	launchers := filter(path[:len(path)-1], func(each *process) bool { return !each.isRelay() })
 	init := firstOf(path[:len(path)-1], (*process).signalsGroup)
 	survivor := firstOf(launchers, func(each *process) bool { return each.catches(r.signal) || !each.isPassive(r.signal) })
-	// A launcher that sends no signal itself relies on that init.
-	if init != nil && survivor != nil && !survivor.uses("kill") {
+	// Another relay, such as su, takes its command out of the group.
+	if init != nil && survivor != nil && survivor.sendsNoSignal() && len(filter(path, (*process).isRelay)) == 1 {
 		launchers = []*process{init}
 	}
 	sparesLaunchers := r.isFirst && game.dependsOnLaunchers(r.all)
@@ -154,8 +158,7 @@ func (r *round) deliver(game *process) {
 // The init is one that signals the whole group.
 func (r *round) entrust(launcher, child, game, init *process) {
 	r.ask(launcher, r.signal)
-	// A shell runs its trap only in `wait`, or between two commands.
-	isHeldUp := child.parent == launcher.pid && !launcher.mayUse("wait") && !child.isInBackground()
+	isHeldUp := launcher.cannotRunTrap(child)
 	isOver := func() bool { return launcher.isGone() || game.isGone() }
 	if !r.until(isOver, reactionTime) && !r.wake(launcher, child) {
 		hasReacted := func() bool {

@@ -86,7 +86,7 @@ export const TABLE: readonly Row[] = [
   { name: "a trap that reaches only an inner script", script: FORWARDS.replace("./game", "./inner"), graceSeconds: 8 },
   {
     name: "a trap that the game holds up",
-    script: "trap 'sleep 0.5; ./note backup; exit' TERM\necho Starting, please wait\n./game",
+    script: "trap 'sleep 0.5; ./note backup; exit' TERM\n. ./library\necho Starting, please wait\n./game",
     shell: "bash",
     ...thenNotes("backup"),
   },
@@ -117,6 +117,7 @@ export const TABLE: readonly Row[] = [
   {
     name: "dumb-init and a launcher that only waits",
     script: `exec "$NODE" -e 'process.on("SIGTERM", () => {}); child_process.spawn("./game")'`,
+    graceSeconds: 8,
     ...below("dumb-init"),
   },
   {
@@ -145,6 +146,11 @@ export const TABLE: readonly Row[] = [
   { name: "a leftover tail", script: "tail -f /dev/null &\nexec ./game" },
   { name: "a leftover that ignores the signal", script: "(trap '' TERM; sleep 600) &\nexec ./game" },
   { name: "a leftover that carries on", script: "(trap : TERM; while :; do sleep 1; done) &\nexec ./game" },
+  {
+    name: "a second game with a slow save",
+    script: "PORT=0 ./game --save-ms=5000 &\nsleep 1\nexec ./game",
+    events: ["SIGTERM", "saved", "SIGTERM", "saved"],
+  },
   { name: "a helper that the save needs", script: "./helper &\n./game", ...thenNotes("helper stopped") },
   { name: "a helper that a trap leaves", script: `./helper &\n${FORWARDS}`, ...thenNotes("helper stopped") },
   { name: "a helper that the game leaves", script: "exec ./game --child=./helper", ...thenNotes("helper stopped") },
@@ -161,6 +167,12 @@ export const TABLE: readonly Row[] = [
     script: "./game --console\n./note backup",
     ...BY_COMMAND,
     events: ["quit", "saved", "backup"],
+  },
+  {
+    name: "stopCommand that a script passes on",
+    script: "exec 3> >(./game --console --save-ms=2500)\nread -r line; echo $line >&3",
+    shell: "bash",
+    ...BY_COMMAND,
   },
   { name: "stopCommand and a leftover tail", script: "tail -f /dev/null &\n./game --console\nwait", ...BY_COMMAND },
   {

@@ -34,17 +34,20 @@ export const isInBackground = (member: Member): boolean => member.ignores("SIGIN
 /** Words that can precede a command. */
 const KEYWORDS = ["if", "then", "else", "elif", "while", "until", "do", "!", "builtin", "command", "time", "trap"];
 
-/** Whether the shell's own script has one of the commands. */
-export const uses = ({ script = "" }: Member, ...commands: string[]): boolean =>
+/** Whether the shell's own script has the command. */
+const uses = ({ script = "" }: Member, command: string): boolean =>
   script.split(/[\n;&|(){}'"`]/).some((part) => {
     const words = part.trim().split(/\s+/);
     const end = words.findIndex((word) => !KEYWORDS.includes(word));
-    return words.slice(0, end < 0 ? undefined : end + 1).some((word) => commands.includes(word));
+    return words.slice(0, end < 0 ? undefined : end + 1).includes(command);
   });
 
-/** True also if the script cannot be read, or includes another. */
-export const mayUse = (member: Member, command: string): boolean =>
-  member.script === undefined || uses(member, command, "source", ".");
+/** A shell runs its trap only in `wait`, or between two commands. A trap from another file may come with its own `wait`. */
+export const cannotRunTrap = (shell: Member, child: Member): boolean =>
+  child.parent === shell.pid && !isInBackground(child) && uses(shell, "trap") && !uses(shell, "wait");
+
+/** Below an init that signals the whole group, a script that sends no signal itself relies on that. */
+export const sendsNoSignal = (member: Member): boolean => member.script?.includes("kill") === false;
 
 /** Whether a script can signal a game without having its process ID. */
 export const mayKillAny = ({ script = "" }: Member): boolean =>

@@ -14,6 +14,7 @@ import {
   type ProcessTree,
 } from "./process-tree.ts";
 import {
+  cannotRunTrap,
   dependsOnLaunchers,
   handles,
   handlesAnyStop,
@@ -25,9 +26,8 @@ import {
   launchersOf,
   mainAmong,
   mayKillAny,
-  mayUse,
+  sendsNoSignal,
   signalsGroup,
-  uses,
 } from "./roles.ts";
 
 export interface StopRequest {
@@ -57,7 +57,7 @@ export interface StopOptions {
 export const ASSUMED_GRACE_MS = 30_000;
 /** How long a script gets to run its trap, and a logger to copy the last lines. */
 const REACTION_MS = 1000;
-/** For helpers that outlive both the game and a command that has exited by itself. A container runtime gives them no time. */
+/** For scripts that outlive both the game and a command that has exited by itself. A container runtime gives them no time. */
 const LEFTOVER_MS = 3000;
 const FIRST_POLL_MS = 2;
 const MAX_POLL_MS = 100;
@@ -90,7 +90,9 @@ export async function stopGame(request: StopRequest, options: StopOptions): Prom
     const games = mainAmong(likely.length > 0 ? likely : all, all);
     const wanted = isFirst || games.some((each) => handles(each, signal)) ? signal : "SIGTERM";
     const isLeftover = isGameOver && tree.first() === undefined && tree.exitCode() !== exitCodeOf(null, "SIGTERM");
-    const cancelKill = isLeftover ? clock.after(LEFTOVER_MS, () => killAll(all)) : undefined;
+    const cancelKill = isLeftover
+      ? clock.after(LEFTOVER_MS, () => killAll(all.filter((each) => isShell(each) || isIdle(each))))
+      : undefined;
     const round = new Round({ ...options, asked, all, games, doubtEndsAt, isFirst, port, signal: wanted });
     // The game may have exited by itself, just as the stop began.
     isGameOver ||= isFirst && likely.length === 0 && tree.first() === undefined;
@@ -128,11 +130,14 @@ class Round {
   }
 
   async byCommand(lines: readonly string[]): Promise<void> {
-    const { all, games, asked, write, clock } = this.#options;
+    const { all, games, asked, write, doubtEndsAt, clock } = this.#options;
     if (!asked.has("command")) write?.(`${lines.join("\n")}\n`);
     asked.add("command");
     for (const each of all) if (each.pid === this.#first) this.#awaited.add(each);
     await pollUntil(() => games.every(isGone) || [...this.#awaited].every(isGone), clock);
+    // A script may have passed the command on without waiting.
+    if ([...this.#awaited].some((each) => isShell(each) || isRelay(each)))
+      await pollUntil(() => games.some(isGone), clock, doubtEndsAt - clock.monotonic());
     await this.#outlastLaunchers();
   }
 
@@ -147,8 +152,9 @@ class Round {
     const launchers = launchersOf(game, all, this.#first, signal);
     const init = launchers.find(signalsGroup);
     const survivor = launchers.find((each) => !isRelay(each) && (each.catches(signal) || !isPassive(each, signal)));
-    // A launcher that sends no signal itself relies on that init.
-    const path = init && survivor && !uses(survivor, "kill") ? [init] : launchers.filter((each) => !isRelay(each));
+    // Another relay, such as su, takes its command out of the group.
+    const isLeftToInit = survivor && sendsNoSignal(survivor) && launchers.filter(isRelay).length === 1;
+    const path = init && isLeftToInit ? [init] : launchers.filter((each) => !isRelay(each));
     const sparesLaunchers = isFirst && dependsOnLaunchers(game, all);
     for (const launcher of path) {
       const child = launchers[launchers.indexOf(launcher) + 1] ?? game;
@@ -170,8 +176,7 @@ class Round {
   async #entrust(launcher: Member, child: Member, game: Member, init: Member | undefined): Promise<void> {
     const { all, signal, port, doubtEndsAt, clock, log } = this.#options;
     this.#ask(launcher, signal);
-    // A shell runs its trap only in `wait`, or between two commands.
-    const isHeldUp = child.parent === launcher.pid && !mayUse(launcher, "wait") && !isInBackground(child);
+    const isHeldUp = cannotRunTrap(launcher, child);
     const isOver = (): boolean => isGone(launcher) || isGone(game);
     if (!(await pollUntil(isOver, clock, REACTION_MS)) && !this.#wake(launcher, child)) {
       const hasReacted = (): boolean => childrenOf(launcher.pid).some((pid) => !all.some((each) => each.pid === pid));
