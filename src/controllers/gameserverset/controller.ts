@@ -222,8 +222,9 @@ class SetReconciler {
       };
     }
     const fleet = this.#fleetOf(set);
+    const fleetSets = informers.gameServerSets.lister.byIndex(BY_OWNER, fleet?.metadata.uid ?? "");
     const isStuck = (server: GameServer): boolean => timeLeft(server, { ...why, now }) <= 0;
-    const test = memory.tests.plan({ set, fleet, servers, isStuck, now: clock.monotonic() });
+    const test = memory.tests.plan({ set, fleet, fleetSets, servers, isStuck, now: clock.monotonic() });
     for (const server of test.finished) {
       this.#failuresOf(server)?.onTestPassed(server);
       await requests.remove(set, server, server.status?.state === "RequestReady" ? "TestPassed" : undefined);
@@ -235,7 +236,7 @@ class SetReconciler {
       limits,
       now,
       creationBudget: Math.min(failures.budget(now), test.budget),
-      surge: replacementSurge(set, fleet, informers.gameServerSets.lister.byIndex(BY_OWNER, fleet?.metadata.uid ?? "")),
+      surge: replacementSurge(set, fleet, fleetSets),
       availabilityOf: (node) => nodeCounts.availabilityOf(node),
       needsRoom: (server) =>
         fleet?.spec.strategy?.type === "Recreate" && why.obstacleOf(server)?.reason === "ServersUnschedulable",

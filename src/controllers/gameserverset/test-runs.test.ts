@@ -97,3 +97,15 @@ test("a server that 0.4.0 gave a test run becomes Ready, and stays", async () =>
     { metadata: { name: server.metadata.name }, status: { state: "Ready" } },
   ]);
 });
+
+test.each([
+  [1, "good2"],
+  [2, "good"],
+])("with room for %i, a fleet of one serves %s before minReadySeconds have passed", async (room, version) => {
+  const { world, traffic } = await fixed(1, options);
+  await world.changeFleet("arena", (fleet) => ({ ...fleet, spec: { ...fleet.spec, minReadySeconds: 300 } }));
+  await patchNodeStatus(world, { allocatable: { pods: `${room}` } });
+  await traffic.release("good2");
+  await traffic.idle(30_000);
+  expect(await traffic.ready()).toEqual([version]);
+});

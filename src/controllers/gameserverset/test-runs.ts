@@ -5,8 +5,12 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
+import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isTestServer, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
-import { probationMs } from "../fleet/decide-health.ts";
+import { healthCheckMs, isServing, probationMs } from "../fleet/decide-health.ts";
+
+/** A change to the stable set causes no pass of this one. */
+const RECHECK_MS = 5000;
 
 export interface TestPlan {
   /** Set while each new server must be a test server: how long its game runs after Ready. */
@@ -21,6 +25,7 @@ export interface TestPlan {
 interface TestSnapshot {
   readonly set: GameServerSet;
   readonly fleet: Fleet | undefined;
+  readonly fleetSets: readonly GameServerSet[];
   readonly servers: readonly GameServer[];
   readonly isStuck: (server: GameServer) => boolean;
   /** Monotonic. */
@@ -32,7 +37,7 @@ export class TestRuns {
   /** By name, when each test server was first seen to have called Ready. */
   #readyAt = new Map<string | undefined, number>();
 
-  plan({ set, fleet, servers, isStuck, now }: TestSnapshot): TestPlan {
+  plan({ set, fleet, fleetSets, servers, isStuck, now }: TestSnapshot): TestPlan {
     if (!launchesOnAllocation(set.spec.template.spec)) return { budget: Infinity, finished: [] };
     const tests = servers.filter((server) => isTestServer(server) && !hasEnded(server));
     if (!fleet) return { budget: Infinity, finished: tests };
@@ -42,7 +47,10 @@ export class TestRuns {
     const { stableGameServerSet, restoredRevision } = fleet.status?.rollout ?? {};
     // Players would wait for the probation if no good revision serves them meanwhile.
     const canWait = stableGameServerSet !== undefined && restoredRevision === undefined;
-    const leftMs = Math.min(...this.#readyAt.values()) + (canWait ? probationMs(fleet, set) : 0) - now;
+    const stable = fleetSets.find(({ metadata }) => metadata.name === stableGameServerSet);
+    // The test server may have taken the fleet's only port or place.
+    const testMs = lacksNodes(stable) && !isServing(stable) ? healthCheckMs(set) : probationMs(fleet, set);
+    const leftMs = Math.min(...this.#readyAt.values()) + (canWait ? testMs : 0) - now;
     this.#hasPassed ||=
       leftMs <= 0 || stableGameServerSet === set.metadata.name || servers.some((each) => testRunMs(each) === undefined);
     if (this.#hasPassed) return { budget: Infinity, finished: tests };
@@ -51,7 +59,7 @@ export class TestRuns {
       // One bad node must not hold up the whole set.
       budget: tests.every(isStuck) ? 1 : 0,
       finished: [],
-      recheckAfterMs: loaded.length > 0 ? Math.ceil(leftMs) : undefined,
+      recheckAfterMs: loaded.length > 0 ? Math.min(RECHECK_MS, Math.ceil(leftMs)) : undefined,
     };
   }
 }
