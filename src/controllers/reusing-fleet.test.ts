@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { annotate } from "#rules/match/edit.ts";
 import { LOADED_ANNOTATION } from "#rules/match/keys.ts";
@@ -148,4 +149,12 @@ test.each([
   if (game === "loads late") await setLoaded("true");
   await world.pass(120_000, 5000);
   expect(await world.servers()).toMatchObject([{ status: { state } }]);
+});
+
+test("a slow restart leaves a record, so that its fleet can be explained", async () => {
+  const { world, traffic } = await fixed(1, { endings: true, matchMs: 2000, turnMs: 2000, spec: { template } });
+  traffic.onReused = ({ metadata }) => void traffic.hung.add(metadata.uid);
+  await traffic.request();
+  await traffic.idle(80_000);
+  expect(await world.all(GAMESERVERRECORDS)).toMatchObject([{ spec: { reason: "SlowRestart", inMatch: false } }]);
 });

@@ -64,7 +64,7 @@ export class RecordKeeper implements Runnable {
     if (ended.isReused) return;
     const isFailedStop = this.#failedStops.report(ended);
     const { ending } = ended;
-    if (!isFailedStop && !isFailedMatch(ending) && (!isFailure(ending.reason) || wasStoppedIdle(ending))) return;
+    if (!isFailedStop && !needsRecord(ending)) return;
     const { recordOutput = true, clock } = this.#options;
     const record = recordOf(recordOutput ? ended : { ...ended, output: undefined });
     this.#waiting = decideRetention([...this.#waiting, { ...refOf(record), record }], clock.now());
@@ -159,6 +159,10 @@ export class RecordKeeper implements Runnable {
     cancel();
   }
 }
+
+/** A slow restart does not count against its build, but nothing else would say why a fleet is not reusing its servers. */
+const needsRecord = (ending: Ending): boolean =>
+  isFailedMatch(ending) || ending.reason === "SlowRestart" || (isFailure(ending.reason) && !wasStoppedIdle(ending));
 
 /** An orderly shutdown of a node, or of the local cluster, does no harm to an idle server. Its records would only hide real failures. */
 const wasStoppedIdle = ({ reason, inMatch, exitCode, signal }: Ending): boolean =>

@@ -7,6 +7,7 @@ import { conditionOf } from "#api/meta/conditions.ts";
 import { lacksNodes, startProblemWith } from "#rules/fleet/diagnose.ts";
 import { describeProblem } from "#rules/fleet/start-messages.ts";
 import { STUCK_MS } from "#rules/fleet/start-problems.ts";
+import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
 import type { CanarySnapshot } from "./decide-canary.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
@@ -175,8 +176,9 @@ export function healthCheckMs(set: GameServerSet | undefined): number {
   const health = defaultHealth(set?.spec.template.spec.health ?? {});
   if (health.disabled) return MIN_PROBATION_MS;
   const { initialDelaySeconds = 0, periodSeconds = 0, failureThreshold = 0 } = health;
-  // The first check can come one period after the initial delay.
-  const seconds = initialDelaySeconds + periodSeconds * (failureThreshold + 1);
+  // The first check can come one period after the initial delay. A launched game always gets that period, and then waits for the next check.
+  const extraPeriods = set && launchesOnAllocation(set.spec.template.spec) ? 2 : 1;
+  const seconds = initialDelaySeconds + periodSeconds * (failureThreshold + extraPeriods);
   return Math.min(MAX_PROBATION_MS, Math.max(MIN_PROBATION_MS, seconds * 1000 + REPORT_MS));
 }
 
