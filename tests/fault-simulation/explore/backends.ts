@@ -76,7 +76,6 @@ class Match {
       hasClaim: claimTimeoutSeconds !== undefined,
       hasId: this.#request.matchId !== undefined,
       echoes,
-      routing: has("failover") ? "urls" : has("regions") ? "policies" : undefined,
     });
   }
 

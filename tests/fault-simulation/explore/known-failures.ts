@@ -51,6 +51,21 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
           servers.filter(({ server }) => select(facts.ofServer(server), "hung").length > 0).length >= replicas,
       ),
   },
+
+  // Match IDs
+  {
+    name: "later calls name the empty server of a repeat that could not reach its match's cluster",
+    rules: ["all players of a match meet on one server"],
+    features: ["repeats"],
+    shows: ({ entry, ofServer, ofMatch, facts }) => {
+      const taken = select(ofServer, "became", { state: "Allocated", match: entry.match }).at(-1);
+      const home = facts.stateAt(select(ofMatch, "joined").at(-1)?.server, entry.at);
+      if (!taken || taken.region === home?.region) return false;
+      return select(facts.ofMatch(entry.match), "called", { call: "repeat" }).some(
+        ({ since, at }) => since <= taken.at && taken.at <= at && facts.isDisturbed(since, at),
+      );
+    },
+  },
 ];
 
 export function knownFailureOf(

@@ -17,8 +17,6 @@ interface Requested {
   readonly hasClaim?: boolean;
   /** The request carries the annotations of an earlier response. */
   readonly echoes?: boolean;
-  /** How its calls reach other clusters, if they can. */
-  readonly routing?: "urls" | "policies" | undefined;
 }
 
 /** A backend's call has returned. */

@@ -112,6 +112,33 @@ test.for(Object.entries(CASES))("%s", ([rule, { wrong, excuses = [] }]) => {
   for (const excuse of excuses) expect(broken(...PLAYING, ...wrong.toSpliced(-1, 0, excuse))).toEqual([]);
 });
 
+test("a repeat may fail over during an outage, but returning players must still find the others", () => {
+  const far = { ...became, server: "c", region: "us" };
+  const repeat = { ...called, call: "repeat", server: "c" } as const;
+  const split = ["all players of a match meet on one server"];
+  expect(broken(...PLAYING, outage, far, repeat)).toEqual([]);
+  expect(broken(...PLAYING, far, repeat)).toEqual(split);
+  expect(broken(...PLAYING, outage, far, repeat, { ...called, server: "c" })).toEqual(split);
+});
+
+test("a match that a new call restarts and a backend confirms is no leak", () => {
+  const restarted: Observation[] = [
+    ...PLAYING,
+    { ...cut, type: "finished" },
+    { ...called, call: "end", result: "Ended" },
+    { ...became, server: "b" },
+    { ...called, call: "repeat", server: "b" },
+    { ...called, call: "confirm" },
+    { ...settled, servers: [{ ...idle, state: "Allocated" }] },
+  ];
+  expect(broken(...restarted)).toEqual([]);
+  expect(broken(...restarted.toSpliced(-2, 1))).toEqual(["no server leaks"]);
+  const retried = historyOf(restarted).map((each) =>
+    each.type === "called" && each.call === "repeat" ? { ...each, since: 0 } : each,
+  );
+  expect(judge(retried).map(({ rule }) => rule)).toEqual(["no server leaks"]);
+});
+
 test("a claim may end a match only until it is confirmed", () => {
   const claimed = [{ ...requested, hasClaim: true }, became, joined];
   expect(broken(...claimed, { ...called, call: "confirm", error: "UnavailableError" }, cut)).toEqual([]);

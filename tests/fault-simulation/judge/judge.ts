@@ -59,8 +59,10 @@ function isConfirmedRestart({ match, server }: Entry, facts: Facts): boolean {
   const [finished] = select(story, "finished");
   const taken = select(story, "became", { server, state: "Allocated" }).at(-1);
   if (!finished || !taken || taken.at < finished.at) return false;
+  // A call during which a backend ended the match must not start it again.
+  const endedAt = select(between(story, 0, taken.at), "called", { call: "end", result: "Ended" })[0]?.since ?? 0;
   return (
-    select(story, "called", { call: "repeat", server }).length > 0 &&
+    select(story, "called", { call: "repeat", server }).some(({ since }) => since >= endedAt) &&
     select(story, "called", { call: "confirm" }).some(({ at }) => at >= taken.at)
   );
 }
@@ -75,21 +77,14 @@ function sharesGame({ server, game, match, at }: EntryOf<"joined">, facts: Facts
   return owner !== undefined && others.some((other) => (ownerOf(other.match) ?? owner) !== owner);
 }
 
-/** A repeat that cannot reach its match's cluster takes a server in another, which later calls may then name. */
-function maySplit({ match, server, at }: EntryOf<"called">, facts: Facts): boolean {
-  const takenAt = select(facts.ofServer(server, at), "became", { state: "Allocated", match }).at(-1)?.at ?? at;
-  return select(facts.ofMatch(match), "called", { call: "repeat" }).some(
-    (repeat) => repeat.since <= takenAt && takenAt <= repeat.at && facts.isDisturbed(repeat.since, repeat.at),
-  );
-}
-
 function namesWrongServer(entry: EntryOf<"called">, facts: Facts): boolean {
   const { call, match, server, since, at, result } = entry;
   const playing = facts.playing(match, since, at);
   if (!["repeat", "rejoin", "get"].includes(call) || !playing || !server || server === playing.server) return false;
   if (result === "Ended" || facts.hasLostData(playing.at, at)) return false;
   const isElsewhere = facts.stateAt(server, at)?.region !== facts.stateAt(playing.server, at)?.region;
-  return !(isElsewhere && (maySplit(entry, facts) || (call === "repeat" && facts.isDisturbed(since, at))));
+  // A repeat that cannot reach its match's cluster takes a server in another.
+  return !(call === "repeat" && isElsewhere && facts.isDisturbed(since, at));
 }
 
 function deniesMatch({ call, match, server, since, at, result, error }: EntryOf<"called">, facts: Facts): boolean {
