@@ -116,3 +116,22 @@ test("a parameter that is left out means its default, unless the request names i
   expect(await ask(BACKFILL)).toBe(opened);
   expect(await ask({ selectors: [{ gameServerState: "Allocated", matchLabels: { match: "m" } }] })).toBe(closed);
 });
+
+test("a room code joins a private match without its parameters, and a game mode does not", async () => {
+  const { ask } = await open(...["a", "b"].map((name) => launching(name, { name: "PASSWORD" })));
+  const host = (room: string, mode: string) =>
+    ask({ metadata: { labels: { room, mode, tier: "gold" } }, parameters: { PASSWORD: "secret" } });
+  const running = (matchLabels: Record<string, string>) => ({ gameServerState: "Allocated" as const, matchLabels });
+  const closed = await host("r1", "ctf");
+  await host("r2", "duel");
+  expect(await ask({ selectors: [running({ room: "r1" })] })).toBe(closed);
+  expect(await ask({ selectors: [running({ room: "r1" }), fleet] })).toBe(closed);
+  const mode = { mode: "ctf" };
+  for (const spec of [
+    { selectors: [running({ room: "r1" })], parameters: { PASSWORD: "wrong" } },
+    { selectors: [running({ tier: "gold" })] },
+    { selectors: [running(mode), { matchLabels: mode }] },
+    { selectors: [running(mode), fleet], metadata: { labels: mode } },
+  ])
+    expect(await ask(spec)).toBe("UnAllocated");
+});

@@ -5,7 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
-import { nameTest } from "#rules/allocation/named-match.ts";
+import { nameTest, type Peers } from "#rules/allocation/named-match.ts";
 import { hasParameters, joinsStrangers, parametersMatcher } from "#rules/allocation/parameters.ts";
 import { avoidsWorlds, selectorMatcher } from "#rules/allocation/selectors.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
@@ -32,6 +32,7 @@ export function compileSelectors(
   gates: FeatureGates,
   maxListItems?: number,
   serversWith?: (value: string) => IteratorObject<GameServer>,
+  peers?: Peers,
 ): CompiledSelector[] {
   const packed = spec.scheduling !== "Distributed";
   const priorities = gates.CountsAndLists ? (spec.priorities ?? []) : [];
@@ -65,8 +66,8 @@ export function compileSelectors(
       source: selector,
       namesMatch: nameTest(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
-      matches: [hasSeats, isAllowed, parametersMatcher(spec, selector)].reduce<Matcher>(both, matches),
-      selectorKey: keyOf(selector) + requestKey + joinsStrangers(spec, selector),
+      matches: [hasSeats, isAllowed, parametersMatcher(spec, selector, peers)].reduce<Matcher>(both, matches),
+      selectorKey: keyOf(selector) + requestKey + joinsStrangers(spec, selector, peers),
       preference,
       preferenceKey,
     };

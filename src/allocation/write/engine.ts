@@ -30,6 +30,7 @@ import { DemandPublisher } from "../report/demand-publisher.ts";
 import { RefusalPublisher } from "../report/refusal-publisher.ts";
 import { AllocationCache } from "../select/allocation-cache.ts";
 import { CandidateIndex } from "../select/candidate-index.ts";
+import { peersIn } from "../select/precedence.ts";
 import { compileSelectors } from "../select/select.ts";
 import { TieBreaker } from "../select/tie-breaker.ts";
 import { VersionWeights } from "../select/version-weights.ts";
@@ -243,9 +244,9 @@ export class AllocationEngine {
     const fleets = key || spec.idempotencyKey || received.caller.viaApiServer ? fleetsOf(namespace, spec) : "";
     const call = spec.confirm ? received : this.keys.admission.withTrueDeadline(fleets, received);
     const retryUntil = Deadline.after(clock, Math.max(RETRY_MS, call.waitUntil.remainingMs + RETRY_AFTER_WAIT_MS));
-    const selectors = compileSelectors(namespace, spec, gates, maxListItems, (value) =>
-      this.#context.cache.serversWith(value),
-    );
+    const { cache } = this.#context;
+    const peers = peersIn(cache.index, namespace);
+    const selectors = compileSelectors(namespace, spec, gates, maxListItems, (each) => cache.serversWith(each), peers);
     return {
       sequence: this.#sequence++,
       namespace,

@@ -46,7 +46,7 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
     ...when(!!spec.exclusiveKey, "has room, and hosts no other world", (server) => canOpen(spec, server)),
   ];
   return (spec.selectors ?? []).values().map((selector) => {
-    const takesParameters = parametersMatcher(spec, selector);
+    const takesParameters = parametersMatcher(spec, selector, peers);
     const isUnusable = !!spec.exclusiveKey && !mayOpenWorld(selector, spec, peers);
     return {
       own: splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) })),

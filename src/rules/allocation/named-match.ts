@@ -97,6 +97,14 @@ export function mayOpenWorld(selector: GameServerSelector, spec: GameServerAlloc
   });
 }
 
+/** Whether a selector names one match by a label such as a room code, and not by one that it would accept on a new server. */
+export function namesMatchByLabel(selector: GameServerSelector, spec: GameServerAllocationSpec, peers: Peers): boolean {
+  const onlyJoins = readySelectors(spec).length === 0;
+  return namesIn(selector, spec).labels.some(
+    ([key, value]) => (onlyJoins || isCallersLabel(key, spec)) && peers.withLabel(key, value).drop(1).next().done,
+  );
+}
+
 const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServerSelector[] =>
   selectors.filter(({ gameServerState }) => gameServerState !== "Allocated");
 

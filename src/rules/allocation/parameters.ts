@@ -6,7 +6,7 @@ import { type FieldError, key } from "#api/meta/field.ts";
 import { defaultParameters, parametersOf } from "../gameserver/launch.ts";
 import { valueProblem } from "../gameserver/parameter-values.ts";
 import { PARAMETERS_ANNOTATION } from "../match/keys.ts";
-import { surelyNamesMatch } from "./named-match.ts";
+import { namesMatchByLabel, type Peers, surelyNamesMatch } from "./named-match.ts";
 import { avoidsWorlds } from "./selectors.ts";
 
 type Parameters = Readonly<Record<string, string>>;
@@ -49,10 +49,11 @@ export function templateMatcher(given: Parameters): (server: GameServer) => bool
 export function parametersMatcher(
   spec: GameServerAllocationSpec,
   selector: GameServerSelector,
+  peers?: Peers,
 ): ((server: GameServer) => boolean) | undefined {
   if (selector.gameServerState !== "Allocated")
     return hasParameters(spec) ? templateMatcher(spec.parameters) : undefined;
-  const usesDefaults = joinsStrangers(spec, selector);
+  const usesDefaults = joinsStrangers(spec, selector, peers);
   const isGiven = hasParameters(spec);
   if (!usesDefaults && !isGiven) return undefined;
   return (server) => {
@@ -64,11 +65,12 @@ export function parametersMatcher(
 }
 
 /** True if the selector takes a running match that the request does not name. */
-export const joinsStrangers = (spec: GameServerAllocationSpec, selector: GameServerSelector): boolean =>
+export const joinsStrangers = (spec: GameServerAllocationSpec, selector: GameServerSelector, peers?: Peers): boolean =>
   selector.gameServerState === "Allocated" &&
   !spec.exclusiveKey &&
   avoidsWorlds(selector) &&
-  !surelyNamesMatch(selector, spec);
+  !surelyNamesMatch(selector, spec) &&
+  !(peers && namesMatchByLabel(selector, spec, peers));
 
 /** A dry run joins no match, so it is not told one's values. */
 export function withoutParameters(server: GameServer): GameServer {
