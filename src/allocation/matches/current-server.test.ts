@@ -7,6 +7,28 @@ import { blind, serverOf } from "#tests/controller-harness/allocation.ts";
 import { JOIN, openMatches } from "#tests/controller-harness/matches.ts";
 
 const match = { matchId: "m" };
+const FROM_CLIENT = { hint: { id: matchKeyOf("default", "arena", "m"), next: undefined, followsOverload: false } };
+
+test("a repeat of an ended match says so, and only a client's new call starts another", async () => {
+  const { allocate, call, replica } = await openMatches("a", "b");
+  const { gameServerName } = await allocate(match);
+  const stalled = await replica(blind);
+  await call("endMatch", match);
+  for (const repeat of [allocate, stalled.allocate, (await replica()).allocate])
+    expect(await repeat(match)).toMatchObject({ gameServerName, replayed: true, ended: true });
+  const next = await allocate(match, FROM_CLIENT);
+  expect(next.gameServerName).not.toBe(gameServerName);
+  for (const repeat of [allocate, stalled.allocate])
+    expect(await repeat(match)).toMatchObject({ gameServerName: next.gameServerName });
+});
+
+test("a repeat of a replacement does not restart its ended match", async () => {
+  const { allocate, call } = await openMatches("a", "b", "c");
+  const request = { ...match, excludeServers: [(await allocate(match)).gameServerName] };
+  const { gameServerName } = await allocate(request);
+  await call("endMatch", match);
+  expect(await allocate(request)).toMatchObject({ gameServerName, ended: true });
+});
 
 test("a normal match takes one request for its server", async () => {
   const { allocate, requests } = await openMatches("a");
@@ -71,7 +93,7 @@ test("neither a dry run nor a different request with an expired key learns a mat
 test("a confirmation that 0.3.0 forwards reaches the replacement", async () => {
   const { allocate, edit } = await openMatches("a", "b");
   await edit((await allocate(match)).gameServerName, { state: "Unhealthy" });
-  const { gameServerName } = await allocate(match);
+  const { gameServerName } = await allocate(match, FROM_CLIENT);
   const selectors = [{ matchLabels: { "stadion.dev/forwarded-confirmation": "1" } }];
   const idempotencyKey = matchKeyOf("default", "arena", "m");
   expect(await allocate({ ...match, selectors, idempotencyKey, confirm: true })).toMatchObject({ gameServerName });

@@ -100,9 +100,10 @@ class MatchAllocation {
       await servers.replace(servers.superseded.filter(({ generation }) => isReplacedBy(generation, highest)));
       const current = this.#current;
       if (!current && this.#wasEndedDuringCall) return ENDED;
-      const key = current ? chain.keyOf(current) : this.#unusedKey;
+      const key = current ? chain.keyOf(current) : this.#keyWithoutServer;
       const outcome = await this.#send(key, current);
       if (await this.#isFinal(outcome, key, current)) return outcome;
+      if (outcome.type === "allocated" && !this.#current && key === this.#repeatedKey) return this.#replay(key);
     }
     return refused(failureOf(call.signal.reason));
   }
@@ -113,7 +114,7 @@ class MatchAllocation {
       // The key belongs to an earlier request or another region, whose server the caches may not show yet.
       const isTaken = outcome.failure.code === "AlreadyExists" || outcome.failure.info.reason === "BAD_POLICY";
       if (!isTaken || !(await this.#refresh())) return true;
-      return this.#current ? this.#current.matchUid === current?.matchUid : this.#unusedKey === key;
+      return this.#current ? this.#current.matchUid === current?.matchUid : this.#keyWithoutServer === key;
     }
     const status = outcome.response.status as GameServerAllocationStatus;
     const { gameServerName, ended, replayed, metadata } = status;
@@ -127,6 +128,15 @@ class MatchAllocation {
     const known = current?.matchUid === metadata?.annotations?.[MATCH_UID_ANNOTATION] ? current : undefined;
     if (mark.key !== (known?.key ?? "") || mark.generation > (known?.generation ?? 0)) await servers.mark(status, mark);
     return true;
+  }
+
+  /** Applies the rules for keys: the response says `ended`, unless the claim has timed out. */
+  async #replay(idempotencyKey: string): Promise<Outcome> {
+    const { request, call, next } = this.#context;
+    const outcome = await next({ ...request, spec: { ...request.spec, idempotencyKey } }, call);
+    // This marks a new server.
+    await this.#isFinal(outcome, idempotencyKey, undefined);
+    return outcome;
   }
 
   /** The caller has only the key that it sent, which this step may have changed. */
@@ -174,6 +184,25 @@ class MatchAllocation {
     return this.#context.servers.running.find(
       ({ key, place }) => place.cluster !== this.#avoided && !this.#passed.some((each) => each.key === key),
     );
+  }
+
+  get #keyWithoutServer(): string {
+    return this.#repeatedKey ?? this.#unusedKey;
+  }
+
+  /**
+   * The key of the result that this request may already have had. Only a client says whether it retries, so no other
+   * caller's repeat restarts an ended match. A request with `loadSeconds` always tries another server.
+   */
+  get #repeatedKey(): string | undefined {
+    const { request, call, chain, servers, lost } = this.#context;
+    if (call.caller.hint?.id === chain.first || request.spec?.loadSeconds) return undefined;
+    if (lost.length === 0) return this.#givenKey;
+    return servers.all
+      .filter(({ state, generation }) => state === "Ended" && generation >= 2 * lost.length)
+      .filter(({ gameServerName }) => !lost.includes(gameServerName))
+      .map((replacement) => chain.keyOf(replacement))
+      .find((key) => [chain.first, key].includes(this.#givenKey));
   }
 
   get #unusedKey(): string {

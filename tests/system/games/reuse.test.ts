@@ -36,8 +36,7 @@ test.each(["shutdown", "exit"])("after %s, the next match on the server inherits
   expect([seen.files, seen.labels["agones.dev/sdk-winner"], seen.labels.match]).toEqual([[], undefined, `${ending}-2`]);
   expect([isAlive(pid), isAlive(child)]).toEqual([false, false]);
   const repeat = await cluster.tryStadion(`allocate arena --match-id ${ending}-1 -o json`);
-  // The ended ID asks for a new match, and the only server is taken.
-  expect(JSON.parse(repeat.out).status).toMatchObject({ state: "UnAllocated" });
+  expect(JSON.parse(repeat.out).status).toMatchObject({ ended: true });
   await second.ask("exit");
 });
 
