@@ -27,7 +27,12 @@ func (c *call) startAtHome(ctx context.Context, request Request) {
 		if e.isDown() || (e.hasKeys() && !e.has("current-server")) {
 			continue
 		}
-		switch r, failure := e.send(ctx, match, "/matches/resolve", "", lookupLimit); {
+		r, failure := e.send(ctx, match, "/matches/resolve", "", lookupLimit)
+		// A missed match would get a second server, so a quick failure is tried once more.
+		if (failure != nil || r.status >= 500) && time.Since(started) < lookupLimit/2 {
+			r, failure = e.send(ctx, match, "/matches/resolve", "", lookupLimit/2)
+		}
+		switch {
 		case isCanceled(ctx):
 			return
 		case failure != nil:

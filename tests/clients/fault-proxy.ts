@@ -29,6 +29,8 @@ export class FaultProxy {
   readonly faults: Fault[] = [];
   /** For every POST request after those. */
   always: Fault | undefined;
+  /** For the next lookups of a match, which the other faults leave alone. */
+  readonly lookupFaults: Fault[] = [];
   /** Accepts connections, and neither forwards nor responds. */
   isSilent = false;
   /** Hides Stadion's headers and ignores its additions to a request, as Agones does. */
@@ -78,7 +80,7 @@ export class FaultProxy {
     const { method, url = "", socket } = incoming;
     let body = await text(incoming);
     if (this.#stale.has(socket)) return void socket.resetAndDestroy();
-    let fault: Fault | undefined;
+    let fault = url === "/matches/resolve" ? this.lookupFaults.shift() : undefined;
     // A lookup changes nothing, like a probe.
     if (method === "POST" && url !== "/matches/resolve") {
       const timeoutMs = Number(/^(\d+)m$/.exec(String(incoming.headers["grpc-timeout"]))?.[1]);

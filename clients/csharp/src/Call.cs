@@ -85,7 +85,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
             var started = Clock.NowMs;
             try
             {
-                var response = await endpoint.SendAsync(new(LookupMs, "/matches/resolve", plan.Lookup), context.Cancellation).ConfigureAwait(false);
+                var response = await LookUpAsync(endpoint).ConfigureAwait(false);
                 if (response.Body is { State: MatchState.Running } body && body.Generation >= highest) (home, highest) = (endpoint, body.Generation);
             }
             catch (TransportException)
@@ -94,6 +94,21 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
             }
         }
         if (home is not null && open.Remove(home)) open.Insert(0, home);
+    }
+
+    /// <summary>A missed match would get a second server, so a quick failure is tried once more.</summary>
+    private async Task<Response> LookUpAsync(Endpoint endpoint)
+    {
+        var retryUntil = Clock.NowMs + (LookupMs / 2);
+        try
+        {
+            var response = await endpoint.SendAsync(new(LookupMs, "/matches/resolve", plan.Lookup), context.Cancellation).ConfigureAwait(false);
+            if (response.Status < 500 || Clock.NowMs >= retryUntil) return response;
+        }
+        catch (TransportException) when (Clock.NowMs < retryUntil)
+        {
+        }
+        return await endpoint.SendAsync(new(LookupMs / 2, "/matches/resolve", plan.Lookup), context.Cancellation).ConfigureAwait(false);
     }
 
     /// <summary>After a failover, tells the allocator which of the match's servers the players get.</summary>

@@ -14,12 +14,13 @@ export async function findHome(
   const generationAt = async (endpoint: Endpoint): Promise<number> => {
     if (endpoint.isDown || (endpoint.hasKeys && !endpoint.hasGenerations)) return -1;
     const started = performance.now();
-    const outcome = await endpoint.send({
-      path: "/matches/resolve",
-      body: JSON.stringify(match),
-      limitMs: LOOKUP_MS,
-      signal,
-    });
+    const send = (limitMs: number) =>
+      endpoint.send({ path: "/matches/resolve", body: JSON.stringify(match), limitMs, signal });
+    let outcome = await send(LOOKUP_MS);
+    // A missed match would get a second server, so a quick failure is tried once more.
+    const hasFailed = outcome instanceof TransportError || outcome.status >= 500;
+    if (hasFailed && !signal?.aborted && performance.now() - started < LOOKUP_MS / 2)
+      outcome = await send(LOOKUP_MS / 2);
     if (!(outcome instanceof TransportError))
       return outcome.body?.state === "Running" ? (outcome.body.generation ?? 0) : -1;
     if (!signal?.aborted) endpoint.markDown(started);

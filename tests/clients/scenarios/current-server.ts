@@ -142,6 +142,16 @@ export const CURRENT_SERVER: Scenarios = {
     await expect.poll(() => client.getMatch(match), POLL).toMatchObject({ state: "Ended", name: "us-1" });
   },
 
+  async "one failed lookup does not send a repeat to another cluster"(open) {
+    const { far, client } = await failOver(open);
+    // The first call warms the client up, since a slow lookup is not repeated.
+    await client.getMatch(match);
+    for (const fault of [BUSY, "dropped"] as const) {
+      far.lookupFaults.push(fault);
+      expect([(await client.allocate(CLAIMED)).name, far.lookupFaults]).toEqual(["us-1", []]);
+    }
+  },
+
   async "after a failover, no write succeeds without the players' cluster"(open) {
     const { us, far, client } = await failOver(open);
     far.always = BUSY;

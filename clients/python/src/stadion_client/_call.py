@@ -134,13 +134,25 @@ class Call:
                 continue
             started = time.monotonic()
             try:
-                body = (await endpoint.send(json.dumps(match).encode(), "/matches/resolve", LOOKUP, self._cancel)).body
+                body = await self._look_up(endpoint, json.dumps(match).encode())
             except TransportError:
                 endpoint.mark_down(started)
                 continue
             if body and body.get("state") == "Running" and body.get("generation", 0) >= highest:
                 home, highest = endpoint, body.get("generation", 0)
         self._open.sort(key=lambda each: each is not home)
+
+    async def _look_up(self, endpoint: Endpoint, match: bytes) -> Body | None:
+        """A missed match would get a second server, so a quick failure is tried once more."""
+        retry_until = time.monotonic() + LOOKUP / 2
+        try:
+            response = await endpoint.send(match, "/matches/resolve", LOOKUP, self._cancel)
+            if response.status < 500 or time.monotonic() >= retry_until:
+                return response.body
+        except TransportError:
+            if time.monotonic() >= retry_until:
+                raise
+        return (await endpoint.send(match, "/matches/resolve", LOOKUP / 2, self._cancel)).body
 
     async def _report_delivery(self, body: Body, endpoint: Endpoint) -> None:
         """After a failover, tells the allocator which of the match's servers the players get."""
