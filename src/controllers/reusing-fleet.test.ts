@@ -5,8 +5,6 @@ import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
-import { annotate } from "#rules/match/edit.ts";
-import { LOADED_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
 import { inState, withFleet } from "#tests/controller-harness/arena.ts";
 import { askForState, changeObject, fleetOf, templateOf, versionOf } from "#tests/controller-harness/changes.ts";
@@ -119,36 +117,6 @@ test("a game that is as slow in a new Pod is still reused", async () => {
   await traffic.request();
   await traffic.idle(135_000);
   expect(namesOf(inState(await world.servers(), "Ready").filter((server) => runOf(server) === 2))).toEqual(before);
-});
-
-test.each([
-  { game: "hangs", state: "Ready" },
-  { game: "loads late", state: "Allocated" },
-  { game: "changes its map", state: "Allocated" },
-  { game: "never reports a load", state: "Allocated" },
-  { game: "has a silent SDK server", state: "Allocated" },
-  { game: "has more time from its caller", state: "Allocated" },
-])("if a Pod's second launch $game, its fleet's server is $state six minutes later", async ({ game, state }) => {
-  const { world } = await fixed(1, {
-    spec: { template: { spec: { ...template.spec, launch: { when: "Allocated" } } } },
-  });
-  world.nodes.gamesBecomeReady = true;
-  world.nodes.sdkServersReply = game !== "has a silent SDK server";
-  const [name = ""] = namesOf(await world.servers());
-  const change = async (to: (server: GameServer) => GameServer) => {
-    await changeObject(world.api.client, GAMESERVERS, name, to);
-    await world.pass(1000);
-  };
-  const setLoaded = (value: string) => change((server) => annotate(server, { [LOADED_ANNOTATION]: value }));
-  await world.allocate("arena");
-  if (game !== "never reports a load") await setLoaded("true");
-  await change((server) => transition(server, { type: "Reset", now: world.clock.now() }));
-  await world.allocate("arena", game === "has more time from its caller" ? { loadSeconds: 600 } : {});
-  if (game === "changes its map") for (const value of ["true", "false"]) await setLoaded(value);
-  await world.pass(240_000, 20_000);
-  if (game === "loads late") await setLoaded("true");
-  await world.pass(120_000, 5000);
-  expect(await world.servers()).toMatchObject([{ status: { state } }]);
 });
 
 test("a slow restart leaves a record, so that its fleet can be explained", async () => {

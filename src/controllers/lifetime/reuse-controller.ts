@@ -83,10 +83,8 @@ class ReuseReconciler {
     const limitMs = Math.max(this.#historyOf(server).limitMs(waiting.wait), waiting.isTimed ? 0 : DEFAULT_LIMIT_MS);
     const leftMs = waiting.since + limitMs - clock.monotonic();
     if (leftMs > 0) return { requeueAfterMs: Math.ceil(leftMs) };
-    if (waiting.wait === "load") {
-      this.#fail(server, waiting);
-      return this.#endIfHung(server, waiting);
-    }
+    // Only its caller's limit may end a match.
+    if (waiting.wait === "load") return this.#fail(server, waiting);
     try {
       return await this.#replace(server, waiting, limitMs);
     } catch (error) {
@@ -105,22 +103,6 @@ class ReuseReconciler {
     const stored = await client.update(GAMESERVERS, endedBy(server, "Shutdown", REASON));
     const message = `The server was not Ready again within ${Math.round(limitMs / 1000)}s of its match; shutting down`;
     recorder.event(stored, "Warning", REASON, message);
-  }
-
-  /** Without a caller's limit, a launch that hangs would hold its place in the fleet for good. */
-  async #endIfHung(server: GameServer, waiting: Waiting): Promise<Outcome> {
-    const { client, recorder, clock } = this.#options;
-    const limitMs = this.#historyOf(server).hungAfterMs;
-    if (limitMs === undefined || !waiting.isTimed || readMatch(server).pendingLoad) return;
-    const leftMs = waiting.since + limitMs - clock.monotonic();
-    if (leftMs > 0) return { requeueAfterMs: Math.ceil(leftMs) };
-    const result = await waiting.check.poll(server, (asking) => client.update(GAMESERVERS, asking));
-    if (typeof result === "object") return result;
-    // The game may have loaded, and have players.
-    if (result === "silent") return;
-    const stored = await client.update(GAMESERVERS, endedBy(server, "Shutdown", "LoadTimeout"));
-    const message = `The game did not load in a reused Pod within ${Math.round(limitMs / 1000)}s; shutting down`;
-    recorder.event(stored, "Warning", "LoadTimeout", message);
   }
 
   async #markDuringPause(server: GameServer): Promise<void> {
@@ -152,9 +134,7 @@ class ReuseReconciler {
   #begin(wait: Wait, server: GameServer, old: GameServer | undefined): void {
     const { informers, clock } = this.#options;
     const run = runOf(server);
-    const isTimed = old
-      ? (wait === "load" && !isInMatch(old)) || run > runOf(old)
-      : run === 1 && informers.gameServers.synced;
+    const isTimed = old ? wait === "load" || run > runOf(old) : run === 1 && informers.gameServers.synced;
     // An SDK server does not reply while the last process is stopping.
     const check = new SdkCheck(clock, isTimed ? 1 : 3);
     this.#waiting.set(objectKey(server), { wait, run, isTimed, check, since: clock.monotonic() });

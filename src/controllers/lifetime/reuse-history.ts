@@ -7,9 +7,6 @@ export type Wait = "start" | "load";
 export const DEFAULT_LIMIT_MS = 60_000;
 const MIN_LIMIT_MS = 10_000;
 const TOLERANCE = 1.5;
-/** Another map may take far longer than those that were timed. */
-const MIN_HUNG_MS = 300_000;
-const HUNG_TOLERANCE = 10;
 const SAMPLES = 5;
 /** Once reuse has worked, fewer failures in a row are bad luck. */
 const MAX_FAILURES = 3;
@@ -34,12 +31,6 @@ export class ReuseHistory {
   limitMs(wait: Wait): number {
     const times = this.#firstRuns[wait];
     return times.length > 0 ? Math.max(MIN_LIMIT_MS, TOLERANCE * Math.max(...times)) : DEFAULT_LIMIT_MS;
-  }
-
-  /** When to give up a later run's load. Undefined until a first run has shown that the game reports its load. */
-  get hungAfterMs(): number | undefined {
-    const times = this.#firstRuns.load;
-    return times.length > 0 ? Math.max(MIN_HUNG_MS, HUNG_TOLERANCE * Math.max(...times)) : undefined;
   }
 
   succeeded(): void {
