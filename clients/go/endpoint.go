@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,6 +24,8 @@ type endpoint struct {
 	transport *transport
 	// allocations leaves out refusals, because an allocator that cannot write still gives them.
 	allocations activity
+	// A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.
+	lookupFailedAt atomic.Pointer[time.Time]
 
 	mu sync.Mutex
 	// features is from the header Stadion-Features. It is empty for Agones, and before the first response.

@@ -6,7 +6,10 @@ import (
 	"time"
 )
 
-const lookupLimit = 500 * time.Millisecond
+const (
+	lookupLimit = 500 * time.Millisecond
+	lookupPause = 10 * time.Second
+)
 
 // startAtHome finds, among separate clusters, the one that runs the match which a request names.
 func (c *call) startAtHome(ctx context.Context, request Request) {
@@ -27,6 +30,9 @@ func (c *call) startAtHome(ctx context.Context, request Request) {
 		if e.isDown() || (e.hasKeys() && !e.has("current-server")) {
 			continue
 		}
+		if failed := e.lookupFailedAt.Load(); failed != nil && time.Since(*failed) < lookupPause {
+			continue
+		}
 		r, failure := e.send(ctx, match, "/matches/resolve", "", lookupLimit)
 		// A missed match would get a second server, so a quick failure is tried once more.
 		if (failure != nil || r.status >= 500) && time.Since(started) < lookupLimit/2 {
@@ -36,7 +42,7 @@ func (c *call) startAtHome(ctx context.Context, request Request) {
 		case isCanceled(ctx):
 			return
 		case failure != nil:
-			e.markDown(started)
+			e.lookupFailedAt.Store(&started)
 		case r.body.State == "Running" && r.body.Generation >= highest:
 			home, highest = e, r.body.Generation
 		}

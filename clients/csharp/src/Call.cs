@@ -24,6 +24,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     /// <summary>Left for the allocation after a wait.</summary>
     private const double AfterWaitMs = 500;
     private const double LookupMs = 500;
+    private const double LookupPauseMs = 10_000;
     private const double MaxWaitSeconds = 50;
     private const double MaxTurnSeconds = 8;
     /// <summary>Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.</summary>
@@ -83,6 +84,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
             // The first gets the request anyway.
             if ((endpoint == open[0] && home is null) || RemainingMs < 4 * LookupMs) break;
             var started = Clock.NowMs;
+            if (started < endpoint.LookupsResumeAt) continue;
             try
             {
                 var response = await LookUpAsync(endpoint).ConfigureAwait(false);
@@ -90,7 +92,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
             }
             catch (TransportException)
             {
-                endpoint.MarkDown(started);
+                endpoint.LookupsResumeAt = started + LookupPauseMs;
             }
         }
         if (home is not null && open.Remove(home)) open.Insert(0, home);

@@ -25,6 +25,9 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
     /// <summary>Calls try an endpoint last while it is down.</summary>
     public bool IsDown => isDown;
 
+    /// <summary>A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.</summary>
+    public double LookupsResumeAt { get; set; }
+
     public bool FailedRecently => isDown && Clock.NowMs - Volatile.Read(ref failedAt) < RecentMs;
     public bool HasKeys => Has("idempotency-key");
     public bool CanWait => Has("wait");

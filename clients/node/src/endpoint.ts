@@ -17,6 +17,8 @@ export class Endpoint {
   features: readonly string[] = [];
   /** Calls try an endpoint last while it is down. */
   isDown = false;
+  /** A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers. */
+  lookupsResumeAt = 0;
   readonly #transport: Transport;
   readonly #credentials: Credentials;
   /** Refusals do not count, because an allocator that cannot write still gives them. */

@@ -3,6 +3,7 @@ import type { Endpoint } from "./endpoint.ts";
 import { TransportError } from "./transport.ts";
 
 const LOOKUP_MS = 500;
+const PAUSE_MS = 10_000;
 /** A call with less time needs it all for the allocation. */
 export const MIN_TIME_FOR_LOOKUP_MS = 4 * LOOKUP_MS;
 
@@ -14,6 +15,7 @@ export async function findHome(
   const generationAt = async (endpoint: Endpoint): Promise<number> => {
     if (endpoint.isDown || (endpoint.hasKeys && !endpoint.hasGenerations)) return -1;
     const started = performance.now();
+    if (started < endpoint.lookupsResumeAt) return -1;
     const send = (limitMs: number) =>
       endpoint.send({ path: "/matches/resolve", body: JSON.stringify(match), limitMs, signal });
     let outcome = await send(LOOKUP_MS);
@@ -23,7 +25,7 @@ export async function findHome(
       outcome = await send(LOOKUP_MS / 2);
     if (!(outcome instanceof TransportError))
       return outcome.body?.state === "Running" ? (outcome.body.generation ?? 0) : -1;
-    if (!signal?.aborted) endpoint.markDown(started);
+    if (!signal?.aborted) endpoint.lookupsResumeAt = started + PAUSE_MS;
     return -1;
   };
   const others = await Promise.all(endpoints.slice(1).map(generationAt));

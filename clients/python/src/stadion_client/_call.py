@@ -37,6 +37,7 @@ FAIR_TIMEOUT = 0.5
 # Left for the allocation after a wait.
 AFTER_WAIT = 0.5
 LOOKUP = 0.5
+LOOKUP_PAUSE = 10.0
 MAX_WAIT = 50
 MAX_TURN = 8
 # Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.
@@ -133,10 +134,12 @@ class Call:
             if endpoint.is_down or (endpoint.has_keys and "current-server" not in endpoint.features):
                 continue
             started = time.monotonic()
+            if started < endpoint.lookups_resume_at:
+                continue
             try:
                 body = await self._look_up(endpoint, json.dumps(match).encode())
             except TransportError:
-                endpoint.mark_down(started)
+                endpoint.lookups_resume_at = started + LOOKUP_PAUSE
                 continue
             if body and body.get("state") == "Running" and body.get("generation", 0) >= highest:
                 home, highest = endpoint, body.get("generation", 0)
