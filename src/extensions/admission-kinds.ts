@@ -126,6 +126,8 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
       complete: (object, operation) => {
         if (!object.spec) return object;
         const fleet = object as unknown as Fleet;
+        // As in Agones, an edit that empties part of the strategy is invalid. A manifest has no status.
+        if (operation === "UPDATE" && fleet.status && fleet.spec.strategy) return object;
         const defaulted = defaultFleet(fleet, version);
         return json(operation === "CREATE" ? defaulted : { ...fleet, spec: defaulted.spec });
       },
