@@ -59,7 +59,9 @@ test.for([1, 2])("a flood in one namespace hardly slows another (seed %i)", { ta
 });
 
 test.for([1, 2])("requests leave a partly failed cluster (seed %i)", { tags: "slow" }, async (seed) => {
-  expect((await run("partial-outage", seed))["of those, moved"]).toBeGreaterThan(100);
+  const totals = await run("partial-outage", seed);
+  // The arrivals are random, 120 on average.
+  expect(Number(totals["of those, moved"]) / Number(totals["requests after five seconds"])).toBeGreaterThan(0.9);
 });
 
 // Five times the capacity, from callers that send their deadline and from callers that do not.
@@ -67,7 +69,9 @@ test.each([4, 5])(
   "sustained overload keeps the throughput and leaks few servers, seed %i",
   { tags: "slow" },
   async (seed) => {
-    expect(unserved(await run("overload", seed))).toBeGreaterThan(1000);
+    const totals = await run("overload", seed);
+    // The number of calls follows the measured capacity, which is lower for callers with keys.
+    expect(unserved(totals)).toBeGreaterThan(2 * Number(totals["outcome Allocated"]));
   },
 );
 
