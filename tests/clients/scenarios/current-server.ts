@@ -153,11 +153,12 @@ export const CURRENT_SERVER: Scenarios = {
   },
 
   async "a cluster whose lookup fails still serves a call that the first refuses"(open) {
-    const [eu, us] = [await Cluster.open(), await Cluster.open("us-1")];
+    const [eu, us] = [await Cluster.open("eu-1"), await Cluster.open("us-1")];
     const [near, far] = [await eu.endpoint(), await us.endpoint()];
-    far.lookupFaults.push("dropped", "dropped");
     const client = await open({ url: [near.url, far.url] });
-    expect((await client.allocate({ ...match, waitSeconds: 0 })).name).toBe("us-1");
+    await client.allocate({ fleet: "arena" });
+    far.lookupFaults.push("dropped", "dropped");
+    expect((await client.allocate(match)).name).toBe("us-1");
   },
 
   async "after a failover, no write succeeds without the players' cluster"(open) {
