@@ -25,8 +25,10 @@ function watch() {
     ({ status, objectMeta }) => {
       watched = { state: status.state, labels: Object.fromEntries(objectMeta.labelsMap) };
     },
-    () => setTimeout(watch, 500),
+    () => {},
   );
+  // An SDK server that stops in order ends the stream without an error.
+  sdk.streams.at(-1).on("status", () => setTimeout(watch, 500));
 }
 
 socket.on("message", async (datagram, { address, port }) => {
