@@ -29,6 +29,15 @@ interface KnownFailure {
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   // Reuse and launch
   {
+    name: "a value that does not load in one cluster is reported as another cluster's shortage",
+    rules: ["no request is refused while a server is Ready"],
+    features: ["failover", "load-seconds", "crashes-on-parameter"],
+    shows: ({ ofMatch, entry, facts }) =>
+      select(ofMatch, "became").some(({ server }) =>
+        select(facts.ofServer(server, entry.at), "fault").some(({ fault }) => fault === "missing map"),
+      ),
+  },
+  {
     name: "players are given a launch that hangs because its Pod has run the game before",
     rules: [
       "players reach the game that they were given",
