@@ -67,7 +67,7 @@ export function pipelineToEngine(
   const observer = new Observer(options);
   const clusters = multiCluster(engine.keys, options);
   const names = new UnknownNames(options);
-  const matches = matchService({ ...options, policies: clusters.monitor, restores });
+  const matches = matchService({ ...options, admission: engine.keys.admission, policies: clusters.monitor, restores });
   const steps = [
     ...entrySteps(observer, options),
     // For a match ID, chooses the key of its current server or of a replacement.

@@ -13,6 +13,12 @@ import { Lane, mayBeLate } from "./lane.ts";
 const KINDS = {
   /** Reads and updates for a confirmation. Nothing else shares these slots, because a late confirmation ends a match. */
   confirm: { slots: 16, laterCalls: 0, isFinishing: true, outlivesCaller: false },
+  /** Marks a match's server as current or replaced. */
+  replace: { slots: 16, laterCalls: 0, isFinishing: true, outlivesCaller: false },
+  /** Ends a match. */
+  end: { slots: 8, laterCalls: 0, isFinishing: true, outlivesCaller: false },
+  /** Labels a server whose caller did not wait for its load. */
+  abandon: { slots: 2, laterCalls: 0, isFinishing: true, outlivesCaller: false },
   /** Calls for a request that another kind has admitted, such as storing its result or removing its pin. */
   record: { slots: 64, laterCalls: 0, isFinishing: true, outlivesCaller: true },
   /** Pins a key to a cluster. A read and the call to that cluster follow. */

@@ -6,7 +6,7 @@ import { matchOutcome } from "#rules/endings/classify.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted } from "#runtime/runnable.ts";
-import { names, removeServer } from "#tests/controller-harness/allocation.ts";
+import { names, removeServer, serverOf } from "#tests/controller-harness/allocation.ts";
 import type { CallOptions } from "#tests/controller-harness/calls.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import { JOIN, LOADED, lobbyServer, openMatches } from "#tests/controller-harness/matches.ts";
@@ -273,4 +273,13 @@ test.each([
   const { allocate, stateOf } = await open("a");
   await expect(allocate(spec, options)).rejects.toThrow(new RegExp(`^INVALID_REQUEST.*${message}`));
   expect(await stateOf("a")).toBe("Ready");
+});
+
+test("requests that wait for an empty fleet leave room for another fleet on the aggregated API", async () => {
+  const matchLabels = { "agones.dev/fleet": "empty" };
+  const { begin, stateOf } = await open("a", serverOf("starting", { state: "Scheduled" }, matchLabels));
+  const api = { viaApiServer: true, holdsApiSlot: true };
+  for (const _ of names(40)) await begin({ selectors: [{ matchLabels }], waitSeconds: 30, loadSeconds: 10 }, api);
+  await begin(LOAD, api);
+  expect(await stateOf("a")).toBe("Allocated");
 });

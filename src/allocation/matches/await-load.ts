@@ -1,6 +1,7 @@
 /** The loop of `loadSeconds`. It is outside the pipeline, so a request that waits for its game holds no place there. */
 import { randomUUID } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
+import { convertSelectors } from "#api/allocation/defaults.ts";
 import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
 import { DEFAULT_MAX_API_WAITS, MAX_WAIT_SECONDS, MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
 import { type Match, MatchRequestSchema } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
@@ -10,6 +11,7 @@ import { beganWithLoad, isLoaded } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
+import { fleetsOf } from "../admit/job.ts";
 import { currentLimit, type Limit, SharedLimit } from "../admit/request-limits.ts";
 import type { Call } from "../call.ts";
 import { failureOf, overloaded, SHUTTING_DOWN, statusFailure } from "../failure.ts";
@@ -159,7 +161,8 @@ export function awaitingLoad(allocate: Allocate, placesOf: FindPlaces, options: 
       return refused(statusFailure("BadRequest", message));
     }
     const limit = holdsApiSlot ? inApiServer : direct;
-    const release = limit.take(metadata.namespace ?? "", metadata.namespace ?? "");
+    const { namespace = "" } = metadata;
+    const release = limit.take(namespace, fleetsOf(namespace, convertSelectors(request).spec ?? {}));
     if (!release) return refused(overloaded(`requests with loadSeconds: this replica holds at most ${limit.max}`));
     return run(request, viaApiServer ? { ...call, deadline: call.deadline.atMost(API_SERVER_MS) } : call).finally(
       release,

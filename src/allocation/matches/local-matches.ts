@@ -28,7 +28,7 @@ import { beganWithLoad, isInMatch, isLoaded, isSameMatch, readMatch } from "#rul
 import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
-import { Admission } from "../admit/admission.ts";
+import type { Admission, CallKind } from "../admit/admission.ts";
 import { Refusal } from "../failure.ts";
 import { retryDelayMs } from "../write/guarded-write.ts";
 import {
@@ -63,13 +63,14 @@ const CACHE_WAIT_MS = 250;
 /** Readers, confirmations and endings share no limit. A late confirmation ends a match. */
 interface Lane {
   readonly reads: FreshReads;
-  readonly writes: Admission;
+  readonly writes: CallKind;
 }
 
 /** The matches of this cluster. Requests are valid, and have a deadline at which their signal aborts. */
 export class LocalMatches implements Handlers {
   readonly #index: MatchIndex;
   readonly #client: Client;
+  readonly #admission: Admission;
   readonly #clock: Clock;
   readonly #misses: FreshReads;
   readonly #confirmations: Lane;
@@ -80,19 +81,20 @@ export class LocalMatches implements Handlers {
   /** The last servers that this replica has marked. A stalled watch must not bring back one that it has replaced. */
   readonly #marked = new LRUCache<string, GameServer>({ max: 256 });
 
-  constructor(index: MatchIndex, client: Client, clock: Clock, onAbandoned: () => void) {
-    const lane = (slots: number, perSecond: number): Lane => ({
+  constructor(index: MatchIndex, client: Client, admission: Admission, clock: Clock, onAbandoned: () => void) {
+    const lane = (writes: CallKind, slots: number, perSecond: number): Lane => ({
       reads: new FreshReads(client, { slots, perSecond }, clock),
-      writes: new Admission(slots, clock),
+      writes,
     });
     this.#index = index;
     this.#client = client;
+    this.#admission = admission;
     this.#clock = clock;
     this.#misses = new FreshReads(client, { slots: 4, perSecond: 50 }, clock);
-    this.#confirmations = lane(16, 400);
-    this.#replacements = lane(16, 400);
-    this.#endings = lane(8, 100);
-    this.#abandonments = lane(2, 50);
+    this.#confirmations = lane("confirm", 16, 400);
+    this.#replacements = lane("replace", 16, 400);
+    this.#endings = lane("end", 8, 100);
+    this.#abandonments = lane("abandon", 2, 50);
     this.#onAbandoned = onAbandoned;
   }
 
@@ -276,7 +278,7 @@ export class LocalMatches implements Handlers {
       const updates = found.running.flatMap((match) => change(match, current.includes(match)) ?? []);
       try {
         for (const server of updates) {
-          const stored = await writes.run("confirm", requester, () => this.#client.update(GAMESERVERS, server));
+          const stored = await this.#admission.run(writes, requester, () => this.#client.update(GAMESERVERS, server));
           if (namesOf(stored).marks) this.#marked.set(objectKey(stored), stored);
           if (!isInMatch(stored)) await this.#untilCached(request, stored, call);
         }

@@ -5,6 +5,7 @@ import type { Client } from "#kube/client.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TIMED_OUT } from "#runtime/deadline.ts";
+import type { Admission } from "../admit/admission.ts";
 import type { RestorePause } from "../admit/restore-pause.ts";
 import type { EngineMetrics } from "../write/engine.ts";
 import { AcrossClusters } from "./across-clusters.ts";
@@ -22,6 +23,7 @@ const MAX_CALLER_LENGTH = 128;
 export interface MatchServiceOptions {
   readonly client: Client;
   readonly gameServers: Pick<Informer<GameServer>, "addHandler" | "synced" | "ready">;
+  readonly admission: Admission;
   readonly policies: Policies;
   readonly restores?: RestorePause | undefined;
   readonly metrics?: Pick<EngineMetrics, "abandoned"> | undefined;
@@ -34,10 +36,10 @@ export interface Matches {
 }
 
 export function matchService(options: MatchServiceOptions): Matches & { readonly index: MatchIndex } {
-  const { client, gameServers, policies, restores, metrics, clock } = options;
+  const { client, admission, gameServers, policies, restores, metrics, clock } = options;
   const index = new MatchIndex(clock);
   gameServers.addHandler(index);
-  const inCluster = serving(new LocalMatches(index, client, clock, () => metrics?.abandoned()));
+  const inCluster = serving(new LocalMatches(index, client, admission, clock, () => metrics?.abandoned()));
   const local: ServeMatches = async (method, request, call) => {
     if (!gameServers.synced) await gameServers.ready();
     restores?.throwIfPaused();

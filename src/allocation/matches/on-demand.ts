@@ -4,6 +4,7 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import { shareEqualParts } from "#kube/caches/cache-transforms.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
+import { Admission } from "../admit/admission.ts";
 import { RestorePause } from "../admit/restore-pause.ts";
 import type { ApiCheck } from "../route/api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "../route/cluster-monitor.ts";
@@ -22,7 +23,9 @@ export function matchesOnDemand(checkApi: ApiCheck, options: OnDemandOptions): M
     const cache = { clock, log, random, acceptList: restores?.acceptList, transform: shareEqualParts<GameServer>() };
     const gameServers = createInformer(client, GAMESERVERS, cache);
     const policies = new ClusterMonitor(checkApi, options);
-    matches = matchService({ client, gameServers, policies, restores, metrics: options.metrics, clock });
+    // This process has no engine, so it allocates no server itself.
+    const admission = new Admission(0, clock);
+    matches = matchService({ client, admission, gameServers, policies, restores, metrics: options.metrics, clock });
     needed.resolve([gameServers, policies]);
     return matches;
   };
