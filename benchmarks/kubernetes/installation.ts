@@ -156,10 +156,10 @@ export class Installation implements AsyncDisposable {
   }
 
   /** Starts the extensions behind their Service, and registers the webhooks and the allocation API. */
-  async startExtensions(): Promise<void> {
+  async startExtensions({ isProbed = true } = {}): Promise<void> {
     const service = this.#cleanup.use(await RigService.open());
     for (const { port } of await this.start("extensions"))
-      service.add({ port: port("webhookPort") ?? 0, httpPort: port("httpPort") ?? 0 });
+      service.add({ port: port("webhookPort") ?? 0, httpPort: port("httpPort") ?? 0 }, isProbed);
     const metadata = { name: "agones-controller-service", namespace: SYSTEM };
     const spec = { type: "ExternalName", externalName: "localhost" };
     await this.create({ apiVersion: "v1", kind: "Service", metadata, spec });

@@ -13,7 +13,7 @@
  * the idle process, and `minimal-` those of `minimal-server.ts`. Both use the image's Node.js and flags.
  */
 import { spawn } from "node:child_process";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { build } from "esbuild";
@@ -27,7 +27,7 @@ import { startEmbedded } from "#tests/kubernetes/rig/embedded.ts";
 import { FREE_PORTS, type Game, portsOf, startGame } from "../../tools/build/sidecar/game.ts";
 import { inFolder, ROOT, until } from "../cluster.ts";
 import { type Benchmark, type Figure, median } from "../figure.ts";
-import { anonymousMb, cpuMs } from "./process-usage.ts";
+import { anonymousMb, processCpuMs } from "./process-usage.ts";
 import { type Command, unpackSdkImage } from "./sdk-image.ts";
 
 const ROUNDS = 7;
@@ -147,14 +147,14 @@ class Run implements Disposable {
       );
     await setState("Ready");
     await sleep(200);
-    this.sample["ready-cpu"] = this.#cpu();
+    this.sample["ready-cpu"] = processCpuMs(this.#pid);
   }
 
   async idle(): Promise<void> {
     await this.#pingFor(15_000);
-    Object.assign(this.sample, { cpu: this.#cpu(), memory: this.#memory() });
+    Object.assign(this.sample, { cpu: processCpuMs(this.#pid), memory: this.#memory() });
     await this.#pingFor(30_000);
-    Object.assign(this.sample, { "settled-cpu": this.#cpu(), "settled-memory": this.#memory() });
+    Object.assign(this.sample, { "settled-cpu": processCpuMs(this.#pid), "settled-memory": this.#memory() });
   }
 
   async load(): Promise<void> {
@@ -165,9 +165,9 @@ class Run implements Disposable {
       await this.#game?.getGameServer();
       return performance.now() - started;
     };
-    const before = this.#cpu();
+    const before = processCpuMs(this.#pid);
     this.sample.call = median(await repeat(2000, timed));
-    this.sample["call-cpu"] = (this.#cpu() - before) / 2000;
+    this.sample["call-cpu"] = (processCpuMs(this.#pid) - before) / 2000;
     const caller = () => repeat(5000 / 8, () => timed().then(() => this.#memory()));
     this.sample["burst-memory"] = Math.max(...(await Promise.all(Array.from({ length: 8 }, caller))).flat());
   }
@@ -183,15 +183,6 @@ class Run implements Disposable {
   async #ping(): Promise<void> {
     await this.#game?.ping();
     await this.#game?.probe();
-  }
-
-  #cpu(): number {
-    const tasks = `/proc/${this.#pid}/task`;
-    return cpuMs(
-      readdirSync(tasks)
-        .map((task) => readFileSync(`${tasks}/${task}/schedstat`, "utf8"))
-        .join(""),
-    );
   }
 
   #memory(): number {

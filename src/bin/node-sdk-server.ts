@@ -44,7 +44,7 @@ async function main(config: Config<typeof NODE_SDK_SERVER.options>): Promise<voi
   const { listenAddress: host, requestsRateLimit: intervalMs } = config;
   const measured = config.prometheusExporter ? await programMetrics(health, clock) : undefined;
   const metrics = measured && (await import("#sdkserver/node/node-metrics.ts")).nodeMetrics(measured.registry);
-  if (measured) void loopDelayMonitor({ clock, log, observe: measured.observeStall }).run(stop.signal);
+  if (measured) void loopDelayMonitor({ clock, log, metrics: measured.loopDelay }).run(stop.signal);
   await listen(createTimedServer(clock, healthHandler(health, measured && metricsHandler(measured.registry))), {
     host,
     port: config.healthPort,

@@ -89,7 +89,7 @@ export async function openKubernetesSurface(
       server.close();
     },
   };
-  const stalls = loopDelayMonitor({ clock, log, ...(measured && { observe: measured.observeStall }) });
+  const stalls = loopDelayMonitor({ clock, log, metrics: measured?.loopDelay });
   return {
     client,
     leases: clientOver(leases),

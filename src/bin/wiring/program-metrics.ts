@@ -6,12 +6,12 @@ import type { HealthChecks } from "#runtime/health.ts";
 
 /** Loaded on demand, because importing the metrics library takes about 100 ms. */
 export async function programMetrics(health: HealthChecks, clock: Clock) {
-  const [{ collectDefaultMetrics, Registry }, prometheus] = await Promise.all([
+  const [{ Registry }, prometheus, { processMetrics }] = await Promise.all([
     import("prom-client"),
     import("#runtime/prometheus.ts"),
+    import("#runtime/process-metrics.ts"),
   ]);
   const registry = new Registry();
-  collectDefaultMetrics({ register: registry });
   prometheus.healthMetrics(registry, health);
   const requests = prometheus.clientMetrics(registry);
   return {
@@ -19,7 +19,7 @@ export async function programMetrics(health: HealthChecks, clock: Clock) {
     queues: prometheus.workQueueMetrics(registry),
     caches: prometheus.cacheMetrics(registry),
     countDroppedEvent: prometheus.droppedEventsMetric(registry),
-    observeStall: prometheus.loopDelayMetric(registry),
+    loopDelay: { sample: processMetrics(registry), longest: prometheus.loopDelayMetric(registry) },
     over: (transport: Transport): Transport => measuredTransport(transport, requests, clock),
   };
 }

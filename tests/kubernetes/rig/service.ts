@@ -46,10 +46,10 @@ export class RigService implements AsyncDisposable {
   }
 
   /** Picks a ready Pod. */
-  add(endpoint: Endpoint): void {
+  add(endpoint: Endpoint, isProbed = true): void {
     const entry = { endpoint, ready: true };
     this.#endpoints.push(entry);
-    void this.#probe(entry);
+    if (isProbed) void this.#probe(entry);
   }
 
   async #probe(entry: { readonly endpoint: Endpoint; ready: boolean }): Promise<void> {
