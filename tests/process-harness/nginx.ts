@@ -1,4 +1,5 @@
 /** Runs the browser game's two proxy configurations on loopback. Only their files and addresses are replaced. */
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -48,12 +49,19 @@ export class Nginx implements AsyncDisposable {
   static async forKubernetes(ports: Readonly<Record<"dns" | "game" | "matchmaker", number>>): Promise<Nginx> {
     const nginx = new Nginx(await freePort());
     const [configMap] = parseAllDocuments(readFileSync(join(BROWSER_GAME, "kubernetes", "proxy.yaml"), "utf8"));
+    const settings = join(nginx.folder, "resolv.conf");
+    writeFileSync(settings, "search default.svc.cluster.local\nnameserver 127.0.0.1\noptions ndots:5\n");
+    const script = replaced(configMap?.toJS().data["resolver.sh"], {
+      " /tmp/": ` ${nginx.folder}/`,
+      "/etc/resolv.conf": settings,
+      " valid=": `:${ports.dns} valid=`,
+    });
+    execFileSync("sh", ["-ec", script]);
     return nginx.#configure(
       replaced(configMap?.toJS().data["nginx.conf"], {
         " /tmp/": ` ${nginx.folder}/`,
         "default /tls": `default ${nginx.folder}`,
         "listen 8443": `listen 127.0.0.1:${nginx.port}`,
-        "kube-dns.kube-system.svc.cluster.local": `127.0.0.1:${ports.dns}`,
         ":7654": `:${ports.game}`,
         ":8003": `:${ports.matchmaker}`,
       }),

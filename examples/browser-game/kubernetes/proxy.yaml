@@ -4,6 +4,15 @@ kind: ConfigMap
 metadata:
   name: four-proxy
 data:
+  # nginx does not read the Pod's DNS settings by itself.
+  resolver.sh: |
+    while read -r key address _; do
+      case "$key $address" in
+        "nameserver "*:*) servers="$servers [$address]" ;;
+        "nameserver "*) servers="$servers $address" ;;
+      esac
+    done < /etc/resolv.conf
+    echo "resolver$servers valid=5s ipv6=off;" > /tmp/resolver.conf
   nginx.conf: |
     pid /tmp/nginx.pid;
     error_log stderr;
@@ -19,11 +28,20 @@ data:
       scgi_temp_path /tmp/scgi;
       uwsgi_temp_path /tmp/uwsgi;
 
-      # The cluster's DNS. If it has no such Service, use the nameserver in a Pod's /etc/resolv.conf.
-      resolver kube-dns.kube-system.svc.cluster.local valid=5s ipv6=off;
+      include /tmp/resolver.conf;
 
       # With a variable in their path, nginx reads these files for each handshake, so a renewal needs no reload.
       map "" $tls { default /tls; }
+
+      # The rest of the path and the query, still encoded as the player sent them.
+      map $request_uri $game_uri {
+        "~^/play/[^/?]+/?(?<game_rest>.*)" /$game_rest;
+        default /$is_args$args;
+      }
+      map $http_upgrade $game_connection {
+        "" close;
+        default upgrade;
+      }
 
       server {
         listen 8443 ssl;
@@ -32,12 +50,15 @@ data:
         ssl_protocols TLSv1.2 TLSv1.3;
 
         # A visitor chooses only one DNS label, without dots. The Service and the port are fixed.
-        location ~ "^/play/(?<game>four-[a-z0-9-]{1,58})$" {
-          proxy_pass http://$game.four.default.svc.cluster.local:7654/;
+        location ~ "^/play/(?<game>four-[a-z0-9-]{1,58})(/|$)" {
+          proxy_pass http://$game.four.default.svc.cluster.local:7654$game_uri;
           proxy_connect_timeout 3s;
           proxy_http_version 1.1;
-          proxy_set_header Upgrade websocket;
-          proxy_set_header Connection upgrade;
+          proxy_set_header Upgrade $http_upgrade;
+          proxy_set_header Connection $game_connection;
+          proxy_set_header Host $http_host;
+          proxy_set_header X-Forwarded-For $remote_addr;
+          proxy_set_header X-Forwarded-Proto $scheme;
         }
 
         location / {
@@ -79,7 +100,7 @@ spec:
       containers:
         - name: nginx
           image: docker.io/library/nginx:1.30
-          command: [nginx, -e, stderr, -c, /config/nginx.conf, -g, daemon off;]
+          command: [sh, -ec, ". /config/resolver.sh; exec nginx -e stderr -c /config/nginx.conf -g 'daemon off;'"]
           readinessProbe:
             tcpSocket: { port: 8443 }
             periodSeconds: 2

@@ -26,7 +26,6 @@ import { ROOT } from "../../../tools/images/programs.ts";
 import { PodCluster } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { mtlsAllocator, serversOf, untilReady } from "../pod-cluster/games.ts";
-import { NODE_ADDRESS } from "../pod-cluster/sandbox.ts";
 import { loadImages } from "../pod-cluster/start.ts";
 
 const REGISTRY = "localhost/games";
@@ -48,7 +47,7 @@ const applyRelease = (): Promise<string> =>
   sh(`sed "s|example.com/four:1|$REGISTRY/four:2|" examples/browser-game/kubernetes/fleet.yaml | kubectl apply -f -`);
 const scale = (replicas: number): Promise<string> => cluster.kubectl("scale", "fleet/four", `--replicas=${replicas}`);
 
-/** The cluster cannot pull images. These have what the Dockerfile copies and installs, and Debian's nginx. */
+/** The cluster cannot pull images. These have what the Dockerfile copies and installs, and Debian's nginx and shell. */
 function standInImages(): Image[] {
   const copies = readFileSync(join(BROWSER_GAME, "Dockerfile"), "utf8").match(/(?<=^COPY )\S+/gm) ?? [];
   const sources = globSync(
@@ -60,7 +59,11 @@ function standInImages(): Image[] {
   const manifest = readFileSync(join(BROWSER_GAME, "kubernetes", "proxy.yaml"), "utf8");
   const proxy: Image = {
     name: /image: (\S+)/.exec(manifest)![1]!,
-    layers: [runtime, createLayer(executableFiles(NGINX ?? "nginx", "/usr/local/bin/nginx"))],
+    layers: [
+      runtime,
+      createLayer(executableFiles(NGINX ?? "nginx", "/usr/local/bin/nginx")),
+      createLayer(executableFiles("/bin/sh", "/usr/local/bin/sh")),
+    ],
     entrypoint: [],
     stopSignal: "SIGQUIT",
   };
@@ -69,23 +72,10 @@ function standInImages(): Image[] {
   return [proxy, ...[1, 2].map((tag) => ({ ...release, name: `${REGISTRY}/four:${tag}` }))];
 }
 
-/** The test cluster's CoreDNS runs on the node. Other clusters have this Service. */
-async function addDnsService(): Promise<void> {
-  const metadata = { name: "kube-dns", namespace: "kube-system", labels: { "kubernetes.io/service-name": "kube-dns" } };
-  const ports = [{ name: "dns", port: 53, protocol: "UDP" }];
-  const endpoints = [{ addresses: [NODE_ADDRESS] }];
-  await cluster.apply(
-    { apiVersion: "v1", kind: "Service", metadata, spec: { ports } },
-    { apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", metadata, addressType: "IPv4", ports, endpoints },
-  );
-  resources.defer(async () => void (await sh("kubectl delete -n kube-system service/kube-dns")));
-}
-
 beforeAll(async () => {
   await cluster.reset();
   resources.defer(() => cluster.reset());
   await loadImages(cluster.sandbox, standInImages());
-  await addDnsService();
   await cluster.install("stadion.allocator.tokens.enabled=true", "agones.ping.install=false");
   await cluster.kubectl("label", "namespace/default", `${LEVEL}=restricted`, "--overwrite");
   resources.defer(async () => {
@@ -186,8 +176,8 @@ test("a visitor reaches no other port or Service", async () => {
       `curl --insecure --silent --path-as-is -o /dev/null -w '%{http_code}' -H 'Host: ${host}' 'https://${address}${path}'`,
     );
   const allocator = "agones-allocator.agones-system.svc.cluster.local";
-  // The game refuses a request that is no WebSocket handshake with 400, and the matchmaker an unknown path with 404.
-  expect([await ask(`/play/${name}`), await ask(`/play/${name}`, allocator)]).toEqual(["400", "400"]);
+  // The game refuses a request that is no WebSocket handshake with 426, and the matchmaker an unknown path with 404.
+  expect([await ask(`/play/${name}`), await ask(`/play/${name}`, allocator)]).toEqual(["426", "426"]);
   expect(await ask("/play/four-matchmaker")).toBe("502");
   for (const port of [8080, 9358]) {
     const sidecar = `${name}.four.default.svc.cluster.local:${port}`;

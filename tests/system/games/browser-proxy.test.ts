@@ -2,7 +2,9 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { Server } from "socket.io";
+import { io } from "socket.io-client";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { WebSocket, WebSocketServer } from "ws";
 import { writeCertificate } from "#tests/process-harness/browser-game.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
@@ -12,15 +14,19 @@ import { NGINX, Nginx } from "#tests/process-harness/nginx.ts";
 const resources = new AsyncDisposableStack();
 afterAll(() => resources.disposeAsync());
 
-/** Responds with its name and the path. A complete WebSocket handshake gets an echo service instead. */
+/** Responds with its name and the path. It also has a WebSocket echo service at `/`, and Socket.IO, which reports the handshake. */
 async function standIn(name: string, host: string, port: number): Promise<void> {
   const sockets = new WebSocketServer({ noServer: true });
   const server = createServer(
     { shouldUpgradeCallback: ({ headers }) => "sec-websocket-key" in headers },
     ({ url }, response) => response.end(`reached ${name} ${url}`),
   );
-  server.on("upgrade", (request, socket, head) =>
-    sockets.handleUpgrade(request, socket, head, (each) => each.on("message", (data) => each.send(data))),
+  server.on("upgrade", (request, socket, head) => {
+    if (request.url !== "/") return;
+    sockets.handleUpgrade(request, socket, head, (each) => each.on("message", (data) => each.send(data)));
+  });
+  new Server(server, { serveClient: false }).on("connection", (socket) =>
+    socket.on("ask", (reply) => reply(socket.handshake)),
   );
   await once(resources.use(server).listen(port, host), "listening");
 }
@@ -95,14 +101,42 @@ describe.skipIf(!NGINX).for([singleHost, kubernetes].map((start) => ({ start, na
     const reached = async (target: string, host?: string): Promise<string> =>
       /reached (.*)/.exec(await proxy.nginx.ask(target, host))?.[1] ?? "nothing";
 
-    test("routes by the path alone, and passes none of it to the game", async () => {
+    test("routes by the path alone", async () => {
       const { path, forbidden } = proxy;
       for (const host of ["play.example.com", forbidden, "other.default.svc.cluster.local"]) {
         expect(await reached("/", host)).toBe("matchmaker /");
-        expect(await reached(`${path}?a=/shutdown`, host)).toBe("game /");
+        expect(await reached(path, host)).toBe("game /");
       }
       expect(await reached(`http://${forbidden}${path}`)).toBe("game /");
       expect(await reached(`http://${forbidden}/`)).toBe("matchmaker /");
+    });
+
+    test("passes on the rest of the path and the query as they were sent", async () => {
+      for (const rest of ["/", "/rooms/1?ticket=a%26b&c=/d", "/a%2Fb%3Fc%20%C3%A9//d", "/%0d%0aHost:%20x"])
+        expect(await reached(proxy.path + rest)).toBe(`game ${rest}`);
+      expect(await reached(`${proxy.path}?ticket=a/b`)).toBe("game /?ticket=a/b");
+      expect(await reached(`/${proxy.path}`)).toBe("game /");
+    });
+
+    test.for(["polling", "websocket", "polling, websocket"])("carries Socket.IO over %s", async (names) => {
+      const host = `127.0.0.1:${proxy.nginx.port}`;
+      const transports = names.split(", ");
+      const socket = io(`https://${host}`, {
+        path: `${proxy.path}/socket.io/`,
+        transports,
+        query: { ticket: "a&b" },
+        extraHeaders: { "X-Forwarded-For": "192.0.2.1" },
+        rejectUnauthorized: false,
+        reconnection: false,
+        forceNew: true,
+      });
+      onTestFinished(() => void socket.close());
+      await new Promise<void>((resolve, reject) => socket.on("connect", resolve).on("connect_error", reject));
+      await eventually(() => expect(socket.io.engine.transport.name).toBe(transports.at(-1)));
+      expect(await socket.emitWithAck("ask")).toMatchObject({
+        query: { ticket: "a&b" },
+        headers: { host, "x-forwarded-for": "127.0.0.1", "x-forwarded-proto": "https" },
+      });
     });
 
     test("reaches nothing but the game's port and the matchmaker", async () => {
@@ -111,9 +145,13 @@ describe.skipIf(!NGINX).for([singleHost, kubernetes].map((start) => ({ start, na
       const targets = [
         ...[...others, forbidden, `/${forbidden}`, "unix:/x:", "../..", ""].map((other) => `/play/${other}`),
         ...[...endings, `@${forbidden}`, `%40${forbidden}%2f`, `:${forbidden.split(":")[1]}`].map((end) => path + end),
-        ...[`//${forbidden}/`, `@${forbidden}/`, `/@${forbidden}/`],
+        ...[`//${forbidden}/`, `@${forbidden}/`, `/@${forbidden}/`, `?@${forbidden}/`].flatMap((end) => [
+          end,
+          path + end,
+        ]),
       ];
-      for (const target of targets) expect(await reached(target), target).toMatch(/^(nothing|game \/|matchmaker .*)$/);
+      for (const target of targets)
+        expect(await reached(target), target).toMatch(/^(nothing|game \/.*|matchmaker .*)$/);
     });
 
     test("keeps a connection through a renewal, a reload and a graceful stop", async () => {
