@@ -274,7 +274,7 @@ describe("health", () => {
     await clock.advance(600_000);
     expect(state()).toBe("Ready");
     expect(events()).toEqual([
-      "Normal HealthSuspended: SDK server restarted: health checking resumes at the next ping",
+      "Normal HealthSuspended: SDK connection lost: health checking resumes at the next ping",
     ]);
     session.ping();
     await clock.advance(60_000);

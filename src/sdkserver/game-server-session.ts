@@ -150,7 +150,7 @@ export class GameServerSession {
         (this.#newest.current !== undefined && isHealthPaused(this.#newest.current, clock.now())),
       onUnhealthy: () => this.#failHealth(),
       onSuspended: () =>
-        this.#event("Normal", "HealthSuspended", "SDK server restarted: health checking resumes at the next ping"),
+        this.#event("Normal", "HealthSuspended", "SDK connection lost: health checking resumes at the next ping"),
     });
   }
 
@@ -266,6 +266,11 @@ export class GameServerSession {
   probe(): boolean {
     if (this.#newest.current && !this.#newest.gone) this.#health.start(this.#newest.current.spec.health);
     return this.#health.healthy;
+  }
+
+  /** Suspends health checks until the next ping. */
+  awaitReconnect(): void {
+    this.#health.awaitReconnect();
   }
 
   /** Returns the stored object, waiting for it to load. Rejects with `Unknown` if it does not exist. */

@@ -68,6 +68,12 @@ export class HealthCheck {
     this.#suspended ||= !this.#pinged;
   }
 
+  /** Has the effect of `resumed` when the game has lost its connection through no fault of its own. */
+  awaitReconnect(): void {
+    this.#suspended = true;
+    this.#told = false;
+  }
+
   get healthy(): boolean {
     return this.#failures < this.#threshold;
   }

@@ -17,7 +17,7 @@ import { limitCalls } from "./call-limits.ts";
 import { earlySource } from "./early-source.ts";
 import type { Endpoints, EndpointsFactory } from "./endpoints.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
-import { gameContainer } from "./node-pods.ts";
+import { gameContainer, runningForwarder } from "./node-pods.ts";
 
 export interface NodeGameOptions
   extends Pick<
@@ -62,8 +62,23 @@ export async function openNodeGame(options: NodeGameOptions): Promise<NodeGame> 
   // A resumed session suspends health checks until the next ping, since some gRPC clients never reopen their stream.
   // A game that has not used such a stream reconnects for its next ping, so its checks resume after a grace period.
   const streamMarker = join(folder, "health-stream");
-  const cancelGrace =
-    state.resumed && !existsSync(streamMarker) ? clock.after(RECONNECT_GRACE_MS, () => runs.session.ping()) : undefined;
+  let cancelGrace: (() => void) | undefined;
+  const startGrace = (): void => {
+    cancelGrace = clock.after(RECONNECT_GRACE_MS, () => existsSync(streamMarker) || runs.session.ping());
+  };
+  if (state.resumed) startGrace();
+
+  // To the game, a restart of the forwarder is a restart of the SDK server. A broken stream is no proof of one: the game may have died.
+  let forwarder: number | "down" | undefined;
+  const observeForwarder = (pod: Pod): void => {
+    const last = forwarder;
+    forwarder = runningForwarder(pod) ?? (last === undefined ? undefined : "down");
+    if (last === undefined || last === forwarder) return;
+    cancelGrace?.();
+    runs.session.awaitReconnect();
+    if (forwarder !== "down") startGrace();
+  };
+
   let marking: Promise<void> | undefined;
   const openEndpoints = (): Endpoints => {
     const http = limitCalls(sdkMethods(runs.session, gates, log, maxListItems), callsPerSecond, clock, options.metrics);
@@ -82,6 +97,7 @@ export async function openNodeGame(options: NodeGameOptions): Promise<NodeGame> 
     serve: (protocol, socket) => endpoints.serve(protocol, socket),
     writeDelayMs: () => runs.session.writeDelayMs,
     observe: (pod, { spec }) => {
+      observeForwarder(pod);
       const container = gameContainer(pod);
       if (cancelHealthStart || !container?.state?.running || container.started === false) return;
       const { needsPings, delayMs } = healthRulesOf(spec);

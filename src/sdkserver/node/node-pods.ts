@@ -4,7 +4,7 @@ import { isGameServerPod } from "#api/agones/gameserver/predicates.ts";
 import { ALL_RESTARTING, restartSettings, restartsAfter } from "#api/core/container-exit.ts";
 import type { ContainerStatus, Pod } from "#api/core/pod.ts";
 import { controllerOf } from "#api/meta/object.ts";
-import { SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
+import { FORWARDER_NAME, SDK_SERVER_KEY } from "#rules/pod/node-sdk.ts";
 
 /** Index of Pods by `addressKeys`. */
 export const BY_ADDRESS = "address";
@@ -46,6 +46,12 @@ export function servedUid(pod: Pod): string | undefined {
 export const gameContainer = ({ metadata, status }: Pod): ContainerStatus | undefined =>
   status?.containerStatuses?.find(({ name }) => name === metadata.annotations?.[CONTAINER_ANNOTATION]);
 
+/** Identifies the forwarder's process. Undefined while it is down, or if the Pod has none. */
+export function runningForwarder({ status }: Pod): number | undefined {
+  const forwarder = status?.initContainerStatuses?.find(({ name }) => name === FORWARDER_NAME);
+  return forwarder?.state?.running && forwarder.restartCount;
+}
+
 /** Drops everything else before caching, including other workloads' environment variables. */
 export function trimNodePod({ apiVersion, kind, metadata, spec, status }: Pod): Pod {
   return {
@@ -64,6 +70,7 @@ export function trimNodePod({ apiVersion, kind, metadata, spec, status }: Pod): 
       phase: status?.phase,
       conditions: status?.conditions?.filter(({ type }) => type === ALL_RESTARTING),
       podIPs: status?.podIPs,
+      initContainerStatuses: status?.initContainerStatuses?.filter(({ name }) => name === FORWARDER_NAME),
       containerStatuses: status?.containerStatuses,
     },
   };

@@ -8,6 +8,7 @@ import { featureGates } from "#api/agones/feature-gates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
+import { FORWARDER_NAME } from "#rules/pod/node-sdk.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { TestNode } from "#tests/controller-harness/sdk-node.ts";
 import { nodeMetrics } from "./node-metrics.ts";
@@ -252,6 +253,41 @@ describe("health", () => {
     await node.clock.advance(25_000);
     expect(await stateOf(node, "grpc")).toBe("Unhealthy");
   });
+
+  test.each([0, 300_000])(
+    "resumes in the same way after each time that the forwarder is down for %i ms",
+    async (downMs) => {
+      const node = await TestNode.open();
+      await node.addGame("rest", A, { health: true });
+      await node.addGame("grpc", B, { health: true });
+      const states = async () => [await stateOf(node, "rest"), await stateOf(node, "grpc")];
+      const publish = async (restartCount: number, ready = true): Promise<void> => {
+        const state = ready ? { running: {} } : { terminated: { exitCode: 137 } };
+        const initContainerStatuses = [
+          { name: FORWARDER_NAME, image: "runner", imageID: "", ready, restartCount, state },
+        ];
+        await node.publish("rest", A, { initContainerStatuses });
+        await node.publish("grpc", B, { initContainerStatuses });
+      };
+      await publish(0);
+      for (const restarts of [0, 1]) {
+        await node.send(A, "POST /health", {});
+        await text(await node.grpc(B, "Health"));
+        await node.clock.advance(10_000);
+        if (downMs > 0) await publish(restarts, false);
+        await node.clock.advance(downMs);
+        await publish(restarts + 1);
+        await node.clock.advance(170_000);
+        expect(await states()).toEqual(["Scheduled", "Scheduled"]);
+      }
+      await node.clock.advance(40_000);
+      expect(await states()).toEqual(["Unhealthy", "Scheduled"]);
+      await text(await node.grpc(B, "Health"));
+      await publish(2);
+      await node.clock.advance(25_000);
+      expect(await stateOf(node, "grpc")).toBe("Unhealthy");
+    },
+  );
 });
 
 describe("saved state", () => {

@@ -178,15 +178,16 @@ describe("Agones' Node.js SDK with node-localhost, under the restricted Pod Secu
     await assertWatching();
   });
 
-  test("a match outlasts a restart of the node SDK server", async () => {
-    await killDaemon(sandbox, { deletePod: true });
-    await daemonPod(sandbox);
+  // It comes first, because the next test suspends the health checks of every game on the node.
+  test("a match outlasts a restart of the forwarder", async () => {
+    cluster.killContainer(await podOf(match), FORWARDER_NAME);
     await sleep(HEALTH_TIMEOUT_MS);
     await assertWatching();
   });
 
-  test("a match outlasts a restart of the forwarder", async () => {
-    cluster.killContainer(await podOf(match), FORWARDER_NAME);
+  test("a match outlasts a restart of the node SDK server", async () => {
+    await killDaemon(sandbox, { deletePod: true });
+    await daemonPod(sandbox);
     await sleep(HEALTH_TIMEOUT_MS);
     await assertWatching();
   });
