@@ -135,3 +135,18 @@ test("a room code joins a private match without its parameters, and a game mode 
   ])
     expect(await ask(spec)).toBe("UnAllocated");
 });
+
+const room = { gameServerState: "Allocated" as const, matchLabels: { room: "r1" } };
+
+test.for<[string, GameServerAllocationSpec]>([
+  ["that would also open the room", { selectors: [room, fleet], metadata: { labels: room.matchLabels } }],
+  ["beside a condition on capacity", { selectors: [{ ...room, lists: { players: { minAvailable: 1n } } }] }],
+  ["that the game has set", { selectors: [{ ...room, matchLabels: { "agones.dev/sdk-room": "r1" } }, fleet] }],
+])("a room code %s needs the match's password, but not its map", async ([, spec]) => {
+  const { status, ...server } = launching("a", MAP, { name: "PASSWORD" });
+  const { ask } = await open({ ...server, status: { ...status, lists: { players: { capacity: 9n, values: [] } } } });
+  const labels = { room: "r1", "agones.dev/sdk-room": "r1" };
+  await ask({ metadata: { labels }, parameters: { MAP: "dunes", PASSWORD: "secret" } });
+  expect(await ask(spec)).toBe("UnAllocated");
+  expect(await ask({ ...spec, parameters: { PASSWORD: "secret" } })).toBe("a dunes secret");
+});

@@ -6,7 +6,7 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import { stringifyJson } from "#api/meta/json.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
 import { nameTest, type Peers } from "#rules/allocation/named-match.ts";
-import { hasParameters, joinsStrangers, parametersMatcher } from "#rules/allocation/parameters.ts";
+import { hasParameters, impliedDefaults, parametersMatcher } from "#rules/allocation/parameters.ts";
 import { avoidsWorlds, selectorMatcher } from "#rules/allocation/selectors.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { readMatch } from "#rules/match/read.ts";
@@ -67,7 +67,7 @@ export function compileSelectors(
       namesMatch: nameTest(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
       matches: [hasSeats, isAllowed, parametersMatcher(spec, selector, peers)].reduce<Matcher>(both, matches),
-      selectorKey: keyOf(selector) + requestKey + joinsStrangers(spec, selector, peers),
+      selectorKey: keyOf(selector) + requestKey + impliedDefaults(spec, selector, peers),
       preference,
       preferenceKey,
     };

@@ -35,22 +35,23 @@ const asksForRoom = ({ counters, lists, players }: GameServerSelector): boolean 
       minAvailable || maxAvailable || minCount || maxCount,
   );
 
-/**
- * Games show room through capacity or a flag, so a label names nothing if it is a boolean or the request changes it. Beside a
- * condition on capacity, it names a match only if the request would give it to a new one.
- */
+/** Games show room through a flag, so a label names nothing if it is a boolean or the request changes it. */
+const possibleNames = ({ matchLabels }: GameServerSelector, spec: GameServerAllocationSpec): [string, string][] =>
+  Object.entries(matchLabels ?? {}).filter(
+    ([key, value]) =>
+      key !== FLEET_LABEL && !/^(true|false)$/i.test(value) && (own(spec.metadata?.labels, key) ?? value) === value,
+  );
+
+/** Beside a condition on capacity, a label names a match only if the request would give it to a new one. */
 function namesIn(selector: GameServerSelector, spec: GameServerAllocationSpec): Names {
-  const { gameServerState, matchLabels, lists } = selector;
+  const { gameServerState, lists } = selector;
   if (gameServerState !== "Allocated") return { members: [], labels: [] };
   const members = Object.entries(lists ?? {}).flatMap(([key, { containsValue }]) =>
     containsValue ? [[key, containsValue] as const] : [],
   );
-  const labels = Object.entries(matchLabels ?? {}).filter(([key, value]) => {
-    const written = own(spec.metadata?.labels, key);
-    if (key === FLEET_LABEL || /^(true|false)$/i.test(value)) return false;
-    if (written === undefined) return !asksForRoom(selector);
-    return written === value;
-  });
+  const labels = possibleNames(selector, spec).filter(
+    ([key]) => own(spec.metadata?.labels, key) !== undefined || !asksForRoom(selector),
+  );
   return { members, labels };
 }
 
@@ -97,12 +98,24 @@ export function mayOpenWorld(selector: GameServerSelector, spec: GameServerAlloc
   });
 }
 
-/** Whether a selector names one match by a label such as a room code, and not by one that it would accept on a new server. */
-export function namesMatchByLabel(selector: GameServerSelector, spec: GameServerAllocationSpec, peers: Peers): boolean {
-  const onlyJoins = readySelectors(spec).length === 0;
-  return namesIn(selector, spec).labels.some(
-    ([key, value]) => (onlyJoins || isCallersLabel(key, spec)) && peers.withLabel(key, value).drop(1).next().done,
+/**
+ * Whether a selector names one match by a label that only its server has. `Unclear`: requests for a room code and for a rare
+ * game mode can both have this form.
+ */
+export function namesMatchByLabel(
+  selector: GameServerSelector,
+  spec: GameServerAllocationSpec,
+  peers: Peers,
+): "Yes" | "Unclear" | "No" {
+  const unique = possibleNames(selector, spec).filter(
+    ([key, value]) => !selectsReadyBy(spec, key) && peers.withLabel(key, value).drop(1).next().done,
   );
+  if (unique.length === 0) return "No";
+  const onlyJoins = readySelectors(spec).length === 0;
+  const isClear = namesIn(selector, spec).labels.some(
+    ([key]) => unique.some(([name]) => name === key) && (onlyJoins || isCallersLabel(key, spec)),
+  );
+  return isClear ? "Yes" : "Unclear";
 }
 
 const readySelectors = ({ selectors = [] }: GameServerAllocationSpec): GameServerSelector[] =>

@@ -53,24 +53,35 @@ export function parametersMatcher(
 ): ((server: GameServer) => boolean) | undefined {
   if (selector.gameServerState !== "Allocated")
     return hasParameters(spec) ? templateMatcher(spec.parameters) : undefined;
-  const usesDefaults = joinsStrangers(spec, selector, peers);
+  const implied = impliedDefaults(spec, selector, peers);
   const isGiven = hasParameters(spec);
-  if (!usesDefaults && !isGiven) return undefined;
+  if (implied === "None" && !isGiven) return undefined;
   return (server) => {
     if (!server.spec.launch) return !isGiven;
     const running = new Map(Object.entries(parametersOf(server)));
-    const wanted = { ...(usesDefaults && defaultParameters(server.spec)), ...spec.parameters };
+    const defaults = Object.entries(defaultParameters(server.spec)).filter(
+      ([, value]) => implied === "All" || (implied === "Empty" && value === ""),
+    );
+    const wanted = { ...Object.fromEntries(defaults), ...spec.parameters };
     return Object.entries(wanted).every(([name, value]) => running.get(name) === value);
   };
 }
 
-/** True if the selector takes a running match that the request does not name. */
-export const joinsStrangers = (spec: GameServerAllocationSpec, selector: GameServerSelector, peers?: Peers): boolean =>
-  selector.gameServerState === "Allocated" &&
-  !spec.exclusiveKey &&
-  avoidsWorlds(selector) &&
-  !surelyNamesMatch(selector, spec) &&
-  !(peers && namesMatchByLabel(selector, spec, peers));
+/**
+ * Which parameters must have their defaults in a running match, if the request leaves them out. A request that may or may not name
+ * its match is held only to those that are empty by default, such as a password.
+ */
+export function impliedDefaults(
+  spec: GameServerAllocationSpec,
+  selector: GameServerSelector,
+  peers?: Peers,
+): "All" | "Empty" | "None" {
+  const isForWorld = spec.exclusiveKey || !avoidsWorlds(selector);
+  if (selector.gameServerState !== "Allocated" || isForWorld || surelyNamesMatch(selector, spec)) return "None";
+  return ({ Yes: "None", Unclear: "Empty", No: "All" } as const)[
+    peers ? namesMatchByLabel(selector, spec, peers) : "No"
+  ];
+}
 
 /** A dry run joins no match, so it is not told one's values. */
 export function withoutParameters(server: GameServer): GameServer {
