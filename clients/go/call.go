@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -23,8 +22,6 @@ const (
 	minLoad = time.Second
 	maxWait = 50 * time.Second
 	maxTurn = 8 * time.Second
-	// readyOnly ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.
-	readyOnly = "-ready"
 )
 
 // precedence orders the errors of endpoints that fail in different ways.
@@ -48,6 +45,7 @@ type call struct {
 	trail placement
 	// earlier lists the endpoints that come first even while they are down, because they may have the match.
 	earlier []*endpoint
+	home    home
 	// passed counts the servers and clusters that earlier keys led to.
 	passed map[string]int
 	round  int
@@ -75,6 +73,12 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 	for _, err := range c.unknown {
 		return nil, nil, withContext(ctx, err)
 	}
+	// That the game does not load says more than another cluster's shortage.
+	for _, e := range c.endpoints {
+		if err := c.errors[e]; err != nil && err.Reason == "LOAD_TIMEOUT" {
+			return nil, nil, err
+		}
+	}
 	for _, kind := range precedence {
 		for _, e := range c.endpoints {
 			if c.errors[e].is(kind) {
@@ -89,13 +93,14 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 // If that fails, a confirmation keeps them all.
 func (c *call) reportDelivery(ctx context.Context, body *responseBody, e *endpoint) {
 	c.resolve(e)
-	if !c.isMatch || c.confirms != "" || len(c.unknown) == 0 || !e.has("current-server") {
+	isInDoubt := slices.ContainsFunc(c.home.doubts, func(each *endpoint) bool { return c.unknown[each] != nil })
+	if !c.isMatch || c.confirms != "" || isInDoubt || len(c.unknown) == 0 || !e.has("current-server") {
 		return
 	}
 	annotations := body.Metadata.Annotations
 	mark := encode(map[string]any{
 		"namespace": c.body["namespace"], "matchId": annotations["match"], "gameServerName": body.GameServerName,
-		"matchUid": annotations["stadion.dev/match-id"], "generation": 2*len(c.replaces) + 1,
+		"matchUid": annotations["stadion.dev/match-id"], "generation": replacement*len(c.replaces) + 1,
 	})
 	e.send(ctx, mark, "/matches/mark", "", max(time.Millisecond, min(firstAttempt/2, c.remaining())))
 }
@@ -112,7 +117,7 @@ func (c *call) giveUpOn(e *endpoint) {
 func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 	var queue, down []*endpoint
 	for _, e := range c.open {
-		if !e.isDown() || (c.round == 0 && slices.Contains(c.earlier, e)) {
+		if !e.isDown() || c.staysAt(e) || (c.round == 0 && slices.Contains(c.earlier, e)) {
 			queue = append(queue, e)
 			continue
 		}
@@ -127,7 +132,7 @@ func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 		if isCanceled(ctx) || c.remaining() <= 0 || (hasResponse && slices.Contains(down, e) && e.failedRecently()) {
 			continue
 		}
-		c.hasNextCluster = !c.sameCluster && i+1 < len(queue) && !queue[i+1].isDown()
+		c.hasNextCluster = !c.sameCluster && !c.staysAt(e) && i+1 < len(queue) && !queue[i+1].isDown()
 		body, err := c.tryEndpoint(ctx, e, i == len(queue)-1)
 		c.errors[e] = err
 		if !c.hasNextCluster {
@@ -148,7 +153,7 @@ func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 		hasResponse = hasResponse || err.is(ErrNoServer, ErrOverloaded)
 		// The allocator has asked the other clusters, and asking them again would only delay the wait.
 		waitsHere := c.round == 0 && c.isMultiCluster && c.canWaitAt(e)
-		if waitsHere || (err.is(ErrNoServer) && c.sameCluster) {
+		if waitsHere || c.staysAt(e) || (err.is(ErrNoServer) && c.sameCluster) {
 			break
 		}
 	}
@@ -216,14 +221,8 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 		case body != nil && !body.Ended && !slices.Contains(c.replaces, body.GameServerName):
 			return body, nil
 		case body != nil:
-			// Only an allocator of 0.4.0 or earlier returns an ended or lost server for a match.
 			c.resolve(e)
-			switch {
-			case !slices.Contains(c.replaces, body.GameServerName):
-				c.changeKey(body.GameServerName)
-			case c.readySelectors != nil && !strings.HasSuffix(c.key, readyOnly):
-				c.key += readyOnly
-			default:
+			if !c.passServer(body.GameServerName) {
 				return nil, unsupported(e, "exclude", "chose the server that the request replaces")
 			}
 			if c.remaining() <= 0 {
@@ -280,7 +279,7 @@ func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wa
 	if excludes {
 		body["excludeServers"] = encode(c.replaces)
 	}
-	if c.readySelectors != nil && strings.HasSuffix(c.key, readyOnly) {
+	if c.isReadyOnly() {
 		body["gameServerSelectors"] = c.readySelectors
 	}
 	if wait > 0 {
@@ -369,12 +368,6 @@ func (c *call) resolve(e *endpoint) bool {
 		return each == e || (each != nil && c.sameCluster)
 	})
 	return len(c.unknown) < before
-}
-
-// changeKey depends only on what the key avoids, so a repeat of the call finds the same replacement.
-func (c *call) changeKey(avoided string) {
-	c.key = digest(fmt.Sprintf("%s\n%s\n%d", c.identity, avoided, c.passed[avoided]))
-	c.passed[avoided]++
 }
 
 // pause waits before the next round. It returns false if there is no time for one.

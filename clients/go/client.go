@@ -98,7 +98,11 @@ func (c *Client) Allocate(ctx context.Context, request Request) (*Allocation, er
 	if !sameCluster && (last.isUnknown || len(p.replaces) == 0) {
 		call.earlier = last.endpoints
 	}
-	call.startAtHome(ctx, request)
+	var lastSource *endpoint
+	if len(call.earlier) > 0 && !last.isUnknown {
+		lastSource = call.earlier[0]
+	}
+	call.startAtHome(ctx, request, lastSource)
 	body, source, err := call.run(ctx)
 	if err != nil {
 		if trail := call.trail; p.isMatch && len(trail.endpoints) > 0 {

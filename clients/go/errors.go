@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -43,6 +44,13 @@ type Error struct {
 
 	// cause is the error of a context whose deadline ended the call.
 	cause error
+	// parameters is separated by commas, because a slice would make the type incomparable.
+	parameters string
+}
+
+// Parameters lists, after a LOAD_TIMEOUT, the launch parameters whose values the game may not accept.
+func (e *Error) Parameters() []string {
+	return strings.FieldsFunc(e.parameters, func(r rune) bool { return r == ',' })
 }
 
 func (e *Error) Error() string {

@@ -86,7 +86,7 @@ type responseBody struct {
 	Message string
 	Details []struct {
 		Domain, Reason string
-		Metadata       struct{ Cluster, Message string }
+		Metadata       struct{ Cluster, Message, Parameters string }
 	}
 }
 
@@ -106,7 +106,7 @@ func (r *response) toError(endpoint string) *Error {
 	for _, info := range r.body.Details {
 		if info.Domain == "stadion.dev" {
 			e.Kind, e.Message = cmp.Or(kindByReason[info.Reason], e.Kind), cmp.Or(info.Metadata.Message, e.Message)
-			e.Reason, e.Cluster = info.Reason, info.Metadata.Cluster
+			e.Reason, e.Cluster, e.parameters = info.Reason, info.Metadata.Cluster, info.Metadata.Parameters
 			break
 		}
 	}

@@ -23,12 +23,8 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private const double MinLoadMs = 1000;
     /// <summary>Left for the allocation after a wait.</summary>
     private const double AfterWaitMs = 500;
-    private const double LookupMs = 500;
-    private const double LookupPauseMs = 10_000;
     private const double MaxWaitSeconds = 50;
     private const double MaxTurnSeconds = 8;
-    /// <summary>Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.</summary>
-    private const string ReadyOnly = "-ready";
     /// <summary>When endpoints fail in different ways, the caller gets the first of these.</summary>
     private static readonly Type[] Precedence =
         [typeof(NoServerException), typeof(OverloadedException), typeof(UnavailableException), typeof(InvalidRequestException), typeof(NotAuthorizedException)];
@@ -45,10 +41,9 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private readonly Dictionary<Endpoint, AllocatorException> errors = [];
     /// <summary>Where a server may have been allocated: at an endpoint, or in a named cluster behind one.</summary>
     private readonly List<(object Place, AllocatorException Error, Endpoint Endpoint, string Key)> unknown = [];
-    /// <summary>The servers and clusters that earlier keys led to.</summary>
-    private readonly List<string> passed = [];
+    private readonly Home home = new(plan, context);
+    private readonly CallKey key = new(plan, trail?.Key ?? plan.Key);
     private double waitEnd = Clock.NowMs + plan.WaitMs;
-    private string key = trail?.Key ?? plan.Key;
     private int round;
     private bool hasNextCluster;
     private bool wasOverloaded;
@@ -57,12 +52,11 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     public Trail? Trail => unknown.Count == 0 ? null : new([.. unknown.Select(each => each.Endpoint)], unknown[^1].Key, IsUnknown: true);
 
     private double RemainingMs => deadline - Clock.NowMs;
-    private bool IsReadyOnly => key.EndsWith(ReadyOnly, StringComparison.Ordinal);
 
     public async Task<Result> RunAsync()
     {
-        if (plan.Replaces.Count > 0) ChangeKey(string.Join(',', plan.Replaces));
-        if (plan.Lookup is not null && !context.SameCluster) await StartAtHomeAsync().ConfigureAwait(false);
+        await home.FindAsync(open, earlier.Count > 0 && trail?.IsUnknown == false ? earlier[0] : null).ConfigureAwait(false);
+        if (home.Endpoint is not null && open.Remove(home.Endpoint)) open.Insert(0, home.Endpoint);
         for (; open.Count > 0; round++)
         {
             if (round > 0 && !await PauseAsync().ConfigureAwait(false)) break;
@@ -71,59 +65,26 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
             await ReportDeliveryAsync(result.Body, result.Endpoint).ConfigureAwait(false);
             return result;
         }
-        var ranked = Precedence.SelectMany(kind => errors.Values.Where(kind.IsInstanceOfType));
+        // That the game does not load says more than another cluster's shortage.
+        var ranked = Precedence.SelectMany(kind => errors.Values.Where(kind.IsInstanceOfType)).OrderBy(each => each.Reason != "LOAD_TIMEOUT");
         throw unknown.Select(each => each.Error).Concat(ranked).FirstOrDefault() ?? new UnavailableException("the deadline passed before any attempt");
     }
 
-    /// <summary>Among separate clusters, finds the one that runs the match which a request names.</summary>
-    private async Task StartAtHomeAsync()
-    {
-        (Endpoint? home, var highest) = (null, 0);
-        foreach (var endpoint in Enumerable.Reverse(open).Where(each => !each.IsDown && (!each.HasKeys || each.Has("current-server"))))
-        {
-            // The first gets the request anyway.
-            if ((endpoint == open[0] && home is null) || RemainingMs < 4 * LookupMs) break;
-            var started = Clock.NowMs;
-            if (started < endpoint.LookupsResumeAt) continue;
-            try
-            {
-                var response = await LookUpAsync(endpoint).ConfigureAwait(false);
-                if (response.Body is { State: MatchState.Running } body && body.Generation >= highest) (home, highest) = (endpoint, body.Generation);
-            }
-            catch (TransportException)
-            {
-                endpoint.LookupsResumeAt = started + LookupPauseMs;
-            }
-        }
-        if (home is not null && open.Remove(home)) open.Insert(0, home);
-    }
-
-    /// <summary>A missed match would get a second server, so a quick failure is tried once more.</summary>
-    private async Task<Response> LookUpAsync(Endpoint endpoint)
-    {
-        var retryUntil = Clock.NowMs + (LookupMs / 2);
-        try
-        {
-            var response = await endpoint.SendAsync(new(LookupMs, "/matches/resolve", plan.Lookup), context.Cancellation).ConfigureAwait(false);
-            if (response.Status < 500 || Clock.NowMs >= retryUntil) return response;
-        }
-        catch (TransportException) when (Clock.NowMs < retryUntil)
-        {
-        }
-        return await endpoint.SendAsync(new(LookupMs / 2, "/matches/resolve", plan.Lookup), context.Cancellation).ConfigureAwait(false);
-    }
+    private bool StaysAt(Endpoint endpoint) =>
+        endpoint == home.Endpoint && Clock.NowMs < home.StaysUntil && open.Contains(endpoint) && errors.GetValueOrDefault(endpoint) is not NoServerException;
 
     /// <summary>After a failover, tells the allocator which of the match's servers the players get.</summary>
     private async Task ReportDeliveryAsync(Body body, Endpoint endpoint)
     {
         Resolve(endpoint);
         if (!plan.IsMatch || plan.Confirms is not null || unknown.Count == 0 || !endpoint.Has("current-server")) return;
+        if (unknown.Exists(each => home.Doubts.Contains(each.Endpoint))) return;
         var mark = Json.Object(
             ("namespace", JsonNode.Parse(plan.Body)!["namespace"]!.DeepClone()),
             ("matchId", body.Metadata?.Annotations?.GetValueOrDefault("match")),
             ("gameServerName", body.GameServerName),
             ("matchUid", body.Metadata?.Annotations?.GetValueOrDefault("stadion.dev/match-id")),
-            ("generation", 2 * plan.Replaces.Count + 1));
+            ("generation", Home.Replacement * plan.Replaces.Count + 1));
         try
         {
             var exchange = new Exchange(Math.Clamp(RemainingMs, 1, FirstAttemptMs / 2), "/matches/mark", mark.ToJsonString());
@@ -139,18 +100,18 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     {
         if (context.Endpoints.Count > 1)
             foreach (var endpoint in context.Endpoints) _ = endpoint.RecheckAsync();
-        bool IsAvoided(Endpoint each) => each.IsDown && !(round == 0 && earlier.Contains(each));
+        bool IsAvoided(Endpoint each) => each.IsDown && !StaysAt(each) && !(round == 0 && earlier.Contains(each));
         var queue = open.OrderBy(IsAvoided).ToList();
         var hasResponse = false;
         foreach (var endpoint in queue)
         {
             if (RemainingMs <= 0 || (hasResponse && IsAvoided(endpoint) && endpoint.FailedRecently)) continue;
             var (started, next) = (Clock.NowMs, queue.ElementAtOrDefault(queue.IndexOf(endpoint) + 1));
-            hasNextCluster = !context.SameCluster && next?.IsDown == false;
+            hasNextCluster = !context.SameCluster && !StaysAt(endpoint) && next?.IsDown == false;
             var outcome = await PrepareAsync(endpoint, next is null).ConfigureAwait(false)
                 ?? await AttemptAsync(endpoint, next is null).ConfigureAwait(false);
             if (outcome is Body or NoServerException) endpoint.MarkUp();
-            if (outcome is not AllocatorException error) return new((Body)outcome, endpoint, key);
+            if (outcome is not AllocatorException error) return new((Body)outcome, endpoint, key.Value);
             if (error is UnavailableException or OutcomeUnknownException && error.Cluster is null) MarkDown(endpoint, started);
             // A match that has a server must not get another from the next cluster.
             if (error is ServerEndedException || error.Reason == "KEY_REUSED") throw error;
@@ -162,7 +123,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
             hasResponse |= error is NoServerException or OverloadedException;
             // The allocator has asked the other clusters, and asking them again would only delay the wait.
             var waitsHere = round == 0 && plan.IsMultiCluster && CanWaitAt(endpoint);
-            if (waitsHere || (error is NoServerException && context.SameCluster)) break;
+            if (waitsHere || StaysAt(endpoint) || (error is NoServerException && context.SameCluster)) break;
         }
         if (errors.Values.Any(each => each is NoServerException) && Clock.NowMs >= waitEnd)
             open.RemoveAll(each => context.SameCluster || !(unknown.Exists(it => it.Place == each) || errors.GetValueOrDefault(each) is OverloadedException));
@@ -198,20 +159,16 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
                 case Body body when plan.Confirms is not null && plan.Confirms != body.GameServerName:
                     return new ServerEndedException("the server has ended") { Endpoint = endpoint.Url };
                 case Body body:
-                    var isLost = plan.Replaces.Contains(body.GameServerName);
-                    if (!body.Ended && !isLost) return body;
-                    // Only an allocator of 0.4.0 or earlier returns an ended or lost server for a match.
+                    if (!body.Ended && !plan.Replaces.Contains(body.GameServerName)) return body;
                     Resolve(endpoint);
-                    if (!isLost) ChangeKey(body.GameServerName);
-                    else if (plan.ReadyBody is not null && !IsReadyOnly) key += ReadyOnly;
-                    else return Unsupported(endpoint, "exclude", "chose the server that the request replaces");
+                    if (!key.PassServer(body.GameServerName)) return Unsupported(endpoint, "exclude", "chose the server that the request replaces");
                     if (RemainingMs <= 0) return new NoServerException("the match's server has ended") { Endpoint = endpoint.Url };
                     continue;
                 case NoServerException error:
                     // A lost attempt leaves the key stuck in an empty cluster. Otherwise, another call for the match holds it there.
                     if (Resolve(endpoint) && error.Cluster is not null && error.Reason != "LOAD_TIMEOUT" && RemainingMs >= MinRetryMs)
                     {
-                        ChangeKey(error.Cluster);
+                        key.Avoid(error.Cluster);
                         continue;
                     }
                     // The allocator ends a wait early only if waiting cannot help.
@@ -226,9 +183,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
                 case OutcomeUnknownException { Cluster: { } cluster } error when !plan.IsWorld:
                     // The key is stuck in a cluster that does not respond. Another key can go elsewhere, except for a world.
                     MarkUnknown(endpoint, error, cluster);
-                    var isNew = !passed.Contains(cluster);
-                    ChangeKey(cluster);
-                    if (!isNew || RemainingMs < MinRetryMs) return error;
+                    if (!key.Avoid(cluster) || RemainingMs < MinRetryMs) return error;
                     continue;
                 case OutcomeUnknownException error:
                     if (!plan.IsDryRun) MarkUnknown(endpoint, error, endpoint);
@@ -248,9 +203,9 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
 
     private async Task<object> PostAsync(Endpoint endpoint, bool hasKeys, bool canExclude, int waitSeconds, double limitMs)
     {
-        var body = JsonNode.Parse((IsReadyOnly ? plan.ReadyBody : null) ?? plan.Body)!;
+        var body = JsonNode.Parse((key.IsReadyOnly ? plan.ReadyBody : null) ?? plan.Body)!;
         if (plan.Replaces.Count > 0 && canExclude) body["excludeServers"] = Json.ToNode(plan.Replaces);
-        if (hasKeys && !plan.IsDryRun) body["idempotencyKey"] = key;
+        if (hasKeys && !plan.IsDryRun) body["idempotencyKey"] = key.Value;
         if (waitSeconds > 0) body["waitSeconds"] = waitSeconds;
         if (plan.Confirms is not null) body["confirm"] = true;
         var path = $"{Exchange.AllocationPath}?fieldValidation=Strict{(plan.IsDryRun ? "&dryRun=All" : "")}";
@@ -316,8 +271,8 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private void MarkUnknown(Endpoint endpoint, AllocatorException error, object place)
     {
         var index = unknown.FindIndex(each => each.Place.Equals(place));
-        if (index < 0) unknown.Add((place, error, endpoint, key));
-        else unknown[index] = (place, error, endpoint, key);
+        if (index < 0) unknown.Add((place, error, endpoint, key.Value));
+        else unknown[index] = (place, error, endpoint, key.Value);
     }
 
     private void EndWait(Endpoint endpoint)
@@ -328,13 +283,6 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
 
     /// <summary>A definite response for the key shows that earlier attempts in that cluster hold no server. True if there were any.</summary>
     private bool Resolve(Endpoint endpoint) => unknown.RemoveAll(each => context.SameCluster ? each.Place is Endpoint : each.Place == endpoint) > 0;
-
-    /// <summary>The key depends only on what it avoids, so a repeat of the call finds the same replacement.</summary>
-    private void ChangeKey(string avoided)
-    {
-        key = Plan.Digest($"{plan.Identity}\n{avoided}\n{passed.Count(each => each == avoided)}");
-        passed.Add(avoided);
-    }
 
     /// <summary>Waits before the next round. Returns false if there is no time for one.</summary>
     private Task<bool> PauseAsync() =>

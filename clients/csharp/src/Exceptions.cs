@@ -17,6 +17,9 @@ public abstract class AllocatorException(string message) : Exception(message)
     /// <summary>How long the allocator asked callers to pause.</summary>
     public TimeSpan? RetryAfter { get; set; }
 
+    /// <summary>After a LOAD_TIMEOUT: the launch parameters whose values the game may not accept.</summary>
+    public IReadOnlyList<string> Parameters { get; set; } = [];
+
     public override string Message => Endpoint is null ? base.Message : $"{Endpoint}: {base.Message}";
 
     internal static AllocatorException ForLostResponse(string message, string endpoint, bool mayHaveWritten) =>

@@ -70,7 +70,11 @@ internal sealed record Plan
         (IsWorld, IsDryRun) = (world is not null, request.DryRun);
         var first = request.Selectors is [var selector, ..] ? selector.MatchLabels : null;
         if (!IsMultiCluster && !IsWorld && (matchId ?? first?.GetValueOrDefault(MatchLabel)) is { } id)
-            Lookup = Json.Object(("namespace", @namespace), ("fleet", fleet ?? first?.GetValueOrDefault(FleetLabel)), ("matchId", id)).ToJsonString();
+            Lookup = Json.Object(
+                ("namespace", @namespace),
+                ("fleet", fleet ?? first?.GetValueOrDefault(FleetLabel)),
+                ("matchId", id),
+                ("forwarded", Json.Object(("cacheOnly", true)))).ToJsonString();
         WaitMs = IsDryRun ? 0 : request.Wait.TotalMilliseconds;
         LoadMs = IsDryRun ? 0 : Math.Ceiling(request.Load.TotalSeconds) * 1000;
         (string Feature, bool IsUsed)[] uses =

@@ -55,6 +55,7 @@ internal sealed class Response(int status, TimeSpan? retryAfter, string? feature
             },
         };
         (error.Reason, error.Endpoint, error.Cluster, error.RetryAfter) = (reason, endpoint, cluster, retryAfter);
+        error.Parameters = info?.Metadata?.GetValueOrDefault("parameters")?.Split(',') ?? [];
         return error;
     }
 

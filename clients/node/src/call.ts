@@ -1,5 +1,6 @@
 /** One call: which endpoint gets the next attempt, for how long, and when to give up. */
 
+import { CallKey } from "./call-key.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
   AllocatorError,
@@ -11,7 +12,7 @@ import {
   ServerEndedError,
   UnavailableError,
 } from "./errors.ts";
-import { findHome, MIN_TIME_FOR_LOOKUP_MS } from "./find-home.ts";
+import { Home, REPLACEMENT } from "./home.ts";
 import { digest, type Plan } from "./request.ts";
 import { type Body, toError } from "./response.ts";
 import { MIN_RETRY_MS, type RetryBudget } from "./retry-budget.ts";
@@ -28,8 +29,6 @@ export const MAX_LOADS = 3;
 const MIN_LOAD_MS = 1000;
 const MAX_WAIT_SECONDS = 50;
 const MAX_TURN_SECONDS = 8;
-/** Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request. */
-const READY_ONLY = "-ready";
 /** When endpoints fail in different ways, the caller gets the first of these. */
 const PRECEDENCE = [NoServerError, OverloadedError, UnavailableError, InvalidRequestError, NotAuthorizedError];
 
@@ -76,9 +75,10 @@ export class Call {
   readonly #unknown = new Map<Endpoint | string, { error: OutcomeUnknownError; endpoint: Endpoint; key: string }>();
   /** These come first even while they are down, because another cluster would give the match a second server. */
   readonly #earlier: readonly Endpoint[];
-  /** The servers and clusters that earlier keys led to. */
-  readonly #passed: string[] = [];
-  #key: string;
+  /** Gave this process the server that the call should return. */
+  readonly #last: Endpoint | undefined;
+  readonly #home = new Home();
+  readonly #key: CallKey;
   #round = 0;
   #hasNextCluster = false;
   #wasOverloaded = false;
@@ -92,8 +92,8 @@ export class Call {
     // The players have lost the server that an earlier call returned, so its cluster may well be dark.
     const isLost = plan.replaces.length > 0 && !trail?.isUnknown;
     this.#earlier = context.sameCluster || isLost ? [] : (trail?.endpoints ?? []);
-    this.#key = trail?.key ?? plan.key;
-    if (plan.replaces.length > 0) this.#changeKey(plan.replaces.join(","));
+    this.#last = trail?.isUnknown ? undefined : this.#earlier[0];
+    this.#key = new CallKey(plan, trail?.key);
   }
 
   /** After a failure or a cancellation: where a repeat must look first. */
@@ -118,16 +118,20 @@ export class Call {
     const errors = [...this.#errors.values()];
     const ranked = PRECEDENCE.flatMap((kind) => errors.filter((error) => error instanceof kind));
     const [unknown] = this.#unknown.values();
-    throw unknown?.error ?? ranked[0] ?? new UnavailableError("the deadline passed before any attempt");
+    // That the game does not load says more than another cluster's shortage.
+    const failedLoad = errors.find(({ reason }) => reason === "LOAD_TIMEOUT");
+    throw unknown?.error ?? failedLoad ?? ranked[0] ?? new UnavailableError("the deadline passed before any attempt");
   }
 
   async #startAtHome(): Promise<void> {
     const { sameCluster, timeoutMs, signal } = this.#context;
-    const { lookup } = this.#plan;
-    if (!lookup || sameCluster || this.#open.size < 2 || timeoutMs < MIN_TIME_FOR_LOOKUP_MS) return;
-    signal?.throwIfAborted();
-    const home = await findHome([...this.#open], lookup, signal);
-    if (home) this.#open = new Set([home, ...this.#open]);
+    if (!sameCluster) await this.#home.find([...this.#open], this.#last, this.#plan, timeoutMs, signal);
+    if (this.#home.endpoint) this.#open = new Set([this.#home.endpoint, ...this.#open]);
+  }
+
+  #staysAt(endpoint: Endpoint): boolean {
+    const isHome = endpoint === this.#home.endpoint && performance.now() < this.#home.staysUntil;
+    return isHome && this.#open.has(endpoint) && !(this.#errors.get(endpoint) instanceof NoServerError);
   }
 
   /** After a failover, tells the allocator which of the match's servers the players get. If that fails, a confirmation keeps them all. */
@@ -135,8 +139,9 @@ export class Call {
     const { isMatch, confirms, names, replaces } = this.#plan;
     this.#resolve(endpoint);
     if (!isMatch || confirms || this.#unknown.size === 0 || !endpoint.hasGenerations) return;
+    if ([...this.#home.doubts].some((each) => this.#unknown.has(each))) return;
     const matchUid = metadata?.annotations?.["stadion.dev/match-id"];
-    const body = JSON.stringify({ ...names, gameServerName, matchUid, generation: 2 * replaces.length + 1 });
+    const body = JSON.stringify({ ...names, gameServerName, matchUid, generation: REPLACEMENT * replaces.length + 1 });
     const limitMs = Math.max(1, Math.min(FIRST_ATTEMPT_MS / 2, this.#remainingMs));
     await endpoint.send({ path: "/matches/mark", body, limitMs, signal: this.#context.signal });
   }
@@ -153,19 +158,21 @@ export class Call {
   async #tryEndpoints(): Promise<Result | undefined> {
     const { endpoints, sameCluster } = this.#context;
     if (endpoints.length > 1) for (const endpoint of endpoints) endpoint.recheck();
-    const isAvoided = (each: Endpoint) => each.isDown && !(this.#round === 0 && this.#earlier.includes(each));
+    const isAvoided = (each: Endpoint) =>
+      each.isDown && !this.#staysAt(each) && !(this.#round === 0 && this.#earlier.includes(each));
     const queue = [...this.#open].sort((a, b) => Number(isAvoided(a)) - Number(isAvoided(b)));
     let hasResponse = false;
     for (const endpoint of queue) {
       if (this.#remainingMs <= 0 || (hasResponse && isAvoided(endpoint) && endpoint.failedRecently)) continue;
       const isLast = endpoint === queue.at(-1);
       const started = performance.now();
-      this.#hasNextCluster = !sameCluster && queue[queue.indexOf(endpoint) + 1]?.isDown === false;
+      this.#hasNextCluster =
+        !sameCluster && !this.#staysAt(endpoint) && queue[queue.indexOf(endpoint) + 1]?.isDown === false;
       const outcome = (await this.#prepare(endpoint, isLast)) ?? (await this.#attempt(endpoint, isLast));
       if (!(outcome instanceof AllocatorError) || outcome instanceof NoServerError) endpoint.markUp();
       else if (isOneOf(outcome, UnavailableError, OutcomeUnknownError) && !outcome.cluster)
         this.#markDown(endpoint, started);
-      if (!(outcome instanceof AllocatorError)) return { body: outcome, endpoint, key: this.#key };
+      if (!(outcome instanceof AllocatorError)) return { body: outcome, endpoint, key: this.#key.value };
       // A match that has a server must not get another from the next cluster.
       if (outcome instanceof ServerEndedError || outcome.reason === "KEY_REUSED") throw outcome;
       this.#errors.set(endpoint, outcome);
@@ -176,7 +183,7 @@ export class Call {
       hasResponse ||= isOneOf(outcome, NoServerError, OverloadedError);
       // The allocator has asked the other clusters, and asking them again would only delay the wait.
       const waitsHere = this.#round === 0 && this.#plan.isMultiCluster && this.#canWaitAt(endpoint);
-      if (waitsHere || (outcome instanceof NoServerError && sameCluster)) break;
+      if (waitsHere || this.#staysAt(endpoint) || (outcome instanceof NoServerError && sameCluster)) break;
     }
     const isRefused = [...this.#errors.values()].some((error) => error instanceof NoServerError);
     if (isRefused && performance.now() >= this.#waitEnd)
@@ -203,7 +210,7 @@ export class Call {
 
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
   async #attempt(endpoint: Endpoint, isLast: boolean): Promise<Body | AllocatorError> {
-    const { isDryRun, isWorld, confirms, replaces, readySelectors, loadSeconds } = this.#plan;
+    const { isDryRun, isWorld, confirms, replaces, loadSeconds } = this.#plan;
     const details = { endpoint: endpoint.url };
     for (let hasRepeated = false; ; ) {
       const { hasKeys, canExclude } = endpoint;
@@ -218,13 +225,11 @@ export class Call {
         // After a claim has timed out, its key can get another server.
         if (confirms && confirms !== outcome.gameServerName)
           return new ServerEndedError("the server has ended", details);
-        const isLost = replaces.includes(outcome.gameServerName ?? "");
-        if (!outcome.ended && !isLost) return outcome;
-        // Only an allocator of 0.4.0 or earlier returns an ended or lost server for a match.
+        const name = outcome.gameServerName ?? "";
+        if (!outcome.ended && !replaces.includes(name)) return outcome;
         this.#resolve(endpoint);
-        if (!isLost) this.#changeKey(outcome.gameServerName ?? "");
-        else if (readySelectors.length > 0 && !this.#key.endsWith(READY_ONLY)) this.#key += READY_ONLY;
-        else return unsupported(endpoint, "exclude", "chose the server that the request replaces");
+        if (!this.#key.passServer(name))
+          return unsupported(endpoint, "exclude", "chose the server that the request replaces");
         if (this.#remainingMs <= 0) return new NoServerError("the match's server has ended", details);
       } else if (outcome instanceof NoServerError) {
         // A lost attempt leaves the key stuck in an empty cluster. Otherwise, another call for the match holds it there.
@@ -234,7 +239,7 @@ export class Call {
           outcome.reason !== "LOAD_TIMEOUT" &&
           this.#remainingMs >= MIN_RETRY_MS
         ) {
-          this.#changeKey(outcome.cluster);
+          this.#key.avoid(outcome.cluster);
           continue;
         }
         // The allocator ends a wait early only if waiting cannot help.
@@ -254,9 +259,7 @@ export class Call {
       } else if (outcome.cluster && !isWorld) {
         // The key is stuck in a cluster that does not respond. Another key can go elsewhere, except for a world.
         this.#markUnknown(endpoint, outcome, outcome.cluster);
-        const isNew = !this.#passed.includes(outcome.cluster);
-        this.#changeKey(outcome.cluster);
-        if (!isNew || this.#remainingMs < MIN_RETRY_MS) return outcome;
+        if (!this.#key.avoid(outcome.cluster) || this.#remainingMs < MIN_RETRY_MS) return outcome;
       } else {
         if (!isDryRun) this.#markUnknown(endpoint, outcome);
         // Only this cluster knows the key, so it gets a second chance unless it was slow.
@@ -271,9 +274,9 @@ export class Call {
     const { signal } = this.#context;
     const { body, isDryRun, confirms, replaces, readySelectors } = this.#plan;
     const additions = {
-      ...(this.#key.endsWith(READY_ONLY) && readySelectors.length > 0 && { gameServerSelectors: readySelectors }),
+      ...(this.#key.isReadyOnly && { gameServerSelectors: readySelectors }),
       excludeServers: replaces.length > 0 && endpoint.canExclude ? replaces : undefined,
-      idempotencyKey: endpoint.hasKeys && !isDryRun ? this.#key : undefined,
+      idempotencyKey: endpoint.hasKeys && !isDryRun ? this.#key.value : undefined,
       waitSeconds: waitSeconds || undefined,
       confirm: confirms ? true : undefined,
     };
@@ -337,7 +340,7 @@ export class Call {
   }
 
   #markUnknown(endpoint: Endpoint, error: OutcomeUnknownError, place: Endpoint | string = endpoint): void {
-    this.#unknown.set(place, { error, endpoint, key: this.#key });
+    this.#unknown.set(place, { error, endpoint, key: this.#key.value });
   }
 
   #canWaitAt(endpoint: Endpoint): boolean {
@@ -353,13 +356,6 @@ export class Call {
   #resolve(endpoint: Endpoint): boolean {
     const replicas = this.#context.sameCluster ? this.#context.endpoints : [endpoint];
     return replicas.filter((each) => this.#unknown.delete(each)).length > 0;
-  }
-
-  /** The key depends only on what it avoids, so a repeat of the call finds the same replacement. */
-  #changeKey(avoided: string): void {
-    const times = this.#passed.filter((each) => each === avoided).length;
-    this.#passed.push(avoided);
-    this.#key = digest(`${this.#plan.identity}\n${avoided}\n${times}`);
   }
 
   /** Waits before the next round. Returns false if there is no time for one. */

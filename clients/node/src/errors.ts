@@ -3,6 +3,7 @@ export interface ErrorDetails {
   readonly endpoint?: string | undefined;
   readonly cluster?: string | undefined;
   readonly retryAfterMs?: number | undefined;
+  readonly parameters?: readonly string[] | undefined;
 }
 
 /** The base class of every error of the client. */
@@ -15,6 +16,8 @@ export class AllocatorError extends Error {
   readonly cluster: string | undefined;
   /** How long the allocator asked callers to pause. */
   readonly retryAfterMs: number | undefined;
+  /** After a `LOAD_TIMEOUT`: the launch parameters whose values the game may not accept. */
+  readonly parameters: readonly string[];
 
   constructor(message: string, details: ErrorDetails = {}) {
     super(details.endpoint ? `${details.endpoint}: ${message}` : message);
@@ -22,6 +25,7 @@ export class AllocatorError extends Error {
     this.endpoint = details.endpoint;
     this.cluster = details.cluster;
     this.retryAfterMs = details.retryAfterMs;
+    this.parameters = details.parameters ?? [];
   }
 }
 

@@ -78,7 +78,13 @@ export function toError({ status, retryAfter, body }: Response, endpoint: string
   // An allocator can be set to report "no server" with any status, or as an empty result.
   const message = String(body?.message ?? (status === 200 && body ? NO_SERVER : `unexpected response: HTTP ${status}`));
   const retryAfterMs = /^\d+$/.test(retryAfter ?? "") ? Number(retryAfter) * 1000 : undefined;
-  const details = { reason, endpoint, retryAfterMs, cluster: metadata?.cluster };
+  const details = {
+    reason,
+    endpoint,
+    retryAfterMs,
+    cluster: metadata?.cluster,
+    parameters: metadata?.parameters?.split(","),
+  };
   // The cluster that the key is pinned to has responded, and has no server for it.
   if (details.cluster && message === NO_SERVER) return new NoServerError(message, { ...details, reason: "NO_SERVER" });
   const kind = BY_REASON.get(reason) ?? errorClass(status, body?.code, message);

@@ -9,11 +9,14 @@ import { arenaServer, Cluster, latencies, MTLS, POLL } from "../clusters.ts";
 import type { Request } from "../driver.ts";
 import type { Scenarios } from "../scenarios.ts";
 
+type Open = Parameters<Scenarios[string]>[0];
+
 const match = { fleet: "arena", matchId: "m" };
 const CLAIMED = { ...match, claimTimeoutSeconds: 60 };
 const NEAR_EU = { latencies: latencies(10, 80) };
 const REJOIN: Request = { fleet: "arena", selectors: [{ gameServerState: "Allocated", matchLabels: { match: "m" } }] };
 const BUSY = { status: 503, body: '{"code":14,"message":"too many requests"}' };
+const NO_UPSTREAM = { status: 503, body: "no healthy upstream" };
 
 const crash = (cluster: Cluster, name: string) => editServer(cluster.api.client, name, { state: "Unhealthy" });
 const isConfirmed = async (cluster: Cluster, name: string) => !readMatch(await cluster.get(name)).pendingClaim;
@@ -27,7 +30,7 @@ async function regions(optionsOf: (us: Cluster) => Parameters<Cluster["serve"]>[
 }
 
 /** `eu` allocates, but its responses are lost, so the players go to `us`. */
-async function failOver(open: Parameters<Scenarios[string]>[0]) {
+async function failOver(open: Open) {
   const [eu, us] = [await Cluster.open("eu-1"), await Cluster.open("us-1")];
   const [near, far] = [await eu.endpoint(), await us.endpoint()];
   const url = [near.url, far.url];
@@ -36,6 +39,23 @@ async function failOver(open: Parameters<Scenarios[string]>[0]) {
   expect([name, await eu.allocated()]).toEqual(["us-1", ["eu-1"]]);
   near.always = undefined;
   return { eu, us, far, client: await open({ url }) };
+}
+
+/** A client whose connections are open, since a slow lookup counts as failed. */
+async function warm(open: Open, url: readonly string[]) {
+  const client = await open({ url });
+  await client.getMatch(match);
+  return client;
+}
+
+/** The match runs in `eu`, the first of two separate clusters. */
+async function runNear(open: Open) {
+  const [eu, us] = [await Cluster.open("eu-1"), await Cluster.open("us-1")];
+  const near = await eu.endpoint();
+  const url = [near.url, await us.serve()];
+  const client = await open({ url });
+  await client.allocate(CLAIMED);
+  return { eu, us, near, url, client };
 }
 
 export const CURRENT_SERVER: Scenarios = {
@@ -159,6 +179,55 @@ export const CURRENT_SERVER: Scenarios = {
     await client.allocate({ fleet: "arena" });
     far.lookupFaults.push("dropped", "dropped");
     expect((await client.allocate(match)).name).toBe("us-1");
+  },
+
+  async "a repeat from any process stays with a cluster that has the match and refuses calls"(open) {
+    for (const fault of [BUSY, NO_UPSTREAM, "dropped"] as const) {
+      const { us, near, url } = await runNear(open);
+      near.faults.push(fault, fault);
+      expect((await (await warm(open, url)).allocate(CLAIMED)).name).toBe("eu-1");
+      expect(await us.allocated()).toEqual([]);
+    }
+  },
+
+  async "a replacement leaves a cluster that refuses calls"(open) {
+    const { near, client } = await runNear(open);
+    near.always = BUSY;
+    expect((await client.allocate({ ...CLAIMED, replaces: "eu-1" })).name).toBe("us-1");
+  },
+
+  async "the process that made a match waits out a brief outage of its cluster"(open) {
+    const { near, client } = await runNear(open);
+    for (const faults of [near.faults, near.lookupFaults]) faults.push(NO_UPSTREAM, NO_UPSTREAM);
+    expect((await client.allocate(CLAIMED)).name).toBe("eu-1");
+  },
+
+  async "a repeat that cannot find its match does not cost the players their server"(open) {
+    const { eu, near, url, client } = await runNear(open);
+    const other = await warm(open, url);
+    for (const faults of [near.faults, near.lookupFaults]) faults.push(NO_UPSTREAM, NO_UPSTREAM);
+    await other.allocate(CLAIMED);
+    await client.confirm(match);
+    expect(await isConfirmed(eu, "eu-1")).toBe(true);
+  },
+
+  async "a repeat finds its match behind the second URL, to which the first has a policy"(open) {
+    const [eu, us] = [await Cluster.open("eu-1"), await Cluster.open("us-1")];
+    await eu.forwardTo({ us });
+    const url = [await eu.serve(), await us.serve()];
+    await (await open({ url: url.toReversed() })).allocate(match);
+    expect((await (await warm(open, url)).allocate(match)).name).toBe("us-1");
+  },
+
+  async "through policies too, a repeat stays with a cluster that has the match and hangs"(open) {
+    const [hub, eu, us] = [await Cluster.open(), await Cluster.open("eu-1"), await Cluster.open("us-1")];
+    await hub.forwardTo({ eu, us });
+    const client = await open({ url: await hub.serve() });
+    await client.allocate({ ...match, ...NEAR_EU });
+    eu.isHanging = true;
+    const repeat = client.allocate({ ...match, ...NEAR_EU, timeoutMs: 2000 });
+    await expect(repeat).rejects.toMatchObject({ kind: "OutcomeUnknown" });
+    expect(await us.allocated()).toEqual([]);
   },
 
   async "after a failover, no write succeeds without the players' cluster"(open) {

@@ -46,6 +46,19 @@ export const LOADS: Scenarios = {
     expect([first.posts.length, second.posts.length]).toEqual([1, 1]);
   },
 
+  async "values that do not load are reported before another cluster's shortage"(open) {
+    const full = await Cluster.open(arenaServer("busy", { state: "Allocated" }));
+    const second = await full.endpoint();
+    const details = [{ domain: "stadion.dev", reason: "LOAD_TIMEOUT", metadata: { parameters: "MAP,MODE" } }];
+    second.faults.push({ status: 400, body: JSON.stringify({ code: 9, message: "no server loaded", details }) });
+    const client = await open({ url: [await full.serve(), second.url] });
+    for (const error of [
+      { reason: "LOAD_TIMEOUT", parameters: ["MAP", "MODE"] },
+      { reason: "NO_SERVER", parameters: [] },
+    ])
+      await expect(client.allocate({ loadSeconds: 5 })).rejects.toMatchObject({ kind: "NoServer", ...error });
+  },
+
   async "a match that is ended while it loads gets no other server"(open) {
     const [cluster, other] = [await Cluster.open("a", "b"), await Cluster.open("far")];
     const client = await open({ url: [await cluster.serve(), await other.serve()] });

@@ -10,7 +10,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from ._budget import MIN_RETRY, RetryBudget
+from ._call_key import CallKey
 from ._endpoint import Endpoint
+from ._home import REPLACEMENT, Home
 from ._request import Plan, digest
 from ._transport import PATH, TransportError
 from .cancellation import Cancellation
@@ -36,12 +38,8 @@ MIN_LOAD = 1.0
 FAIR_TIMEOUT = 0.5
 # Left for the allocation after a wait.
 AFTER_WAIT = 0.5
-LOOKUP = 0.5
-LOOKUP_PAUSE = 10.0
 MAX_WAIT = 50
 MAX_TURN = 8
-# Ends a key that is sent with only the selectors for Ready servers, so that a repeat with that key is the same request.
-READY_ONLY = "-ready"
 # When endpoints fail in different ways, the caller gets the first of these.
 PRECEDENCE = (NoServerError, OverloadedError, UnavailableError, InvalidRequestError, NotAuthorizedError)
 
@@ -88,13 +86,12 @@ class Call:
         self._errors: dict[Endpoint, AllocatorError] = {}
         # Where a server may have been allocated: at an endpoint, or in a cluster behind one.
         self._unknown: dict[Endpoint | str, tuple[AllocatorError, Endpoint, str]] = {}
-        # The servers and clusters that earlier keys led to.
-        self._passed: list[str] = []
+        # Gave this process the server that the call should return.
+        self._last = self._earlier[0] if self._earlier and not trail.is_unknown else None
+        self._home = Home(self._cancel)
         self._round = 0
         self._has_next_cluster = self._was_overloaded = False
-        self.key = trail.key
-        if plan.replaces:
-            self._change_key(",".join(plan.replaces))
+        self.key = CallKey(plan, trail.key)
 
     @property
     def trail(self) -> Trail | None:
@@ -103,7 +100,9 @@ class Call:
         return Trail([endpoint for _, endpoint, _ in attempts], attempts[-1][2], True) if attempts else None
 
     async def run(self) -> tuple[Body, Endpoint]:
-        await self._start_at_home()
+        if not self._same_cluster:
+            await self._home.find(self._open, self._last, self._plan, self._timeout)
+            self._open.sort(key=lambda each: each is not self._home.endpoint)
         while self._open and (self._round == 0 or await self._pause()):
             if result := await self._try_endpoints():
                 self._budget.earn()
@@ -113,49 +112,15 @@ class Call:
         ranked = [error for kind in PRECEDENCE for error in self._errors.values() if isinstance(error, kind)]
         errors = [
             *(error for error, _, _ in self._unknown.values()),
-            *ranked,
+            # That the game does not load says more than another cluster's shortage.
+            *sorted(ranked, key=lambda error: error.reason != "LOAD_TIMEOUT"),
             UnavailableError("the deadline passed before any attempt"),
         ]
         raise errors[0]
 
-    async def _start_at_home(self) -> None:
-        """Among separate clusters, finds the one that runs the match which a request names."""
-        plan = self._plan
-        labels = plan.body["gameServerSelectors"][0].get("matchLabels") or {}
-        match_id = plan.body["metadata"]["annotations"]["match"] if plan.is_match else labels.get("match")
-        if not match_id or self._same_cluster or plan.is_multi_cluster or plan.is_world:
-            return
-        match = {"namespace": plan.body["namespace"], "fleet": labels.get("agones.dev/fleet"), "matchId": match_id}
-        home, highest = None, 0
-        for endpoint in reversed(self._open):
-            # The first gets the request anyway.
-            if (endpoint is self._open[0] and not home) or self._remaining < 4 * LOOKUP:
-                break
-            if endpoint.is_down or (endpoint.has_keys and "current-server" not in endpoint.features):
-                continue
-            started = time.monotonic()
-            if started < endpoint.lookups_resume_at:
-                continue
-            try:
-                body = await self._look_up(endpoint, json.dumps(match).encode())
-            except TransportError:
-                endpoint.lookups_resume_at = started + LOOKUP_PAUSE
-                continue
-            if body and body.get("state") == "Running" and body.get("generation", 0) >= highest:
-                home, highest = endpoint, body.get("generation", 0)
-        self._open.sort(key=lambda each: each is not home)
-
-    async def _look_up(self, endpoint: Endpoint, match: bytes) -> Body | None:
-        """A missed match would get a second server, so a quick failure is tried once more."""
-        retry_until = time.monotonic() + LOOKUP / 2
-        try:
-            response = await endpoint.send(match, "/matches/resolve", LOOKUP, self._cancel)
-            if response.status < 500 or time.monotonic() >= retry_until:
-                return response.body
-        except TransportError:
-            if time.monotonic() >= retry_until:
-                raise
-        return (await endpoint.send(match, "/matches/resolve", LOOKUP / 2, self._cancel)).body
+    def _stays_at(self, endpoint: Endpoint) -> bool:
+        is_home = endpoint is self._home.endpoint and time.monotonic() < self._home.stays_until
+        return is_home and endpoint in self._open and not isinstance(self._errors.get(endpoint), NoServerError)
 
     async def _report_delivery(self, body: Body, endpoint: Endpoint) -> None:
         """After a failover, tells the allocator which of the match's servers the players get."""
@@ -163,12 +128,14 @@ class Call:
         self._resolve(endpoint)
         if not plan.is_match or plan.confirms or not self._unknown or "current-server" not in endpoint.features:
             return
+        if self._home.doubts.intersection(self._unknown):
+            return
         mark = {
             "namespace": plan.body["namespace"],
             "matchId": plan.body["metadata"]["annotations"]["match"],
             "gameServerName": body["gameServerName"],
             "matchUid": body.get("metadata", {}).get("annotations", {}).get("stadion.dev/match-id"),
-            "generation": 2 * len(plan.replaces) + 1,
+            "generation": REPLACEMENT * len(plan.replaces) + 1,
         }
         limit = max(0.001, min(FIRST_ATTEMPT / 2, self._remaining))
         # If that fails, a confirmation keeps them all.
@@ -188,7 +155,7 @@ class Call:
                 endpoint.recheck(self._cancel)
 
         def is_avoided(each: Endpoint) -> bool:
-            return each.is_down and not (self._round == 0 and each in self._earlier)
+            return each.is_down and not self._stays_at(each) and not (self._round == 0 and each in self._earlier)
 
         queue = sorted(self._open, key=is_avoided)
         has_response = False
@@ -196,7 +163,8 @@ class Call:
             if self._remaining <= 0 or (has_response and is_avoided(endpoint) and endpoint.failed_recently):
                 continue
             is_last = endpoint is queue[-1]
-            self._has_next_cluster = not (self._same_cluster or is_last or queue[queue.index(endpoint) + 1].is_down)
+            stays = self._same_cluster or self._stays_at(endpoint)
+            self._has_next_cluster = not (stays or is_last or queue[queue.index(endpoint) + 1].is_down)
             started = time.monotonic()
             outcome = await self._prepare(endpoint, is_last) or await self._attempt(endpoint, is_last)
             if isinstance(outcome, dict | NoServerError):
@@ -219,7 +187,7 @@ class Call:
             has_response |= isinstance(outcome, NoServerError | OverloadedError)
             # The allocator has asked the other clusters, and asking them again would only delay the wait.
             waits_here = self._round == 0 and self._plan.is_multi_cluster and self._can_wait_at(endpoint)
-            if waits_here or (isinstance(outcome, NoServerError) and self._same_cluster):
+            if waits_here or self._stays_at(endpoint) or (isinstance(outcome, NoServerError) and self._same_cluster):
                 break
         is_refused = any(isinstance(error, NoServerError) for error in self._errors.values())
         if is_refused and time.monotonic() >= self._wait_end:
@@ -256,16 +224,10 @@ class Call:
                 # After a claim has timed out, its key can get another server.
                 if plan.confirms not in (None, outcome["gameServerName"]):
                     return ServerEndedError("the server has ended", endpoint.url)
-                is_lost = outcome["gameServerName"] in plan.replaces
-                if not outcome.get("ended") and not is_lost:
+                if not outcome.get("ended") and outcome["gameServerName"] not in plan.replaces:
                     return outcome
-                # Only an allocator of 0.4.0 or earlier returns an ended or lost server for a match.
                 self._resolve(endpoint)
-                if not is_lost:
-                    self._change_key(outcome["gameServerName"])
-                elif plan.ready_selectors and not self.key.endswith(READY_ONLY):
-                    self.key += READY_ONLY
-                else:
+                if not self.key.pass_server(outcome["gameServerName"]):
                     return unsupported(endpoint, "exclude", "chose the server that the request replaces")
                 if self._remaining <= 0:
                     return NoServerError("the match's server has ended", endpoint.url)
@@ -273,7 +235,7 @@ class Call:
                 # A lost attempt leaves the key stuck in an empty cluster. Otherwise, another call holds it there.
                 is_stuck = self._resolve(endpoint) and outcome.cluster and outcome.reason != "LOAD_TIMEOUT"
                 if is_stuck and self._remaining >= MIN_RETRY:
-                    self._change_key(outcome.cluster)
+                    self.key.avoid(outcome.cluster)
                     continue
                 # The allocator ends a wait early only if waiting cannot help.
                 if endpoint.can_wait and elapsed < wait / 2:
@@ -288,17 +250,16 @@ class Call:
                 self._mark_down(endpoint, started)
                 raise outcome
             elif plan.load_seconds and self._remaining < MIN_LOAD:
-                self._unknown[endpoint] = outcome, endpoint, self.key
+                self._unknown[endpoint] = outcome, endpoint, self.key.value
                 raise outcome
             elif outcome.cluster and not plan.is_world:
                 # The key is stuck in a cluster that does not respond. Another key can go elsewhere, except for a world.
-                self._unknown[outcome.cluster] = outcome, endpoint, self.key
-                self._change_key(outcome.cluster)
-                if self._passed.count(outcome.cluster) > 1 or self._remaining < MIN_RETRY:
+                self._unknown[outcome.cluster] = outcome, endpoint, self.key.value
+                if not self.key.avoid(outcome.cluster) or self._remaining < MIN_RETRY:
                     return outcome
             else:
                 if not plan.is_dry_run:
-                    self._unknown[endpoint] = outcome, endpoint, self.key
+                    self._unknown[endpoint] = outcome, endpoint, self.key.value
                 # Only this cluster knows the key, so it gets a second chance unless it was slow.
                 if has_repeated or elapsed > wait + (limit - wait) / 2 or self._remaining <= 0:
                     return UnavailableError(str(outcome)) if plan.is_dry_run else outcome
@@ -311,10 +272,10 @@ class Call:
         if self._plan.is_dry_run:
             path += "&dryRun=All"
         elif has_keys:
-            body["idempotencyKey"] = self.key
+            body["idempotencyKey"] = self.key.value
         if excludes:
             body["excludeServers"] = self._plan.replaces
-        if self._plan.ready_selectors and self.key.endswith(READY_ONLY):
+        if self.key.is_ready_only:
             body["gameServerSelectors"] = self._plan.ready_selectors
         if wait:
             body["waitSeconds"] = wait
@@ -323,7 +284,7 @@ class Call:
         try:
             response = await endpoint.send(json.dumps(body).encode(), path, limit, self._cancel, self._header(wait))
         except (CancelledError, asyncio.CancelledError):
-            self._unknown[endpoint] = OutcomeUnknownError("the call was cancelled"), endpoint, self.key
+            self._unknown[endpoint] = OutcomeUnknownError("the call was cancelled"), endpoint, self.key.value
             raise
         except TransportError as failure:
             return (OutcomeUnknownError if failure.was_connected else UnavailableError)(str(failure), endpoint.url)
@@ -382,11 +343,6 @@ class Call:
         replicas = self._endpoints if self._same_cluster else [endpoint]
         resolved = [self._unknown.pop(each) for each in replicas if each in self._unknown]
         return bool(resolved)
-
-    def _change_key(self, avoided: str) -> None:
-        """The key depends only on what it avoids, so a repeat of the call finds the same replacement."""
-        self.key = digest(f"{self._plan.identity}\n{avoided}\n{self._passed.count(avoided)}")
-        self._passed.append(avoided)
 
     async def _pause(self) -> bool:
         """Waits before the next round. Returns False if there is no time for one."""

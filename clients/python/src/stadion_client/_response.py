@@ -61,6 +61,7 @@ class Response:
             reason=reason,
             cluster=metadata.get("cluster", ""),
             retry_after=float(self.retry_after) if self.retry_after.isdecimal() else 0,
+            parameters=tuple(filter(None, metadata.get("parameters", "").split(","))),
         )
 
 

@@ -196,13 +196,13 @@ class AllocatorClient:
         except BaseException:
             self._remember(plan, call.trail)
             raise
-        self._remember(plan, Trail([source], call.key, False))
+        self._remember(plan, Trail([source], call.key.value, False))
 
         async def confirm(timeout: float | None, cancel: Cancellation | None) -> None:
             if "claim" in plan.needs and not plan.is_dry_run:
                 confirmation = replace(
                     plan,
-                    key=call.key,
+                    key=call.key.value,
                     confirms=body["gameServerName"],
                     needs=["confirm"],
                     replaces=(),

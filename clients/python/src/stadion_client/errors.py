@@ -5,7 +5,14 @@ class AllocatorError(Exception):
     """The base class of every error of the client."""
 
     def __init__(
-        self, message: str, endpoint: str = "", *, reason: str = "", cluster: str = "", retry_after: float = 0
+        self,
+        message: str,
+        endpoint: str = "",
+        *,
+        reason: str = "",
+        cluster: str = "",
+        retry_after: float = 0,
+        parameters: tuple[str, ...] = (),
     ) -> None:
         super().__init__(f"{endpoint}: {message}" if endpoint else message)
         self.endpoint = endpoint
@@ -16,6 +23,8 @@ class AllocatorError(Exception):
         """The cluster that may hold a server, after a multi-cluster request."""
         self.retry_after = retry_after
         """How many seconds the allocator asked callers to pause."""
+        self.parameters = parameters
+        """After a LOAD_TIMEOUT: the launch parameters whose values the game may not accept."""
 
 
 class NoServerError(AllocatorError):

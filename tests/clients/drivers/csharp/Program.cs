@@ -88,6 +88,7 @@ object Describe(Exception failure, int of) => new
 {
     kind = failure is OperationCanceledException ? "Cancelled" : failure.GetType().Name.Replace("Exception", ""),
     reason = (failure as AllocatorException)?.Reason ?? "",
+    parameters = (failure as AllocatorException)?.Parameters,
     failure.Message,
     text = $"{failure} {clients.GetValueOrDefault(of)}",
 };

@@ -163,8 +163,8 @@ func serve(ctx context.Context, c command) map[string]any {
 	return map[string]any{"id": c.ID, "error": describeError(err, object)}
 }
 
-func describeError(err error, object any) map[string]string {
-	described := map[string]string{"message": err.Error(), "text": fmt.Sprintf("%#v %+v", err, object)}
+func describeError(err error, object any) map[string]any {
+	described := map[string]any{"message": err.Error(), "text": fmt.Sprintf("%#v %+v", err, object)}
 	for name, kind := range kinds {
 		if errors.Is(err, kind) {
 			described["kind"] = name
@@ -172,6 +172,7 @@ func describeError(err error, object any) map[string]string {
 	}
 	if typed := (*allocator.Error)(nil); errors.As(err, &typed) {
 		described["reason"] = typed.Reason
+		described["parameters"] = typed.Parameters()
 	}
 	return described
 }

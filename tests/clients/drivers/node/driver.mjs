@@ -10,7 +10,7 @@ const cancellations = new Map();
 function describe(error, client) {
   const kind = error.name === "AbortError" ? "Cancelled" : error.name.replace(/Error$/, "");
   const text = inspect([error, client], { depth: 9, showHidden: true });
-  return { kind, reason: error.reason ?? "", message: error.message, text };
+  return { kind, reason: error.reason ?? "", parameters: error.parameters, message: error.message, text };
 }
 
 async function list(client, request) {

@@ -67,7 +67,8 @@ def describe(result: Any) -> Any:
 def describe_error(error: BaseException, client: object) -> dict[str, str]:
     kind, reason = type(error).__name__.removesuffix("Error"), getattr(error, "reason", "")
     text = traceback.format_exc() + repr([error, vars(error), client])
-    return {"kind": kind, "reason": reason, "message": str(error), "text": text}
+    parameters = getattr(error, "parameters", ())
+    return {"kind": kind, "reason": reason, "parameters": parameters, "message": str(error), "text": text}
 
 
 async def list_matches(client: Any, blocks: bool, request: dict[str, Any]) -> object:
