@@ -21,6 +21,8 @@ interface Target {
 interface ClusterFault {
   readonly everyMs: number;
   readonly longestMs: number;
+  /** Callers may get no response from the cluster. */
+  readonly cutsOff?: boolean;
   start(target: Target): unknown;
   stop?(target: Target): unknown;
 }
@@ -38,6 +40,7 @@ const CLUSTER_FAULTS: Partial<Record<Feature, ClusterFault>> = {
   "lost-responses": {
     everyMs: 8000,
     longestMs: 12_000,
+    cutsOff: true,
     start: (target) => loseResponses(target, 0.5),
     stop: (target) => loseResponses(target, 0),
   },
@@ -74,6 +77,7 @@ const CLUSTER_FAULTS: Partial<Record<Feature, ClusterFault>> = {
   "allocator-kills": {
     everyMs: 8000,
     longestMs: 0,
+    cutsOff: true,
     start: ({ cluster, dice }) => dice.pick([...cluster.allocators, ...cluster.processors]).process.kill(),
   },
   "leader-changes": {
@@ -102,7 +106,12 @@ export async function injectFaults(context: Context): Promise<void> {
     context.during(name, fault.everyMs, (dice) => {
       const [[region, cluster], ms] = [dice.pick([...clusters]), dice.between(0.2, 1) * fault.longestMs];
       const target = { context, region, cluster, dice, until: timeline.now + ms };
-      record({ type: "fault", fault: `${name} in ${region}`, until: target.until });
+      record({
+        type: "fault",
+        fault: `${name} in ${region}`,
+        until: target.until,
+        ...(fault.cutsOff && { cutsOff: region }),
+      });
       fault.start(target);
       ends.push(timeline.sleep(ms).then(() => fault.stop?.(target)));
     });

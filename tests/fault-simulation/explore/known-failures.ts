@@ -29,15 +29,6 @@ interface KnownFailure {
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   // Reuse and launch
   {
-    name: "a value that does not load in one cluster is reported as another cluster's shortage",
-    rules: ["no request is refused while a server is Ready"],
-    features: ["failover", "load-seconds", "crashes-on-parameter"],
-    shows: ({ ofMatch, entry, facts }) =>
-      select(ofMatch, "became").some(({ server }) =>
-        select(facts.ofServer(server, entry.at), "fault").some(({ fault }) => fault === "missing map"),
-      ),
-  },
-  {
     name: "players are given a launch that hangs because its Pod has run the game before",
     rules: [
       "players reach the game that they were given",
@@ -59,21 +50,6 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
         ({ servers, replicas }) =>
           servers.filter(({ server }) => select(facts.ofServer(server), "hung").length > 0).length >= replicas,
       ),
-  },
-
-  // Match IDs
-  {
-    name: "later calls name the empty server of a repeat that could not reach its match's cluster",
-    rules: ["all players of a match meet on one server"],
-    features: ["repeats"],
-    shows: ({ entry, ofServer, ofMatch, facts }) => {
-      const taken = select(ofServer, "became", { state: "Allocated", match: entry.match }).at(-1);
-      const home = facts.stateAt(select(ofMatch, "joined").at(-1)?.server, entry.at);
-      if (!taken || taken.region === home?.region) return false;
-      return select(facts.ofMatch(entry.match), "called", { call: "repeat" }).some(
-        ({ since, at }) => since <= taken.at && taken.at <= at && facts.isDisturbed(since, at),
-      );
-    },
   },
 ];
 

@@ -109,6 +109,8 @@ interface Fault {
   readonly fault: string;
   readonly server?: string;
   readonly until?: number;
+  /** The region whose allocators may not respond. */
+  readonly cutsOff?: string;
   /** Stored objects were rolled back. */
   readonly losesData?: boolean;
 }

@@ -4,7 +4,7 @@ import { judge, type Rule, storyOf } from "./judge.ts";
 
 const [match, server, game] = ["duel", "a", "1"];
 const requested = { type: "requested", match, kind: "private", settings: { MAP: "dunes" } } as const;
-const became = { type: "became", server, state: "Allocated", match } as const;
+const became = { type: "became", server, state: "Allocated", match, region: "eu" } as const;
 const began = { type: "began", server, game, match, state: "Allocated", allocation: "first" } as const;
 const joined = { type: "joined", match, server, game, build: "1", settings: { MAP: "dunes" } } as const;
 const cut = { type: "cut", match, server } as const;
@@ -112,13 +112,15 @@ test.for(Object.entries(CASES))("%s", ([rule, { wrong, excuses = [] }]) => {
   for (const excuse of excuses) expect(broken(...PLAYING, ...wrong.toSpliced(-1, 0, excuse))).toEqual([]);
 });
 
-test("a repeat may fail over during an outage, but returning players must still find the others", () => {
+test("a match may get a second server only from a repeat that cannot reach its cluster", () => {
   const far = { ...became, server: "c", region: "us" };
   const repeat = { ...called, call: "repeat", server: "c" } as const;
+  const partition = { ...outage, cutsOff: became.region };
   const split = ["all players of a match meet on one server"];
-  expect(broken(...PLAYING, outage, far, repeat)).toEqual([]);
-  expect(broken(...PLAYING, far, repeat)).toEqual(split);
-  expect(broken(...PLAYING, outage, far, repeat, { ...called, server: "c" })).toEqual(split);
+  expect(broken(...PLAYING, partition, far, repeat)).toEqual([]);
+  for (const fault of [outage, { ...outage, cutsOff: "us" }])
+    expect(broken(...PLAYING, fault, far, repeat)).toEqual(split);
+  expect(broken(...PLAYING, partition, far, { ...called, server: "c" })).toEqual(split);
 });
 
 test("a match that a new call restarts and a backend confirms is no leak", () => {

@@ -82,9 +82,15 @@ function namesWrongServer(entry: EntryOf<"called">, facts: Facts): boolean {
   const playing = facts.playing(match, since, at);
   if (!["repeat", "rejoin", "get"].includes(call) || !playing || !server || server === playing.server) return false;
   if (result === "Ended" || facts.hasLostData(playing.at, at)) return false;
-  const isElsewhere = facts.stateAt(server, at)?.region !== facts.stateAt(playing.server, at)?.region;
-  // A repeat that cannot reach its match's cluster takes a server in another.
-  return !(call === "repeat" && isElsewhere && facts.isDisturbed(since, at));
+  const { region } = facts.stateAt(playing.server, at) ?? {};
+  if (facts.stateAt(server, at)?.region === region) return true;
+  // A repeat that cannot reach its match's cluster looks like a new match. Nothing then shows which server has the players.
+  const takenAt = select(facts.ofServer(server, at), "became", { state: "Allocated", match }).at(-1)?.at ?? 0;
+  return !select(facts.ofMatch(match), "called", { call: "repeat" }).some(
+    (repeat) =>
+      (repeat === entry || (repeat.since <= takenAt && takenAt <= repeat.at)) &&
+      facts.faults(repeat.since, repeat.at).some(({ cutsOff }) => cutsOff === region),
+  );
 }
 
 function deniesMatch({ call, match, server, since, at, result, error }: EntryOf<"called">, facts: Facts): boolean {
