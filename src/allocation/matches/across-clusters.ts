@@ -14,10 +14,10 @@ import {
   type MatchRequest,
   type ResolveMatchResponse,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { isExact, positionOf } from "#rules/match/decide-match.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { TIMED_OUT } from "#runtime/deadline.ts";
 import { type FindPlaces, isLocal, type Place, Unsupported } from "./clusters.ts";
-import { isExact, positionOf } from "./decide-match.ts";
 import { bestOf, fillPage, resolution } from "./match-message.ts";
 import {
   ambiguous,

@@ -12,10 +12,10 @@ import {
   type MatchRequest,
   MatchService,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
+import { isPosition } from "#rules/match/decide-match.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { misspelled } from "../protocol/mistakes.ts";
 import { isDerivedKey } from "./decide-key-chain.ts";
-import { isPosition } from "./decide-match.ts";
 import { type Input, MAX_PAGE_SIZE, type Method } from "./service.ts";
 
 export const MAX_LABELS = 32;

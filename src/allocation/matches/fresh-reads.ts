@@ -5,12 +5,12 @@ import { ALLOCATIONKEYS, keyRecordName } from "#api/allocation/coordination.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { unlessDeleted } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
+import type { Query } from "#rules/match/decide-match.ts";
 import { MATCH_LABEL, matchKeyOf, matchLabelOf, worldLabelOf } from "#rules/match/names.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
 import { overloaded, Refusal } from "../failure.ts";
-import type { Query } from "./decide-match.ts";
 
 export interface ReadLimits {
   /** API requests in progress. */

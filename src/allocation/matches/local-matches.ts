@@ -42,7 +42,7 @@ import {
   namesOf,
   positionOf,
   type RunningMatch,
-} from "./decide-match.ts";
+} from "#rules/match/decide-match.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import type { MatchIndex } from "./match-index.ts";
 import { bestOf, endedMessage, fillPage, resolution, runningMessage, serversMessage } from "./match-message.ts";

@@ -4,12 +4,6 @@ import { objectKey } from "#api/meta/object.ts";
 import { order } from "#api/meta/object-order.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
-import { matchLabelOf } from "#rules/match/names.ts";
-import { isInMatch, readMatch } from "#rules/match/read.ts";
-import type { Clock } from "#runtime/clock.ts";
-import type { Deadline } from "#runtime/deadline.ts";
-import { deleteFrom } from "../select/selector-watches.ts";
-import { SortedList } from "../select/sorted-list.ts";
 import {
   type EndedMatch,
   endOf,
@@ -20,7 +14,13 @@ import {
   positionOf,
   type Query,
   type RunningMatch,
-} from "./decide-match.ts";
+} from "#rules/match/decide-match.ts";
+import { matchLabelOf } from "#rules/match/names.ts";
+import { isInMatch, readMatch } from "#rules/match/read.ts";
+import type { Clock } from "#runtime/clock.ts";
+import type { Deadline } from "#runtime/deadline.ts";
+import { deleteFrom } from "../select/selector-watches.ts";
+import { SortedList } from "../select/sorted-list.ts";
 
 export const ENDED_MS = 3_600_000;
 /** A match takes one for its server, and one for each ID and world. */

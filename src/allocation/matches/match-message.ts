@@ -11,9 +11,16 @@ import {
   ResolveMatchResponseSchema,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
+import {
+  type EndedMatch,
+  endOf,
+  type Found,
+  markIn,
+  type Names,
+  type RunningMatch,
+} from "#rules/match/decide-match.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { mapValues } from "../protocol/fields.ts";
-import { type EndedMatch, endOf, type Found, markIn, type Names, type RunningMatch } from "./decide-match.ts";
 
 /** Of one page. gRPC clients accept 4 MiB by default, and a character takes up to three bytes. */
 const MAX_PAGE_CHARACTERS = 1_000_000;

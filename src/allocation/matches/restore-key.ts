@@ -6,6 +6,7 @@ import { quoted } from "#api/meta/quote.ts";
 import { statusError } from "#api/meta/status.ts";
 import { parametersMatcher } from "#rules/allocation/parameters.ts";
 import { fleetsNamedBy } from "#rules/allocation/selectors.ts";
+import type { RunningMatch } from "#rules/match/decide-match.ts";
 import { markOf } from "#rules/match/marks.ts";
 import { matchIdIn } from "#rules/match/names.ts";
 import { isSameMatch } from "#rules/match/read.ts";
@@ -13,7 +14,6 @@ import { requesterOf } from "../admit/admission.ts";
 import { RETRY_MS } from "../admit/job.ts";
 import { type KeyContext, KeyRecord, retrying } from "../keys/key-record.ts";
 import type { Step } from "../outcome.ts";
-import type { RunningMatch } from "./decide-match.ts";
 import type { MatchIndex } from "./match-index.ts";
 
 export const restoreKey =

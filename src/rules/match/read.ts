@@ -108,6 +108,17 @@ class MatchState {
     return Boolean(this.#annotations[READY_SINCE_ANNOTATION]?.split("/")[1]);
   }
 
+  /** False if the same process has returned to Ready after a match. */
+  get isFirstOfRun(): boolean {
+    const stampOf = (key: string): string | undefined => this.#annotations[key]?.split("/")[1];
+    return !this.followsAnother || stampOf(READY_SINCE_ANNOTATION) === stampOf(RUN_START_ANNOTATION);
+  }
+
+  /** True if the game may be printing for several matches at once. A world is one match. */
+  get sharesOutput(): boolean {
+    return !this.world && this.isShared;
+  }
+
   /** True if the server's last allocation was in its current run. */
   get isOfThisRun(): boolean {
     return this.#lastAllocated !== this.#annotations[RUN_START_ANNOTATION]?.split("/")[1];

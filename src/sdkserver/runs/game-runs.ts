@@ -4,6 +4,7 @@
  *
  *     Shutdown(), or exit code 0 ─► the reset is stored ─► stop ─► the process has exited ─► a new session ─► start
  */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
@@ -13,6 +14,7 @@ import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
 import { healthRulesOf } from "#rules/gameserver/health-rules.ts";
 import { FAILED_STOP } from "#rules/gameserver/reuse.ts";
+import { BOUNDARY_MESSAGE, type Boundary, boundaryBetween } from "#rules/match/log-boundary.ts";
 import { transition } from "#rules/match/transition.ts";
 import { GameServerSession, type SessionOptions } from "../game-server-session.ts";
 import { RecoveringGameServer } from "../lost-writes.ts";
@@ -64,7 +66,12 @@ export class GameRuns {
       lastSerial: () => this.#session.lastSerial,
       signal: this.#closed.signal,
     });
-    this.#stored.subscribe(() => this.#release());
+    let last: GameServer | undefined;
+    this.#stored.subscribe((server) => {
+      this.#logBoundary(server && boundaryBetween(last, server));
+      last = server;
+      this.#release();
+    });
     this.#state = restoredRunState(options.kept.launched);
     this.#view = new RunView(options, this.#stored, options.kept.run);
     this.#session = this.#open(options.kept, options.resumed);
@@ -126,7 +133,15 @@ export class GameRuns {
     const [{ phase }, launched] = [this.#state, this.#launched];
     this.#state = state;
     if (launched !== this.#launched) this.#session.saveJournal();
-    if (phase !== state.phase) this.#release();
+    if (phase === state.phase) return;
+    if (state.phase === "Running") this.#logBoundary({ boundary: "RunStarted", run: this.#facts.run });
+    if (state.phase === "Preparing") this.#logBoundary({ boundary: "RunExited", run: this.#facts.run });
+    this.#release();
+  }
+
+  #logBoundary(boundary: Boundary | undefined): void {
+    if (boundary)
+      this.#options.log.info({ ...boundary, gameServerUID: this.#stored.current?.metadata.uid }, BOUNDARY_MESSAGE);
   }
 
   async #perform(effect: RunEffect): Promise<void> {

@@ -4,11 +4,11 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { type EndReason, matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
-import { shutdownReason, unusedMatch } from "#rules/endings/classify.ts";
-import { type Mark, matchMarks, UNMARKED } from "#rules/match/marks.ts";
-import { matchLabelOf } from "#rules/match/names.ts";
-import { isInMatch, readMatch } from "#rules/match/read.ts";
-import { inRunOf } from "#rules/match/transition.ts";
+import { shutdownReason, unusedMatch } from "../endings/classify.ts";
+import { type Mark, matchMarks, UNMARKED } from "./marks.ts";
+import { matchLabelOf } from "./names.ts";
+import { isInMatch, readMatch } from "./read.ts";
+import { inRunOf } from "./transition.ts";
 
 /** Everything by which a request can name a match. */
 export interface Names {

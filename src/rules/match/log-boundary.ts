@@ -1,0 +1,35 @@
+/** The lines in an SDK server's log that divide its game's output among matches. docs/adr/0028-the-node-divides-a-log-among-matches.md has the reasons. */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { runOf } from "../gameserver/reuse.ts";
+import { goesOn, namesOf } from "./decide-match.ts";
+import { isBetweenMatches, isInMatch, readMatch } from "./read.ts";
+import { allocationIdOf } from "./write-ids.ts";
+
+/** Commands of later releases look for this text. */
+export const BOUNDARY_MESSAGE = "Game log boundary";
+
+export interface Boundary {
+  /** After `MatchLeft`, the same process waits for another match. */
+  readonly boundary: "RunStarted" | "RunExited" | "MatchSeen" | "MatchLeft";
+  readonly run: number;
+  readonly matchUid?: string | undefined;
+  readonly isFirstOfRun?: boolean;
+  readonly sharesOutput?: boolean;
+}
+
+/** The boundary between two versions of a server, if there is one. */
+export function boundaryBetween(last: GameServer | undefined, server: GameServer): Boundary | undefined {
+  const run = runOf(server);
+  const before = last && isInMatch(last) ? last : undefined;
+  if (before && isBetweenMatches(server))
+    // After a gap in the watch, the game may have had other players.
+    return runOf(before) === run &&
+      allocationIdOf(before.metadata.annotations) === allocationIdOf(server.metadata.annotations)
+      ? { boundary: "MatchLeft", run }
+      : undefined;
+  if (!isInMatch(server)) return undefined;
+  const { uid, isFirstOfRun, sharesOutput } = readMatch(server);
+  const isKnown = before && goesOn({ names: namesOf(before), server: before }, server);
+  if (isKnown && readMatch(before).uid === uid && readMatch(before).sharesOutput === sharesOutput) return undefined;
+  return { boundary: "MatchSeen", run, matchUid: uid, isFirstOfRun, sharesOutput };
+}
