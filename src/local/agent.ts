@@ -1,3 +1,5 @@
+import type { LoggedMatch } from "#api/core/logged-match.ts";
+
 /** The node agent operations that commands use. `bin` supplies the socket client. */
 export interface AgentPort {
   /**
@@ -8,6 +10,8 @@ export interface AgentPort {
   containers(): Promise<readonly AgentContainer[]>;
   /** The deleted pods whose logs are kept, newest first. */
   endedPods(): Promise<readonly AgentEndedPod[]>;
+  /** The matches whose logs are kept, running or ended. */
+  matches(): Promise<readonly LoggedMatch[]>;
   /** `none` ends the game servers, `servers` leaves them running. With `now`, they get no grace period. */
   stop(keep: "servers" | "none", options?: { readonly now?: boolean }): Promise<void>;
 }

@@ -67,6 +67,7 @@ test("the agent's pipe requires the token, and rejects every request while there
     socketPath,
     clock,
     containers: () => [],
+    matches: async () => [],
     endedPods: vi.fn(),
     identity: vi.fn(),
     openLog: vi.fn(),

@@ -10,6 +10,11 @@ export interface LogRequest {
   readonly follow?: boolean | undefined;
   readonly previous?: boolean | undefined;
   readonly tail?: number | undefined;
+  readonly timestamps?: boolean;
+  /** RFC 3339. */
+  readonly sinceTime?: string;
+  /** On the local cluster, selects the log of one match. */
+  readonly matchUid?: string;
   /** Only the local cluster keeps the logs of ended servers. */
   readonly includeEnded: boolean;
   readonly signal: AbortSignal;
@@ -26,6 +31,9 @@ export function openLog(transport: Transport, request: LogRequest): Promise<Asyn
       follow: flag(follow),
       previous: flag(previous),
       includeEnded: flag(includeEnded),
+      timestamps: flag(request.timestamps),
+      sinceTime: request.sinceTime,
+      matchUid: request.matchUid,
       tailLines: tail?.toString(),
     },
     signal,

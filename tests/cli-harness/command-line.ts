@@ -48,6 +48,7 @@ export class FakeAgent implements AgentPort {
   };
   readonly containers = async () => this.processes;
   readonly endedPods = async () => this.ended;
+  readonly matches = async () => [];
   readonly stop = async () => {
     this.running = undefined;
   };

@@ -23,7 +23,7 @@ export function stadionProgram(): Promise<Command> {
       simpleGameServer: "",
     },
     defaultDataDir: ".stadion",
-    agentAt: () => ({ identity: absent, containers: absent, endedPods: absent, stop: absent }),
+    agentAt: () => ({ identity: absent, containers: absent, endedPods: absent, matches: absent, stop: absent }),
     path: "",
   });
 }

@@ -67,6 +67,7 @@ export const placeholderOf = (name: string): string => `<stadion-parameter:${nam
 export type ReportRun = (report: RunReport, signal: AbortSignal) => Promise<RunOrder>;
 
 /** The runner prints this line before each run but the first. */
+export const runLine = (run: number): string => `stadion-runner: run ${run}`;
 const RUN_BOUNDARY = /^[\s\S]*stadion-runner: run \d+(?:\n|$)/;
 
 /** Leaves out what earlier runs in the same container have printed. */

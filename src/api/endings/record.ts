@@ -31,6 +31,9 @@ const Ending = Type.Object({
   reason: Type.Unsafe<EndReason>({ type: "string", description: "Why it ended, such as Crashed or HealthTimeout." }),
   message: text("Details from Kubernetes or Stadion. It never contains the game's output."),
   inMatch: Type.Boolean({ description: "Whether it was Allocated when it ended." }),
+  onlyMatch: Type.Optional(
+    Type.Boolean({ description: "True if its match had an ID, and its game process hosted no other match." }),
+  ),
   lastState: text("Its state before it ended. Absent if it ended while no controller was watching."),
   createdAt: Type.Optional(time("When it was created.")),
   matchStartedAt: Type.Optional(time("When it changed to Allocated, if it ended in a match.")),

@@ -8,24 +8,25 @@ import { describeLaunch } from "../describe/launch.ts";
 import { copyLog, type LogContext, type LogOptions } from "../logs/copy-log.ts";
 import { printFleetLogs } from "../logs/fleet-logs.ts";
 import { printSelectedLogs } from "../logs/selected-logs.ts";
+import { type MatchOptions, withMatchOptions } from "../match/find-match.ts";
+import { printMatchLog } from "../match/match-log.ts";
 import type { Session } from "../session.ts";
 
 /** `logs`: prints a game server's output. */
 export function addLogs(program: Command, session: Session): void {
-  program
-    .command("logs")
-    .summary("print the logs of a game server or fleet")
+  withMatchOptions(program.command("logs"))
+    .summary("print the logs of a match, game server or fleet")
     .description(
-      "print the logs of a game server or fleet. The local cluster also keeps the logs of recently ended servers. A log is rotated within seconds of exceeding 10 MB; one rotated file is kept and included in the output",
+      "print the logs of a match, game server or fleet. The local cluster also keeps the logs of recently ended matches and servers. A log is rotated within seconds of exceeding 10 MB; one rotated file is kept and included in the output",
     )
     .argument("[name]", "game server or Pod name, or fleet/NAME")
     .argument("[name-after-kind]", "the name, if the first argument is a kind, as in: fleet arena")
-    .option("-l, --selector <labels>", "label selector for running and ended servers, such as match=17")
+    .option("-l, --selector <labels>", "label selector for running and ended servers, such as mode=duel")
     .addOption(session.namespaceOption())
     .option("-c, --container <name>", "container name; the game container by default")
     .option(
       "-f, --follow",
-      "stream the logs until the server exits or you press Ctrl-C; for a fleet, include servers that start later",
+      "stream the logs until the match or server ends, or you press Ctrl-C; for a fleet, include servers that start later",
     )
     .option("-p, --previous", "print the logs of the container's previous run")
     .option("--tail <lines>", "number of recent lines to print", wholeNumber)
@@ -35,7 +36,7 @@ export function addLogs(program: Command, session: Session): void {
 Examples:
   npx stadion logs arena-x7k2p-9qzwm --follow --tail 20
   npx stadion logs fleet/arena -f
-  npx stadion logs -l match=17`,
+  npx stadion logs --match-id match-17`,
     )
     .action((first: string | undefined, second: string | undefined, options: LogOptions) =>
       logs(session, second === undefined ? first : withKind(first ?? "", second), options),
@@ -49,11 +50,17 @@ function withKind(kind: string, name: string): string {
   throw new StadionError("Usage", "specify one game server name, fleet/NAME or --selector");
 }
 
-async function logs(session: Session, word: string | undefined, options: LogOptions): Promise<void> {
-  const { selector } = options;
-  if ((word === undefined) === (selector === undefined))
-    throw new StadionError("Usage", "specify a game server name, fleet/NAME or --selector");
+async function logs(session: Session, word: string | undefined, options: LogOptions & MatchOptions): Promise<void> {
+  const { selector, matchId } = options;
+  if ([word, selector, matchId].filter((each) => each !== undefined).length !== 1)
+    throw new StadionError("Usage", "specify a game server name, fleet/NAME or --selector, or else --match-id");
+  if (matchId && (options.container || options.previous))
+    throw new StadionError(
+      "Usage",
+      "--match-id selects the container and its run, so leave out --container and --previous",
+    );
   await using connection = session.connect();
+  if (matchId) return await printMatchLog(session, connection, options);
   const { terminal, signal } = session;
   const context = {
     connection,

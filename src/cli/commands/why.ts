@@ -3,50 +3,71 @@ import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonValue } from "#api/meta/json.ts";
 import { StadionError } from "#operations/errors.ts";
 import { FLEET_KINDS, GAME_SERVER_KINDS, notEmpty, readableBy, withoutKind } from "../arguments.ts";
+import { type MatchOptions, withMatchOptions } from "../match/find-match.ts";
 import { formatted, type OutputFormat } from "../output.ts";
 import type { Session } from "../session.ts";
 import { findEnded, MAX_SHOWN } from "../why/ended-servers.ts";
 import { explainFleet, explainServer } from "../why/explain.ts";
+import { explainMatch } from "../why/explain-match.ts";
 import { formatExplanation } from "../why/format.ts";
 import { sourceOf, whatIsKept } from "../why/source.ts";
 
 /** A name that can be a label value, as those of game servers and fleets must. */
 const NAME = /^[a-z0-9]([-a-z0-9.]{0,61}[a-z0-9])?$/;
 
-interface WhyOptions {
-  readonly namespace: string;
+interface WhyOptions extends MatchOptions {
   readonly selector?: string;
   readonly output: OutputFormat;
 }
 
-/** `why`: explains a game server or a fleet, running or ended. */
+/** `why`: explains a match, a game server or a fleet, running or ended. */
 export function addWhy(program: Command, session: Session): void {
-  program
-    .command("why")
-    .description("explain the state or the end of a game server or a fleet")
+  withMatchOptions(program.command("why"))
+    .description("explain the state or the end of a match, a game server or a fleet")
     .argument("[name]", "a game server or fleet; write gameserver/NAME or fleet/NAME if both have the name")
     .option(
       "-l, --selector <labels>",
-      "label selector for running and ended servers, such as match=17",
+      "label selector for running and ended servers, such as mode=duel",
       readableBy(notEmpty),
     )
     .addOption(session.namespaceOption())
     .addOption(session.outputOption(["table", "json", "yaml"]))
     .addHelpText(
       "after",
-      "\nExamples:\n  npx stadion why arena\n  npx stadion why -l match=17\n  npx stadion why arena-x7k2p-9qzwm -o json",
+      "\nExamples:\n  npx stadion why arena\n  npx stadion why --match-id match-17\n  npx stadion why arena-x7k2p-9qzwm -o json",
     )
     .action((word: string | undefined, options: WhyOptions) => {
-      if (word !== undefined && options.selector === undefined) return whyNamed(session, word, options);
-      if (word === undefined && options.selector !== undefined) return whySelected(session, options.selector, options);
-      throw new StadionError("Usage", "specify either the name of a game server or fleet, or --selector");
+      const { selector, matchId } = options;
+      if ([word, selector, matchId].filter((each) => each !== undefined).length !== 1)
+        throw new StadionError(
+          "Usage",
+          "specify either the name of a game server or fleet, or --selector, or --match-id",
+        );
+      if (word !== undefined) return whyNamed(session, word, options);
+      return selector === undefined ? whyMatch(session, options) : whySelected(session, selector, options);
     });
+}
+
+async function whyMatch(session: Session, options: WhyOptions): Promise<void> {
+  await using connection = session.connect();
+  await print(session, await explainMatch(session, connection, options), options.output);
+}
+
+async function print(
+  session: Session,
+  found: Parameters<typeof formatExplanation>[0],
+  output: OutputFormat,
+): Promise<void> {
+  if (output !== "table") session.terminal.out(await formatted(found as unknown as JsonValue, output));
+  else session.terminal.out(formatExplanation(found, session.commandPrefix));
 }
 
 async function whyNamed(session: Session, word: string, { namespace, output }: WhyOptions): Promise<void> {
   const name = withoutKind(word, [...GAME_SERVER_KINDS, ...FLEET_KINDS]);
   if (!NAME.test(name)) {
-    const hint = word.includes("=") ? ": to search by a label, put -l before it" : "";
+    const hint = word.includes("=")
+      ? ": to search by a label, put -l before it"
+      : ": for a match, put --match-id before it";
     throw new StadionError("Usage", `${JSON.stringify(word)} is not a game server or fleet name${hint}`);
   }
   const kind = word === name ? undefined : word.slice(0, word.indexOf("/"));
@@ -59,10 +80,9 @@ async function whyNamed(session: Session, word: string, { namespace, output }: W
   if (!found)
     throw new StadionError(
       "Refused",
-      `found no game server, fleet or record ${word} in namespace ${namespace}. To search by a match's ID, use -l match=ID.\n${whatIsKept(source)}`,
+      `found no game server, fleet or record ${word} in namespace ${namespace}.\n${whatIsKept(source)}`,
     );
-  if (output !== "table") session.terminal.out(await formatted(found as unknown as JsonValue, output));
-  else session.terminal.out(formatExplanation(found, session.commandPrefix));
+  await print(session, found, output);
 }
 
 /** Running servers come first, then the most recently ended. */

@@ -2,33 +2,33 @@ import type { Terminal } from "../output.ts";
 
 const NEWLINE = Buffer.from("\n");
 
-/**
- * Prints a log in whole lines, so that several can be interleaved, and ends an unterminated last line. A pipe or file
- * gets the log's own bytes, even if they are not UTF-8.
- */
-export async function printLines(
-  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  terminal: Terminal,
-  prefix: string,
-): Promise<void> {
+type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/** Prints a log in whole lines, so that several can be interleaved. */
+export async function printLines(chunks: Chunks, terminal: Terminal, prefix: string): Promise<void> {
   const head = Buffer.from(prefix);
-  let pieces: Uint8Array[] = [];
-  const print = (): void => {
-    if (terminal.outBytes) terminal.outBytes(Buffer.concat([head, ...pieces, NEWLINE]));
-    else terminal.out(Buffer.concat([head, ...pieces]).toString());
-    pieces = [];
-  };
+  for await (const line of splitLines(chunks)) printLine(Buffer.concat([head, line]), terminal);
+}
+
+/** A pipe or file gets the log's own bytes, even if they are not UTF-8. */
+export function printLine(line: Buffer, terminal: Terminal): void {
+  if (terminal.outBytes) terminal.outBytes(Buffer.concat([line, NEWLINE]));
+  else terminal.out(line.toString());
+}
+
+/** Yields lines without their line breaks. An unterminated last line counts, even if the stream fails. */
+export async function* splitLines(chunks: Chunks): AsyncGenerator<Buffer> {
+  const pieces: Uint8Array[] = [];
   try {
     for await (const chunk of chunks) {
       let start = 0;
       for (let end = chunk.indexOf(10); end >= 0; end = chunk.indexOf(10, start)) {
-        pieces.push(chunk.subarray(start, end));
-        print();
+        yield Buffer.concat([...pieces.splice(0), chunk.subarray(start, end)]);
         start = end + 1;
       }
       if (start < chunk.length) pieces.push(chunk.subarray(start));
     }
   } finally {
-    if (pieces.length > 0) print();
+    if (pieces.length > 0) yield Buffer.concat(pieces);
   }
 }

@@ -1,4 +1,5 @@
 /** Gathers what the cluster knows about a game server or a fleet. The results are the JSON output of `stadion why`. */
+
 import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -10,6 +11,7 @@ import { describeFailedStop, END_REASONS, type EndReason, storedEndReason } from
 import type { Ending } from "#api/endings/record.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
+import type { Reader } from "#kube/client.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
 import { undoMayHelp } from "#operations/allocation-status/decide-match-cause.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
@@ -28,7 +30,7 @@ export interface TimelineEntry {
   readonly message: string;
 }
 
-interface Explanation {
+export interface Explanation {
   readonly name: string;
   readonly namespace: string;
   readonly summary: string;
@@ -101,11 +103,7 @@ export async function explainServer(
     hasLog: tail !== undefined,
   } as const;
   if (ending) {
-    // This only adds a hint, so a user who may not get the fleet needs no warning.
-    const fleet = ending.fleetName
-      ? await client.get(FLEETS, namespace, ending.fleetName).catch(() => undefined)
-      : undefined;
-    const undoFleet = fleet && undoableFleet(fleet, [ending]);
+    const undoFleet = await fleetToUndo(client, namespace, ending);
     return { ...known, summary: describeCause(ending), advice: adviceFor(ending), undoFleet, ending };
   }
   if (!server) return { ...known, ...describeUnrecorded(events, log) };
@@ -114,6 +112,14 @@ export async function explainServer(
     ? await optional(source, "Pods", client.list(PODS, { namespace, fieldSelector }))
     : [];
   return { ...known, ...describeServer(server, pod) };
+}
+
+/** This only adds a hint, so a user who may not get the fleet needs no warning. */
+export async function fleetToUndo(client: Reader, namespace: string, ending: Ending): Promise<string | undefined> {
+  const fleet = ending.fleetName
+    ? await client.get(FLEETS, namespace, ending.fleetName).catch(() => undefined)
+    : undefined;
+  return fleet && undoableFleet(fleet, [ending]);
 }
 
 const undoableFleet = (fleet: Fleet, endings: readonly Ending[]): string | undefined =>
@@ -211,7 +217,7 @@ export async function explainFleet(
 
 type Cause = Pick<Ending, "reason" | "inMatch" | "exitCode" | "signal" | "stopFailure">;
 
-function describeCause({ reason, inMatch, exitCode, signal, stopFailure }: Cause): string {
+export function describeCause({ reason, inMatch, exitCode, signal, stopFailure }: Cause): string {
   // A newer controller may know more reasons.
   const summary = knownReason(reason) ? END_REASONS[reason].summary : reason;
   const when = inMatch && !WITHOUT_MATCH_CLAUSE.has(reason) ? " during a match" : "";
@@ -240,10 +246,14 @@ function describeServer(server: GameServer, pod: Pod | undefined): Pick<Explanat
   }
   const launch = describeLaunch(server)?.replace(/^/, "; ") ?? "";
   if (isBeforeReadyCall(server)) return { summary: `It is ${state}: ${whyNotReady(server, pod)}${launch}` };
+  return { summary: `It is ${state}${nodeName ? ` on ${nodeName}` : ""}${describeDrain(server)}${launch}` };
+}
+
+/** A clause to append to a summary. Empty without a drain warning. */
+export function describeDrain(server: GameServer): string {
   const warning = drainWarning(server);
   const deadline = warning?.deadline ? ` by ${new Date(warning.deadline).toISOString()}` : "";
-  const warned = warning ? `, and has been asked to finish${deadline} (${warning.reason})` : "";
-  return { summary: `It is ${state}${nodeName ? ` on ${nodeName}` : ""}${warned}${launch}` };
+  return warning ? `, and has been asked to finish${deadline} (${warning.reason})` : "";
 }
 
 const entry = (time: string | null | undefined, message: string): TimelineEntry[] => (time ? [{ time, message }] : []);

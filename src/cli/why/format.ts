@@ -1,24 +1,33 @@
 /** The text that `stadion why` prints. */
+
 import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { oneLine, printable } from "#api/meta/printable.ts";
-import { namespaceFlag } from "#operations/hints.ts";
+import { namespaceFlag, shellWord } from "#operations/hints.ts";
 import { textTable } from "../output.ts";
 import type { FleetExplanation, ServerExplanation } from "./explain.ts";
+import type { MatchExplanation } from "./explain-match.ts";
 import { MAX_OUTPUT_LINES } from "./source.ts";
 
 const MAX_ROWS = 10;
 
 /** `stadion` is the start of a suggested command. */
-export function formatExplanation(found: ServerExplanation | FleetExplanation, stadion: string): string {
+export function formatExplanation(
+  found: ServerExplanation | FleetExplanation | MatchExplanation,
+  stadion: string,
+): string {
   const { kind, name, namespace, summary, advice, undoFleet } = found;
-  const body = found.kind === "Fleet" ? fleetLines(found) : serverLines(found);
+  const body =
+    found.kind === "Fleet" ? fleetLines(found) : found.kind === "Match" ? matchLines(found) : serverLines(found);
   const hints = advice ? [`Try: ${advice}`] : [];
   if (undoFleet)
     hints.push(`If the last release caused this: ${stadion} rollout undo ${undoFleet}${namespaceFlag(namespace)}`);
   if (found.kind === "GameServer" && found.hasLog)
     hints.push(`Full log: ${stadion} logs ${name}${namespaceFlag(namespace)}`);
-  return [`${kind} ${name}: ${oneLine(summary)}`, ...body, ...(hints.length > 0 ? ["", ...hints] : [])].join("\n");
+  if (found.kind === "Match") hints.push(oneLine(matchLogHint(found, stadion)));
+  return [`${kind} ${oneLine(name)}: ${oneLine(summary)}`, ...body, ...(hints.length > 0 ? ["", ...hints] : [])].join(
+    "\n",
+  );
 }
 
 const second = (time: string): string => oneLine(time).replace(/\.\d+/, "");
@@ -33,7 +42,7 @@ function factLines({ ending, labels: all = {}, endedAt }: ServerExplanation): st
   const { [FLEET_LABEL]: fleet, [GAMESERVERSET_LABEL]: _, ...others } = all;
   const { message, fleetName = fleet, revision, nodeName, labels = others, stateSeconds = {} } = ending ?? {};
   const times = Object.entries(stateSeconds).map(([state, seconds]) => `${state} ${formatDuration(seconds * 1000)}`);
-  const facts = {
+  return listFacts({
     Details: message,
     Fleet: fleetName && `${fleetName}${revision === undefined ? "" : `, revision ${revision}`}`,
     Node: nodeName,
@@ -42,7 +51,32 @@ function factLines({ ending, labels: all = {}, endedAt }: ServerExplanation): st
       .join(", "),
     Time: times.join(", "),
     Ended: endedAt && second(endedAt),
-  };
+  });
+}
+
+function matchLines(match: MatchExplanation): string[] {
+  const { gameServerName, run, fleet, startedAt, endedAt, ending, otherFailures } = match;
+  const seconds = Math.round((Date.parse(endedAt ?? "") - Date.parse(startedAt ?? "")) / 1000);
+  const others = otherFailures.slice(0, MAX_ROWS).map((each) => `${each.gameServerName} (${each.reason})`);
+  const facts = listFacts({
+    Details: ending?.message,
+    Server: `${gameServerName}${run ? `, run ${run}` : ""}`,
+    Fleet: fleet && `${fleet}${ending?.revision ? `, revision ${ending.revision}` : ""}`,
+    Region: match.region,
+    Node: match.nodeName,
+    Started: startedAt && second(startedAt),
+    Ended: endedAt && `${second(endedAt)}${seconds >= 0 ? `, after ${formatDuration(seconds * 1000)}` : ""}`,
+    Earlier: others.join(", "),
+  });
+  return [...facts, ...outputLines("Last output:", match.output)];
+}
+
+const matchLogHint = ({ matchId, fleet, namespace, logProblem }: MatchExplanation, stadion: string): string =>
+  logProblem
+    ? `No full log: ${logProblem}`
+    : `Full log: ${stadion} logs --match-id ${shellWord(matchId)}${fleet ? ` --fleet ${fleet}` : ""}${namespaceFlag(namespace)}`;
+
+function listFacts(facts: Readonly<Record<string, string | undefined>>): string[] {
   return Object.entries(facts).flatMap(([name, value]) =>
     value ? [`  ${`${name}:`.padEnd(9)}${oneLine(value)}`] : [],
   );

@@ -11,8 +11,8 @@ import { openLog } from "#operations/logs.ts";
 import type { Session } from "../session.ts";
 
 export const MAX_OUTPUT_LINES = 20;
-const MAX_OUTPUT_LENGTH = 4096;
-const LOG_TIMEOUT_MS = 5000;
+export const MAX_OUTPUT_LENGTH = 4096;
+export const LOG_TIMEOUT_MS = 5000;
 
 export interface Source {
   readonly client: Reader;
@@ -61,8 +61,7 @@ export const whatIsKept = ({ isLocal }: Source): string =>
     isLocal
       ? "The log of an ended server is kept for up to 7 days, for at most 500 matches that ended normally."
       : 'A server that ended normally leaves Events for about an hour, and a "GameServer ended" line with its labels in the controller\'s log.',
-    "A server that hosted several matches has only its latest labels.",
-    'With spec.reuse, a match that ended normally is not found here. "match get ID" shows how it ended.',
+    'To find a match, use "why --match-id ID" or "logs --match-id ID".',
   ].join("\n");
 
 export interface RecordedEnding {

@@ -1,7 +1,9 @@
 /** Client of the node agent's socket, used by the supervisor, the API server's `pods/log` and the CLI. */
+
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { type IncomingMessage, type RequestOptions, request } from "node:http";
+import type { LoggedMatch } from "#api/core/logged-match.ts";
 import { isJsonObject, parseJson } from "#api/meta/json.ts";
 import { type Status, StatusError, statusError } from "#api/meta/status.ts";
 import { socketAddress, socketToken, usesNamedPipes } from "#net/http/local-socket.ts";
@@ -17,6 +19,8 @@ export interface AgentClient {
   containers(): Promise<readonly ContainerInfo[]>;
   /** The deleted pods whose logs are kept, newest first. */
   endedPods(): Promise<readonly EndedPod[]>;
+  /** The matches whose logs are kept, running or ended. */
+  matches(): Promise<readonly LoggedMatch[]>;
   /** Rejects with `StatusError` if the log does not exist or, as ServiceUnavailable, if no agent is listening. */
   logs(query: PodLogQuery, signal?: AbortSignal): Promise<AsyncIterable<LogPiece>>;
   /**
@@ -78,6 +82,7 @@ export function createAgentClient(socketPath: string, { silenceMs = 5_000 } = {}
     },
     containers: async () => (await json("/containers")) as readonly ContainerInfo[],
     endedPods: async () => (await json("/ended")) as readonly EndedPod[],
+    matches: async () => (await json("/matches")) as readonly LoggedMatch[],
     logs: async (query, signal) => {
       const path = `/logs?${new URLSearchParams(parametersOf(query))}`;
       const response = await call("GET", path, { signal }).catch((error: unknown) => {

@@ -16,6 +16,7 @@ test("recreates a deleted socket with mode 0600", async () => {
     socketPath,
     identity: () => identity,
     containers: () => [],
+    matches: async () => [],
     endedPods: async () => [],
     openLog: () => Promise.reject(new Error("no log")),
     stop: () => {},

@@ -4,14 +4,17 @@
  *     GET  /healthz                  the `AgentIdentity`
  *     GET  /containers               every process container: pod, run, process id, log file
  *     GET  /ended                    every deleted pod whose logs are kept, newest first
+ *     GET  /matches                  every match whose log is kept, running or ended
  *     GET  /logs?namespace&pod&…     the log for a `PodLogQuery`, framed by `log-frames.ts`; errors are a Kubernetes `Status`
  *     POST /stop?keep=servers|none   responds, then shuts down gracefully; `keep=none&now=true` ends the grace periods
  */
+
 import { once } from "node:events";
 import { chmod, rm } from "node:fs/promises";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import type { LoggedMatch } from "#api/core/logged-match.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { badRequest, StatusError, statusError } from "#api/meta/status.ts";
 import { bearerCheck } from "#net/http/bearer-token.ts";
@@ -64,6 +67,7 @@ export interface AgentServerOptions {
   readonly identity: () => AgentIdentity;
   readonly containers: () => readonly ContainerInfo[];
   readonly endedPods: () => Promise<readonly EndedPod[]>;
+  readonly matches: () => Promise<readonly LoggedMatch[]>;
   readonly openLog: (query: PodLogQuery, signal: AbortSignal) => Promise<AsyncIterable<LogPiece>>;
   readonly stop: (keep: Keep, now: boolean) => void;
   readonly clock: Clock;
@@ -130,6 +134,8 @@ async function handle(request: IncomingMessage, response: ServerResponse, option
         return reply(response, 200, options.containers());
       case "GET /ended":
         return reply(response, 200, await options.endedPods());
+      case "GET /matches":
+        return reply(response, 200, await options.matches());
       case "GET /logs":
         return await sendLog(response, logQuery(url.searchParams), options);
       case "POST /stop": {
@@ -187,6 +193,7 @@ function logQuery(query: URLSearchParams): PodLogQuery {
     container: query.get("container") ?? undefined,
     previous: flag("previous"),
     ended: flag("ended"),
+    matchUid: query.get("matchUid") ?? undefined,
     follow: flag("follow"),
     timestamps: flag("timestamps"),
     tailLines: number("tailLines"),

@@ -25,7 +25,8 @@ import { createHandlerRuntime } from "./handler-runtime.ts";
 import type { ImageResolver } from "./image-resolver.ts";
 import { EndedLogs } from "./logs/ended-logs.ts";
 import { LogRotator } from "./logs/log-rotator.ts";
-import { openPodLog } from "./logs/pod-log.ts";
+import { MatchLogs, type WatchMatches } from "./logs/match-logs.ts";
+import { openMatchLog, openPodLog } from "./logs/pod-log.ts";
 import { createNodeRegistration, machineInfo, machineLabels } from "./node-registration.ts";
 import { containersOf } from "./pod/decide-pod.ts";
 import { killTimeOf } from "./pod/decide-restart.ts";
@@ -67,6 +68,7 @@ export interface NodeAgentOptions {
   readonly environmentFor?: (pod: Pod, container: Container) => Promise<Environment> | Environment;
   /** Looks up a pod's game server, whose ending decides how long the logs are kept. */
   readonly describeServer?: DescribeServer;
+  readonly watchMatches?: WatchMatches;
   /** Pods are not managed until this resolves, for example once caches have synced. Default: no wait. */
   readonly prepared?: () => Promise<unknown>;
   /** Called when a stop request arrives on the socket. Must abort the signal passed to `run`. */
@@ -119,10 +121,12 @@ class ProcessNodeAgent implements NodeAgent {
         log.error({ file, error }, "Skipping corrupt pod state"),
       );
       const endedLogs = new EndedLogs({ path: join(folder.path, "ended"), folder, clock, log });
+      const endedMatches = new EndedLogs({ path: join(folder.path, "matches"), folder, clock, log });
       try {
-        await this.#runAll(folder, endedLogs, signal);
+        await this.#runAll(folder, endedLogs, endedMatches, signal);
       } finally {
         await endedLogs.close();
+        await endedMatches.close();
         await folder.close();
       }
     } catch (error) {
@@ -131,21 +135,29 @@ class ProcessNodeAgent implements NodeAgent {
     }
   }
 
-  async #runAll(folder: StateFolder, endedLogs: EndedLogs, signal: AbortSignal): Promise<void> {
+  async #runAll(
+    folder: StateFolder,
+    endedLogs: EndedLogs,
+    endedMatches: EndedLogs,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { client, clock, log, socketPath, onStop, version, build } = this.#options;
     const { settings = [], maxLogBytes = DEFAULT_LOG_BYTES } = this.#options;
     const recovered = new Map<string, HostProcess>();
     const recorder = createEventRecorder(client, { component: "kubelet", clock, log });
-    const store = new LogKeepingStore(folder, endedLogs, this.#options.describeServer);
+    const matchLogs = new MatchLogs({ folder, kept: endedMatches, clock, log });
+    const store = new LogKeepingStore(folder, endedLogs, this.#options.describeServer, matchLogs);
     const workers = this.#workers(folder, store, recovered, createPodEvents(recorder));
     const containers = () => describeContainers(workers, folder);
     const files = () => containers().flatMap(({ state, logFile }) => (state === "running" ? [logFile] : []));
     const keeper = new LogRotator({ files, maxBytes: maxLogBytes, clock, log });
+    const logSources = { workers, folder, endedLogs, matchLogs, keeper, clock, recovered: () => this.#isReady };
     const startedAt = timeText(clock.now());
     const server = createAgentServer({
       socketPath,
       containers,
       endedPods: () => endedLogs.list(),
+      matches: () => matchLogs.list(),
       identity: () => ({
         node: this.#node.nodeName,
         pid: process.pid,
@@ -156,8 +168,7 @@ class ProcessNodeAgent implements NodeAgent {
         ready: this.#isReady && this.#hears,
         ...(this.#isStoppingPods && { stopping: true }),
       }),
-      openLog: (query, gone) =>
-        openPodLog(query, { workers, folder, endedLogs, keeper, clock, recovered: () => this.#isReady }, gone),
+      openLog: (query, gone) => (query.matchUid ? openMatchLog : openPodLog)(query, logSources, gone),
       stop: (keep, now) => {
         if (!this.#isStoppingPods) this.#keep = keep;
         if (now) workers.endGracePeriods();
@@ -165,8 +176,11 @@ class ProcessNodeAgent implements NodeAgent {
       },
       clock,
     });
-    const pods: Runnable = { name: "pods", run: (own) => this.#runPods(workers, folder, store, recovered, own) };
-    await runGroups([[server], [recorder, keeper, endedLogs, this.#registration()], [pods]], signal, log);
+    const pods: Runnable = {
+      name: "pods",
+      run: (own) => this.#runPods(workers, folder, store, matchLogs, recovered, own),
+    };
+    await runGroups([[server], [recorder, keeper, endedLogs, endedMatches, this.#registration()], [pods]], signal, log);
   }
 
   #workers(
@@ -226,6 +240,7 @@ class ProcessNodeAgent implements NodeAgent {
     workers: PodWorkers,
     folder: StateFolder,
     store: LogKeepingStore,
+    matchLogs: MatchLogs,
     recovered: Map<string, HostProcess>,
     signal: AbortSignal,
   ): Promise<void> {
@@ -242,6 +257,7 @@ class ProcessNodeAgent implements NodeAgent {
     await Promise.race([prepared?.(), aborted(signal)]);
     for (const [runFile, process] of await host.recover(folder.path)) recovered.set(runFile, process);
     await store.refresh().catch((error: unknown) => log.warn({ error }, "Failed to save pod state"));
+    const unwatch = this.#options.watchMatches?.((version) => matchLogs.observeServer(version));
     if (!signal.aborted) workers.follow(informer);
     const forget = images.onChange?.(() => workers.retryImages());
     const synced = informer.ready().then(async () => {
@@ -260,6 +276,7 @@ class ProcessNodeAgent implements NodeAgent {
         log.warn({ error }, "Failed to write the stop report"),
       );
     await workers.detach();
+    unwatch?.();
     if (this.#isStoppingPods) await folder.removeSharedFolders();
   }
 

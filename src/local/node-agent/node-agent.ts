@@ -30,6 +30,7 @@ import type { Installation } from "../installation.ts";
 import { readNodeName, saveNodeName } from "../node-name.ts";
 import { followDevelopmentServers } from "./development-servers.ts";
 import { clusterImages } from "./image-resolver.ts";
+import { matchFacts } from "./match-facts.ts";
 import { gameServerPortEnvironment } from "./port-environment.ts";
 import { withRequestedPorts } from "./requested-sdk-ports.ts";
 import { serverFacts } from "./server-facts.ts";
@@ -134,6 +135,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
     baseEnvironment: Object.fromEntries(INHERITED.flatMap((name) => (env[name] ? [[name, env[name]]] : []))),
     environmentFor: gameServerPortEnvironment(gameServers.lister, client),
     describeServer: serverFacts(gameServers),
+    watchMatches: matchFacts(gameServers, clock),
     prepared: () => Promise.all([gameServers.ready(), images.runnable.ready()]),
     onStop: () => stop.abort(),
   });

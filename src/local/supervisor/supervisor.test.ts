@@ -88,6 +88,7 @@ function supervise(controlPlane: string, options: Partial<SupervisorOptions> = {
         return agent.identity;
       },
       containers: async () => [],
+      matches: async () => [],
       endedPods: async () => [],
       stop: async (keep) => {
         record(`agent told to stop, keeping ${keep}`);

@@ -16,6 +16,8 @@ export interface PodLogRequest {
   readonly previous: boolean;
   /** The pod is deleted: read its kept log. */
   readonly ended?: boolean;
+  /** Selects the log of this match, in place of a pod's. */
+  readonly matchUid?: string;
   readonly sinceSeconds?: number;
   /** Each line begins with the time it was written. */
   readonly timestamps: boolean;
@@ -55,7 +57,8 @@ export async function endedPodLog(
   signal: AbortSignal,
 ): Promise<BytesResponse> {
   const container = query.get("container") || undefined;
-  const body = await logs.open({ ...pod, container, ...selectionOf(query), ended: true, signal });
+  const matchUid = query.get("matchUid") || undefined;
+  const body = await logs.open({ ...pod, container, matchUid, ...selectionOf(query), ended: true, signal });
   return { type: "bytes", status: 200, contentType: "text/plain", body };
 }
 

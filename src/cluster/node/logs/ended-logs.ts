@@ -1,14 +1,16 @@
 /**
- * Keeps the logs of deleted pods, within limits of size, count and age.
+ * Keeps the logs of deleted pods or of ended matches, within limits of size, count and age.
  *
  *     <folder>/index                            one `EndedPod` for each pod (`StateJournal`)
  *     <folder>/<uid>@<container>.<run>.log      the end of a run's output
  *
  * Each kind of ending has its own budget, so a crash loop at startup cannot displace the log of a match.
  */
+
 import { mkdir, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { failedStop } from "#api/core/container-exit.ts";
+import type { LoggedMatch } from "#api/core/logged-match.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -17,6 +19,7 @@ import { logFileOf } from "../process/process-host.ts";
 import type { PodRecord, StateFolder } from "../state/state-folder.ts";
 import { StateJournal } from "../state/state-journal.ts";
 import { lastBytes } from "./container-log.ts";
+import type { LogPlace } from "./log-parts.ts";
 
 export type EndingKind = "failedMatch" | "match" | "failed" | "other";
 
@@ -31,6 +34,9 @@ export interface EndedPod {
   readonly reason?: string;
   /** The container to read when a request names none. */
   readonly container?: string;
+  /** Set if only this match's part of the log is kept, which ends at `logEnd`. `uid` then names the copy. */
+  readonly match?: LoggedMatch;
+  readonly logEnd?: LogPlace;
   readonly kind: EndingKind;
   /** Milliseconds since the epoch. */
   readonly endedAt: number;
@@ -111,12 +117,34 @@ export class EndedLogs implements Runnable {
     return this.#enqueue(async (index) => {
       if (index.get(record.uid)) return;
       const pod = await this.#copy(record);
-      if (!pod) return;
-      this.#add(pod);
-      // Prune first, to make room for the index on a full disk.
-      await this.#prune(index);
-      if (this.#usage[pod.kind].pods.has(pod.uid)) await index.set(pod.uid, pod as unknown as JsonObject);
+      if (pod) await this.#enter(pod, index);
     });
+  }
+
+  /** Keeps a part of one log. Never rejects. */
+  keepText(
+    facts: Omit<EndedPod, "endedAt" | "runs">,
+    source: { container: string; run: number },
+    text: Buffer,
+  ): Promise<void> {
+    return this.#enqueue(async (index) => {
+      const file = this.fileOf(facts.uid, source.container, source.run);
+      await writeFile(file, text, { mode: 0o600 }).catch(async (error: unknown) => {
+        await rm(file, { force: true });
+        throw error;
+      });
+      await this.#enter(
+        { ...facts, endedAt: this.#options.clock.now(), runs: [{ ...source, bytes: text.length }] },
+        index,
+      );
+    });
+  }
+
+  async #enter(pod: EndedPod, index: StateJournal): Promise<void> {
+    this.#add(pod);
+    // Prune first, to make room for the index on a full disk.
+    await this.#prune(index);
+    if (this.#usage[pod.kind].pods.has(pod.uid)) await index.set(pod.uid, pod as unknown as JsonObject);
   }
 
   /** Newest first. Includes every pod that was passed to `keep` before the call. */
@@ -180,7 +208,8 @@ export class EndedLogs implements Runnable {
     const runs: EndedPod["runs"][number][] = [];
     try {
       for (const { container, run } of sources) {
-        const text = await readEnd(this.#sourceOf(uid, container, run), this.#limits.maxPodBytes / sources.length);
+        const maxBytes = Math.floor(this.#limits.maxPodBytes / sources.length);
+        const text = withOmission(await lastBytes(this.#sourceOf(uid, container, run), maxBytes));
         await writeFile(this.fileOf(uid, container, run), text, { mode: 0o600 });
         runs.push({ container, run, bytes: text.length });
       }
@@ -238,11 +267,10 @@ function kindOf({ server, containers, stoppingSince, nodeStopped }: PodRecord): 
   return failed && !nodeStopped ? "failed" : "other";
 }
 
-const OMISSION = Buffer.from("(earlier output was not kept)\n");
+export const OMISSION: Buffer = Buffer.from("(earlier output was not kept)\n");
 
-/** At most `maxBytes` from the end of a log. If that is not all of it, the first line says so. */
-async function readEnd(file: string, maxBytes: number): Promise<Buffer> {
-  const { bytes, isCut } = await lastBytes(file, Math.floor(maxBytes));
+/** If the bytes are only the end of a log, a line that says so replaces the first of them. */
+export function withOmission({ bytes, isCut }: { readonly bytes: Buffer; readonly isCut: boolean }): Buffer {
   if (!isCut) return bytes;
   const rest = bytes.subarray(OMISSION.length);
   return Buffer.concat([OMISSION, rest.subarray(rest.subarray(0, -1).indexOf("\n") + 1)]);

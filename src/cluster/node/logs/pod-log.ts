@@ -1,4 +1,5 @@
 /** Serves container log requests: selects the run, the range and when to stop. */
+
 import { existsSync } from "node:fs";
 import { access } from "node:fs/promises";
 import { awaitsLaunch, isSupervised } from "#api/core/supervision.ts";
@@ -14,6 +15,8 @@ import type { LogPiece } from "./log-frames.ts";
 import type { LogPlace } from "./log-parts.ts";
 import { FOLLOW_MS, type LogChunk, type LogSelection, readLog, stampLines } from "./log-reader.ts";
 import type { LogRotator } from "./log-rotator.ts";
+import { readMatchLog } from "./match-log-reader.ts";
+import type { MatchLogs } from "./match-logs.ts";
 
 const NEWLINE = 10;
 
@@ -25,6 +28,8 @@ export interface PodLogQuery {
   readonly previous?: boolean;
   /** The pod is deleted: read its kept log. */
   readonly ended?: boolean;
+  /** Selects the log of this match, in place of a pod's. */
+  readonly matchUid?: string;
   readonly tailLines?: number;
   /** Streams new output until the container exits. */
   readonly follow?: boolean;
@@ -55,7 +60,7 @@ export async function openPodLog(
   { workers, folder, endedLogs, keeper, clock, recovered }: PodLogSources,
   signal: AbortSignal,
 ): Promise<AsyncIterable<LogPiece>> {
-  if (!recovered()) throw statusError("ServiceUnavailable", "the node agent is still starting");
+  if (!recovered()) throw stillStarting();
   const worker = workers.find(query.namespace, query.pod);
   if (query.ended) {
     const kept = (await endedLogs.list()).find(
@@ -102,6 +107,19 @@ export async function openPodLog(
     }
   })();
 }
+
+/** For a query with `matchUid`. Its lines have no times. */
+export async function openMatchLog(
+  { matchUid = "", from, tailLines, limitBytes, follow }: PodLogQuery,
+  { matchLogs, clock, recovered }: Pick<PodLogSources, "clock" | "recovered"> & { readonly matchLogs: MatchLogs },
+  signal: AbortSignal,
+): Promise<AsyncIterable<LogPiece>> {
+  if (!recovered()) throw stillStarting();
+  const selection = { tailLines, limitBytes, from: from === undefined ? undefined : resumptionOf(from).place };
+  return piecesOf(await readMatchLog(matchLogs, matchUid, selection, follow ? { clock, signal } : undefined), 0, true);
+}
+
+const stillStarting = (): Error => statusError("ServiceUnavailable", "the node agent is still starting");
 
 /** The time of each line is not kept, so every line counts as written when the pod was deleted. */
 async function openEndedLog(

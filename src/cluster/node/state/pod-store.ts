@@ -1,6 +1,8 @@
 /** The store that pod workers use: the state folder, plus what it takes to keep a pod's logs after its removal. */
+
 import { isDeepStrictEqual } from "node:util";
 import type { EndedLogs } from "../logs/ended-logs.ts";
+import type { MatchLogs } from "../logs/match-logs.ts";
 import type { PodRecord, PodStore, ServerFacts } from "./state-folder.ts";
 
 /** Undefined if the pod has no game server, or no longer has one. */
@@ -11,8 +13,15 @@ export class LogKeepingStore implements PodStore {
   readonly #store: PodStore;
   readonly #logs: Pick<EndedLogs, "keep">;
   readonly #describe: DescribeServer;
+  readonly #matches: MatchLogs | undefined;
 
-  constructor(store: PodStore, logs: Pick<EndedLogs, "keep">, describe: DescribeServer = () => undefined) {
+  constructor(
+    store: PodStore,
+    logs: Pick<EndedLogs, "keep">,
+    describe: DescribeServer = () => undefined,
+    matches?: MatchLogs,
+  ) {
+    this.#matches = matches;
     this.#store = store;
     this.#logs = logs;
     this.#describe = describe;
@@ -27,12 +36,15 @@ export class LogKeepingStore implements PodStore {
   }
 
   async save(record: PodRecord): Promise<void> {
-    await this.#store.save(this.#described(record, (await this.load(record.uid))?.server));
+    const described = this.#described(record, (await this.load(record.uid))?.server);
+    this.#matches?.observePod(described);
+    await this.#store.save(described);
   }
 
   async remove(uid: string): Promise<void> {
     const record = await this.load(uid);
     if (record) await this.#logs.keep(this.#described(record, record.server));
+    if (record) await this.#matches?.removePod(record);
     await this.#store.remove(uid);
   }
 
@@ -41,6 +53,7 @@ export class LogKeepingStore implements PodStore {
     const refreshOne = async (uid: string): Promise<void> => {
       const record = await this.load(uid);
       const current = record && this.#described(record, record.server);
+      if (current) this.#matches?.observePod(current);
       if (current && !isDeepStrictEqual(current.server, record.server)) await this.#store.save(current);
     };
     await Promise.all((await this.list()).map(refreshOne));

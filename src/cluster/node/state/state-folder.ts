@@ -15,6 +15,7 @@
  *     <folder>/pods/<uid>@shared                   link to TMPDIR, and to the other folders of a pod that runs as another user
  *     <folder>/failed-stops.json                   what the last stop of all pods reported (`shutdown.ts`)
  *     <folder>/ended/                              logs of deleted pods (`EndedLogs`)
+ *     <folder>/matches/                            logs of ended matches (`MatchLogs`)
  *
  * Any other entry in `pods`, such as the `spare@<number>` folders of version 0.1.0, is listed as a pod that no longer exists, and removed.
  */

@@ -44,6 +44,7 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
   const exited = Date.parse(gameExit(server, pod)?.finishedAt ?? "");
   const endedAt = now - exited > 5000 && exited > 0 ? exited : now;
   const matchSeconds = inMatch && started ? { allocated: Math.max(0, Math.round((endedAt - started) / 1000)) } : {};
+  const { id, isFirstOfRun, sharesOutput } = readMatch(server);
   const parameters = suspectedParameters(server).map(([parameter]) => parameter);
   return {
     ...(parameters.length > 0 && { parameters }),
@@ -58,6 +59,7 @@ export function describeEnding(snapshot: EndingSnapshot): Ending {
     reason,
     message: isFailure(reason) ? endingMessage(server, pod) : caller && `Ended by ${caller}`,
     inMatch,
+    ...(inMatch && id && isFirstOfRun && !sharesOutput && { onlyMatch: true }),
     lastState: before?.status?.state,
     createdAt: creationTimestamp ?? undefined,
     matchStartedAt: inMatch && started ? new Date(started).toISOString() : undefined,

@@ -1,0 +1,25 @@
+/** What the local node agent knows of a match whose log it keeps. */
+
+/** Times are in milliseconds since the epoch. */
+export interface LoggedMatch {
+  readonly namespace: string;
+  readonly gameServerName: string;
+  readonly fleet: string;
+  readonly matchUid: string;
+  /** The latest ID, and the label values of all. */
+  readonly matchId: string;
+  readonly matchLabels: readonly string[];
+  /** Absent without `spec.reuse`. */
+  readonly run?: number | undefined;
+  /** Its output is mixed with that of other matches, and is not kept. */
+  readonly sharesOutput: boolean;
+  readonly startedAt?: number | undefined;
+  readonly end?: MatchEnd | undefined;
+}
+
+export interface MatchEnd {
+  readonly time: number;
+  readonly reason: string;
+  readonly endedBy?: string | undefined;
+  readonly failed: boolean;
+}

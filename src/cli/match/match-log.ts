@@ -1,0 +1,80 @@
+/** The output of one match, on either kind of cluster. */
+import { oneLine } from "#api/meta/printable.ts";
+import { isNotFound, StatusError } from "#api/meta/status.ts";
+import type { Connection } from "#local/connection.ts";
+import { StadionError } from "#operations/errors.ts";
+import { namespaceFlag } from "#operations/hints.ts";
+import { openLog } from "#operations/logs.ts";
+import { printLine, splitLines } from "../logs/print-lines.ts";
+import type { Session } from "../session.ts";
+import { sourceOf } from "../why/source.ts";
+import { type FoundMatch, findMatch, type MatchOptions } from "./find-match.ts";
+import { lastOf, type MatchLogOptions, NoMatchLog, podMatchLog } from "./pod-match-log.ts";
+
+/** Yields lines without their line breaks. Throws `NoMatchLog`. */
+export function matchLog(
+  session: Session,
+  connection: Connection,
+  match: FoundMatch,
+  options: MatchLogOptions,
+  signal: AbortSignal = session.signal,
+): AsyncIterable<Buffer> {
+  const { client, transport } = connection;
+  const { warn } = sourceOf(session, connection);
+  if (session.kubernetes) return podMatchLog({ client, transport, warn, signal }, match, options);
+  const { namespace, matchUid } = match;
+  // An earlier release ignores `matchUid`, so the request must not name a Pod.
+  const request = { ...options, namespace, name: "-", matchUid, includeEnded: true, signal };
+  return (async function* () {
+    yield* splitLines(await openLog(transport, request).catch(explainRefusal));
+    const matches = options.follow ? await session.agent.matches().catch(() => []) : [];
+    if (matches.some((each) => each.matchUid === matchUid && each.sharesOutput)) throw new NoMatchLog("shared");
+  })();
+}
+
+function explainRefusal(error: unknown): never {
+  if (error instanceof StatusError && error.status.reason === "BadRequest") throw new NoMatchLog("shared");
+  throw isNotFound(error) ? new NoMatchLog("gone", "its log was not kept") : error;
+}
+
+/** The cause, and where else to look. */
+export function describeMissingLog(
+  { commandPrefix }: Session,
+  match: FoundMatch,
+  { code, message }: NoMatchLog,
+): string {
+  const { gameServerName, namespace, region, ending } = match;
+  const server = oneLine(gameServerName) + namespaceFlag(namespace);
+  if (code === "shared" || code === "unknown")
+    return `${message}. For the whole server, run "${commandPrefix} logs ${server}"`;
+  if (ending) return `${message}. For the server's record, run "${commandPrefix} why ${server}"`;
+  if (code === "gone" && region)
+    return `this cluster has no log of its server ${oneLine(gameServerName)}, of region ${oneLine(region)}`;
+  return `${message}. It ran on game server ${oneLine(gameServerName)}`;
+}
+
+/** `logs --match-id`. */
+export async function printMatchLog(
+  session: Session,
+  connection: Connection,
+  options: MatchOptions & MatchLogOptions,
+): Promise<void> {
+  const { terminal } = session;
+  const match = await findMatch(session, connection, options);
+  let hasPrinted = false;
+  try {
+    for await (const line of matchLog(session, connection, match, options)) {
+      printLine(line, terminal);
+      hasPrinted = true;
+    }
+  } catch (error) {
+    if (session.signal.aborted) return;
+    if (!(error instanceof NoMatchLog)) throw error;
+    const subject = `${hasPrinted ? "the rest of " : ""}the log of match ${oneLine(match.matchId)}`;
+    const output = !hasPrinted && match.ending?.output;
+    if (!output)
+      throw new StadionError("Refused", `cannot print ${subject}: ${describeMissingLog(session, match, error)}`);
+    terminal.err(`Cannot print ${subject}: ${error.message}. Its record has these last lines.`);
+    for (const line of lastOf(output.trimEnd().split("\n"), options.tail)) printLine(Buffer.from(line), terminal);
+  }
+}

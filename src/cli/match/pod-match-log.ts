@@ -1,0 +1,167 @@
+/** Cuts one match out of a Pod's log. Lines are read first and judged afterwards, because the next match can begin at any time. */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { Pod } from "#api/core/pod.ts";
+import { PODS } from "#api/core/resources.ts";
+import { runLine } from "#api/core/supervision.ts";
+import { controllerOf } from "#api/meta/object.ts";
+import { unlessNotFound } from "#api/meta/status.ts";
+import { hasEnded } from "#rules/endings/classify.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
+import { isBetweenMatches, readMatch } from "#rules/match/read.ts";
+import { allocationIdOf } from "#rules/match/write-ids.ts";
+import { systemClock } from "#runtime/clock.ts";
+import { decideLatestRange, decideRange, isLatestMatch, type LogRange, type NoRange } from "./decide-log-range.ts";
+import { type FoundMatch, serverOf } from "./find-match.ts";
+import { gameLines, type PodSource, readBoundaries, type TimedLine } from "./pod-lines.ts";
+
+const CHECK_MS = 500;
+/** The SDK server can lag behind the API. */
+const ATTEMPTS = 3;
+/** A game that has printed nothing for this long after its start has more likely lost its first lines. */
+const FIRST_LINE_MS = 10_000;
+
+const CAUSES = {
+  gone: "Kubernetes has deleted the log with its Pod",
+  rotated: "the Pod's log no longer has its lines",
+  shared: "its output is mixed with that of other matches",
+  unknown: "the SDK server's log does not show which lines are its own",
+} as const;
+
+export class NoMatchLog extends Error {
+  override readonly name = "NoMatchLog";
+  readonly code: keyof typeof CAUSES;
+
+  constructor(code: NoMatchLog["code"], message: string = CAUSES[code]) {
+    super(message);
+    this.code = code;
+  }
+}
+
+export interface MatchLogOptions {
+  readonly follow?: boolean;
+  readonly tail?: number;
+}
+
+export const lastOf = <T>(lines: readonly T[], count: number = lines.length): T[] =>
+  lines.slice(Math.max(0, lines.length - count));
+
+/** Yields lines without their line breaks. Throws `NoMatchLog`, possibly after some lines. */
+export async function* podMatchLog(
+  source: PodSource,
+  match: FoundMatch,
+  options: MatchLogOptions,
+): AsyncGenerator<Buffer> {
+  const server = await serverOf(source.client, match);
+  const pod = server && (await unlessNotFound(source.client.get(PODS, match.namespace, match.gameServerName)));
+  if (!pod || controllerOf(pod)?.uid !== server.metadata.uid) throw new NoMatchLog("gone");
+  const lines = await unlessNotFound(Array.fromAsync(gameLines(source, pod, server)));
+  if (!lines) throw new NoMatchLog("gone");
+  const finder = new RangeFinder(source, match, pod, server);
+  const range = await finder.after(lines);
+  const own = within(range, lines);
+  const oldest = lines[0]?.time ?? Number.POSITIVE_INFINITY;
+  if (range.isOver && oldest >= (range.until ?? Number.POSITIVE_INFINITY)) throw new NoMatchLog("rotated");
+  const start =
+    range.since || Date.parse(pod.status?.containerStatuses?.[0]?.state?.running?.startedAt ?? "") + FIRST_LINE_MS;
+  if (oldest > start && own.length < (options.tail ?? Number.POSITIVE_INFINITY))
+    source.warn("the Pod's log does not reach back to the start of the match, so its first lines may be missing");
+  yield* lastOf(own, options.tail);
+  if (!options.follow || range.isOver) return;
+  const newest = lines.reduce((latest, { time }) => Math.max(latest, time), 0);
+  const stop = new AbortController();
+  const signal = AbortSignal.any([source.signal, stop.signal]);
+  const sinceTime = new Date(newest).toISOString().replace(/\.\d+/, "");
+  try {
+    yield* follow(gameLines(source, pod, server, { follow: true, sinceTime, signal }), newest, finder, signal);
+  } finally {
+    stop.abort();
+  }
+}
+
+async function* follow(
+  stream: AsyncIterable<TimedLine>,
+  after: number,
+  finder: RangeFinder,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer> {
+  const waiting: TimedLine[] = [];
+  let isClosed = false;
+  const reading = (async () => {
+    for await (const line of stream) if (line.time > after) waiting.push(line);
+  })().finally(() => {
+    isClosed = true;
+  });
+  reading.catch(() => {});
+  for (let wasOver = false; ; ) {
+    await systemClock.sleep(CHECK_MS, signal);
+    const [lines, isLast] = [waiting.splice(0), isClosed];
+    const range = await finder.after(lines);
+    const own = within(range, lines);
+    yield* own;
+    if (isLast) return await reading;
+    // The stream can lag behind the end.
+    if (wasOver && own.length === 0) return;
+    wasOver = range.isOver;
+  }
+}
+
+const within = ({ since, until = Number.POSITIVE_INFINITY }: LogRange, lines: readonly TimedLine[]): Buffer[] =>
+  lines.filter(({ time }) => time >= since && time < until).map(({ text }) => text);
+
+const announces =
+  (run: number) =>
+  ({ text }: TimedLine): boolean =>
+    text.toString().trimEnd().endsWith(runLine(run));
+
+class RangeFinder {
+  readonly #source: PodSource;
+  readonly #match: FoundMatch;
+  readonly #pod: Pod;
+  #server: GameServer;
+  /** It was right for `#server`. */
+  #range: LogRange | undefined;
+
+  constructor(source: PodSource, match: FoundMatch, pod: Pod, server: GameServer) {
+    this.#source = source;
+    this.#match = match;
+    this.#pod = pod;
+    this.#server = server;
+  }
+
+  /** The range that holds for every line that has been read so far. `lines` are the new ones. */
+  async after(lines: readonly TimedLine[]): Promise<LogRange> {
+    for (let attempt = 1; this.#range?.until === undefined; attempt++) {
+      // A server that has ended gets no other match.
+      const server = hasEnded(this.#server) ? this.#server : await serverOf(this.#source.client, this.#match);
+      if (!server && this.#range && lines.length === 0) return { ...this.#range, isOver: true };
+      if (!server) throw new NoMatchLog("gone");
+      const range = await this.#find(server, lines);
+      if (typeof range === "object") {
+        [this.#server, this.#range] = [server, range];
+        return range;
+      }
+      if (range === "shared" || attempt === ATTEMPTS) throw new NoMatchLog(range);
+      await systemClock.sleep(CHECK_MS, this.#source.signal);
+    }
+    return this.#range;
+  }
+
+  async #find(server: GameServer, lines: readonly TimedLine[]): Promise<LogRange | NoRange> {
+    const { matchUid } = this.#match;
+    const known = this.#range;
+    const isLatest = isLatestMatch(server, matchUid);
+    if (isLatest && readMatch(server).sharesOutput) return "shared";
+    if (isLatest && known) return known;
+    const range = decideRange(await readBoundaries(this.#source, this.#pod, server.metadata.uid ?? ""), matchUid);
+    if (range === "shared") return range;
+    if (range !== "unknown") {
+      const isRestarting = runOf(server) === range.run + 1 && !readMatch(server).isOfThisRun;
+      if (range.until !== undefined || isLatest || isRestarting) return range;
+    }
+    if (!known) return decideLatestRange(server, matchUid, lines.findLast(announces(runOf(server)))?.time);
+    if (allocationIdOf(server.metadata.annotations) !== allocationIdOf(this.#server.metadata.annotations))
+      return "unknown";
+    const until = lines.find(announces(known.run + 1))?.time;
+    return { ...known, until, isOver: until !== undefined || isBetweenMatches(server) };
+  }
+}

@@ -1,0 +1,26 @@
+/** What tools remember of a match once its server has moved on. */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { LoggedMatch, MatchEnd } from "#api/core/logged-match.ts";
+import { isFailure } from "#api/endings/end-reason.ts";
+import { runOf } from "../gameserver/reuse.ts";
+import { endOf, goesOn, namesOf } from "./decide-match.ts";
+import { readMatch } from "./read.ts";
+
+export function describeMatch(server: GameServer): LoggedMatch {
+  const { namespace, gameServerName, fleet, matchId, matchLabels, matchUids } = namesOf(server);
+  const { sharesOutput, startedAt } = readMatch(server);
+  const [matchUid = "", run] = [matchUids[0], server.spec.reuse && runOf(server)];
+  return { namespace, gameServerName, fleet, matchUid, matchId, matchLabels, run, sharesOutput, startedAt };
+}
+
+/** Undefined if the match of `server` goes on in its `later` version. */
+export function matchEnd(server: GameServer, later: GameServer | undefined, time: number): MatchEnd | undefined {
+  const match = { names: namesOf(server), server };
+  if (goesOn(match, later)) return undefined;
+  const { reason, endedBy } = endOf(match, later);
+  const failed = reason === "Unhealthy" || (reason !== "Unknown" && reason !== "Replaced" && isFailure(reason));
+  return { time, reason, endedBy, failed };
+}
+
+/** A match UID starts with the UID of its server. */
+export const serverUidOf = (matchUid: string): string => matchUid.split("/", 1)[0] ?? "";
