@@ -1,9 +1,12 @@
 /** Every write that the dashboard can make. */
+
 import { isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { RESPONSE_TIMEOUT_MS } from "#api/allocation/limits.ts";
 import { type JsonObject, stringifyJson } from "#api/meta/json.ts";
 import { badRequest, statusError } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
+import { callMatches } from "#operations/match-calls.ts";
 import { allocate } from "./allocations.ts";
 import type { Backend } from "./options.ts";
 import { abort, pause, promote, rollBack } from "./rollouts.ts";
@@ -15,6 +18,7 @@ type Action = (backend: Backend, body: JsonObject) => Promise<unknown>;
 
 export const ACTIONS: ReadonlyMap<string, Action> = new Map<string, Action>([
   ["POST /api/allocate", allocate],
+  ["POST /api/end-match", endMatch],
   ["POST /api/scale", scale],
   ["POST /api/delete-server", deleteServer],
   ["POST /api/delete-fleet", deleteFleet],
@@ -34,6 +38,19 @@ async function scale({ transport }: Backend, { namespace, name, replicas = null 
     contentType: "application/merge-patch+json",
     body: { spec: { replicas } },
   });
+}
+
+/** The match UID keeps a late request from ending the server's next match. */
+async function endMatch({ transport }: Backend, { namespace, name, matchUid = null }: JsonObject): Promise<void> {
+  if (typeof matchUid !== "string" || !matchUid)
+    throw badRequest(`matchUid must be the UID of a match, found ${stringifyJson(matchUid)}`);
+  const request = {
+    namespace: requireName("namespace", namespace),
+    gameServerName: requireName("name", name),
+    matchUid,
+  };
+  const { result } = await callMatches(transport, "endMatch", request, AbortSignal.timeout(RESPONSE_TIMEOUT_MS));
+  if (result !== "Ended") throw statusError("Conflict", "The match has already ended.");
 }
 
 async function deleteServer({ client }: Backend, body: JsonObject): Promise<void> {

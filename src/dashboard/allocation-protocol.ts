@@ -26,5 +26,9 @@ export interface DryRun {
 export interface Allocation {
   readonly state: string;
   readonly name: string;
+  /** The match ID or key already had this server. */
+  readonly replayed?: boolean;
+  /** Why there is no server, unless none matched. */
+  readonly refusal?: string;
   readonly addresses: ServerRow["addresses"];
 }

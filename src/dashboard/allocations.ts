@@ -67,7 +67,16 @@ export async function allocate({ transport }: Backend, body: JsonObject): Promis
     timeoutMs: RESPONSE_TIMEOUT_MS,
   });
   const { status } = GAMESERVERALLOCATIONS.decode(response as JsonObject);
-  return { state: status?.state ?? "UnAllocated", name: status?.gameServerName ?? "", addresses: addressesOf(status) };
+  // The address may have another match by now.
+  if (status?.ended)
+    return { state: "UnAllocated", name: "", addresses: [], refusal: "this match has ended, so use another ID" };
+  return {
+    replayed: status?.replayed,
+    refusal: status?.errorInfo?.metadata?.message,
+    state: status?.state ?? "UnAllocated",
+    name: status?.gameServerName ?? "",
+    addresses: addressesOf(status),
+  };
 }
 
 /** The request as the allocator's REST API spells it. */

@@ -28,6 +28,7 @@ import { disruptionTarget } from "#rules/endings/classify.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { silentLogger } from "#runtime/logger.ts";
+import { EndedMatches } from "./ended-matches.ts";
 import { History, SAMPLE_MS } from "./history.ts";
 import { Lifecycles } from "./lifecycles.ts";
 import { drainOf } from "./server-drain.ts";
@@ -49,6 +50,7 @@ export class ClusterCache {
   readonly policies: Source<GameServerAllocationPolicy>;
   readonly healthReports: Source<ClusterHealthReport>;
   readonly lifecycles: Lifecycles;
+  readonly endedMatches: EndedMatches = new EndedMatches();
   readonly history: History = new History();
   /** Resolves when there is something to show, which may be an error. */
   readonly settled: Promise<void>;
@@ -206,6 +208,10 @@ export class ClusterCache {
       this.#warnings.lister.byIndex("uid", refOf(server).uid).forEach(onWarning);
     };
     servers.informer.addHandler({ add: onServer, update: onServer });
+    servers.informer.addHandler({
+      update: (server, old) => this.endedMatches.observe(old, server, this.#clock.now()),
+      delete: (server) => this.endedMatches.observe(server, undefined, this.#clock.now()),
+    });
     this.#pods.informer.addHandler({ add: onPod, update: onPod });
     void tracker.run(this.#stop.signal);
     servers.informer.addHandler({ delete: (server) => lifecycles.remove(server, this.#clock.now()) });

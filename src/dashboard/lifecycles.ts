@@ -1,4 +1,5 @@
 /** Records what the API forgets: each server's state changes, its last Pod and how it ended. */
+
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Event } from "#api/core/event.ts";
@@ -7,6 +8,7 @@ import { END_REASONS, isFailure } from "#api/endings/end-reason.ts";
 import type { Ending } from "#api/endings/record.ts";
 import { controllerOf } from "#api/meta/object.ts";
 import type { EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
+import { namesOf, shortNames } from "./match-names.ts";
 import { MAX_ENDED, type Transition } from "./protocol.ts";
 import { phaseOf, refOf, stateOf } from "./summaries.ts";
 
@@ -65,7 +67,9 @@ export class Lifecycles {
     const state = stateOf(server);
     if (lifecycle.timeline.at(-1)?.state === state) return;
     if (state === "Allocated") time ??= Date.parse(lastAllocated(server) ?? "") || undefined;
-    if (lifecycle.timeline.push({ state, phase: phaseOf(server), time }) > MAX_TRANSITIONS) lifecycle.timeline.shift();
+    const matchId = state === "Allocated" ? shortNames(namesOf(server)).matchId : undefined;
+    if (lifecycle.timeline.push({ state, phase: phaseOf(server), matchId, time }) > MAX_TRANSITIONS)
+      lifecycle.timeline.shift();
   }
 
   observePod(pod: Pod): void {

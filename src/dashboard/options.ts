@@ -1,3 +1,4 @@
+import type { LoggedMatch } from "#api/core/logged-match.ts";
 import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -20,6 +21,8 @@ export interface DashboardOptions {
   readonly curl: (json: string) => Promise<string>;
   /** The cluster runs this machine's programs, so a rollback can check that they are unchanged. It also keeps ended servers' logs. */
   readonly isLocal?: boolean;
+  /** The matches that a local cluster remembers, newest first. */
+  readonly earlierMatches?: readonly LoggedMatch[];
   readonly onFleetDeleted?: (name: string) => Promise<void>;
 }
 

@@ -1,9 +1,11 @@
 /** The messages between the dashboard's server and its page. Every list is bounded. Times are epoch milliseconds. */
-import type { AllocationStatus, Cause, CauseReason, FleetRequests } from "#rules/allocation/allocation-status.ts";
 
-/** Game server states, grouped for display. A Ready server that cannot be allocated is Unavailable. */
-export const PHASES = ["Allocated", "Reserved", "Ready", "Unavailable", "Starting", "Failed", "Stopping"] as const;
-export type Phase = (typeof PHASES)[number];
+import type { AllocationStatus, Cause, CauseReason, FleetRequests } from "#rules/allocation/allocation-status.ts";
+import { type Page, PHASES, type Phase, type Ref } from "./list-protocol.ts";
+import type { MatchesView, MatchRow } from "./match-protocol.ts";
+
+export { type Page, PHASES, type Phase, type Ref };
+
 export type Counts = Record<Phase, number>;
 
 /** The lists' filters that are not phases. */
@@ -15,20 +17,6 @@ export const PAGE_SIZE = 50;
 export const MAX_ENDED = 500;
 export const MAX_DIFF_LINES = 400;
 export const MAX_LOG_LINES = 1000;
-
-export interface Page<T> {
-  readonly items: readonly T[];
-  readonly total: number;
-  readonly offset: number;
-  /** From 1. */
-  readonly number: number;
-}
-
-export interface Ref {
-  readonly namespace: string;
-  readonly name: string;
-  readonly uid: string;
-}
 
 export interface Problem extends Ref {
   readonly kind: "Fleet" | "GameServer" | "FleetAutoscaler";
@@ -178,6 +166,7 @@ export interface SeatSummary {
 export interface Transition {
   readonly state: string;
   readonly phase: Phase;
+  readonly matchId?: string;
   /** Absent if the state was entered before the dashboard started, at an unknown time. */
   readonly time?: number;
 }
@@ -316,6 +305,8 @@ export interface ServersView {
   /** Servers that ended in the same way share a row, unless the page lists one such group. */
   readonly servers: Page<ServerRow>;
   readonly serverCount: number;
+  /** How many matches the search finds. */
+  readonly matchCount: number;
   /** The fleets that match the search. */
   readonly fleets: readonly Ref[];
   /** Why earlier failures are missing from the ended servers. */
@@ -332,6 +323,11 @@ export interface Fallback extends Ref {
 export interface ServerView {
   readonly type: "server";
   readonly server: ServerRow;
+  readonly match?: MatchRow;
+  /** Only with reuse. */
+  readonly run?: number;
+  /** Of its match. They have values only if the page asks for them. */
+  readonly parameters: readonly { readonly name: string; readonly value?: string }[];
   readonly problems: Page<Problem>;
   /** The game's container comes first. Empty if only a record of the server is left. */
   readonly containers: readonly string[];
@@ -351,6 +347,8 @@ export interface AllocateView {
   readonly type: "allocate";
   readonly namespace: string;
   readonly fleets: readonly string[];
+  /** The launch parameters of the fleets that have any. */
+  readonly parameters: readonly { readonly fleet: string; readonly names: readonly string[] }[];
   readonly fallbacks: readonly Fallback[];
 }
 
@@ -359,7 +357,15 @@ export interface PlaceholderView {
   readonly message: string;
 }
 
-export type View = OverviewView | FleetsView | FleetView | ServersView | ServerView | AllocateView | PlaceholderView;
+export type View =
+  | OverviewView
+  | FleetsView
+  | FleetView
+  | MatchesView
+  | ServersView
+  | ServerView
+  | AllocateView
+  | PlaceholderView;
 
 /** One event of `/api/view`: everything that the page shows. */
 export interface Frame {

@@ -6,12 +6,16 @@ import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { restrictionOf } from "#operations/eligibility.ts";
 import { fallbackRevision } from "#rules/fleet/rollout.ts";
+import { parametersOf } from "#rules/gameserver/launch.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
+import { PARAMETERS_ANNOTATION } from "#rules/match/keys.ts";
 import { expiredSeats, heldValues, seatHolds, whySeatsAreKept } from "#rules/match/seats.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { ClusterCache } from "./cluster-cache.ts";
 import { nodeNotices } from "./departures.ts";
 import { type EndedServer, endedServer, endedServers, endingKey, groupEndings } from "./endings.ts";
 import { digestMatcher, hostedLabels, hostMatcher, namesOf } from "./match-names.ts";
+import { matchesView, runningMatchRow } from "./match-views.ts";
 import { serverProblems, worstProblems } from "./problems.ts";
 import {
   AVOIDED_FILTER,
@@ -78,6 +82,7 @@ export function serversView(context: ViewContext): View {
     fleets: matchingFleets(context),
     servers: { ...servers, items },
     serverCount: servers.total,
+    matchCount: countMatches(context),
   };
 }
 
@@ -115,6 +120,7 @@ export function endedView(context: ViewContext): View {
     fleets: matchingFleets(context),
     servers: { ...groups, items: groups.items.map(groupRow) },
     serverCount: alike.length,
+    matchCount: countMatches(context),
     recordsUnavailable: whyNoRecords(cache),
     fallbacks: fallbacksOf(context),
   };
@@ -130,6 +136,9 @@ export function fallbacksOf({ cache, query }: ViewContext): Fallback[] {
   });
   return fallbacks.slice(0, MAX_MATCHING_FLEETS);
 }
+
+const countMatches = ({ query, ...context }: ViewContext): number =>
+  query.search.length > 0 ? matchesView({ ...context, query: { ...query, phase: "" } }).matches.total : 0;
 
 function matchingFleets({ cache, query: { namespace, search } }: ViewContext): Ref[] {
   if (search.length === 0) return [];
@@ -157,7 +166,11 @@ export function serverView(context: ViewContext): View {
       type: "missing",
       message: `There is no game server ${name} in namespace ${namespace}, and no record that it ended.`,
     };
-  const { server, pod } = lifecycle ?? {};
+  const match = live && runningMatchRow(live);
+  const isRevealed = query.reveal === (match?.uid ?? uid);
+  const pod = lifecycle?.pod;
+  const server = lifecycle && (isRevealed ? lifecycle.server : withoutParameterValues(lifecycle.server));
+  const parameters = server && (match || row.ending?.inMatch) ? parametersOf(server) : {};
   const containers = [
     ...(server?.spec.template.spec?.containers ?? []),
     ...(pod?.status?.containerStatuses ?? []),
@@ -166,6 +179,9 @@ export function serverView(context: ViewContext): View {
   return {
     type: "server",
     server: row,
+    match,
+    run: server ? server.spec.reuse && runOf(server) : ended?.record?.spec.run,
+    parameters: Object.entries(parameters).map(([name, value]) => (isRevealed ? { name, value } : { name })),
     problems: worstProblems(live ? serverProblems(cache, live, now) : []),
     containers: [...new Set([server?.spec.container ?? [], containers.map(({ name }) => name)].flat())],
     // Logs are found by name, so an earlier server must not get a later one's.
@@ -178,6 +194,16 @@ export function serverView(context: ViewContext): View {
     timeline: lifecycle?.timeline ?? recordedTimeline(ended),
     events: eventRows([pod?.metadata.uid, uid].flatMap((each) => (each ? eventsOf(each) : []))),
     yaml: toYaml(server ?? ended?.record ?? {}),
+  };
+}
+
+/** A parameter can be a password. */
+function withoutParameterValues(server: GameServer): GameServer {
+  const { metadata } = server;
+  if (metadata.annotations?.[PARAMETERS_ANNOTATION] === undefined) return server;
+  return {
+    ...server,
+    metadata: { ...metadata, annotations: { ...metadata.annotations, [PARAMETERS_ANNOTATION]: "(hidden)" } },
   };
 }
 

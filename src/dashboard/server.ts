@@ -54,6 +54,8 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   await listen(server, { host: HOST, port: options.port });
   const origin = `http://${HOST}:${(server.address() as AddressInfo).port}`;
   const backend: Backend = { ...options, caches: new ClusterCaches(options.client, options.clock) };
+  for (const match of options.earlierMatches?.toReversed() ?? [])
+    backend.caches.for(match.namespace).endedMatches.add(match);
   const access = new Access();
 
   const handle = async (request: IncomingMessage, signal: AbortSignal): Promise<BytesResponse> => {

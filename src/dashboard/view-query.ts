@@ -10,7 +10,7 @@ import type { ClusterCache } from "./cluster-cache.ts";
 import type { Ref } from "./protocol.ts";
 import type { Source } from "./source.ts";
 
-const VIEWS = ["overview", "fleets", "fleet", "servers", "ended", "server", "allocate"] as const;
+const VIEWS = ["overview", "fleets", "fleet", "matches", "servers", "ended", "server", "allocate"] as const;
 /** Enough for any world's name or match ID. */
 const MAX_SEARCH_LENGTH = 1024;
 
@@ -27,6 +27,8 @@ export interface ViewQuery {
   readonly search: readonly string[];
   /** The search as it was typed. */
   readonly searchText: string;
+  /** The UID of the running match, or of the ended server, whose parameters are shown with their values. */
+  readonly reveal?: string;
   readonly page: number;
 }
 
@@ -74,6 +76,7 @@ export function parseViewQuery(parameters: URLSearchParams): ViewQuery {
     phase: text("state"),
     search: text("q").toLowerCase().split(/\s+/).filter(Boolean),
     searchText: text("q").trim(),
+    reveal: text("reveal"),
     page: Number.parseInt(text("page"), 10) || 1,
   };
 }

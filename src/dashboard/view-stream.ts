@@ -3,6 +3,7 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { CONTROLLER_REVISIONS, EVENTS } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
+import { byName } from "#api/meta/object-order.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import { describeApiFailure } from "#kube/api-failure.ts";
 import type { ListOptions } from "#kube/client.ts";
@@ -10,6 +11,7 @@ import { revisionSelector } from "#rules/fleet/rollout.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { ownClusterName } from "./clusters.ts";
 import { fleetsView, fleetView, overviewView } from "./fleet-views.ts";
+import { matchesView } from "./match-views.ts";
 import type { Backend } from "./options.ts";
 import type { Frame, View } from "./protocol.ts";
 import { endedView, fallbacksOf, serversView, serverView } from "./server-views.ts";
@@ -91,6 +93,8 @@ function buildView(context: ViewContext): View {
       return fleetsView(context);
     case "fleet":
       return fleetView(context);
+    case "matches":
+      return matchesView(context);
     case "servers":
       return serversView(context);
     case "ended":
@@ -98,11 +102,15 @@ function buildView(context: ViewContext): View {
     case "server":
       return serverView(context);
     case "allocate": {
-      const fleets = cache.fleets.in(query.namespace).map((fleet) => refOf(fleet).name);
+      const fleets = cache.fleets.in(query.namespace).toSorted(byName).slice(0, MAX_CHOICES);
       return {
         type: "allocate",
         namespace: query.namespace,
-        fleets: fleets.sort().slice(0, MAX_CHOICES),
+        fleets: fleets.map((fleet) => refOf(fleet).name),
+        parameters: fleets.flatMap((fleet) => {
+          const names = fleet.spec.template.spec?.launch?.parameters?.map(({ name }) => name);
+          return names ? { fleet: refOf(fleet).name, names } : [];
+        }),
         fallbacks: fallbacksOf(context),
       };
     }

@@ -23,14 +23,6 @@ import {
   type ResolveMatchResponse,
 } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
-import { isReplacedBy, type Mark, markOf } from "#rules/match/marks.ts";
-import { beganWithLoad, isInMatch, isLoaded, isSameMatch, readMatch } from "#rules/match/read.ts";
-import { transition } from "#rules/match/transition.ts";
-import type { Clock } from "#runtime/clock.ts";
-import { messageOf } from "#runtime/describe-error.ts";
-import type { Admission, CallKind } from "../admit/admission.ts";
-import { Refusal } from "../failure.ts";
-import { retryDelayMs } from "../write/guarded-write.ts";
 import {
   currentOf,
   type EndedMatch,
@@ -43,6 +35,14 @@ import {
   positionOf,
   type RunningMatch,
 } from "#rules/match/decide-match.ts";
+import { isReplacedBy, type Mark, markOf } from "#rules/match/marks.ts";
+import { beganWithLoad, isInMatch, isLoaded, isSameMatch, readMatch } from "#rules/match/read.ts";
+import { transition } from "#rules/match/transition.ts";
+import type { Clock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
+import type { Admission, CallKind } from "../admit/admission.ts";
+import { Refusal } from "../failure.ts";
+import { retryDelayMs } from "../write/guarded-write.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import type { MatchIndex } from "./match-index.ts";
 import { bestOf, endedMessage, fillPage, resolution, runningMessage, serversMessage } from "./match-message.ts";

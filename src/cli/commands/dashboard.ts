@@ -54,6 +54,7 @@ async function serve(session: Session, flags: DashboardFlags): Promise<void> {
     commandPrefix: session.commandPrefix,
     curl: async (json) => curlCommand(kubernetes ? undefined : await readEndpoints(dataDir), json),
     isLocal: !kubernetes,
+    earlierMatches: kubernetes ? [] : await session.agent.matches().catch(() => []),
     onFleetDeleted: kubernetes ? undefined : (name) => forgetRunImages(client, name),
   }).catch((cause: NodeJS.ErrnoException) => {
     if (cause.syscall !== "listen") throw cause;

@@ -61,9 +61,7 @@ export async function* podMatchLog(
   const own = within(range, lines);
   const oldest = lines[0]?.time ?? Number.POSITIVE_INFINITY;
   if (range.isOver && oldest >= (range.until ?? Number.POSITIVE_INFINITY)) throw new NoMatchLog("rotated");
-  const start =
-    range.since || Date.parse(pod.status?.containerStatuses?.[0]?.state?.running?.startedAt ?? "") + FIRST_LINE_MS;
-  if (oldest > start && own.length < (options.tail ?? Number.POSITIVE_INFINITY))
+  if (match.state !== "Loading" && own.length < (options.tail ?? Number.POSITIVE_INFINITY) && !hasStart(range, lines[0], pod))
     source.warn("the Pod's log does not reach back to the start of the match, so its first lines may be missing");
   yield* lastOf(own, options.tail);
   if (!options.follow || range.isOver) return;
@@ -76,6 +74,14 @@ export async function* podMatchLog(
   } finally {
     stop.abort();
   }
+}
+
+/** Kubernetes does not say whether it has rotated a log. */
+function hasStart({ run, since }: LogRange, oldest: TimedLine | undefined, { status }: Pod): boolean {
+  if (!oldest) return false;
+  if (run > 1) return oldest.time <= since || announces(run)(oldest);
+  const { running, terminated } = status?.containerStatuses?.[0]?.state ?? {};
+  return oldest.time <= (since || Date.parse((running ?? terminated)?.startedAt ?? "")) + FIRST_LINE_MS;
 }
 
 async function* follow(
@@ -158,7 +164,9 @@ class RangeFinder {
       const isRestarting = runOf(server) === range.run + 1 && !readMatch(server).isOfThisRun;
       if (range.until !== undefined || isLatest || isRestarting) return range;
     }
-    if (!known) return decideLatestRange(server, matchUid, lines.findLast(announces(runOf(server)))?.time);
+    const runLineAt = lines.findLast(announces(runOf(server)))?.time;
+    // Only the version from before the read shows that its game had started by then.
+    if (!known) return isLatest ? decideLatestRange(this.#server, matchUid, runLineAt) : "unknown";
     if (allocationIdOf(server.metadata.annotations) !== allocationIdOf(this.#server.metadata.annotations))
       return "unknown";
     const until = lines.find(announces(known.run + 1))?.time;

@@ -67,7 +67,17 @@ test("a dry run writes nothing to the cluster, and read-only mode rejects every 
     ["spec: [", 400, "YAML"],
   ] as const)
     expect(await dryRun(manifest)).toEqual({ status, text: expect.stringContaining(message) });
-  for (const action of ["allocate", "scale", "delete-server", "delete-fleet", "roll-back", "pause", "promote", "abort"])
+  for (const action of [
+    "allocate",
+    "end-match",
+    "scale",
+    "delete-server",
+    "delete-fleet",
+    "roll-back",
+    "pause",
+    "promote",
+    "abort",
+  ])
     expect(
       (await call(`/api/${action}`, { ...metadata, replicas: 1, endMatches: true, manifest: "spec: {}" })).status,
     ).toBe(403);

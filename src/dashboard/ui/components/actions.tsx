@@ -1,6 +1,8 @@
-/** The buttons and dialogs that scale and delete. */
+/** The buttons and dialogs that scale, delete and end a match. */
+
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { MatchRow } from "../../match-protocol.ts";
 import { type FleetRow, type FleetView, type ServerRow, total } from "../../protocol.ts";
 import { post } from "../api.ts";
 import { plural } from "../format.ts";
@@ -29,7 +31,7 @@ export function Action(props: ActionProps): VNode {
     <>
       <button
         type="button"
-        class={(["danger", "small", "primary"] as const).find((style) => props[style])}
+        class={(["danger", "small", "primary"] as const).filter((style) => props[style]).join(" ")}
         onClick={show}
       >
         {props.label}
@@ -140,3 +142,24 @@ export function DeleteServer({ server: { namespace, name, uid, phase, fleet } }:
     </Action>
   );
 }
+
+/** The key closes the dialog if the server moves on to another match. */
+export const EndMatch = ({
+  match: { uid, server, matchId, world },
+  small,
+}: {
+  match: MatchRow;
+  small?: boolean;
+}): VNode => (
+  <Action
+    key={uid}
+    danger
+    small={small}
+    label="End match"
+    title={world ? `End world ${world}?` : `End match ${matchId || `on ${server.name}`}?`}
+    confirm="End this match"
+    run={() => post("end-match", { ...server, matchUid: uid })}
+  >
+    <p>This stops the game on {server.name} and disconnects the players.</p>
+  </Action>
+);

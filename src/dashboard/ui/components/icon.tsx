@@ -6,6 +6,7 @@ const PATHS = {
   logo: "M9 5h6a7 7 0 0 1 0 14H9A7 7 0 0 1 9 5zM9 12h6",
   overview: "M4 4h6v8H4zM14 4h6v4h-6zM14 12h6v8h-6zM4 16h6v4H4z",
   fleets: "M12 3 3 8l9 5 9-5zM3 12l9 5 9-5M3 16l9 5 9-5",
+  matches: "M5 21V4M5 5h14l-3 4.5 3 4.5H5",
   servers: "M3 4h18v6H3zM3 14h18v6H3zM7 7h.1M7 17h.1",
   clock: `${CIRCLE}M12 7v5l3 2`,
   allocate: "M13 3 5 14h6v7l8-11h-6z",

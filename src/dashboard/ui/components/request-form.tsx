@@ -1,7 +1,9 @@
 /** The form that builds an allocation request. */
+
 import type { VNode } from "preact";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { parseLabelSelector } from "#api/meta/label-selector-text.ts";
+import type { AllocateView } from "../../protocol.ts";
 
 interface SelectorForm {
   readonly fleet?: string;
@@ -15,18 +17,34 @@ interface SelectorForm {
 export interface RequestForm {
   readonly selectors: readonly SelectorForm[];
   readonly scheduling?: string;
+  readonly matchId?: string;
+  readonly loadSeconds?: string;
+  readonly parameters?: ReadonlyMap<string, string>;
   readonly labels?: string;
 }
 
 /** Returns the request as JSON. Throws if a field cannot be parsed. */
-export function manifestOf({ selectors, scheduling, labels = "" }: RequestForm): string {
+export function manifestOf({
+  selectors,
+  scheduling,
+  labels = "",
+  matchId,
+  loadSeconds = "",
+  parameters,
+}: RequestForm): string {
+  if (!/^\d{0,9}$/.test(loadSeconds)) throw new Error(`Seconds to load must be a whole number, found "${loadSeconds}"`);
   const added = parseLabelSelector(labels).map(({ key, operator, values }) => {
     if (operator !== "In" || values.length !== 1)
       throw new Error(`Labels to add must be key=value pairs, found "${labels}"`);
     return [key, values[0]];
   });
   const metadata = added.length > 0 ? { labels: Object.fromEntries(added) } : undefined;
-  return JSON.stringify({ spec: { selectors: selectors.map(selectorOf), scheduling, metadata } });
+  const match = {
+    ...(matchId && { matchId }),
+    ...(loadSeconds && { loadSeconds: Number(loadSeconds) }),
+    ...(parameters?.size && { parameters: Object.fromEntries(parameters) }),
+  };
+  return JSON.stringify({ spec: { selectors: selectors.map(selectorOf), scheduling, metadata, ...match } });
 }
 
 function selectorOf({ fleet, state = "Ready", labels = "", counter, list, available = "" }: SelectorForm): object {
@@ -80,15 +98,27 @@ const Choice = ({
 
 export function RequestFields({
   form,
-  fleets,
+  view: { fleets, parameters },
   onChange,
 }: {
   form: RequestForm;
-  fleets: readonly string[];
+  view: AllocateView;
   onChange: (form: RequestForm) => void;
 }): VNode {
   const { selectors } = form;
-  const update = (changes: Partial<RequestForm>): void => onChange({ ...form, ...changes });
+  const declaredFor = ({ selectors }: RequestForm): Set<string> =>
+    new Set(
+      parameters.flatMap(({ fleet, names }) =>
+        selectors.some((each) => (each.fleet || fleet) === fleet) ? names : [],
+      ),
+    );
+  const declared = [...declaredFor(form)];
+  const update = (changes: Partial<RequestForm>): void => {
+    const next = { ...form, ...changes };
+    // An empty field stands for the default. Another fleet may not have the parameter.
+    const given = [...(next.parameters ?? [])].filter(([name, value]) => value && declaredFor(next).has(name));
+    onChange({ ...next, parameters: new Map(given) });
+  };
   const bind = (index: number, field: keyof SelectorForm): Omit<FieldProps, "label"> => ({
     value: selectors[index]?.[field],
     onChange: (value) => update({ selectors: selectors.with(index, { ...selectors[index], [field]: value }) }),
@@ -131,6 +161,29 @@ export function RequestFields({
         />
         <Text label="Labels to add" hint="key=value" value={form.labels} onChange={(labels) => update({ labels })} />
       </div>
+      <div class="fields">
+        <Text label="Match ID" hint="None" value={form.matchId} onChange={(matchId) => update({ matchId })} />
+        <Text
+          label="Seconds to load"
+          hint="Optional"
+          value={form.loadSeconds}
+          onChange={(loadSeconds) => update({ loadSeconds })}
+        />
+      </div>
+      {declared.length > 0 && (
+        <fieldset class="fields">
+          <legend>parameters</legend>
+          {declared.map((name) => (
+            <Text
+              key={name}
+              label={name}
+              hint="Default"
+              value={form.parameters?.get(name)}
+              onChange={(value) => update({ parameters: new Map(form.parameters).set(name, value) })}
+            />
+          ))}
+        </fieldset>
+      )}
     </>
   );
 }

@@ -10,6 +10,7 @@ import { Icon } from "./icon.tsx";
 const SECTIONS = [
   { view: "overview", title: "Overview", icon: "overview", detail: "" },
   { view: "fleets", title: "Fleets", icon: "fleets", detail: "fleet" },
+  { view: "matches", title: "Matches", icon: "matches", detail: "" },
   { view: "servers", title: "Servers", icon: "servers", detail: "server" },
   { view: "ended", title: "Ended", icon: "clock", detail: "" },
   { view: "allocate", title: "Allocate", icon: "allocate", detail: "" },
@@ -112,7 +113,7 @@ function Search({ route }: { route: Route }): VNode {
     return () => removeEventListener("keydown", focus);
   }, []);
   const search = (q: string): void => {
-    if (["fleets", "servers", "ended"].includes(currentRoute().view)) location.replace(hrefWith({ q }));
+    if (["fleets", "matches", "servers", "ended"].includes(currentRoute().view)) location.replace(hrefWith({ q }));
     else location.assign(href({ view: "servers", namespace, q }));
   };
   return (

@@ -52,7 +52,7 @@ export const Mark = ({ phase, children }: Parent<{ phase: Phase }>): VNode => (
   <span class={`mark ${phase}`}>{children ?? phase}</span>
 );
 
-export const StateBadge = ({ server: { phase, state } }: { server: ServerRow }): VNode => (
+export const StateBadge = ({ server: { phase, state } }: { server: Pick<ServerRow, "phase" | "state"> }): VNode => (
   <span class={`badge mark ${phase}`}>{phase === "Unavailable" ? phase : state}</span>
 );
 

@@ -27,7 +27,8 @@ async function send<T>(path: string, namespace: string, request: RequestForm | s
   }
 }
 
-export function AllocatePage({ view: { namespace, fleets, fallbacks }, frame, route }: PageProps<AllocateView>): VNode {
+export function AllocatePage({ view, frame, route }: PageProps<AllocateView>): VNode {
+  const { namespace, fleets, fallbacks } = view;
   const [form, setForm] = useState<RequestForm>({ selectors: [{ fleet: route.fleet ?? fleets[0] }] });
   const [yaml, setYaml] = useState<string>();
   const [preview, setPreview] = useState<Result<DryRun> & { request?: RequestForm | string; time?: number }>({});
@@ -76,7 +77,7 @@ export function AllocatePage({ view: { namespace, fleets, fallbacks }, frame, ro
         <Card title="Request" aside={modeSwitch}>
           <div class="body stack">
             {yaml === undefined ? (
-              <RequestFields form={form} fleets={fleets} onChange={setForm} />
+              <RequestFields form={form} view={view} onChange={setForm} />
             ) : (
               <textarea
                 aria-label="Request YAML"
@@ -128,7 +129,7 @@ export function AllocatePage({ view: { namespace, fleets, fallbacks }, frame, ro
 
 function Outcome({
   namespace,
-  allocation: { state, name, addresses },
+  allocation: { state, name, addresses, replayed, refusal },
 }: {
   namespace: string;
   allocation: Allocation;
@@ -136,13 +137,14 @@ function Outcome({
   if (state !== "Allocated")
     return (
       <Notice tone="warning">
-        Nothing was allocated: {state === "Contention" ? "the matching servers stayed busy" : "no server matched"}.
+        Nothing was allocated:{" "}
+        {state === "Contention" ? "the matching servers stayed busy" : (refusal ?? "no server matched")}.
       </Notice>
     );
   return (
     <Notice tone="success">
       <p>
-        Allocated <a href={serverHref({ namespace, name })}>{name}</a>
+        {replayed ? "The match is already on" : "Allocated"} <a href={serverHref({ namespace, name })}>{name}</a>
       </p>
       <Addresses addresses={addresses} />
     </Notice>

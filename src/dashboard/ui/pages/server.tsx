@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import type { ServerView, Transition } from "../../protocol.ts";
-import { DeleteServer } from "../components/actions.tsx";
+import { DeleteServer, EndMatch } from "../components/actions.tsx";
 import {
   Age,
   Card,
@@ -30,6 +30,7 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
   return (
     <>
       <PageHeader title={server.name} badge={<StateBadge server={server} />} subtitle={`Game server in ${namespace}`}>
+        {!frame.readOnly && view.match?.canEnd && <EndMatch match={view.match} />}
         {!frame.readOnly && !ending && <DeleteServer server={server} />}
       </PageHeader>
       {ending && (
@@ -51,6 +52,11 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
               Address: addresses.length > 0 ? <Addresses addresses={addresses} /> : undefined,
               World: server.world && <code>{server.world}</code>,
               "Match ID": server.matchId && <code>{server.matchId}</code>,
+              Run: view.run && (
+                <>
+                  {view.run} · <a href={href({ view: "matches", namespace, q: server.name })}>All its matches</a>
+                </>
+              ),
               Fleet: fleet && <a href={fleetHref({ namespace, name: fleet })}>{fleet}</a>,
               Node: node ? (
                 <>
@@ -76,6 +82,7 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
           />
         </Card>
         <Timeline view={view} />
+        {view.parameters.length > 0 && <Parameters view={view} />}
         <UsageCard usage={view.usage} seats={view.seats} />
       </div>
       <div class="card">
@@ -111,6 +118,24 @@ export function ServerPage({ view, frame, route }: PageProps<ServerView>): VNode
   );
 }
 
+function Parameters({ view: { parameters, match, server } }: { view: ServerView }): VNode {
+  const isRevealed = parameters.some(({ value }) => value !== undefined);
+  const toggle = (): void => location.replace(hrefWith({ reveal: isRevealed ? undefined : (match ?? server).uid }));
+  const entries = parameters.map(({ name, value = "••••••" }) => [name, <code key={name}>{value}</code>]);
+  return (
+    <Card
+      title="Parameters"
+      aside={
+        <button type="button" class="small" onClick={toggle}>
+          {isRevealed ? "Hide values" : "Show values"}
+        </button>
+      }
+    >
+      <Facts entries={Object.fromEntries(entries)} />
+    </Card>
+  );
+}
+
 function Timeline({
   view: {
     timeline,
@@ -130,9 +155,16 @@ function Timeline({
   return (
     <Card title="Timeline">
       <ol class="body timeline">
-        {steps.map(({ state, phase, time }, index) => (
+        {steps.map(({ state, phase, matchId, time }, index) => (
           <li key={state + time}>
-            <Mark phase={phase}>{state}</Mark>
+            <Mark phase={phase}>
+              {state}
+              {matchId && (
+                <span class="names muted" title={matchId}>
+                  {matchId}
+                </span>
+              )}
+            </Mark>
             <span class="muted">{time === undefined ? "before the dashboard started" : formatTime(time)}</span>
             {time !== undefined && <span class="number">{duration(time, steps[index + 1]?.time)}</span>}
           </li>

@@ -140,6 +140,13 @@ export function ServersPage({ view, frame, route }: PageProps<ServersView>): VNo
           ))}
         </div>
       )}
+      {view.matchCount > 0 && (
+        <p>
+          <a href={hrefWith({ view: "matches", state: undefined, node: undefined, uid: undefined })}>
+            The search also finds {plural(view.matchCount, "match", "matches")}
+          </a>
+        </p>
+      )}
       <div class="card">
         <nav class="tabs" aria-label="State">
           {[[undefined, "All"], ...(ended ? ENDED_TABS : RUNNING_TABS)].map(([state, title]) => (

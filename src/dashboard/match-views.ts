@@ -1,0 +1,115 @@
+/** The list of running and recently ended matches. */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import type { GameServerRecord } from "#api/endings/record.ts";
+import { serverUidOf } from "#rules/match/describe.ts";
+import { markOf } from "#rules/match/marks.ts";
+import { matchLabelOf } from "#rules/match/names.ts";
+import { isInMatch, readMatch } from "#rules/match/read.ts";
+import type { ClusterCache } from "./cluster-cache.ts";
+import { type KnownMatch, knownMatch } from "./ended-matches.ts";
+import { describeEnding, endedServer } from "./endings.ts";
+import { namesInLabels } from "./match-names.ts";
+import type { MatchesView, MatchRow } from "./match-protocol.ts";
+import { paginate, shorten, timeOf } from "./summaries.ts";
+import { matchesSearch, type ViewContext } from "./view-query.ts";
+
+interface Entry {
+  readonly match: KnownMatch;
+  readonly row: MatchRow;
+}
+
+/** Running matches come first. Both parts start with the newest. */
+export function matchesView({ cache, query }: ViewContext): MatchesView {
+  const { namespace, fleet, phase, search, searchText, page } = query;
+  const label = matchLabelOf(searchText);
+  const isWanted = ({ match, row }: Entry): boolean =>
+    (!fleet || match.fleet === fleet) &&
+    (search.length === 0 ||
+      match.matchLabels.includes(label) ||
+      matchesSearch(search, row.server, [match.matchId, match.world, match.fleet, row.state, ...match.matchLabels]));
+  const rowsOf = (entries: readonly Entry[], time: "startedAt" | "endedAt"): MatchRow[] =>
+    entries
+      .filter(isWanted)
+      .map(({ row }) => row)
+      .sort((a, b) => (b[time] ?? 0) - (a[time] ?? 0));
+  const servers = !phase || phase === "Running" ? cache.servers.in(namespace).filter(isInMatch) : [];
+  const running = rowsOf(servers.map(runningEntry), "startedAt");
+  const ended = rowsOf(phase === "Running" ? [] : endedEntries(cache, namespace), "endedAt").filter(
+    (row) => phase !== "Failed" || row.phase === "Failed",
+  );
+  return { type: "matches", matches: paginate([...running, ...ended], page), running: running.length };
+}
+
+export const runningMatchRow = (server: GameServer): MatchRow | undefined =>
+  isInMatch(server) ? runningEntry(server).row : undefined;
+
+/** Every frame lists all running matches, and few of them change. */
+const runningEntries = new WeakMap<GameServer, Entry>();
+
+const runningEntry = (server: GameServer): Entry =>
+  runningEntries.getOrInsertComputed(server, () => {
+    const match = knownMatch(server);
+    const state = markOf(server, match.matchId).replaced
+      ? "Replaced"
+      : readMatch(server).isLoading
+        ? "Loading"
+        : "Running";
+    return entryOf(match, { state, phase: state === "Loading" ? "Starting" : "Allocated" });
+  });
+
+function endedEntries(cache: ClusterCache, namespace: string): Entry[] {
+  const seen = cache.endedMatches.all.filter((match) => !namespace || match.namespace === namespace);
+  const recorded = cache.records
+    .in(namespace)
+    .filter(({ spec }) => spec.inMatch)
+    .map(recordedMatch);
+  const distinct = new Map(
+    [...recorded, ...seen].map((match) => [`${serverUidOf(match.matchUid)}/${match.startedAt}`, match]),
+  );
+  return [...distinct.values()].map((match) => {
+    const { ending } = endedServer(cache, serverUidOf(match.matchUid)) ?? {};
+    // A server's ending says more, but only about its last match.
+    const own = ending?.inMatch && ending.matchStart === match.startedAt ? ending : undefined;
+    const { reason = "Unknown", failed } = own ?? match.end ?? {};
+    const caller = match.end?.endedBy;
+    const detail = own?.failed
+      ? describeEnding({ ...own, lastLine: undefined })
+      : caller && `Ended by ${shorten(caller)}`;
+    return entryOf(match, { state: reason, phase: failed ? "Failed" : "Stopping", detail });
+  });
+}
+
+function recordedMatch({ metadata: { namespace = "" }, spec }: GameServerRecord): KnownMatch {
+  const { matchId = "", world } = namesInLabels(spec.labels ?? {});
+  return {
+    namespace,
+    gameServerName: spec.gameServerName,
+    fleet: spec.fleetName ?? "",
+    matchUid: spec.gameServerUID,
+    matchId,
+    matchLabels: [matchId],
+    world,
+    run: spec.run,
+    sharesOutput: !spec.onlyMatch,
+    startedAt: timeOf(spec.matchStartedAt),
+    end: { time: timeOf(spec.endedAt) ?? 0, reason: spec.reason, failed: true },
+  };
+}
+
+function entryOf(match: KnownMatch, outcome: Pick<MatchRow, "state" | "phase" | "detail">): Entry {
+  const { namespace, gameServerName: name, matchUid: uid, fleet, world, run, startedAt, end } = match;
+  const row = {
+    uid,
+    server: { namespace, name, uid: serverUidOf(uid) },
+    fleet,
+    matchId: shorten(match.matchId),
+    otherIds: Math.max(0, match.matchLabels.length - 1),
+    world: world && shorten(world),
+    run,
+    startedAt,
+    endedAt: end?.time,
+    canEnd: !end && !match.sharesOutput,
+    ...outcome,
+  };
+  return { match, row };
+}

@@ -1,0 +1,105 @@
+import type { VNode } from "preact";
+import { MATCH_FILTERS, type MatchesView, type MatchRow } from "../../match-protocol.ts";
+import { EndMatch } from "../components/actions.tsx";
+import {
+  Age,
+  type Column,
+  Empty,
+  PageHeader,
+  type PageProps,
+  Pager,
+  showsNamespaces,
+  Table,
+  When,
+} from "../components/basics.tsx";
+import { StateBadge } from "../components/status.tsx";
+import { formatDuration, formatNumber, plural } from "../format.ts";
+import { fleetHref, hrefWith, serverHref } from "../route.ts";
+
+function Name({ match: { matchId, world, otherIds } }: { match: MatchRow }): VNode {
+  const name = world ? `World ${world}` : matchId;
+  return (
+    <>
+      <div class={name ? "match-name" : "muted"} title={name}>
+        {name || "No ID"}
+      </div>
+      {!world && otherIds > 0 && <div class="names muted">and {plural(otherIds, "other ID")}</div>}
+    </>
+  );
+}
+
+const COLUMNS: readonly Column<MatchRow>[] = [
+  { title: "Match", cell: (match) => <Name match={match} /> },
+  {
+    title: "Outcome",
+    class: "wide",
+    cell: (match) => (
+      <>
+        <StateBadge server={match} />
+        {match.detail && (
+          <div class="names muted" title={match.detail}>
+            {match.detail}
+          </div>
+        )}
+      </>
+    ),
+  },
+  {
+    title: "Fleet",
+    minor: true,
+    cell: ({ server, fleet }) => (fleet ? <a href={fleetHref({ ...server, name: fleet })}>{fleet}</a> : "–"),
+  },
+  { title: "Server", cell: ({ server }) => <a href={serverHref(server, server.uid)}>{server.name}</a> },
+  { title: "Run", class: "number", cell: ({ run }) => run ?? "–" },
+  {
+    title: "Duration",
+    class: "number",
+    cell: ({ startedAt, endedAt }) =>
+      !startedAt ? "–" : endedAt === undefined ? <Age time={startedAt} /> : formatDuration(endedAt - startedAt),
+  },
+  { title: "Ended", class: "number", cell: ({ endedAt }) => (endedAt ? <When time={endedAt} /> : "–") },
+];
+
+export function MatchesPage({ view: { matches, running }, frame, route }: PageProps<MatchesView>): VNode {
+  return (
+    <>
+      <PageHeader
+        title="Matches"
+        subtitle={`${formatNumber(running)} running · ${formatNumber(matches.total - running)} ended recently`}
+      />
+      <div class="card">
+        <nav class="tabs" aria-label="State">
+          {[undefined, ...MATCH_FILTERS].map((state) => (
+            <a key={state} href={hrefWith({ state })} aria-current={route.state === state}>
+              {state ?? "All"}
+            </a>
+          ))}
+        </nav>
+        {matches.total > 0 ? (
+          <Table
+            label="matches"
+            rows={matches.items}
+            columns={[
+              ...COLUMNS,
+              showsNamespaces(frame) && { title: "Namespace", cell: ({ server }) => server.namespace },
+              !frame.readOnly &&
+                running > 0 && {
+                  title: "Action",
+                  class: "wide",
+                  cell: (match) => (match.canEnd ? <EndMatch small match={match} /> : "–"),
+                },
+            ]}
+          />
+        ) : (
+          <Empty icon="matches" title={route.q || route.state ? "No matches found" : "No matches yet"}>
+            Matches that ended before the dashboard started may be missing.
+          </Empty>
+        )}
+        <Pager page={matches} />
+      </div>
+      <p class="muted">
+        For the output of one match, run <code>{frame.commandPrefix} logs --match-id ID</code>
+      </p>
+    </>
+  );
+}

@@ -1,0 +1,76 @@
+/**
+ * The dashboard's matches in Chromium, on a reused server that launches its game.
+ * @module-tag slow
+ */
+import { expect, test } from "vitest";
+import { askUdp } from "#tests/process-harness/ask.ts";
+import { hasChromium, startChromium } from "#tests/process-harness/chromium.ts";
+import { useCluster } from "#tests/process-harness/cluster.ts";
+import {
+  accessibilityViolations,
+  button,
+  link,
+  region,
+  runDashboard,
+  shows,
+} from "#tests/process-harness/dashboard.ts";
+import { fleet } from "#tests/process-harness/manifests.ts";
+
+const cluster = useCluster("--no-quick-start");
+const ID = "<b>eu:ranked/1</b>";
+
+async function allocate(id: string): Promise<{ address: string; port: number }> {
+  const { status } = JSON.parse(
+    await cluster.stadion(
+      `allocate arena --match-id ${id} --parameter PASSWORD=secret-${id} --wait 30s --load 30s -o json`,
+    ),
+  );
+  return { address: status.address, port: status.ports[0].port };
+}
+
+test.skipIf(!hasChromium)("a match is allocated, inspected, ended and found again", { timeout: 240_000 }, async () => {
+  const manifest = JSON.parse(fleet("arena", { health: { disabled: true } }));
+  const launch = { when: "Allocated", parameters: [{ name: "PASSWORD" }] };
+  Object.assign(manifest.spec.template.spec, { reuse: { maxMatches: 10 }, launch });
+  await cluster.stadion("apply -f -", { input: JSON.stringify(manifest) });
+  await allocate("earlier");
+  await cluster.stadion("match end earlier");
+  await using dashboard = await runDashboard("--data-dir", cluster.dataDir);
+  await using browser = await startChromium();
+  const page = await browser.newPage();
+  const main = page.getByRole("main");
+  await page.goto(`${dashboard.url}#/allocate`);
+  await page.getByLabel("Match ID").fill(ID);
+  await page.getByLabel("PASSWORD").fill("secret-1");
+  await page.getByLabel("Seconds to load").fill("30");
+  await button(page, "Allocate").click();
+  await page.getByRole("status").getByRole("link").click();
+
+  await link(page, "YAML").click();
+  await shows(region(page, "YAML"), "launch-parameters");
+  expect(await page.content()).not.toContain("secret-");
+  await button(page, "Show values").click();
+  await shows(region(page, "Parameters"), "secret-1");
+
+  await button(page, "End match").click();
+  const [request] = await Promise.all([page.waitForRequest(/end-match/), button(page, "End this match").click()]);
+  const next = await allocate("next");
+  await shows(region(page, "Details"), "next");
+  expect(await page.content()).not.toContain("secret-");
+  const repeat = (body: string | null) =>
+    fetch("/api/end-match", { method: "POST", body }).then(({ status }) => status);
+  expect(await page.evaluate(repeat, request.postData())).toBe(409);
+
+  await link(page, "Matches").click();
+  await shows(main, /nextRunning.*<b>eu:ranked\/1<\/b>MatchEnded.*earlierMatchEnded/);
+  expect(await page.locator('td[data-title="Run"]').allTextContents()).toEqual(["3", "2", "1"]);
+  expect(await accessibilityViolations(page)).toEqual([]);
+  // The game exits without a reply.
+  void askUdp(next, "CRASH").catch(() => {});
+  await shows(main, /3 ended.*nextCrashed.*MatchEnded.*MatchEnded/);
+
+  await link(page, "Servers").click();
+  await page.getByRole("searchbox").fill(ID);
+  await link(page, "The search also finds 1 match").click();
+  await shows(main, "0 running · 1 ended");
+});
