@@ -61,7 +61,11 @@ export async function* podMatchLog(
   const own = within(range, lines);
   const oldest = lines[0]?.time ?? Number.POSITIVE_INFINITY;
   if (range.isOver && oldest >= (range.until ?? Number.POSITIVE_INFINITY)) throw new NoMatchLog("rotated");
-  if (match.state !== "Loading" && own.length < (options.tail ?? Number.POSITIVE_INFINITY) && !hasStart(range, lines[0], pod))
+  if (
+    match.state !== "Loading" &&
+    own.length < (options.tail ?? Number.POSITIVE_INFINITY) &&
+    !hasStart(range, lines[0], pod)
+  )
     source.warn("the Pod's log does not reach back to the start of the match, so its first lines may be missing");
   yield* lastOf(own, options.tail);
   if (!options.follow || range.isOver) return;

@@ -52,7 +52,7 @@ describe.concurrent("the log of a match", () => {
   });
 
   test("is that of its launched game", async () =>
-    separatesRuns(await open("launched", { reuse, launch: { when: "Allocated" } }), "--load", "60s"));
+    separatesRuns(await open("launched", { reuse, launch: { when: "Allocated" } }), "--load", "45s"));
 
   test("is its part of one process", async () => separatesMatchesOfOneProcess(await open("again", {})));
 

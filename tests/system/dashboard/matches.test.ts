@@ -22,7 +22,7 @@ const ID = "<b>eu:ranked/1</b>";
 async function allocate(id: string): Promise<{ address: string; port: number }> {
   const { status } = JSON.parse(
     await cluster.stadion(
-      `allocate arena --match-id ${id} --parameter PASSWORD=secret-${id} --wait 30s --load 30s -o json`,
+      `allocate arena --match-id ${id} --parameter PASSWORD=secret-${id} --wait 20s --load 30s -o json`,
     ),
   );
   return { address: status.address, port: status.ports[0].port };

@@ -64,6 +64,7 @@ export const LOCAL_LIMITS: LimitTables = {
     ["An ended server's log", `The last ${size(endedLogs.LIMITS.maxPodBytes)}, for ${time(endedLogs.LIMITS.maxAgeMs)}`],
     ["Logs of failed matches", logBudget("failedMatch")],
     ["Logs of other matches", logBudget("match")],
+    ["Logs by match ID", "The three limits above, counted separately"],
     ["Logs of failures outside a match", logBudget("failed")],
     ["Logs of other ended servers", logBudget("other")],
   ],
@@ -99,6 +100,7 @@ export const LOCAL_LIMITS: LimitTables = {
   dashboard: [
     ["Charts", `The last ${time(history.VISIBLE_SAMPLES * history.SAMPLE_MS)}`],
     ["Ended servers", `All records, and ${count(views.MAX_ENDED)} servers that ended while it ran`],
+    ["Ended matches", `All records, ${count(views.MAX_ENDED)} that failed and ${count(views.MAX_ENDED)} others`],
     ["A timeline", `The last ${count(lifecycles.MAX_TRANSITIONS)} entries`],
     ["A log", `The last ${count(views.MAX_LOG_LINES)} lines`],
     ["A template diff", `${count(views.MAX_DIFF_LINES)} lines`],

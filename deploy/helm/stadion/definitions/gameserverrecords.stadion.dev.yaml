@@ -67,6 +67,9 @@ spec:
                 inMatch:
                   type: boolean
                   description: Whether it was Allocated when it ended.
+                onlyMatch:
+                  type: boolean
+                  description: True if its match had an ID, and its game process hosted no other match.
                 lastState:
                   type: string
                   description: Its state before it ended. Absent if it ended while no controller was watching.

@@ -49,7 +49,7 @@ const COLUMNS: readonly Column<MatchRow>[] = [
     minor: true,
     cell: ({ server, fleet }) => (fleet ? <a href={fleetHref({ ...server, name: fleet })}>{fleet}</a> : "–"),
   },
-  { title: "Server", cell: ({ server }) => <a href={serverHref(server, server.uid)}>{server.name}</a> },
+  { title: "Server", class: "wide", cell: ({ server }) => <a href={serverHref(server, server.uid)}>{server.name}</a> },
   { title: "Run", class: "number", cell: ({ run }) => run ?? "–" },
   {
     title: "Duration",
@@ -76,7 +76,7 @@ export function MatchesPage({ view: { matches, running }, frame, route }: PagePr
           ))}
         </nav>
         {matches.total > 0 ? (
-          <Table
+          <Table<MatchRow>
             label="matches"
             rows={matches.items}
             columns={[
