@@ -1,6 +1,6 @@
 /** How each platform names programs, and why one that exists may not start. */
 import { createReadStream, existsSync } from "node:fs";
-import { sep } from "node:path";
+import { basename, sep } from "node:path";
 /** False for a bare name, which is searched in PATH. */
 export const isProgramPath = (program: string): boolean => program.includes("/") || program.includes(sep);
 
@@ -14,6 +14,12 @@ export function windowsScriptProblem(file: string): string | undefined {
   if (process.platform !== "win32" || /\.(exe|com)$/i.test(file)) return undefined;
   return 'is a script: start it with "cmd /c" or "powershell -File"';
 }
+
+/** The name of a well-known interpreter, without its folder or version: `/usr/bin/python3.12` is `python`. */
+export const interpreterName = (program: string): string | undefined =>
+  /^(node|python|ruby|java|dotnet|mono|php|perl|lua|bun|deno|(?:ba|da)?sh)[\d.]*(?:\.exe)?$/.exec(
+    basename(program),
+  )?.[1];
 
 /** A script names its interpreter in its first line, a linked program its loader in its first page. */
 const HEAD_BYTES = 4096;

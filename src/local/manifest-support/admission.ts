@@ -11,6 +11,7 @@ import type { AdmissionOperation, AdmissionPlugin, AdmissionRule } from "#api/me
 import { controllerOf, type KubeObject, type ResourceType } from "#api/meta/object.ts";
 import type { Lister } from "#kube/runtime/informer.ts";
 import type { Machine } from "./field-table.ts";
+import { kubernetesWarnings } from "./kubernetes-warnings.ts";
 import { inertKindWarning, podWarnings, serverWarnings, thisMachine } from "./warnings.ts";
 
 const SERVICE_WARNING =
@@ -40,12 +41,17 @@ function warningsOf(object: KubeObject, machine: Machine): readonly string[] {
   switch (object.kind) {
     case "Pod":
       return podWarnings((object as Pod).spec, machine);
-    case "GameServer":
-      return isDevelopment(object as GameServer) ? [] : serverWarnings((object as GameServer).spec, false, machine);
+    case "GameServer": {
+      const server = object as GameServer;
+      return isDevelopment(server)
+        ? []
+        : [...serverWarnings(server.spec, false, machine), ...kubernetesWarnings(server, "")];
+    }
     case "Fleet":
     case "GameServerSet": {
-      const spec = (object as Partial<Fleet>).spec?.template?.spec;
-      return spec ? serverWarnings(spec, true, machine) : [];
+      const template = (object as Partial<Fleet>).spec?.template;
+      if (!template?.spec) return [];
+      return [...serverWarnings(template.spec, true, machine), ...kubernetesWarnings(template, "spec.template")];
     }
     case "Service":
       return [SERVICE_WARNING];

@@ -175,7 +175,7 @@ export const CONTAINER_FIELDS: readonly FieldRule[] = [
   works("image", "Stands for a local command: `stadion images add IMAGE -- COMMAND`."),
   works(
     "command workingDir",
-    "Paths on this machine. The image mapping replaces a path that does not exist, with a `PathNotFound` event.",
+    "Paths on this machine. The image mapping [replaces a path that does not exist](#images-and-commands).",
   ),
   works("ports", "The process must listen on the host port. See [Ports](#ports)."),
   works("livenessProbe readinessProbe startupProbe lifecycle", "See [Probes and hooks](#probes-and-hooks)."),

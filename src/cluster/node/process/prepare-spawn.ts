@@ -1,12 +1,12 @@
 /** Turns a container and its image mapping into a command line, an environment, a working directory and a user. */
 import { existsSync } from "node:fs";
 import { chown, stat } from "node:fs/promises";
-import { resolve } from "node:path";
+import { isAbsolute, resolve } from "node:path";
 import type { Container, Pod } from "#api/core/pod.ts";
 import { isSupervised } from "#api/core/supervision.ts";
 import { expandVariables } from "#api/core/variables.ts";
 import type { Reader } from "#kube/client.ts";
-import { isProgramPath, programFile } from "#runtime/program-path.ts";
+import { interpreterName, isProgramPath, programFile } from "#runtime/program-path.ts";
 import type { StartRequest } from "../container-runtime.ts";
 import { containerEnvironment, type Environment, portEnvironment } from "../environment/container-environment.ts";
 import type { NodeFacts } from "../environment/downward-api.ts";
@@ -67,7 +67,13 @@ export async function prepareSpawn(
   const environment = await containerEnvironment({ pod, container, node, defaults, overrides, reader, skipped });
   const warn: Warn = (message) => events.missingPath(pod, `Container ${container.name}: ${message}`);
   const workingDirectory = await workingDirectoryOf(container, image.cwd ?? (await makeScratch()), warn);
-  const command = await commandOf(container, image, { environment, workingDirectory }, warn);
+  const command = await commandOf(container, image, { environment, workingDirectory }, (path) => {
+    // With the runner, Kubernetes needs the image's own path there.
+    if (!(isSupervised(pod, container.name) && isAbsolute(path)))
+      warn(
+        `command "${path}" does not exist on this machine, so the image's mapped command runs instead. Correct the path, or remove the field.`,
+      );
+  });
   const runFile = folder.runFile(uid, container.name, run);
   return { runFile, command, environment, workingDirectory, user, stdin: container.stdin || container.tty };
 }
@@ -90,25 +96,30 @@ async function workingDirectoryOf({ workingDir }: Container, fallback: string, w
   return folder;
 }
 
-/** `command` replaces the mapped command, unless its program is a path that exists only inside the image. `args` follow either. */
+/** `command` replaces the mapped command, unless its program or script is a path that exists only inside the image. `args` follow either. */
 async function commandOf(
   { command = [], args = [] }: Container,
   image: ImageCommand,
   { environment, workingDirectory }: Pick<SpawnRequest, "environment" | "workingDirectory">,
-  warn: Warn,
+  replaced: (path: string) => void,
 ): Promise<readonly string[]> {
   const expand = (words: readonly string[]): string[] => words.map((word) => expandVariables(word, environment));
-  const [own, ...ownArgs] = expand(command);
-  const isMissing = own !== undefined && isProgramPath(own) && !existsSync(resolve(workingDirectory, programFile(own)));
-  if (isMissing)
-    warn(
-      `command "${own}" does not exist on this machine, so the image's mapped command runs instead. Correct the path, or remove the field.`,
-    );
-  const [program = "", ...rest] = own === undefined || isMissing ? expand(image.command) : [own];
-  return [
-    await findExecutable(program, workingDirectory, environment.PATH ?? ""),
-    ...rest,
-    ...ownArgs,
-    ...expand(args),
-  ];
+  const own = expand(command);
+  const missing = wordsOnlyInImage(own, image, workingDirectory);
+  if (missing > 0) replaced(own[missing - 1] ?? "");
+  const [program = "", ...rest] =
+    own.length === 0 || missing > 0 ? [...expand(image.command), ...own.slice(missing)] : own;
+  return [await findExecutable(program, workingDirectory, environment.PATH ?? ""), ...rest, ...expand(args)];
+}
+
+/** How many words at the start of a command name a program that this machine lacks, as in `/game/server` or `node /app/game.js`. */
+function wordsOnlyInImage([program = "", ...args]: readonly string[], image: ImageCommand, folder: string): number {
+  if (isProgramPath(program) && !existsSync(resolve(folder, programFile(program)))) return 1;
+  // A mapping to a bare interpreter has no script to offer.
+  if (image.command.length === 1 && interpreterName(image.command[0] ?? "")) return 0;
+  const at = args[0] === "-jar" ? 1 : 0;
+  const script = args[at] ?? "";
+  // Node.js adds the extension itself.
+  const exists = existsSync(script) || existsSync(`${script}.js`);
+  return interpreterName(program) && isAbsolute(script) && !exists ? at + 2 : 0;
 }
