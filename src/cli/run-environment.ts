@@ -8,7 +8,7 @@ export interface Variable {
 }
 
 /** Each server has its own values for these. */
-const PER_SERVER = /^(PORT|STADION_PORT_DEFAULT(_TCP|_UDP)?|AGONES_SDK_(GRPC|HTTP)_PORT)$/;
+export const PER_SERVER = /^(PORT|STADION_PORT_DEFAULT(_TCP|_UDP)?|AGONES_SDK_(GRPC|HTTP)_PORT)$/;
 
 /** Parses `NAME=VALUE` or `NAME`. The result is sorted, so that reordering the flags replaces no servers. */
 export function addVariable(text: string, before: readonly Variable[] = []): readonly Variable[] {

@@ -41,7 +41,7 @@ export interface RunImage {
 export async function chooseRunImage(
   client: Client,
   fleet: string,
-  requested: Required<ImageCommand>,
+  requested: Required<Omit<ImageCommand, "fromManifest">>,
   current: Fleet | undefined,
 ): Promise<RunImage> {
   const map = { ...(await loadImages(client)) };

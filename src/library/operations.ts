@@ -15,6 +15,7 @@ import { ApplyBatch } from "#operations/apply-batch.ts";
 import { clusterLinesOf, inRegion, isEmptyElsewhere } from "#operations/clusters.ts";
 import { StadionError } from "#operations/errors.ts";
 import { waitForFleet as waitForServers } from "#operations/fleet-progress.ts";
+import { mapLocalFolder } from "#operations/local-folder.ts";
 import { checkManifests, parseManifests } from "#operations/manifests.ts";
 import { callMatches as sendMatchCall } from "#operations/match-calls.ts";
 import { withMatchId } from "#operations/match-id.ts";
@@ -42,7 +43,7 @@ import type { AllocateOptions, TokenOptions, WaitForFleetOptions } from "./types
 
 type Params = HostRequest["params"];
 
-export async function apply({ transport }: Connection, { manifests }: Params): Promise<JsonObject> {
+export async function apply(connection: Connection, { manifests }: Params): Promise<JsonObject> {
   if (typeof manifests === "string" && /^\S+\.(ya?ml|json)$/.test(manifests))
     throw new StadionError("Usage", `manifests must be a file's content, not its path: ${manifests}`);
   const objects =
@@ -51,8 +52,12 @@ export async function apply({ transport }: Connection, { manifests }: Params): P
       : await checkManifests("manifests", manifests ?? []);
   if (objects.length === 0) throw new StadionError("Usage", "manifests must contain at least one object, got none");
   const warnings: string[] = [];
-  const batch = new ApplyBatch(transport, objects, "default", { warned: (warning) => warnings.push(warning) });
-  for (const object of objects) await batch.apply(object);
+  const warned = (warning: string): void => void warnings.push(warning);
+  const batch = new ApplyBatch(connection.transport, objects, "default", { warned });
+  for (const object of objects) {
+    await mapLocalFolder(connection, object, { namespace: "default", warned });
+    await batch.apply(object);
+  }
   return { warnings };
 }
 

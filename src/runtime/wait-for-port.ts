@@ -16,7 +16,8 @@ export interface PortCondition {
   readonly port: number;
   /** With TCPUDP, both must listen. */
   readonly protocol: string;
-  readonly family: ProcessFamily;
+  /** Without it, any process's listener counts. */
+  readonly family?: ProcessFamily;
   readonly log: (message: string) => void;
   readonly signal: AbortSignal;
 }
@@ -48,11 +49,12 @@ async function waitForSocket({ port, protocol, family, log, signal }: PortCondit
 }
 
 /** `undefined` if nothing listens. Never binds the port to test it, because that could make the game's own bind fail. */
-async function listenerOf(port: number, protocol: string, family: ProcessFamily): Promise<SocketOwner | undefined> {
+async function listenerOf(port: number, protocol: string, family?: ProcessFamily): Promise<SocketOwner | undefined> {
   const sockets = await listeningSockets();
   if (sockets) {
     const inodes = sockets.filter((socket) => socket.port === `${protocol}/${port}`).map(({ inode }) => inode);
-    return inodes.length > 0 ? socketOwner(inodes, family) : undefined;
+    if (inodes.length === 0) return undefined;
+    return family ? socketOwner(inodes, family) : "Game";
   }
   if (protocol === "UDP")
     throw new Error("cannot check a UDP port without /proc/net: use the wrapper's --ready-on-log");

@@ -7,6 +7,8 @@ import type { KubeObject } from "../meta/object.ts";
 
 export const IMAGE_MAP_NAMESPACE = "kube-system";
 export const IMAGE_MAP_NAME = "stadion-images";
+/** On a Fleet: the folder that stands for its game's image, relative to the manifest. */
+export const LOCAL_FOLDER_ANNOTATION = "stadion.dev/local-folder";
 /** The member of the ConfigMap's data that holds the map. */
 const MEMBER = "images.json";
 
@@ -20,6 +22,8 @@ export interface ImageCommand {
   readonly cwd?: string;
   /** What `stadion run` found at these paths. Servers run whatever is there when they start. */
   readonly build?: Build;
+  /** True if `apply` made it for `LOCAL_FOLDER_ANNOTATION`, and so may replace it. */
+  readonly fromManifest?: boolean;
 }
 
 export type ImageMap = Readonly<Record<string, ImageCommand>>;
@@ -65,10 +69,10 @@ export const RUN_IMAGE_PREFIX = "stadion.local/";
 
 export const isBuiltInImage = (image: string): boolean => SIMPLE_GAME_SERVER.test(image);
 
-/** Looks an image up by its exact name, then by its name without a tag. */
+/** Looks an image up by its exact name, then by its name without a tag. The user's own mappings come first. */
 export function mappedCommand(map: ImageMap, image: string): ImageCommand | undefined {
-  const name = [image, withoutTag(image)].find((each) => Object.hasOwn(map, each));
-  return name === undefined ? undefined : map[name];
+  const found = [image, withoutTag(image)].flatMap((name) => (Object.hasOwn(map, name) && map[name]) || []);
+  return found.find(({ fromManifest }) => !fromManifest) ?? found[0];
 }
 
 /**

@@ -9,6 +9,7 @@ import type { Applied } from "#operations/apply.ts";
 import { ApplyBatch, isKind } from "#operations/apply-batch.ts";
 import { shellWord } from "#operations/hints.ts";
 import { imagesOf, loadImages } from "#operations/images.ts";
+import { mapLocalFolder } from "#operations/local-folder.ts";
 import { readAllManifests } from "#operations/manifests.ts";
 import { isResource } from "#operations/resources.ts";
 import { oneByOne } from "../one-by-one.ts";
@@ -54,9 +55,10 @@ async function apply(session: Session, options: ApplyOptions): Promise<void> {
   const { terminal } = session;
   const { manifests, fileErrors } = await readAllManifests(filename);
   await using connection = session.connect();
+  const warned = (warning: string): void => terminal.err(`Warning: ${warning}`);
   const batch = new ApplyBatch(connection.transport, manifests, namespace, {
     dryRun,
-    warned: (warning) => terminal.err(`Warning: ${warning}`),
+    warned,
     changeCause: `stadion apply ${filename.map((file) => `-f ${shellWord(file)}`).join(" ")}`,
     signal: session.interrupted,
   });
@@ -65,9 +67,11 @@ async function apply(session: Session, options: ApplyOptions): Promise<void> {
     before: fileErrors,
     name: ({ kind, metadata }) => `${kind}/${metadata.name ?? ""}`,
     act: async (manifest) => {
+      const mapped = !session.kubernetes && (await mapLocalFolder(connection, manifest, { namespace, dryRun, warned }));
       const applied = await batch.apply(manifest);
       const { object, resource } = applied;
       if (isResource(resource, FLEETS)) for (const image of imagesOf(object as unknown as Fleet)) images.add(image);
+      if (mapped) images.delete(mapped);
       // An allocation is a request, not a stored object.
       const isAllocation = isKind(manifest, GAMESERVERALLOCATIONS);
       if (isAllocation && !dryRun) {

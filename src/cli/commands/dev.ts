@@ -4,6 +4,7 @@ import type { Installation } from "#local/installation.ts";
 import { ALLOWED_HOSTS_HELP, parseAllowedHosts } from "#net/http/allowed-hosts.ts";
 import { labelName, port, readableBy } from "../arguments.ts";
 import type { DevOptions } from "../dev/dev.ts";
+import { addParameterValue } from "../game-options.ts";
 import type { Session } from "../session.ts";
 
 /** `dev`: registers a manually started game as a game server. */
@@ -15,6 +16,11 @@ export function addDev(program: Command, session: Session, installation: Install
     .option("--name <name>", "game server name; derived from the program name by default", readableBy(labelName))
     .addOption(session.namespaceOption())
     .option("--fleet <name>", "join this fleet, using its labels, counters, lists and ports")
+    .option(
+      "--parameter <name=value>",
+      "start the game with this launch parameter instead of the fleet's default; repeatable",
+      addParameterValue,
+    )
     .option("--port <port>", "the port your game listens on, passed as PORT and $(PORT); a free port by default", port)
     .addOption(
       new Option("--protocol <protocol>", "protocol of the game's port")
@@ -40,7 +46,9 @@ Without a command, you can start your game repeatedly until Ctrl-C, and each run
 GameServer. A run ends when the game calls Shutdown or closes its port. If it never opened the port,
 the run ends ten seconds after its gRPC connection closes.
 
-With --fleet, the fleet's own servers are allocated too. Scale it to 0 to receive every match.`,
+With --fleet, the fleet's own servers are allocated too. Scale it to 0 to receive every match.
+If the fleet's game has no SDK, the server is Ready once the game listens on its port.
+The game starts at once, so it gets no match that asks for other values of its parameters.`,
     )
     .action(async (command: string[], options: DevOptions) => {
       const { dev } = await import("../dev/dev.ts");

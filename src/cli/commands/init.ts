@@ -1,121 +1,78 @@
-import { writeFile } from "node:fs/promises";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
+import { isDns1123Label } from "#api/meta/names.ts";
+import type { Installation } from "#local/installation.ts";
 import { StadionError } from "#operations/errors.ts";
-import { shellWord } from "#operations/hints.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import { wrapperFlags } from "#wrapper/options.ts";
 import { imageName, labelName, notEmpty, readableBy } from "../arguments.ts";
+import { addGameOptions, programName } from "../game-options.ts";
+import type { InitOptions } from "../init/init.ts";
 import type { Session } from "../session.ts";
 
-/** A public image, for which the local cluster has a built-in equivalent. */
-const EXAMPLE_IMAGE = "us-docker.pkg.dev/agones-images/examples/simple-game-server:0.41";
+type Flags = Omit<InitOptions, "name"> & { readonly name?: string };
 
-interface InitOptions {
-  readonly filename: string;
-  readonly image?: string;
-}
-
-/** `init`: writes a first manifest. Needs no cluster. */
-export function addInit(program: Command, session: Session): void {
-  program
+/** `init`: writes a first manifest, and the Dockerfile for a game. Needs no cluster. */
+export function addInit(program: Command, session: Session, installation: Installation): void {
+  const definition = program
     .command("init")
-    .description("write a commented manifest with a Fleet and its autoscaler")
-    .argument("[name]", "the fleet's name; my-game by default", readableBy(labelName))
+    .description("write a fleet's manifest, and a Dockerfile for the game in this folder")
+    .argument("[name]", "the fleet's name; by default the program's name, or my-game")
+    .argument("[command...]", "program and arguments, as for run; without them, only the manifest is written")
     .option(
       "-f, --filename <file>",
-      "the file to create, which must not exist; - for standard output",
+      "the manifest to create, which must not exist; - prints it, and writes no file",
       readableBy(notEmpty),
       "fleet.yaml",
     )
-    .option("--image <name>", "the game's image; an example game by default", readableBy(imageName))
+    .option("--image <name>", "the game's image; without a command, an example game by default", readableBy(imageName))
+    .option("-n, --namespace <name>", "the namespace to put in the manifest", readableBy(labelName))
+    // These only say how `run` waits. They are accepted, so that its command line can be copied.
+    .addOption(new Option("--timeout <duration>").hideHelp())
+    .addOption(new Option("--no-fail-fast").hideHelp());
+  addGameOptions(definition, { replicas: "an autoscaler decides", minReadySeconds: "0", strategy: "RollingUpdate" })
     .addHelpText(
       "after",
-      "\nExamples:\n  npx stadion init\n  npx stadion init arena --image registry.example.com/arena:1.0 -f arena.yaml",
+      `
+Run it in your game's folder, with the arguments that you gave to run. It overwrites nothing. Examples:
+  npx stadion init arena --image registry.example.com/arena:1 --ready-on-port -- ./MyServer --port '$(PORT)'
+  npx stadion init arena --image registry.example.com/arena:1.0 -f arena.yaml
+  npx stadion init`,
     )
-    .action((name: string | undefined, options: InitOptions) => init(session, name ?? "my-game", options));
+    .action(async () => {
+      const flags = definition.opts<Flags>();
+      const describesGame = Boolean(flags.reuse ?? flags.parameter) || wrapperFlags(flags).length > 0;
+      const { args } = definition;
+      // Commander removes the separator from the operands.
+      const { rawArgs: words } = program as Command & { readonly rawArgs: readonly string[] };
+      const isNamed = startsWithName(args, words, describesGame || flags.name !== undefined);
+      const command = args.slice(isNamed ? 1 : 0);
+      const name = isNamed ? checkedName(args[0] ?? "", flags) : (flags.name ?? programName(command[0] ?? "my-game"));
+      const { initGame, initManifest } = await import("../init/init.ts");
+      if (command.length > 0) return initGame(session, installation, command, { ...flags, name });
+      if (describesGame)
+        throw new StadionError(
+          "Usage",
+          "--reuse, --parameter and --ready-on-* need the game's command: add it after --",
+        );
+      return initManifest(session, { ...flags, name });
+    });
 }
 
-async function init(session: Session, name: string, { filename, image }: InitOptions): Promise<void> {
-  const { terminal, commandPrefix, kubernetes } = session;
-  const text = manifest(name, image ?? EXAMPLE_IMAGE);
-  if (filename === "-") return terminal.out(text);
-  await writeFile(filename, `${text}\n`, { flag: "wx" }).catch((cause: NodeJS.ErrnoException) => {
-    const message =
-      cause.code === "EEXIST"
-        ? `${filename} already exists: choose another file with --filename`
-        : `cannot write ${filename}: ${messageOf(cause)}`;
-    throw new StadionError("Usage", message, { cause });
-  });
-  const next = [
-    ...(image && !kubernetes ? [`images add ${shellWord(image)} -- ./MyServer --port '$(PORT)'`] : []),
-    `apply -f ${shellWord(filename)}`,
-    `allocate ${name} --wait 30s`,
-  ];
-  terminal.out(`Created ${filename}. Next, with a cluster running:`);
-  for (const command of next) terminal.out(`  ${commandPrefix} ${command}`);
+/** The operands after `--` are the command, except in `init -- NAME`. */
+function startsWithName(operands: readonly string[], words: readonly string[], expectsCommand: boolean): boolean {
+  const [first] = operands;
+  if (first === undefined) return false;
+  const separator = words.indexOf("--");
+  if (separator < 0 || operands.length > words.length - separator - 1) return true;
+  return operands.length === 1 && !expectsCommand && isDns1123Label(first).length === 0;
 }
 
-/** Quotes text that YAML could read as a number, a date, a Boolean or null. */
-const scalar = (text: string): string =>
-  /^[^a-z]|^(y|n|yes|no|on|off|true|false|null|e-?\d+)$/.test(text) ? JSON.stringify(text) : text;
-
-const manifest = (
-  name: string,
-  image: string,
-): string => `# A Fleet keeps game servers warm, so that a match gets one at once.
-# This file works on the local cluster and on Kubernetes.
-apiVersion: agones.dev/v1
-kind: Fleet
-metadata:
-  name: ${scalar(name)}
-spec:
-  # The autoscaler below sets the size. Without one, add "replicas: 3" here.
-  # A change to the template replaces idle servers gradually. Running matches finish on the old version.
-  template:
-    spec:
-      ports:
-        - name: default
-          # UDP, TCP or TCPUDP.
-          protocol: UDP
-          # On Kubernetes, the game listens on this port, and players connect to a host port from 7000 to 8000.
-          # The local cluster forwards no ports, so there the game must listen on the port in the variable PORT.
-          containerPort: 7654
-      # The game must call Health() through its SDK. A server is replaced after this many periods without a call.
-      health:
-        # Raise this if the game takes longer to load.
-        initialDelaySeconds: 30
-        periodSeconds: 5
-        failureThreshold: 3
-      # A Pod template, which also takes env, args, volumes and so on.
-      template:
-        spec:
-          containers:
-            - name: game
-              # The local cluster runs a command in place of an image, and has one for the example game. To add yours:
-              #   npx stadion images add IMAGE -- ./MyServer --port '$(PORT)'
-              image: ${scalar(image)}
-              # Requests decide how many servers fit on a node. Set them to what a full match uses.
-              resources:
-                requests:
-                  cpu: 20m
-                  memory: 64Mi
----
-# A FleetAutoscaler adds servers as matches start, and removes idle ones. It never ends a match.
-apiVersion: autoscaling.agones.dev/v1
-kind: FleetAutoscaler
-metadata:
-  name: ${scalar(name)}
-spec:
-  # Must be the Fleet's name.
-  fleetName: ${scalar(name)}
-  policy:
-    type: Buffer
-    buffer:
-      # Ready servers to keep. Cover the matches that start during one interval plus one server start.
-      bufferSize: 2
-      # The limit for all servers, including those with a match.
-      maxReplicas: 10
-  sync:
-    type: FixedInterval
-    fixedInterval:
-      # How often the size is adjusted.
-      seconds: 5`;
+function checkedName(name: string, flags: Flags): string {
+  if (flags.name !== undefined && flags.name !== name)
+    throw new StadionError("Usage", `the fleet has two names, ${name} and ${flags.name}: put -- before the command`);
+  try {
+    return labelName(name);
+  } catch (cause) {
+    throw new StadionError("Usage", `invalid name '${name}'. ${messageOf(cause)}`, { cause });
+  }
+}

@@ -1,4 +1,4 @@
-import { basename, relative } from "node:path";
+import { relative } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { type Command, Option } from "commander";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
@@ -19,30 +19,28 @@ import { Outage } from "#operations/outage.ts";
 import { Resources } from "#operations/resources.ts";
 import { rolloutState } from "#rules/fleet/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
-import { addWrapperOptions, type WrapperOptions, wrapperFlags } from "#wrapper/options.ts";
-import { durationMs, labelName, readableBy, wholeNumber } from "../arguments.ts";
+import { wrapperFlags } from "#wrapper/options.ts";
+import { durationMs } from "../arguments.ts";
+import {
+  addGameOptions,
+  CONTAINER_PORT,
+  type GameOptions,
+  launchWith,
+  MAX_MATCHES,
+  parameterWarnings,
+  programName,
+} from "../game-options.ts";
 import { oneLine, textTable } from "../output.ts";
 import { besideOldServers, unmetCondition } from "../run-advice.ts";
-import { addVariable, type Variable } from "../run-environment.ts";
 import { chooseRunImage, forgetRunImages, isRunImage } from "../run-images.ts";
 import type { Session } from "../session.ts";
 
-interface RunOptions extends WrapperOptions {
-  readonly replicas?: number;
-  readonly minReadySeconds?: number;
-  readonly strategy?: "RollingUpdate" | "Recreate";
-  readonly name?: string;
+interface RunOptions extends GameOptions {
   readonly namespace: string;
   /** In milliseconds. */
   readonly timeout: number;
-  readonly env?: readonly Variable[];
-  readonly reuse?: boolean;
   readonly failFast: boolean;
 }
-
-/** A manifest needs a container port. On the local cluster the game listens on its host port instead. */
-const CONTAINER_PORT = 7654;
-const MAX_MATCHES = 100;
 
 /** How long `run` watches a rollout that only has to be verified. The whole probation would slow down every rebuild. */
 const VERIFY_MS = 5000;
@@ -52,47 +50,33 @@ export function addRun(program: Command, session: Session, installation: Install
   const definition = program
     .command("run")
     .description("run your own game server as a fleet")
-    .argument("<command...>", "program and arguments; $(PORT) is replaced with the server's port")
-    .option("--replicas <number>", "number of servers; by default 1, or the existing fleet's size", wholeNumber)
-    .option("--name <name>", "name of the fleet; the program's name by default", readableBy(labelName))
-    .option(
-      "--min-ready-seconds <seconds>",
-      "how long a new server must stay up before it replaces an old one; by default 0, or the existing fleet's",
-      wholeNumber,
-    )
-    .addOption(
-      new Option(
-        "--strategy <type>",
-        "Recreate stops old servers before new ones start; by default RollingUpdate, or the existing fleet's",
-      ).choices(["RollingUpdate", "Recreate"]),
-    )
-    .option("--reuse", `after a match, start a new process on the same server, for up to ${MAX_MATCHES} matches`)
+    .argument("<command...>", "program and arguments; $(PORT) is replaced with the server's port");
+  addGameOptions(definition, {
+    replicas: "1, or the existing fleet's size",
+    minReadySeconds: "0, or the existing fleet's",
+    strategy: "RollingUpdate, or the existing fleet's",
+  })
     .addOption(session.namespaceOption())
-    .option(
-      "-e, --env <name=value>",
-      "set an environment variable, or pass on this shell's with NAME alone; repeatable",
-      addVariable,
-    )
     .addOption(
       new Option("--timeout <duration>", "how long to wait for all servers to be Ready, such as 90 or 5m")
         .argParser(durationMs)
         .default(120_000, "2m"),
     )
-    .option("--no-fail-fast", "keep waiting after the game has failed four starts in a row");
-  addWrapperOptions(definition)
+    .option("--no-fail-fast", "keep waiting after the game has failed four starts in a row")
     .addHelpText(
       "after",
       `
 Put -- before the command, and quote $(PORT) so that the shell does not expand it:
   npx stadion run -- ./MyServer --port '$(PORT)'
   npx stadion run --replicas 3 --name arena -- node server.js
-  npx stadion run --env MAP=harbor --env API_TOKEN -- ./MyServer
+  npx stadion run --reuse --parameter MAP=harbor -- ./MyServer --port '$(PORT)' --map '$(MAP)'
+  npx stadion run --env REGION=eu --env API_TOKEN -- ./MyServer
   npx stadion run --ready-on-log 'Server started' -- ./MyServer --port '$(PORT)'
 
 The game must call the SDK's Ready when it accepts players, and Health every few seconds.
 For a game without an SDK, give --ready-on-log or --ready-on-port. The --stop, --drain and --normal flags need one of them.
 
-Running it again with another command or --env, or after a rebuild of the program or of a script in its arguments,
+Running it again with another command, --env or --parameter, or after a rebuild of the program or of a script in its arguments,
 starts a rolling update. Allocated servers finish their matches. For a game that locks its world, add --strategy Recreate.
 A program without a path is looked up in your current PATH. The game starts in this folder, with:
   PORT, STADION_PORT_DEFAULT                  its port (TCPUDP: STADION_PORT_DEFAULT_TCP and STADION_PORT_DEFAULT_UDP)
@@ -113,6 +97,7 @@ async function run(
   const flags = wrapperFlags(options);
   const resolved =
     flags.length > 0 ? [process.execPath, installation.wrapper, ...flags, "--", ...gameCommand] : gameCommand;
+  for (const warning of parameterWarnings(command, options)) session.terminal.err(`Warning: ${warning}`);
   await using connection = session.connect();
   const { client, transport } = connection;
 
@@ -127,6 +112,7 @@ async function run(
       protocol: options.protocol,
       env: options.env,
       reuse: options.reuse,
+      parameter: options.parameter,
       replicas: options.replicas ?? before?.spec.replicas ?? 1,
       minReadySeconds: options.minReadySeconds ?? before?.spec.minReadySeconds,
       strategy: options.strategy ?? (before?.spec.strategy?.type === "Recreate" ? "Recreate" : undefined),
@@ -134,7 +120,10 @@ async function run(
     const resources = new Resources(transport);
     const changed = rebuilt.map((path) => relative(cwd, path)).join(", ");
     // Values may be secrets.
-    const variables = (options.env ?? []).map(({ name }) => `--env=${name}`);
+    const variables = [
+      ...(options.env ?? []).map(({ name }) => `--env=${name}`),
+      ...Object.keys(options.parameter ?? {}).map((name) => `--parameter=${name}`),
+    ];
     const typed = [
       "stadion run",
       ...[...variables, ...(options.reuse ? ["--reuse"] : []), ...flags, "--", ...command].map(shellWord),
@@ -174,6 +163,7 @@ async function run(
     return now - (verifyingSince ?? now) >= VERIFY_MS ? undefined : pendingRollout(session, current);
   };
   const isCurrent = ({ spec }: GameServer): boolean =>
+    (!options.parameter || isDeepStrictEqual(spec.launch?.parameters, launchWith(options.parameter)?.parameters)) &&
     spec.template.spec?.containers?.some(
       (container) => container.image === image && isDeepStrictEqual(container.env, options.env),
     ) === true;
@@ -215,6 +205,10 @@ async function run(
     return [metadata.name ?? "", addresses.join(","), String(game?.pid ?? "")];
   });
   session.terminal.out(textTable(["NAME", "ADDRESS", "PROCESS"], rows));
+  if (options.parameter)
+    terminal.err(
+      `Each game starts with its match. To start one, run: ${session.commandPrefix} allocate ${fleet}${namespaceFlag(options.namespace)} --load 30s`,
+    );
   terminal.err(
     `For the game's output, run: ${session.commandPrefix} logs -f fleet/${fleet}${namespaceFlag(options.namespace)}`,
   );
@@ -244,21 +238,10 @@ async function existingFleet(client: Client, namespace: string, name: string): P
   return fleet;
 }
 
-/** Converts a program's file name to a valid Kubernetes name. */
-export function programName(program: string): string {
-  const name = basename(program)
-    .toLowerCase()
-    .replace(/\.[a-z0-9]+$/, "")
-    .replace(/[^a-z0-9]+/g, "-")
-    .replace(/^-+|-+$/g, "")
-    .slice(0, 40);
-  return name || "game-server";
-}
-
 function manifest(
   fleet: string,
   image: string,
-  { replicas, protocol, minReadySeconds, strategy, env, reuse }: Partial<RunOptions>,
+  { replicas, protocol, minReadySeconds, strategy, env, reuse, parameter }: Partial<RunOptions>,
 ) {
   const container = { name: "game-server", image, ...(env && { env }) };
   return {
@@ -273,6 +256,7 @@ function manifest(
         spec: {
           ports: [{ name: "default", portPolicy: "Dynamic", containerPort: CONTAINER_PORT, protocol }],
           ...(reuse && { reuse: { maxMatches: MAX_MATCHES } }),
+          ...(parameter && { launch: launchWith(parameter) }),
           template: { spec: { containers: [container] } },
         },
       },

@@ -1,4 +1,4 @@
-import type { GameServer, GameServerProtocol } from "#api/agones/gameserver/gameserver.ts";
+import type { GameServer, GameServerPort, GameServerProtocol } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { escapeDollars, expandVariables } from "#api/core/variables.ts";
 import type { Client } from "#kube/client.ts";
@@ -9,10 +9,13 @@ import { removeServer, ServerLifecycle } from "#local/development/server-lifecyc
 import type { Installation } from "#local/installation.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
 import { ProgramEnded } from "#operations/errors.ts";
+import { loadImages } from "#operations/images.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
 import { aborted } from "#runtime/runnable.ts";
-import { programName } from "../commands/run.ts";
+import { type ParameterValues, programName } from "../game-options.ts";
 import type { Session } from "../session.ts";
+import { developmentLaunch, readyPorts, reportForGame } from "./fleet-launch.ts";
 import { runGame } from "./game-process.ts";
 import { nodeAddress, numberedPorts } from "./placement.ts";
 import { allFree, connectionLeft, portsLeft } from "./port-watch.ts";
@@ -23,6 +26,7 @@ export interface DevOptions {
   readonly name?: string;
   readonly namespace: string;
   readonly fleet?: string;
+  readonly parameter?: ParameterValues;
   readonly port?: number;
   readonly protocol: GameServerProtocol;
   readonly address?: string;
@@ -38,6 +42,8 @@ interface Setting {
   /** Added to the user's environment. */
   readonly variables: Readonly<Record<string, string>>;
   readonly manifest: GameServer;
+  /** For a game without an SDK. */
+  readonly readyOn: readonly GameServerPort[];
 }
 
 /** Runs the game as a GameServer until it exits. Without a command, creates one GameServer after another until Ctrl-C. */
@@ -52,6 +58,7 @@ export async function dev(
   const { client, dataDir } = connection;
   const { items: servers } = await client.list(GAMESERVERS);
   const fleet = options.fleet === undefined ? undefined : await client.get(FLEETS, options.namespace, options.fleet);
+  const launch = developmentLaunch(fleet, options.parameter);
   const ports = await numberedPorts({ ...options, fleet, servers, mustBeFree: resolved !== undefined });
   const sdkPorts = await choosePorts();
   // Pass only PATH: the SDK server would read variables such as TEST and FILE as settings.
@@ -66,7 +73,9 @@ export async function dev(
     client,
     sdk,
     ...(resolved && { command: resolved }),
+    readyOn: readyPorts(fleet, await loadImages(client), ports, command),
     variables: {
+      ...Object.fromEntries((launch?.parameters ?? []).map((each) => [each.name, each.default ?? ""])),
       ...portVariables(ports, fleet),
       AGONES_SDK_GRPC_PORT: String(sdkPorts.grpc),
       AGONES_SDK_HTTP_PORT: String(sdkPorts.http),
@@ -78,6 +87,7 @@ export async function dev(
       address: options.address ?? (await nodeAddress(client)),
       ports,
       ...(fleet && { fleet }),
+      launch,
       pid: process.pid,
     }),
   };
@@ -101,7 +111,7 @@ async function runServers(setting: Setting): Promise<number> {
 }
 
 /** Runs one GameServer from creation to deletion. */
-async function runServer({ session, client, sdk, command, variables, manifest }: Setting): Promise<number> {
+async function runServer({ session, client, sdk, command, variables, manifest, readyOn }: Setting): Promise<number> {
   const { interrupted, terminal, divertSignals } = session;
   interrupted.throwIfAborted();
   const server = await client.create(GAMESERVERS, manifest);
@@ -112,7 +122,11 @@ async function runServer({ session, client, sdk, command, variables, manifest }:
     await sdk.serve(namespace, name, interrupted);
     const { address, ports } = server.status ?? {};
     const places = (ports ?? []).map(({ name, port }) => `${name} ${address}:${port}`).join(", ");
-    report(`at ${places}; waiting for your game to call Ready${command ? "" : ". Ctrl-C removes it"}`);
+    const awaited = readyOn.length > 0 ? "listen" : "call Ready";
+    report(`at ${places}; waiting for your game to ${awaited}${command ? "" : ". Ctrl-C removes it"}`);
+    reportForGame(lifecycle, readyOn, sdk.ports.http, report).catch(
+      (error: unknown) => lifecycle.closed.aborted || report(messageOf(error)),
+    );
     if (!command) {
       await Promise.race([lifecycle.gone, aborted(interrupted), gameEnd(manifest, lifecycle, sdk, report)]);
       return 0;

@@ -4,6 +4,7 @@ import { DEV_ADDRESS_ANNOTATION, FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { developmentReady } from "#api/agones/gameserver/address.ts";
 import type { GameServer, GameServerPort, GameServerProtocol } from "#api/agones/gameserver/gameserver.ts";
+import type { Launch } from "#api/agones/gameserver/launch.ts";
 import { portVariable } from "#api/core/variables.ts";
 import { RUN_IMAGE_PREFIX } from "#api/stadion/image-map.ts";
 
@@ -20,13 +21,17 @@ export interface DevelopmentServerOptions {
   readonly ports: readonly GameServerPort[];
   /** The server gets this fleet's labels, counters and lists, and matches allocations for it. */
   readonly fleet?: Fleet;
+  /** Replaces the fleet's. */
+  readonly launch?: Launch;
   readonly pid: number;
 }
 
 /** Starts as Scheduled. Without a state it would become Ready at once, and players could be sent to a game that is still starting. */
 export function developmentServer(options: DevelopmentServerOptions): GameServer {
-  const { name, program, namespace, address, ports, fleet, pid } = options;
+  const { name, program, namespace, address, ports, fleet, launch, pid } = options;
   const template = fleet?.spec.template;
+  // Nothing would start the game again.
+  const { reuse: _, ...spec } = template?.spec ?? {};
   const placed = developmentReady({
     apiVersion: "agones.dev/v1",
     kind: "GameServer",
@@ -43,7 +48,8 @@ export function developmentServer(options: DevelopmentServerOptions): GameServer
     spec: {
       // Required by the schema, but unused without a Pod.
       template: { spec: { containers: [{ name: "game-server", image: RUN_IMAGE_PREFIX + program }] } },
-      ...template?.spec,
+      ...spec,
+      ...(launch && { launch }),
       ports,
     },
   });

@@ -13,6 +13,7 @@ export class ServerLifecycle {
   readonly server: GameServer;
   readonly #stop = new AbortController();
   readonly #up = Promise.withResolvers<void>();
+  readonly #allocated = Promise.withResolvers<GameServer>();
   readonly #going = Promise.withResolvers<void>();
   readonly #gone = Promise.withResolvers<void>();
   #state: string | undefined;
@@ -36,6 +37,7 @@ export class ServerLifecycle {
       if (state !== undefined && state !== this.#state && state !== "RequestReady") report(state);
       this.#state = state;
       if (!isBeforeReady(server)) this.#up.resolve();
+      if (state === "Allocated") this.#allocated.resolve(server);
       if (metadata.deletionTimestamp !== undefined || status?.state === "Shutdown") this.#going.resolve();
     };
     informer.addHandler({ add: see, update: see, delete: ({ metadata }) => metadata.uid === uid && this.#end() });
@@ -48,6 +50,11 @@ export class ServerLifecycle {
   /** Resolves once its game has called Ready. */
   get up(): Promise<void> {
     return this.#up.promise;
+  }
+
+  /** Resolves with the server as its first match found it. */
+  get allocated(): Promise<GameServer> {
+    return this.#allocated.promise;
   }
 
   /** Resolves when the game has called Shutdown or deletion has begun. */

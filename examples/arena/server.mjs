@@ -1,0 +1,11 @@
+// A game without an SDK. It takes its settings on the command line, and greets players over HTTP.
+import { createServer } from "node:http";
+import { parseArgs } from "node:util";
+
+const { port, map } = parseArgs({ options: { port: { type: "string" }, map: { type: "string" } } }).values;
+// Players reach a Pod from outside. On your own machine, the game stays private.
+const address = process.env.KUBERNETES_SERVICE_HOST ? "0.0.0.0" : "127.0.0.1";
+
+createServer((_, response) => response.end(`Welcome to ${map}`)).listen(Number(port), address, () =>
+  console.log(`Map ${map} is on port ${port}`),
+);

@@ -1,0 +1,82 @@
+/** Does for a development server what the runner or the wrapper does for its fleet's servers. */
+import { RE2JS } from "re2js";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { podSpecOf } from "#api/agones/gameserver/containers.ts";
+import type { GameServerPort } from "#api/agones/gameserver/gameserver.ts";
+import type { Launch } from "#api/agones/gameserver/launch.ts";
+import { type ImageMap, mappedCommand } from "#api/stadion/image-map.ts";
+import { isOfGame } from "#local/development/development-server.ts";
+import type { ServerLifecycle } from "#local/development/server-lifecycle.ts";
+import { StadionError } from "#operations/errors.ts";
+import { parameterErrors } from "#rules/allocation/parameters.ts";
+import { launchesOnAllocation, untestedParameters } from "#rules/gameserver/launch.ts";
+import { waitForPort } from "#runtime/wait-for-port.ts";
+import { launchWith, type ParameterValues } from "../game-options.ts";
+
+/**
+ * The game starts before its match, so the server takes only requests for the values that it has. An empty one stays open, for
+ * values that differ in every match. Throws `StadionError` if the fleet would refuse `given`.
+ */
+export function developmentLaunch(fleet: Fleet | undefined, given: ParameterValues | undefined): Launch | undefined {
+  const launch = fleet ? fleet.spec.template.spec.launch : launchWith(given);
+  const values = new Map(Object.entries(given ?? {}));
+  for (const [name, value] of values) {
+    const [error] = parameterErrors(launch, { [name]: value });
+    if (error) throw new StadionError("Usage", `--parameter ${name}: ${error.body}`);
+  }
+  if (!launch?.parameters) return launch;
+  const parameters = launch.parameters.map(({ default: fallback, ...parameter }) => {
+    const value = values.get(parameter.name) ?? fallback;
+    return value ? { ...parameter, default: value, pattern: RE2JS.quote(value) } : parameter;
+  });
+  return { ...launch, parameters };
+}
+
+const isWrapped = (command: readonly string[]): boolean =>
+  command.some((word) => /^--ready-on-(log|port)(=|$)/.test(word));
+
+/** The ports that show that a game without an SDK is ready. Empty if `command` calls Ready itself. */
+export function readyPorts(
+  fleet: Fleet | undefined,
+  images: ImageMap,
+  ports: readonly GameServerPort[],
+  command: readonly string[],
+): readonly GameServerPort[] {
+  if (!fleet || isWrapped(command)) return [];
+  const { spec } = fleet.spec.template;
+  const name = spec.launch?.readyOnPort;
+  if (name) return ports.filter((port) => [name, `${name}-tcp`, `${name}-udp`].includes(port.name ?? ""));
+  const words = podSpecOf(spec).containers.flatMap(({ image = "", command = [], args = [] }) => [
+    ...(mappedCommand(images, image)?.command ?? []),
+    ...command,
+    ...args,
+  ]);
+  // The game writes to the terminal, so its port also stands in for a line of its log.
+  return isWrapped(words) ? ports.filter((port) => isOfGame(fleet, port)).slice(0, 1) : [];
+}
+
+/** Reports that the game is ready once it listens on `ports`, and that its match has loaded. */
+export async function reportForGame(
+  lifecycle: ServerLifecycle,
+  ports: readonly GameServerPort[],
+  sdkPort: number,
+  log: (text: string) => void,
+): Promise<void> {
+  const signal = lifecycle.closed;
+  const call = async (method: string, path: string, body: object): Promise<void> => {
+    const response = await fetch(`http://127.0.0.1:${sdkPort}${path}`, { method, body: JSON.stringify(body), signal });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`SDK call ${path} failed: ${text}`);
+  };
+  if (ports.length > 0) {
+    const listening = Promise.all(
+      ports.map(({ hostPort = 0, protocol = "UDP" }) => waitForPort({ port: hostPort, protocol, log, signal })),
+    );
+    // A second Ready could end a match.
+    if (await Promise.race([lifecycle.up, listening])) await call("POST", "/ready", {});
+  }
+  if (!launchesOnAllocation(lifecycle.server.spec)) return;
+  const server = await lifecycle.allocated;
+  for (const [name] of untestedParameters(server)) log(`this match sets ${name}, but your game started without it`);
+  await call("PUT", "/metadata/annotation", { key: "loaded", value: "true" });
+}

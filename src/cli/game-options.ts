@@ -1,0 +1,106 @@
+/** The flags that describe a game and its fleet. `run` and `init` take the same ones. */
+import { basename } from "node:path";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { RE2JS } from "re2js";
+import { DEFAULT_PATTERN, type Launch, PARAMETER_NAME } from "#api/agones/gameserver/launch.ts";
+import { escapeDollars } from "#api/core/variables.ts";
+import { textProblem, valueProblem } from "#rules/gameserver/parameter-values.ts";
+import { launchWarnings } from "#rules/pod/validate-launch.ts";
+import { addWrapperOptions, type WrapperOptions } from "#wrapper/options.ts";
+import { labelName, readableBy, wholeNumber } from "./arguments.ts";
+import { addVariable, PER_SERVER, type Variable } from "./run-environment.ts";
+
+export type ParameterValues = Readonly<Record<string, string>>;
+
+export interface GameOptions extends WrapperOptions {
+  readonly name?: string;
+  readonly replicas?: number;
+  readonly minReadySeconds?: number;
+  readonly strategy?: "RollingUpdate" | "Recreate";
+  readonly env?: readonly Variable[];
+  readonly reuse?: boolean;
+  readonly parameter?: ParameterValues;
+}
+
+/** On the local cluster, the game listens on its host port instead. */
+export const CONTAINER_PORT = 7654;
+export const MAX_MATCHES = 100;
+
+/** `defaults` completes the help of the flags whose default depends on the command. */
+export function addGameOptions(
+  command: Command,
+  defaults: Readonly<Record<"replicas" | "minReadySeconds" | "strategy", string>>,
+): Command {
+  command
+    .option("--replicas <number>", `number of servers; by default ${defaults.replicas}`, wholeNumber)
+    .option("--name <name>", "name of the fleet; the program's name by default", readableBy(labelName))
+    .option(
+      "--min-ready-seconds <seconds>",
+      `how long a new server must stay up before it replaces an old one; by default ${defaults.minReadySeconds}`,
+      wholeNumber,
+    )
+    .addOption(
+      new Option(
+        "--strategy <type>",
+        `Recreate stops old servers before new ones start; by default ${defaults.strategy}`,
+      ).choices(["RollingUpdate", "Recreate"]),
+    )
+    .option("--reuse", `after a match, start a new process on the same server, for up to ${MAX_MATCHES} matches`)
+    .option(
+      "--parameter <name=default>",
+      "start the game when it is allocated, with the match's value as NAME and $(NAME); repeatable",
+      addParameterValue,
+    )
+    .option(
+      "-e, --env <name=value>",
+      "set an environment variable, or pass on this shell's with NAME alone; repeatable",
+      addVariable,
+    );
+  return addWrapperOptions(command);
+}
+
+/** Parses `NAME=VALUE`. */
+export function addParameterValue(text: string, before: ParameterValues = {}): ParameterValues {
+  const [, name = "", value = ""] = /^(.*?)=(.*)$/s.exec(text) ?? [];
+  if (!new RegExp(PARAMETER_NAME).test(name))
+    throw new InvalidArgumentError(
+      "It must be NAME=VALUE. A name has letters, digits and '_', and does not start with a digit.",
+    );
+  if (PER_SERVER.test(name)) throw new InvalidArgumentError(`${name} is set for each server, and cannot be changed.`);
+  const problem = textProblem(value);
+  if (problem) throw new InvalidArgumentError(`The value ${problem}.`);
+  return { ...before, [name]: value };
+}
+
+/** Sorted, so that reordering the flags replaces no servers. A default that is not one word is added to the usual pattern. */
+export function launchWith(defaults: ParameterValues | undefined): Launch | undefined {
+  if (!defaults) return undefined;
+  const parameters = Object.entries(defaults)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, value]) => ({
+      name,
+      ...(value && { default: value }),
+      ...(value && valueProblem({ name }, value) && { pattern: `${DEFAULT_PATTERN}|${RE2JS.quote(value)}` }),
+    }));
+  return { when: "Allocated", parameters };
+}
+
+/** About a misspelled parameter, or one that a shell would read as code. */
+export function parameterWarnings(command: readonly string[], { parameter, env }: GameOptions): string[] {
+  const container = { name: "game", command: command.map(escapeDollars), env };
+  return launchWarnings(
+    { launch: launchWith(parameter), template: { spec: { containers: [container] } } },
+    { container, path: "command" },
+  );
+}
+
+/** Converts a program's file name to a valid Kubernetes name. */
+export function programName(program: string): string {
+  const name = basename(program)
+    .toLowerCase()
+    .replace(/\.[a-z0-9]+$/, "")
+    .replace(/[^a-z0-9]+/g, "-")
+    .replace(/^-+|-+$/g, "")
+    .slice(0, 40);
+  return name || "game-server";
+}

@@ -1,0 +1,42 @@
+/** The Dockerfile that `init` writes, and its ignore file. */
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { inside } from "./game-image.ts";
+
+/** A builder reads each of these by default. */
+const USUAL_NAMES = ["Dockerfile", "Containerfile", ".dockerignore", ".containerignore", "Dockerfile.dockerignore"];
+
+/** If the folder has an image already, both files get the fleet's name, so that the new ignore rules still apply. */
+export function dockerFileNames(folder: string, fleet: string): readonly [dockerfile: string, ignoreFile: string] {
+  return readdirSync(folder).some((name) => USUAL_NAMES.includes(name))
+    ? [`${fleet}.Dockerfile`, `${fleet}.Dockerfile.dockerignore`]
+    : ["Dockerfile", ".dockerignore"];
+}
+
+/** It runs no command, so any machine can build it for any architecture. */
+export const dockerfile = (base: string): string => `FROM ${base}
+# Install what the game needs here, for example:
+# RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
+
+# The game runs as "nobody", and can write to its own folder. Its command is in the manifest.
+COPY --chown=65534:0 --chmod=775 . /game
+WORKDIR /game
+ENV HOME=/game
+USER 65534:65534
+`;
+
+/** Lists `others` if they are in the folder, and every data folder at its top level. */
+export function ignoreFile(folder: string, others: readonly string[]): string {
+  const dataFolders = readdirSync(folder).filter((name) => existsSync(join(folder, name, "kubeconfig")));
+  const paths = [...dataFolders, ...others].flatMap((path) => inside(folder, path)?.slice(2) || []);
+  const patterns = paths.filter((path) => path !== ".stadion").map((path) => path.replace(/[\\*?[\]]|^[!#]/g, "\\$&"));
+  return `# Everything else in this folder goes into the image. Stadion's data folder holds the cluster's keys.
+**/.stadion
+**/.git
+**/.env
+**/.env.*
+**/.npmrc
+node_modules/stadion
+${[...new Set(patterns)].join("\n")}
+`;
+}

@@ -1,0 +1,123 @@
+import { mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { expandVariables } from "#api/core/variables.ts";
+import { mappedCommand } from "#api/stadion/image-map.ts";
+import { loadImages } from "#operations/images.ts";
+import { readManifests } from "#operations/manifests.ts";
+import { openCommandLine, startCommand } from "#tests/cli-harness/command-line.ts";
+
+const elf = (machine: number): string => `${"\x7fELF".padEnd(18, "\0")}${String.fromCharCode(machine)}\0`;
+
+async function inGameFolder() {
+  const cli = await openCommandLine();
+  const [before, folder] = [process.cwd(), join(cli.dataDir, "my game")];
+  mkdirSync(folder);
+  process.chdir(folder);
+  onTestFinished(() => process.chdir(before));
+  writeFileSync("game", elf(62), { mode: 0o755 });
+  return { ...cli, folder };
+}
+
+async function writtenCommand(): Promise<readonly string[] | undefined> {
+  const [fleet] = await readManifests("fleet.yaml");
+  return (fleet as Fleet).spec.template.spec.template.spec?.containers[0]?.command?.map((word) =>
+    expandVariables(word, {}),
+  );
+}
+
+test("arguments keep their text, and paths in the folder become relative", async () => {
+  const { run, folder } = await inGameFolder();
+  const words = ["$(PORT)", "no", "010", "", "a: b #c", "pa$$", "two\nlines", "/Game/Maps/A", "--", "it's"];
+  const paths = [`${folder}/game`, `--log=${folder}/new.log`, `${folder}/maps/`];
+  expect(await run(["init", "--image=a:1", "--", ...paths, ...words])).toMatchObject({ code: 0, err: "" });
+  expect(await writtenCommand()).toEqual(["./game", "--log=./new.log", "./maps/", ...words]);
+});
+
+test("init says what would not run in the image", async () => {
+  const { run } = await inGameFolder();
+  const notes = async (command: string) => (await run(`init a --image a:1 -f - -- ${command} $(PORT)`)).err;
+  for (const [content, note] of [
+    ["MZ", "for Windows"],
+    ["\xcf\xfa\xed\xfe", "for macOS"],
+    [elf(183), "arm64"],
+    [elf(3), "32-bit"],
+    ["#!/bin/sh\r\n", "CRLF"],
+    ["\xef\xbb\xbf#!/bin/sh\n", "byte order mark"],
+    ["#!/usr/bin/env -S python3 -u\n", "python:3"],
+    ["#!/usr/bin/python3\n", "#!/usr/bin/env python3"],
+    ["", "no #! line"],
+  ] as const) {
+    writeFileSync("game", content, "latin1");
+    expect(await notes("./game")).toContain(note);
+  }
+  writeFileSync("start.sh", "./game\r\n");
+  symlinkSync("/bin/true", "link");
+  for (const [command, note] of [
+    ["./start.sh", "chmod +x"],
+    ["sh start.sh", "CRLF"],
+    ["./link", "with a copy"],
+    ["true", "/bin/true is outside"],
+    ["mono game.exe", "needs mono"],
+    ["./game --config=/etc/passwd", "will not have"],
+    ["./game 127.0.0.1", "0.0.0.0"],
+  ] as const)
+    expect(await notes(command)).toContain(note);
+});
+
+test("another image's files are kept, and every data folder is ignored", async () => {
+  await inGameFolder();
+  writeFileSync(".dockerignore", "mine");
+  mkdirSync("old [1]");
+  writeFileSync("old [1]/kubeconfig", "");
+  expect((await startCommand("--data-dir var/data init a -- ./game").ended).out).toContain("-f a.Dockerfile");
+  expect(readFileSync(".dockerignore", "utf8")).toBe("mine");
+  expect(readFileSync("a.Dockerfile.dockerignore", "utf8").split("\n")).toEqual(
+    expect.arrayContaining(["**/.stadion", "var/data", "old \\[1\\]", "fleet.yaml"]),
+  );
+});
+
+test("a refusal leaves no file", async () => {
+  const { run, folder } = await inGameFolder();
+  for (const file of ["Dockerfile", "taken.Dockerfile.dockerignore", "../outside"]) writeFileSync(file, "");
+  const before = readdirSync(".");
+  const flags = ["taken", "a --name b", "--parameter PATH=a", "--parameter PORT=1", "--parameter A=1 --env A=2"];
+  for (const words of [...flags.map((each) => `${each} -- ./game`), "-- ./missing", "-- ../outside", "--reuse"])
+    expect((await run(`init ${words}`)).code, words).toBeGreaterThan(0);
+  vi.stubEnv("HOME", folder);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect((await run("init -- ./game")).code).toBe(2);
+  expect(readdirSync(".")).toEqual(before);
+});
+
+test("the name comes from the operand, the flag or the program", async () => {
+  const { run } = await inGameFolder();
+  for (const words of ["game", "-- game", "-- ./game", "--name game -- true", "game -- true", "game true"])
+    expect((await run(`init -f - ${words}`)).out, words).toContain("fleetName: game\n");
+});
+
+test("apply maps the image to the game's folder, follows a move, and yields to the user's mapping", async () => {
+  const { run, client, folder, dataDir } = await inGameFolder();
+  const mapped = async () => mappedCommand(await loadImages(client), "a:1")?.cwd;
+  const apply = (at: string, ...flags: string[]) => run(["apply", "-f", join(at, "deploy"), ...flags]);
+  mkdirSync("deploy");
+  await run("init --image a:1 -f deploy/fleet.yaml -- ./game");
+  const text = readFileSync("deploy/fleet.yaml", "utf8");
+  writeFileSync("deploy/bad", text.replace("protocol: UDP", "protocl: UDP"));
+  expect((await run("apply -f deploy/bad")).err).toContain("did you mean protocol");
+  process.chdir(dataDir);
+  writeFileSync("copy.yaml", text);
+  expect((await run("apply -f copy.yaml")).err).toContain("/game does not exist");
+  expect(await apply(folder, "--dry-run")).toMatchObject({ code: 0, err: "" });
+  expect(await mapped()).toBeUndefined();
+
+  await apply(folder);
+  expect(await mapped()).toBe(folder);
+  renameSync(folder, "moved");
+  await apply("moved");
+  expect(await mapped()).toBe(join(dataDir, "moved"));
+  await run("images add a -- /bin/true");
+  await apply("moved");
+  expect(await mapped()).toBe(dataDir);
+});

@@ -1,0 +1,131 @@
+/** Writes the files of `stadion init`, and says what to do with them. */
+import { readFile, rm, writeFile } from "node:fs/promises";
+import { homedir } from "node:os";
+import { dirname, relative, sep } from "node:path";
+import { FLEETS } from "#api/agones/resources.ts";
+import type { Installation } from "#local/installation.ts";
+import { offlineAdmission } from "#local/offline-admission.ts";
+import { StadionError } from "#operations/errors.ts";
+import { namespaceFlag, programName, shellWord, stadionAt } from "#operations/hints.ts";
+import { systemClock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
+import { type GameOptions, parameterWarnings } from "../game-options.ts";
+import type { Session } from "../session.ts";
+import { dockerFileNames, dockerfile, ignoreFile } from "./docker-files.ts";
+import { inside, planImage } from "./game-image.ts";
+import { fleetOf, manifestText, needsWrapper, WRAPPER_FILE } from "./manifest.ts";
+
+/** A public image, for which the local cluster has a built-in equivalent. */
+const EXAMPLE_IMAGE = "us-docker.pkg.dev/agones-images/examples/simple-game-server:0.41";
+
+export interface InitOptions extends GameOptions {
+  readonly name: string;
+  readonly namespace?: string;
+  readonly filename: string;
+  readonly image?: string;
+}
+
+type File = readonly [name: string, content: string];
+
+/** For an image that exists already. */
+export async function initManifest(session: Session, options: InitOptions): Promise<void> {
+  const { terminal, commandPrefix, kubernetes } = session;
+  const { filename, image } = options;
+  const text = manifestText({ ...options, image: image ?? EXAMPLE_IMAGE });
+  if (filename === "-") return terminal.out(text.trimEnd());
+  await createAll([[filename, text]]);
+  terminal.out(`Created ${filename}. Next, with a cluster running:`);
+  if (image && !kubernetes)
+    terminal.out(`  ${commandPrefix} images add ${shellWord(image)} -- ./MyServer --port '$(PORT)'`);
+  terminal.out(firstMatch(commandPrefix, options));
+}
+
+/** For a game in the current folder. */
+export async function initGame(
+  { terminal, path, dataDir, kubernetes }: Session,
+  installation: Installation,
+  command: readonly string[],
+  options: InitOptions,
+): Promise<void> {
+  const { name, filename, image = `registry.example.com/${name}:1` } = options;
+  const folder = process.cwd();
+  if (image.includes("@"))
+    throw new StadionError("Usage", `--image must have a tag, because a new image has no digest yet: got ${image}`);
+  const isWrapped = needsWrapper(command, options);
+  const planned = await planImage({ command, folder, path, needsWrapper: isWrapped });
+  const game = { command: planned.command, folder: relative(dirname(filename), folder).replaceAll(sep, "/") || "." };
+  const plan = { ...options, image, game };
+  offlineAdmission(installation.version, systemClock.now())(FLEETS, fleetOf(plan));
+  const printNotes = (): void => {
+    for (const note of [...planned.notes, ...optionNotes(command, options)]) terminal.err(`Note: ${note}`);
+  };
+  if (filename === "-") {
+    terminal.out(manifestText(plan).trimEnd());
+    return printNotes();
+  }
+
+  if (inside(folder, homedir()) || inside(folder, dataDir) === "./")
+    throw new StadionError(
+      "Usage",
+      `all of ${folder} would go into the image, with any keys in it: run init in a folder that has only the game`,
+    );
+  const [recipe, ignore] = dockerFileNames(folder, name);
+  const files: File[] = [
+    [filename, manifestText(plan)],
+    [recipe, dockerfile(planned.base)],
+    [ignore, ignoreFile(folder, [dataDir, filename, recipe, ignore])],
+  ];
+  if (isWrapped) {
+    const wrapper = await readFile(installation.wrapper, "utf8");
+    // Another fleet in this folder may have the same copy.
+    if (wrapper !== (await readFile(WRAPPER_FILE, "utf8").catch(() => ""))) files.push([WRAPPER_FILE, wrapper]);
+  }
+  await createAll(files);
+  const remote = kubernetes?.commandPrefix ?? `${programName()} --context "$(kubectl config current-context)"`;
+  terminal.out(`Created ${files.map(([file]) => file).join(", ")}.
+
+On the local cluster:
+${firstMatch(stadionAt(dataDir), options)}
+
+On Kubernetes:
+  docker build --platform linux/${planned.architecture}${recipe === "Dockerfile" ? "" : ` -f ${recipe}`} -t ${image} .
+  docker push ${image}
+${firstMatch(remote, options, true)}`);
+  printNotes();
+}
+
+function optionNotes(command: readonly string[], options: InitOptions): string[] {
+  const { image, env } = options;
+  return [
+    ...parameterWarnings(command, options),
+    !command.some((word) => /\bPORT\b|STADION_PORT_/.test(word)) &&
+      "The command has no $(PORT), so the game must read its port from the variable PORT.",
+    env && "The manifest has the values of --env as plain text. Move any password to a Secret.",
+    !image && "Without --image, the image's name is a placeholder. Replace it before you push.",
+  ].filter((note) => typeof note === "string");
+}
+
+/** Pulling an image can take longer than an allocation may wait. */
+function firstMatch(stadion: string, options: InitOptions, pullsImage = false): string {
+  const { name, namespace = "default", filename, parameter } = options;
+  const fleet = name + namespaceFlag(namespace);
+  const commands = [
+    `apply -f ${shellWord(filename)}`,
+    ...(pullsImage ? [`rollout status ${fleet}`] : []),
+    `allocate ${fleet} ${parameter ? "--wait 20s --load 30s" : "--wait 30s"}`,
+  ];
+  return commands.map((command) => `  ${stadion} ${command}`).join("\n");
+}
+
+/** Creates every file or none. The first is the manifest. */
+async function createAll(files: readonly File[]): Promise<void> {
+  for (const [at, [name, content]] of files.entries()) {
+    await writeFile(name, content, { flag: "wx" }).catch(async (cause: NodeJS.ErrnoException) => {
+      await Promise.all(files.slice(0, at).map(([created]) => rm(created)));
+      const advice = at === 0 ? "choose another file with --filename" : "move it away first";
+      const message =
+        cause.code === "EEXIST" ? `${name} already exists: ${advice}` : `cannot write ${name}: ${messageOf(cause)}`;
+      throw new StadionError("Usage", message, { cause });
+    });
+  }
+}

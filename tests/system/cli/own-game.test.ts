@@ -1,0 +1,86 @@
+/** One command line for a game without an SDK, through `run`, `dev`, `init` and `apply`. */
+import { cpSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { ROOT, useCluster } from "#tests/process-harness/cluster.ts";
+
+const cluster = useCluster("--no-quick-start");
+const cwd = join(cluster.home, "my game");
+cpSync(join(ROOT, "examples/arena/server.mjs"), join(cwd, "server.mjs"));
+const SCRIPT = join(cwd, "start server.sh");
+writeFileSync(SCRIPT, `#!/bin/sh\n"${process.execPath}" "$(dirname "$0")/server.mjs" "$@"\n`, { mode: 0o755 });
+const COMMAND = ["--", SCRIPT, "--port", "$(PORT)", "--map", "$(MAP)"];
+const FLAGS = ["--reuse", "--parameter=MAP=old harbor", "--protocol=TCP"];
+
+async function play(fleet: string, flags = ""): Promise<string> {
+  const id = crypto.randomUUID();
+  const { status } = JSON.parse(
+    await cluster.stadion(`allocate ${fleet} --match-id ${id} --wait 20 --load 20 -o json${flags}`),
+  );
+  const response = await fetch(`http://${status.address}:${status.ports[0].port}`);
+  const greeting = await response.text();
+  await cluster.stadion(`match end ${id}`);
+  return greeting;
+}
+
+async function create(command: string, name: string, ready: string): Promise<string> {
+  const file = command === "init" ? ["-f", join(cwd, `${name}.yaml`)] : [];
+  const printed = await cluster.stadion(
+    [command, "--name", name, "--replicas=1", ...file, ...FLAGS, ready, ...COMMAND],
+    { cwd },
+  );
+  if (command === "init") expect(await cluster.tryStadion(["apply", ...file])).toMatchObject({ code: 0, err: "" });
+  return printed;
+}
+
+test("init's manifest runs without an image mapping, when applied from another folder", async () => {
+  const printed = await create("init", "first", "--ready-on-port");
+  expect(await play("first", " --parameter MAP=dunes")).toBe("Welcome to dunes");
+  expect(await cluster.stadion(/allocate .*/.exec(printed)?.[0] ?? "")).toContain("first-");
+});
+
+test.for([
+  ["run", "by-run", "--ready-on-port"],
+  ["init", "by-port", "--ready-on-port"],
+  ["init", "by-log", "--ready-on-log=is on port \\d+$"],
+] as const)(
+  "%s %s: each match has its own map, and dev joins the fleet",
+  { tags: "slow" },
+  async ([command, name, ready]) => {
+    await create(command, name, ready);
+    expect(await play(name, " --parameter MAP=dunes")).toBe("Welcome to dunes");
+    expect(await play(name)).toBe("Welcome to old harbor");
+    await cluster.stadion(`scale fleet ${name} --replicas 0`);
+    await cluster.servers(name, 0);
+
+    for (const [flags, map] of [
+      [[], "old harbor"],
+      [["--parameter=MAP=cave"], "cave"],
+    ] as const) {
+      await using dev = cluster.startStadion(["dev", "--fleet", name, ...flags, ...COMMAND]);
+      await dev.prints(/: Ready/);
+      expect((await cluster.tryStadion(`allocate ${name} --parameter MAP=dunes`)).err).toContain(map);
+      expect(await play(name)).toBe(`Welcome to ${map}`);
+      await dev.ended;
+    }
+    expect((await cluster.tryStadion(["dev", "--fleet", name, "--parameter=MOP=a", ...COMMAND])).code).toBe(2);
+  },
+);
+
+test("run returns once a new default is in effect", { tags: "slow" }, async () => {
+  await create("run", "changed", "--ready-on-port");
+  await cluster.stadion(
+    ["run", "--name=changed", "--strategy=Recreate", ...FLAGS, "--parameter=MAP=cave", "--ready-on-port", ...COMMAND],
+    {
+      cwd,
+    },
+  );
+  expect(await play("changed")).toBe("Welcome to cave");
+});
+
+test("a mapping replaces an interpreter and a script that only the image has", { tags: "slow" }, async () => {
+  const manifest = await cluster.stadion("init in-image --replicas 1 -f -");
+  const input = manifest.replace(/^( +)image: .*/m, "$&\n$1command: [node, /app/simple-game-server.mjs]");
+  await cluster.stadion("apply -f -", { input });
+  expect(await cluster.servers("in-image", 1)).toHaveLength(1);
+});
