@@ -37,7 +37,7 @@ export default defineConfig({
           isolate: false,
           include: ["tests/**/*.test.ts"],
           // Of configurations of their own: they need more than npm brings.
-          exclude: ["tests/kubernetes/**", "tests/conformance/**", "tests/package/**", "tests/wire/**"],
+          exclude: ["tests/{kubernetes,conformance,package,platforms,wire}/**"],
           globalSetup: ["tests/process-harness/run-folder.ts"],
           setupFiles: ["tools/tests/no-bare-patterns.ts"],
           testTimeout: 120_000,

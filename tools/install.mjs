@@ -37,7 +37,7 @@ export async function install() {
   return node?.file === process.execPath && node.version !== process.versions.node;
 }
 
-const hasNode = () => existsSync(`${root}node_modules/.bin/node`) || existsSync(`${root}node_modules/.bin/node.cmd`);
+const hasNode = () => existsSync(`${root}node_modules/.bin/node`);
 
 /** npm 10 deletes `node_modules/.bin/node` when it discards the other platforms' packages, whose command has the same name. */
 function linkNode() {
@@ -47,11 +47,15 @@ function linkNode() {
   mkdirSync(bin, { recursive: true });
   // Renamed into place, because another run may be doing the same.
   const link = join(bin, `node-${process.pid}`);
-  const isWindows = process.platform === "win32";
+  const target = relative(bin, node);
   rmSync(link, { force: true });
-  if (isWindows) writeFileSync(link, `@"%~dp0${relative(bin, node)}" %*\r\n`);
-  else symlinkSync(relative(bin, node), link);
-  renameSync(link, join(bin, isWindows ? "node.cmd" : "node"));
+  if (process.platform === "win32") {
+    writeFileSync(link, `@"%~dp0${target}" %*\r\n`);
+    renameSync(link, join(bin, "node.cmd"));
+    // Without this script for Git Bash, `npx node` would download a package of that name.
+    writeFileSync(link, `#!/bin/sh\nexec "$(dirname "$0")/${target.replaceAll("\\", "/")}" "$@"\n`);
+  } else symlinkSync(target, link);
+  renameSync(link, join(bin, "node"));
 }
 
 /** Whether npm has recorded every locked package as installed. Packages for other platforms may be missing. */

@@ -13,11 +13,12 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { closeSync, cpSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import { closeSync, cpSync, globSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePort, isFree } from "#local/free-port.ts";
+import packageJson from "../package.json" with { type: "json" };
 import { bundle } from "./build/bundle.ts";
 import { root } from "./bundled.mjs";
 
@@ -155,7 +156,7 @@ async function checkLibrary(): Promise<void> {
   console.log("ok: start()");
 }
 
-for (const path of ["package.json", "tools", "examples/simple-game-server"])
+for (const path of ["package.json", ...globSync(packageJson.files, { cwd: root, exclude: ["dist", "dist/**"] })])
   cpSync(join(root, path), join(folder, path), { recursive: true });
 cpSync(join(root, "src/net/http/local-socket.ts"), join(folder, "local-socket.ts"));
 await bundle(root, join(folder, "dist"));

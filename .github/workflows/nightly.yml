@@ -1,4 +1,4 @@
-# The tests that take too long for a pull request, or that try other input in each run.
+# The tests that take too long for a pull request, that try other input in each run, or that need another operating system.
 name: Nightly
 
 on:
@@ -40,6 +40,22 @@ jobs:
             build/fuzz/*-crash-*
             build/fuzz/*-timeout-*
             build/fuzz/*-oom-*
+
+  tutorial:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-2025, macos-15]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    steps:
+      - *checkout
+      - uses: actions/setup-node@v6
+        with:
+          # The oldest version that the tutorial allows, so that Stadion has to bring its own.
+          node-version: 20
+      - run: npm run test:tutorial
+        shell: bash
 
   kubernetes:
     uses: ./.github/workflows/job.yml

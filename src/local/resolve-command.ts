@@ -1,5 +1,5 @@
-import { accessSync, constants, statSync } from "node:fs";
-import { delimiter, resolve } from "node:path";
+import { accessSync, constants, existsSync, readFileSync, statSync } from "node:fs";
+import { delimiter, dirname, resolve } from "node:path";
 import { StadionError } from "#operations/errors.ts";
 import { isProgramPath, programFile, windowsScriptProblem } from "#runtime/program-path.ts";
 
@@ -10,10 +10,18 @@ import { isProgramPath, programFile, windowsScriptProblem } from "#runtime/progr
 export function resolveCommand(command: readonly string[], path: string): readonly string[] {
   const [program = "", ...args] = command;
   const isPath = isProgramPath(program);
-  const found = isPath ? resolve(programFile(program)) : findProgram(program, path);
+  const found = isPath ? fileAt(program) : findProgram(program, path);
   const problem = found === undefined ? `was not found in PATH: ${path}` : whyNotExecutable(found);
   if (problem) throw new StadionError("Usage", `${found ?? program} ${problem}`);
   return [found ?? program, ...args];
+}
+
+/** On Windows, npm puts a script into `node_modules/.bin` in place of a link. This follows one that only starts an executable. */
+function fileAt(program: string): string {
+  const [file, script] = [resolve(programFile(program)), `${program}.cmd`];
+  if (existsSync(file) || !existsSync(script)) return file;
+  const [, target] = /^@?"%(?:~dp0|dp0%)\\?([^"]+\.exe)" +%\*$/m.exec(readFileSync(script, "utf8")) ?? [];
+  return target ? resolve(dirname(script), ...target.split("\\")) : file;
 }
 
 const findProgram = (name: string, path: string): string | undefined =>

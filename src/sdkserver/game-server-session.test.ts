@@ -273,9 +273,7 @@ describe("health", () => {
     session.probe();
     await clock.advance(600_000);
     expect(state()).toBe("Ready");
-    expect(events()).toEqual([
-      "Normal HealthSuspended: SDK connection lost: health checking resumes at the next ping",
-    ]);
+    expect(events()).toEqual(["Normal HealthSuspended: SDK connection lost: health checking resumes at the next ping"]);
     session.ping();
     await clock.advance(60_000);
     expect(state()).toBe("Unhealthy");

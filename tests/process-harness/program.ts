@@ -42,7 +42,7 @@ export class Program implements AsyncDisposable {
 
   constructor(file: string, args: readonly string[], { input, env, cwd }: RunOptions = {}) {
     this.#words = [file, ...args].join(" ");
-    const child = spawn(file, args, { cwd, env: { ...process.env, ...env }, detached: true });
+    const child = spawn(file, args, { cwd, env: { ...process.env, ...env }, detached: process.platform !== "win32" });
     this.#child = child;
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
       this.out += text;

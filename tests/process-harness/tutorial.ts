@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { eventually } from "./eventually.ts";
-import { run } from "./program.ts";
+import { Program, run } from "./program.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 
@@ -22,7 +22,7 @@ export interface Tutorial {
 }
 
 export function readTutorial(): Tutorial {
-  const page = readFileSync(join(ROOT, "docs", "tutorial.md"), "utf8");
+  const page = readFileSync(join(ROOT, "docs", "tutorial.md"), "utf8").replaceAll("\r\n", "\n");
   const [local = "", kubernetes = ""] = page.split(/^## .*Kubernetes$/m);
   return { local: stepsOf(local), kubernetes: stepsOf(kubernetes), listings: blocksOf(page, "yaml|ts") };
 }
@@ -47,6 +47,10 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   [/\d+(\.\d+){3} +\d+ +\S+/g, "<address> <node>"],
   [/\b(\d+m\d+s|\d+m|\d+ ?s)\b/g, "<duration>"],
   [/(?<= )\/\S*\//g, "<folder>/"],
+  // On Windows, paths have a drive, programs end in .exe, and commands are shown with double quotes.
+  [/"[A-Z]:\\[^"]*\\([^"]*)"|\b[A-Z]:\\\S*\\/g, "<folder>/$1"],
+  [/\.exe\b/g, ""],
+  [/"/g, "'"],
 ];
 
 /** Also ignores column widths, and where the page wraps a long line. */
@@ -66,6 +70,8 @@ export interface ShellOptions {
   /** An empty folder, for the shell's variables. */
   readonly folder: string;
   readonly env?: Readonly<Record<string, string>>;
+  /** Runs the real npx in place of a faster stand-in. */
+  readonly usesNpx?: boolean;
   /** Wraps a command line, for example to run it in a cluster's network. */
   readonly wrap?: (command: readonly string[]) => readonly string[];
 }
@@ -77,14 +83,14 @@ const NPX = 'npx() { [ "$1" != stadion ] || { shift; set -- node tools/stadion.m
 const READS_ONLY = /^(npx stadion|kubectl) (get|why) /;
 
 /** Runs the steps in the repository's root. Each must succeed, and sees the variables that earlier ones set. */
-export async function followSteps(steps: readonly Step[], { folder, env, wrap }: ShellOptions): Promise<void> {
+export async function followSteps(steps: readonly Step[], { folder, env, usesNpx, wrap }: ShellOptions): Promise<void> {
   const VARIABLES = join(folder, "variables");
   const options = { cwd: ROOT, env: { ...env, VARIABLES } };
   for (const step of steps) {
     const script = [
       "exec 2>&1; set -ae -o pipefail",
       '[ ! -f "$VARIABLES" ] || . "$VARIABLES"',
-      NPX,
+      usesNpx ? "" : NPX,
       step.command,
       'export -p > "$VARIABLES"',
     ];
@@ -97,4 +103,29 @@ export async function followSteps(steps: readonly Step[], { folder, env, wrap }:
     };
     await (READS_ONLY.test(step.command) ? eventually(attempt) : attempt());
   }
+}
+
+/** Runs the steps from `npm start`, which also gets `startFlags`, to `stadion stop`. */
+export async function followLocalSteps(options: ShellOptions, startFlags: readonly string[] = []): Promise<void> {
+  const [start, ...steps] = readTutorial().local;
+  if (!start) throw new Error("the tutorial has no steps");
+  const env = { ...options.env, npm_config_update_notifier: "false", npm_config_loglevel: "error" };
+
+  // The first step keeps its shell. The flags move it off the default ports, which another cluster may have.
+  const flags = ["--api-port=0", "--allocator-port=0", "--metrics-port=0", ...startFlags].join(" ");
+  const firstShell = new Program("bash", ["-c", `exec ${start.command} -- ${flags} 2>&1`], { cwd: ROOT, env });
+  try {
+    await firstShell.prints(/Ctrl-C stops it/);
+    expectOutput(start, firstShell.out);
+    const [, ALLOCATOR_URL = ""] = /Allocator +(\S+)/.exec(firstShell.out) ?? [];
+    await followSteps(steps, { ...options, env: { ...env, ALLOCATOR_URL } });
+  } catch (error) {
+    // Windows has no signal for an orderly stop.
+    if (process.platform === "win32")
+      await run(process.execPath, ["tools/stadion.mjs", "stop", "--now"], { cwd: ROOT, env });
+    else if (firstShell.isRunning) firstShell.ctrlC();
+    await firstShell.ended;
+    throw error;
+  }
+  expect((await firstShell.ended).code).toBe(0);
 }

@@ -258,6 +258,19 @@ describe("command resolution", () => {
     expect(resolved(["game", "a"])).toEqual([join(folder, "game"), "a"]);
   });
 
+  test.each([
+    ['@ECHO off\r\nCALL :find_dp0\r\n"%dp0%\\.\\real.exe"   %*\r\n', true],
+    ['@"%~dp0real.exe" %*\r\n', true],
+    ['@"%~dp0real.exe" server.js %*\r\n', false],
+  ])("follows the script %j, as npm writes on Windows, only if it adds no argument", (script, isFollowed) => {
+    writeFileSync(join(folder, "real.exe"), "", { mode: 0o755 });
+    writeFileSync(join(folder, "linked.cmd"), script);
+    const command = [join(folder, "linked")];
+    expect(errorOf(command) ?? resolved(command)[0]).toBe(
+      `${folder}/${isFollowed ? "real.exe" : "linked does not exist"}`,
+    );
+  });
+
   test("explains why a command cannot be run", () => {
     writeFileSync(join(folder, "text"), "");
     expect(errorOf([join(folder, "none")])).toBe(`${folder}/none does not exist`);
