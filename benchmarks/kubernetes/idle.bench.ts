@@ -21,6 +21,8 @@ const PERIOD_MS = 20_000;
 
 export const benchmark: Benchmark = (report, { servers: [matches = 40] = [], baseline }) => {
   const measure = (own: Installation, other?: Installation): Promise<Figure[]> => {
+    const broken = [own, other].find((each) => each?.replicas.some(({ process }) => process.hasEnded));
+    if (broken) throw new Error(`a program has exited\n${broken.describeReplicas()}`);
     report(`idling for ${(PERIODS * PERIOD_MS) / 1000} s`);
     return Promise.all(
       COMPONENTS.map(async (component): Promise<Figure> => {
