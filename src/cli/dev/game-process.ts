@@ -65,7 +65,9 @@ export async function runGame(options: GameProcessOptions): Promise<number> {
   try {
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
     await game.finish();
-    return wasStopped && code === null ? 0 : exitCodeOf(code, signal);
+    // Windows has no signals, and gives a terminated process the exit code 1.
+    const wasKilled = code === null || (process.platform === "win32" && code === 1);
+    return wasStopped && wasKilled ? 0 : exitCodeOf(code, signal);
   } catch (cause) {
     const why = (await missingInterpreter(file)) ?? `${file} cannot be started: ${(cause as Error).message}`;
     throw new StadionError("Usage", why, { cause });
