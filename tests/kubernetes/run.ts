@@ -57,7 +57,7 @@ async function main(): Promise<boolean> {
     console.error(`The upgrade tests will fail, because an earlier release could not be built: ${error}`);
   }
   if (!smoke && selectsPodTests("restore.full.test.ts")) installEtcd("etcdutl");
-  if (!smoke && selectsPodTests("registry.full.test.ts")) await installRegistryTools();
+  if (!smoke && selectsPodTests("{registry,own-game}.full.test.ts")) await installRegistryTools();
   process.env[EARLIER_RESULTS] = JSON.stringify(runVitest(vitestArgs("--project=!pods", "--passWithNoTests")));
   // A process cannot change its own network namespace from Node, so this script runs itself again inside.
   return (await withTemporaryCluster((sandbox) => runAttached(sandbox, process.argv))) === 0;

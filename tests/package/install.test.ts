@@ -1,17 +1,6 @@
 /** Packs the project, installs it outside the checkout, and uses it through the CLI and the import. */
 import { spawnSync } from "node:child_process";
-import {
-  cpSync,
-  existsSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { globSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { userPath } from "#local/user-path.ts";
@@ -22,6 +11,7 @@ import { ROOT } from "#tests/process-harness/cluster.ts";
 import { killAll, processesOf } from "#tests/process-harness/processes.ts";
 import { Program } from "#tests/process-harness/program.ts";
 import { version } from "../../src/bin/wiring/version.ts";
+import { canUnshare, copySources, UNSHARE } from "./new-clone.ts";
 
 const home = mkdtempSync("/tmp/stadion-package-");
 const repository = join(home, "repository");
@@ -33,10 +23,6 @@ function launch(cwd: string, [file = "", ...args]: string[], node = NODES[0]!) {
   const PATH = dirname(node) + delimiter + userPath(process.env.PATH ?? "");
   return new Program(file, args, { cwd, env: { PATH, npm_config_audit: "false", npm_config_prefer_offline: "true" } });
 }
-
-/** Prefix that runs a command in a network namespace with only loopback. */
-const UNSHARE = ["unshare", "--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
-const canUnshare = spawnSync("unshare", [...UNSHARE.slice(1), "true"]).status === 0;
 
 async function output(cwd: string, command: string[], node?: string) {
   const { code, out, err } = await launch(cwd, command, node).ended;
@@ -58,9 +44,7 @@ async function playThroughCli(stadion: string[], cwd: string, node?: string) {
 }
 
 beforeAll(async () => {
-  const files = await output(ROOT, ["git", "ls-files", "--cached", "--others", "--exclude-standard"]);
-  for (const file of files.split("\n"))
-    if (existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(repository, file), { verbatimSymlinks: true });
+  copySources(repository);
   for (const command of ["init -q", "add -A", "-c user.name=test -c user.email=test@example.com commit -qm test"])
     await output(repository, ["git", ...command.split(" ")]);
   sources.tarball = join(repository, await output(repository, ["npm", "pack", "--silent"]));

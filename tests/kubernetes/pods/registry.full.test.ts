@@ -12,7 +12,7 @@ import { fleetWith } from "../pod-cluster/node-sdk.ts";
 import { baseImageName } from "../registry/base-image.ts";
 import { pushEmulated } from "../registry/emulation.ts";
 import { installRegistryTools } from "../registry/tools.ts";
-import { inspect, REGISTRY, startWorkstation, type Workstation } from "../registry/workstation.ts";
+import { inspect, mirrorDependencies, REGISTRY, startWorkstation, type Workstation } from "../registry/workstation.ts";
 
 const GUIDE = blocksOf(readFileSync(join(ROOT, "docs/guides/kubernetes-install.md"), "utf8"), "sh|console");
 const NEXT_TAG = `${DEFAULT_TAG}-fix-2`;
@@ -71,6 +71,7 @@ beforeAll(async () => {
   await cluster.reset();
   await cluster.kubectl("delete", "namespace", SYSTEM, "--ignore-not-found");
   user = await startWorkstation(cluster.sandbox, stack);
+  await mirrorDependencies(user, stack);
 });
 afterAll(async () => {
   await stack.disposeAsync();

@@ -60,7 +60,6 @@ export async function startWorkstation(sandbox: Sandbox, stack: AsyncDisposableS
   };
   stack.use(await startMirror(folder));
   stack.use(await startPrivateRegistry(folder, sandbox));
-  const npm = stack.use(await serveNpmCache());
   const docker = await startBuildKit(folder, common, stack);
   const attempt: Workstation["attempt"] = (script, variables) =>
     new Program("bash", ["-e", "-o", "pipefail", "-c", script], {
@@ -72,9 +71,14 @@ export async function startWorkstation(sandbox: Sandbox, stack: AsyncDisposableS
     if (code !== 0) throw new Error(`${script}\nexited with status ${code}:\n${err.slice(-5000)}${out}`);
     return out;
   };
+  return { folder, attempt, sh, withPodman: configurePodman(folder) };
+}
+
+/** Provides the base images and the npm packages that Stadion's own Dockerfile needs. */
+export async function mirrorDependencies({ folder, sh }: Workstation, stack: AsyncDisposableStack): Promise<void> {
+  const npm = stack.use(await serveNpmCache());
   await sh(baseImageCommand(join(folder, "base"), npm.url));
   await sh(goImageCommand(join(folder, "go")));
-  return { folder, attempt, sh, withPodman: configurePodman(folder) };
 }
 
 /** Docker's command uses this BuildKit as a remote builder, so no Docker Engine is needed. */
