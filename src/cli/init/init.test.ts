@@ -78,6 +78,17 @@ test("another image's files are kept, and every data folder is ignored", async (
   );
 });
 
+test("from the sources, init copies the wrapper's bundle", async () => {
+  const { dataDir } = await inGameFolder();
+  const wrapper = join(dataDir, "src/bin/wrap.ts");
+  const init = () => startCommand("init --ready-on-log up -- ./game", undefined, { wrapper }).ended;
+  expect((await init()).err).toContain("npm run build");
+  mkdirSync(join(dataDir, "dist"));
+  writeFileSync(join(dataDir, "dist/wrap.mjs"), "bundle");
+  await init();
+  expect(readFileSync("stadion-wrap.mjs", "utf8")).toBe("bundle");
+});
+
 test("a refusal leaves no file", async () => {
   const { run, folder } = await inGameFolder();
   for (const file of ["Dockerfile", "taken.Dockerfile.dockerignore", "../outside"]) writeFileSync(file, "");

@@ -1,7 +1,7 @@
 /** Writes the files of `stadion init`, and says what to do with them. */
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
-import { dirname, relative, sep } from "node:path";
+import { dirname, join, relative, sep } from "node:path";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { Installation } from "#local/installation.ts";
 import { offlineAdmission } from "#local/offline-admission.ts";
@@ -76,7 +76,7 @@ export async function initGame(
     [ignore, ignoreFile(folder, [dataDir, filename, recipe, ignore])],
   ];
   if (isWrapped) {
-    const wrapper = await readFile(installation.wrapper, "utf8");
+    const wrapper = await bundledWrapper(installation);
     // Another fleet in this folder may have the same copy.
     if (wrapper !== (await readFile(WRAPPER_FILE, "utf8").catch(() => ""))) files.push([WRAPPER_FILE, wrapper]);
   }
@@ -92,6 +92,14 @@ On Kubernetes:
   docker push ${image}
 ${firstMatch(remote, options, true)}`);
   printNotes();
+}
+
+/** In a clone, the CLI may run from the sources, but only the bundle works as a copy. */
+function bundledWrapper({ wrapper }: Installation): Promise<string> {
+  const file = wrapper.endsWith(".ts") ? join(dirname(wrapper), "../../dist/wrap.mjs") : wrapper;
+  return readFile(file, "utf8").catch((cause: unknown) => {
+    throw new StadionError("Refused", `cannot read ${file}: run "npm run build" in Stadion's clone`, { cause });
+  });
 }
 
 function optionNotes(command: readonly string[], options: InitOptions): string[] {

@@ -84,6 +84,8 @@ describe.runIf([OPENTTD, TEEWORLDS].every(existsSync))("a game's own image", () 
     await installRegistryTools();
     await cluster.reset();
     user = await startWorkstation(cluster.sandbox, stack);
+    // `init` copies the bundled wrapper.
+    await user.sh("npm run build");
     // `npm run push --pull-secret` sets this value.
     await Promise.all([cluster.install("agones.image.sdk.pullSecret=stadion-registry"), pushBaseImage()]);
     await user.sh(INSTALL_GUIDE.find((block) => block.includes("create secret"))?.replace(/.*\n/, "") ?? "false");
