@@ -1,10 +1,13 @@
 /** Fleets with reuse under traffic, with the real controllers. */
+
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
+import { annotate } from "#rules/match/edit.ts";
+import { LOADED_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
 import { inState, withFleet } from "#tests/controller-harness/arena.ts";
 import { askForState, changeObject, fleetOf, templateOf, versionOf } from "#tests/controller-harness/changes.ts";
@@ -125,4 +128,24 @@ test("a slow restart leaves a record, so that its fleet can be explained", async
   await traffic.request();
   await traffic.idle(80_000);
   expect(await world.all(GAMESERVERRECORDS)).toMatchObject([{ spec: { reason: "SlowRestart", inMatch: false } }]);
+});
+
+test("servers are still reused when callers choose a map that takes longer to load", async () => {
+  const spec = { template: { spec: { ...template.spec, launch: { when: "Allocated" as const } } } };
+  const { world, traffic } = await fixed(1, { matchMs: 3_600_000, turnMs: 2000, spec });
+  const runs = [];
+  for (const loadMs of [2000, 30_000, 2000, 30_000, 30_000, 30_000, 30_000]) {
+    await traffic.request();
+    await traffic.idle(loadMs);
+    const [server] = (await world.servers()) as [GameServer];
+    runs.push(runOf(server));
+    const loaded = await world.api.client.update(GAMESERVERS, annotate(server, { [LOADED_ANNOTATION]: "true" }));
+    await world.api.client.update(
+      GAMESERVERS,
+      transition(loaded, { type: "EndByCaller", caller: "", now: world.clock.now() }),
+    );
+    await traffic.idle(10_000);
+  }
+  // The first long load cannot be told from one that hangs.
+  expect(runs.filter((run) => run === 1).length).toBeLessThanOrEqual(2);
 });

@@ -99,6 +99,7 @@ export class GameServerSession {
   #hasAsked = false;
   #lastCheck: string | undefined;
   #unsubscribe = (): void => {};
+  #hasPinged = false;
 
   constructor(options: SessionOptions) {
     const { clock, log, resumed } = options;
@@ -259,6 +260,16 @@ export class GameServerSession {
   readonly saveJournal = (): void => this.#changes.saveJournal();
 
   ping(): void {
+    this.#hasPinged = true;
+    this.#health.ping();
+  }
+
+  get hasPinged(): boolean {
+    return this.#hasPinged;
+  }
+
+  /** Makes the next ping due in one period, even if the game has sent none. */
+  expectPings(): void {
     this.#health.ping();
   }
 

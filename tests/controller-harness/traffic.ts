@@ -9,7 +9,7 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
 import { type RolloutRequest, requestPatch } from "#rules/fleet/rollout.ts";
-import { isTestServer } from "#rules/gameserver/launch.ts";
+import { hasTestPinged, isTestServer } from "#rules/gameserver/launch.ts";
 import { whyNotReused } from "#rules/gameserver/reuse.ts";
 import { transition } from "#rules/match/transition.ts";
 import { currentAllocation } from "#rules/match/write-ids.ts";
@@ -200,6 +200,8 @@ export class Traffic {
     }
     times.ready ??= now;
     if (is("dies") && now - times.ready >= 3000) return this.crash(server);
+    if (isTestServer(server) && !hasTestPinged(server))
+      return tried(this.#world.api.client.update(GAMESERVERS, transition(server, { type: "MarkTestPinged" })));
     if (state === "Ready") return;
     const rooms = server.status?.counters?.rooms;
     const matches = this.#matches.getOrInsert(uid, new Set());

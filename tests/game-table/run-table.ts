@@ -46,7 +46,7 @@ export function runTable(name: SupervisorName, start: Supervisor): void {
     });
 }
 
-const canRun = ({ needs = [], shell = "sh", changesUser }: Row): boolean =>
+export const canRun = ({ needs = [], shell = "sh", changesUser }: Row): boolean =>
   process.platform === "linux" && [...needs, shell].every(onPath) && (!changesUser || process.getuid?.() === 0);
 
 /** Returns the folder. */

@@ -16,7 +16,10 @@ import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { describeProblem, isFailedStart } from "#rules/fleet/start-messages.ts";
 import { type FailedStart, type PodEvidence, podEvidence, stuckAfter, timeLeft } from "#rules/fleet/start-problems.ts";
 import { isTestServer } from "#rules/gameserver/launch.ts";
+import { restartsSlowly, runStart, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
 import { endedWithNode, heldUpBy } from "#rules/gameserver/why-not-ready.ts";
+import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { CreationMetrics, WorkQueueMetrics } from "#runtime/metrics.ts";
@@ -32,7 +35,7 @@ import { decideStatus } from "./decide-status.ts";
 import { PassPacer } from "./pass-pacer.ts";
 import { ServerRequests } from "./server-requests.ts";
 import { type StartFailure, StartFailures } from "./start-failures.ts";
-import { TestRuns } from "./test-runs.ts";
+import { hasFailedRestart, type TestPlan, TestRuns } from "./test-runs.ts";
 
 export interface GameServerSetLimits {
   /** The maximum creations and deletions per pass. */
@@ -224,14 +227,13 @@ class SetReconciler {
     const fleet = this.#fleetOf(set);
     const fleetSets = informers.gameServerSets.lister.byIndex(BY_OWNER, fleet?.metadata.uid ?? "");
     const isStuck = (server: GameServer): boolean => timeLeft(server, { ...why, now }) <= 0;
-    const test = memory.tests.plan({ set, fleet, fleetSets, servers, isStuck, now: clock.monotonic() });
-    for (const server of test.finished) {
-      this.#failuresOf(server)?.onTestPassed(server);
-      await requests.remove(set, server, server.status?.state === "RequestReady" ? "TestPassed" : undefined);
-    }
+    const ageMs = (server: GameServer): number => now - (why.scheduledAt(server) ?? runStart(server) ?? now);
+    const test = memory.tests.plan({ set, fleet, fleetSets, servers, isStuck, ageMs, now: clock.monotonic() });
+    if (test.finished.some(hasFailedRestart) && !restartsSlowly(set)) return this.#stopReuse(set);
+    await this.#advanceTest(set, test, requests);
     const decision = decideScale({
       set,
-      servers: test.finished.length > 0 ? this.#servers.ownedBy(set) : servers,
+      servers: test.finished.length > 0 || test.restart ? this.#servers.ownedBy(set) : servers,
       nodes: nodeCounts.counts,
       limits,
       now,
@@ -276,6 +278,28 @@ class SetReconciler {
     ];
     const known = waits.filter((ms) => ms !== undefined);
     if (known.length > 0) return { requeueAfterMs: Math.min(...known) };
+  }
+
+  async #advanceTest(set: GameServerSet, { finished, restart }: TestPlan, requests: ServerRequests): Promise<void> {
+    const { client, clock } = this.#options;
+    for (const server of finished) {
+      this.#failuresOf(server)?.onTestPassed(server);
+      const reason = server.status?.state === "RequestReady" ? "TestPassed" : undefined;
+      await requests.remove(set, server, hasFailedRestart(server) ? SLOW_RESTART : reason);
+    }
+    if (!restart) return;
+    const next = transition(restart.server, { type: "TestRestart", seconds: restart.seconds, now: clock.now() });
+    await this.#servers.update(restart.server, () => client.update(GAMESERVERS, next));
+  }
+
+  /** The set keeps the result, because it must outlast the servers and this controller. */
+  async #stopReuse(set: GameServerSet): Promise<Outcome> {
+    const { client, recorder } = this.#options;
+    const annotations = { ...set.metadata.annotations, [LAST_RUN_ANNOTATION]: SLOW_RESTART };
+    this.#own.wrote(await client.update(GAMESERVERSETS, { ...set, metadata: { ...set.metadata, annotations } }));
+    const message = "The game did not start a second time on its test server, so each match gets a new Pod";
+    recorder.event(set, "Warning", SLOW_RESTART, message);
+    return { requeueAfterMs: 0 };
   }
 
   /** Creates one server for each item: either all to replace the given servers, or none. Errors are added to `failed`. */

@@ -8,7 +8,9 @@ import { isAlreadyExists, isRejected, isThrottled, unlessDeleted } from "#api/me
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { gameServerFromSet } from "#rules/fleet/children.ts";
+import { restartsSlowly, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
 import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { OwnWrites } from "../own-writes.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";
@@ -44,7 +46,8 @@ export class ServerRequests {
   async create(set: GameServerSet, testSeconds: number | undefined, replaced?: GameServer): Promise<void> {
     const { ports, recorder, random } = this.#options;
     const name = this.#reusable.pop() ?? generatedName(`${set.metadata.name}-`, randomSuffix(random));
-    const server = withTestRun(gameServerFromSet(set, name), testSeconds);
+    const plain = withTestRun(gameServerFromSet(set, name), testSeconds);
+    const server = restartsSlowly(set) ? transition(plain, { type: "MarkLastRun", reason: SLOW_RESTART }) : plain;
     const wanted = replaced ? annotated(server, REPLACES_ANNOTATION, replaced.metadata.name) : server;
     try {
       await this.#own.create(wanted, () => this.#post(set, wanted));

@@ -1,17 +1,22 @@
 /** Releases of a fleet that launches on allocation. */
+
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { statusError } from "#api/meta/status.ts";
-import { isTestServer, testRunMs } from "#rules/gameserver/launch.ts";
+import { isTestServer, restartTestMs, testRunMs } from "#rules/gameserver/launch.ts";
+import { restartsSlowly, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
 import { annotate } from "#rules/match/edit.ts";
 import { TEST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
 import { inState } from "#tests/controller-harness/arena.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
 import { fixed, patchNodeStatus, times } from "#tests/controller-harness/release-fleets.ts";
 import { withState } from "../gameserver/decide-step.ts";
 
 const spec = { template: { spec: { ...templateOf("good").spec, launch: { when: "Allocated" as const } } } };
+const withHealth = { spec: { ...spec.template.spec, ...templateOf("good2").spec, health: {} } };
 const options = { spec, turnMs: 1000 };
 
 test.each([1, 4])(
@@ -108,4 +113,52 @@ test.each([
   await traffic.release("good2");
   await traffic.idle(30_000);
   expect(await traffic.ready()).toEqual([version]);
+});
+
+test("a first revision that crashes just after Ready gets no Ready server, and the fleet says why", async () => {
+  const { world, traffic } = await fixed(0, options);
+  await traffic.release("dies");
+  await world.changeFleet("arena", (fleet) => ({ ...fleet, spec: { ...fleet.spec, replicas: 2 } }));
+  await traffic.idle(30_000);
+  expect(await traffic.ready()).toEqual([]);
+  expect(await traffic.rollout()).toMatchObject({
+    phase: "Blocked",
+    message: expect.stringContaining("exited with code 1"),
+  });
+});
+
+test("a fleet with room for only one server is empty for at most 15 s of a release", async () => {
+  const { world, traffic } = await fixed(1, options);
+  await patchNodeStatus(world, { allocatable: { pods: "1" } });
+  await world.changeFleet("arena", (fleet) => ({ ...fleet, spec: { ...fleet.spec, template: withHealth } }));
+  let emptySeconds = 0;
+  for (let seconds = 0; seconds < 60; seconds++) {
+    await traffic.idle(1000);
+    if ((await traffic.ready()).length === 0) emptySeconds++;
+  }
+  expect(emptySeconds).toBeLessThanOrEqual(15);
+  expect(await traffic.ready()).toEqual(["good2"]);
+});
+
+test("a revision whose second start fails is released without reuse, even after a restart at zero replicas", async () => {
+  const template = { spec: { ...spec.template.spec, reuse: { maxMatches: 9 } } };
+  const { world, traffic } = await fixed(1, { spec: { template }, turnMs: 1000, endings: true });
+  expect((await world.servers()).map(restartsSlowly)).toEqual([false]);
+  await traffic.release("good2");
+  for (let seconds = 0; seconds < 70; seconds++) {
+    await traffic.idle(1000);
+    for (const { metadata } of inState(await world.servers(), "RequestReady").filter(isTestServer))
+      traffic.hung.add(metadata.uid);
+    for (const server of inState(await world.servers(), "Scheduled").filter(restartTestMs))
+      await world.api.client.update(GAMESERVERS, transition(server, { type: "MarkLastRun", reason: SLOW_RESTART }));
+    expect((await traffic.rollout()).phase).not.toBe("Blocked");
+  }
+  expect(await world.all(GAMESERVERRECORDS)).toMatchObject([{ spec: { reason: SLOW_RESTART } }]);
+  for (const replicas of [0, 1]) {
+    await world.stopControllers();
+    world.startControllers();
+    await world.changeFleet("arena", (fleet) => ({ ...fleet, spec: { ...fleet.spec, replicas } }));
+    await traffic.idle(8000);
+  }
+  expect([await traffic.ready(), (await world.servers()).map(restartsSlowly)]).toEqual([["good2"], [true]]);
 });

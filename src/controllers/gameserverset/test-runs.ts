@@ -1,13 +1,26 @@
 /**
  * A server without a game would look healthy even if its build were broken. So a new set that launches on allocation starts with
  * a test server, and gets its other servers once that has passed. Those then show a restarted controller that it has.
+ * With reuse, the test server then starts its game a second time, because otherwise a match would be the first to try that.
  */
+
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { hasEnded } from "#rules/endings/classify.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
-import { isTestServer, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
+import { healthRulesOf } from "#rules/gameserver/health-rules.ts";
+import {
+  hasTestPinged,
+  isTestServer,
+  launchesOnAllocation,
+  MIN_TEST_MS,
+  needsRestartTest,
+  restartTestMs,
+  testRunMs,
+} from "#rules/gameserver/launch.ts";
+import { restartsSlowly } from "#rules/gameserver/reuse.ts";
 import { healthCheckMs, isServing, probationMs } from "../fleet/decide-health.ts";
+import { laterRunLimitMs } from "../lifetime/reuse-history.ts";
 
 /** A change to the stable set causes no pass of this one. */
 const RECHECK_MS = 5000;
@@ -19,6 +32,8 @@ export interface TestPlan {
   readonly budget: number;
   /** The test servers to remove. */
   readonly finished: readonly GameServer[];
+  /** The test server whose game must now start again, and the time that it has to load. */
+  readonly restart?: { readonly server: GameServer; readonly seconds: number };
   readonly recheckAfterMs?: number | undefined;
 }
 
@@ -28,8 +43,27 @@ interface TestSnapshot {
   readonly fleetSets: readonly GameServerSet[];
   readonly servers: readonly GameServer[];
   readonly isStuck: (server: GameServer) => boolean;
+  /** The time since the server got its node. */
+  readonly ageMs: (server: GameServer) => number;
   /** Monotonic. */
   readonly now: number;
+}
+
+export const hasFailedRestart = (server: GameServer): boolean =>
+  restartTestMs(server) !== undefined && restartsSlowly(server);
+
+/** How long the first start of a test server's game must stay up. */
+function requiredMs(server: GameServer, fleet: Fleet, { set, fleetSets }: TestSnapshot): number {
+  const { stableGameServerSet, restoredRevision } = fleet.status?.rollout ?? {};
+  const stable = fleetSets.find(({ metadata }) => metadata.name === stableGameServerSet);
+  // The test server may have taken the fleet's only port or place.
+  const isDisplaced = lacksNodes(stable) && !isServing(stable);
+  if (stableGameServerSet !== undefined && restoredRevision === undefined && !isDisplaced)
+    return probationMs(fleet, set);
+  // No good revision serves the players meanwhile, so the test waits for the health checks only if they may fail it.
+  const { needsPings, delayMs } = healthRulesOf(server.spec);
+  const mustPing = needsPings && !server.spec.health?.disabled && delayMs < healthCheckMs(set);
+  return mustPing && !hasTestPinged(server) ? healthCheckMs(set) : MIN_TEST_MS;
 }
 
 export class TestRuns {
@@ -37,29 +71,35 @@ export class TestRuns {
   /** By name, when each test server was first seen to have called Ready. */
   #readyAt = new Map<string | undefined, number>();
 
-  plan({ set, fleet, fleetSets, servers, isStuck, now }: TestSnapshot): TestPlan {
+  plan(snapshot: TestSnapshot): TestPlan {
+    const { set, fleet, servers, isStuck, ageMs, now } = snapshot;
     if (!launchesOnAllocation(set.spec.template.spec)) return { budget: Infinity, finished: [] };
     const tests = servers.filter((server) => isTestServer(server) && !hasEnded(server));
     if (!fleet) return { budget: Infinity, finished: tests };
     const loaded = tests.filter(({ status }) => status?.state === "RequestReady");
     this.#readyAt = new Map(loaded.map(({ metadata: { name } }) => [name, this.#readyAt.get(name) ?? now]));
 
-    const { stableGameServerSet, restoredRevision } = fleet.status?.rollout ?? {};
-    // Players would wait for the probation if no good revision serves them meanwhile.
-    const canWait = stableGameServerSet !== undefined && restoredRevision === undefined;
-    const stable = fleetSets.find(({ metadata }) => metadata.name === stableGameServerSet);
-    // The test server may have taken the fleet's only port or place.
-    const testMs = lacksNodes(stable) && !isServing(stable) ? healthCheckMs(set) : probationMs(fleet, set);
-    const leftMs = Math.min(...this.#readyAt.values()) + (canWait ? testMs : 0) - now;
+    const upMs = ({ metadata }: GameServer): number => now - (this.#readyAt.get(metadata.name) ?? now);
+    const leftMs = (server: GameServer): number =>
+      restartTestMs(server) ? 0 : requiredMs(server, fleet, snapshot) - upMs(server);
+    const passed = loaded.find((server) => leftMs(server) <= 0);
+    const mustRestart = passed && needsRestartTest(passed.spec) && !restartTestMs(passed);
     this.#hasPassed ||=
-      leftMs <= 0 || stableGameServerSet === set.metadata.name || servers.some((each) => testRunMs(each) === undefined);
+      (passed && !mustRestart) ||
+      tests.some(hasFailedRestart) ||
+      fleet.status?.rollout?.stableGameServerSet === set.metadata.name ||
+      servers.some((each) => !isTestServer(each) && testRunMs(each) === undefined);
     if (this.#hasPassed) return { budget: Infinity, finished: tests };
+    if (mustRestart) {
+      const seconds = Math.ceil(laterRunLimitMs(ageMs(passed) - upMs(passed)) / 1000);
+      return { budget: 0, finished: [], restart: { server: passed, seconds } };
+    }
     return {
       seconds: probationMs(fleet, set) / 1000,
       // One bad node must not hold up the whole set.
       budget: tests.every(isStuck) ? 1 : 0,
       finished: [],
-      recheckAfterMs: loaded.length > 0 ? Math.min(RECHECK_MS, Math.ceil(leftMs)) : undefined,
+      recheckAfterMs: loaded.length > 0 ? Math.ceil(Math.min(RECHECK_MS, ...loaded.map(leftMs))) : undefined,
     };
   }
 }

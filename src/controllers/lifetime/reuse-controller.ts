@@ -6,8 +6,8 @@ import { isConflict } from "#api/meta/status.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { classifyEnding, hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
-import { isLaunching, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
-import { runOf, whyLastRun } from "#rules/gameserver/reuse.ts";
+import { isLaunching, isTestServer, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
+import { runOf, SLOW_RESTART, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { isInMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import { LaunchBlame } from "../fleet/launch-blame.ts";
@@ -18,7 +18,6 @@ import { DEFAULT_LIMIT_MS, ReuseHistory, type Wait } from "./reuse-history.ts";
 
 type Options = LifetimeControllerOptions & { readonly informers: ControllerInformers };
 
-const REASON = "SlowRestart";
 /** Allowed for making a Pod. A wait for a node or an image says nothing about the next one. */
 const POD_MS = 5000;
 
@@ -100,9 +99,9 @@ class ReuseReconciler {
     const result = await waiting.check.poll(server, (asking) => client.update(GAMESERVERS, asking));
     this.#fail(server, waiting);
     if (typeof result === "object") return result;
-    const stored = await client.update(GAMESERVERS, endedBy(server, "Shutdown", REASON));
+    const stored = await client.update(GAMESERVERS, endedBy(server, "Shutdown", SLOW_RESTART));
     const message = `The server was not Ready again within ${Math.round(limitMs / 1000)}s of its match; shutting down`;
-    recorder.event(stored, "Warning", REASON, message);
+    recorder.event(stored, "Warning", SLOW_RESTART, message);
   }
 
   async #markDuringPause(server: GameServer): Promise<void> {
@@ -114,12 +113,12 @@ class ReuseReconciler {
     if (this.#historyOf(server).admit(objectKey(server), clock.monotonic())) return;
     await client.update(
       GAMESERVERS,
-      transition(server, { type: isUntried ? "MarkForReplacement" : "MarkLastRun", reason: REASON }),
+      transition(server, { type: isUntried ? "MarkForReplacement" : "MarkLastRun", reason: SLOW_RESTART }),
     );
   }
 
   #observe(server: GameServer, old: GameServer | undefined): void {
-    if (!server.spec.reuse || !controllerOf(server)) return;
+    if (!server.spec.reuse || !controllerOf(server) || isTestServer(server)) return;
     this.#blame.observe(server, old);
     const [key, wait, run] = [objectKey(server), waitOf(server), runOf(server)];
     const last = this.#waiting.get(key);
@@ -146,16 +145,18 @@ class ReuseReconciler {
     if (hasEnded(server)) {
       const { outcome } = END_REASONS[classifyEnding(old, server, around)];
       if (outcome === "Failed" && !this.#blame.isCallersFault(server) && waiting.run > 1) this.#fail(server, waiting);
+    } else if (waiting.wait === "load") {
+      if (isLaunching(server)) return;
+      if (waiting.isTimed) this.#historyOf(server).loadTook(clock.monotonic() - waiting.since);
+      // However slow it was, it did not hang.
+      if (waiting.run > 1) this.#historyOf(server).succeeded();
     } else if (waiting.run > 1) {
       if (!waiting.hasFailed && !isLaunching(server)) this.#historyOf(server).succeeded();
     } else if (waiting.isTimed && testRunMs(server) === undefined) {
       const game = around.pod?.status?.containerStatuses?.find(({ name }) => name === server.spec.container);
       // The kubelet may not have reported a container that has only just started.
       const runningMs = game ? clock.now() - Date.parse(game.state?.running?.startedAt ?? "") || 0 : Infinity;
-      this.#historyOf(server).firstRunTook(
-        waiting.wait,
-        Math.min(clock.monotonic() - waiting.since, runningMs + POD_MS),
-      );
+      this.#historyOf(server).firstStartTook(Math.min(clock.monotonic() - waiting.since, runningMs + POD_MS));
     }
   }
 

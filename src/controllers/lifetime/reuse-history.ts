@@ -13,8 +13,11 @@ const MAX_FAILURES = 3;
 const FIRST_PAUSE_MS = 120_000;
 const MAX_PAUSE_MS = 3_600_000;
 
+/** How long a later run may take to do what a first run did in `firstMs`. */
+export const laterRunLimitMs = (firstMs: number): number => Math.max(MIN_LIMIT_MS, TOLERANCE * firstMs);
+
 export class ReuseHistory {
-  readonly #firstRuns: Record<Wait, number[]> = { start: [], load: [] };
+  readonly #times: Record<Wait, number[]> = { start: [], load: [] };
   #failuresLeft = 1;
   /** After `until`, one server, the `trial`, is reused. */
   #pause: { readonly cause: Wait; readonly ms: number; readonly until: number; trial?: string | undefined } | undefined;
@@ -24,13 +27,18 @@ export class ReuseHistory {
     return this.#pause?.cause;
   }
 
-  firstRunTook(wait: Wait, ms: number): void {
-    this.#firstRuns[wait] = [...this.#firstRuns[wait], ms].slice(-SAMPLES);
+  firstStartTook(ms: number): void {
+    this.#times.start = [...this.#times.start, ms].slice(-SAMPLES);
+  }
+
+  /** A load's time depends on what its caller chose, so the longest of any run counts. */
+  loadTook(ms: number): void {
+    this.#times.load = [Math.max(...this.#times.load, ms)];
   }
 
   limitMs(wait: Wait): number {
-    const times = this.#firstRuns[wait];
-    return times.length > 0 ? Math.max(MIN_LIMIT_MS, TOLERANCE * Math.max(...times)) : DEFAULT_LIMIT_MS;
+    const times = this.#times[wait];
+    return times.length > 0 ? laterRunLimitMs(Math.max(...times)) : DEFAULT_LIMIT_MS;
   }
 
   succeeded(): void {

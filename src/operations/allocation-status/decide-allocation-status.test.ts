@@ -94,6 +94,17 @@ const WITH_READY = { servers: [busy("a"), serverOf("b")] };
 const ANYWHERE = reports(recent("NoServer", 5, { multiCluster: true }));
 
 test.each<[string, string, string | undefined, Scene]>([
+  [
+    "an undo that removed a parameter",
+    "NoMatchingServer",
+    "rollout history arena",
+    {
+      servers: [
+        { ...busy("a"), spec: { ...busy("a").spec, launch: { parameters: [{ name: "MAP" }] } } },
+        serverOf("b"),
+      ],
+    },
+  ],
   ["a full fleet", "EmptyBuffer", "scale fleet arena --replicas 4", {}],
   ["a small buffer", "EmptyBuffer", "scale fleetautoscaler buffer --buffer-size 2", { autoscalers: [autoscaler(9)] }],
   [

@@ -123,7 +123,23 @@ function causeOf(requests: Requests, facts: FleetFacts | undefined, place: Place
     };
   if (!facts) return withoutFleet(requests, place);
   if (selectors && !isEmpty && !matchesAny(selectors, facts.allocatable)) return noMatch(requests, place);
-  return obstacle ?? decideEmptyBuffer(facts, isWaiting ? count : 0);
+  return obstacle ?? removedParameters(facts) ?? decideEmptyBuffer(facts, isWaiting ? count : 0);
+}
+
+/** Requests with such a parameter are called invalid only once the last server that declares it has gone. */
+function removedParameters({ fleet, servers, allocatable }: FleetFacts): Finding | undefined {
+  const namesIn = (some: readonly Pick<GameServer, "spec">[]): Set<string> =>
+    new Set(some.flatMap(({ spec }) => spec.launch?.parameters?.map(({ name }) => name) ?? []));
+  const removed = [...namesIn(servers).difference(namesIn([fleet.spec.template, ...allocatable]))];
+  if (allocatable.length === 0 || removed.length === 0) return undefined;
+  const { namespace, name } = fleet.metadata;
+  return {
+    reason: "NoMatchingServer",
+    subject: `${namespace}/${name}`,
+    message: `Fleet ${name} has Ready servers, but they no longer take the launch parameter ${removed.join(" or ")}.`,
+    advice: "If the requests set it, remove it from them or declare it again. To see the revisions",
+    command: `rollout history ${name}${inNamespace(namespace)}`,
+  };
 }
 
 const overload = ({ isLocal }: Hosts): Finding => ({

@@ -6,7 +6,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { anyOf, byAge, byName } from "#api/meta/object-order.ts";
-import { isTestServer, testRunMs } from "../gameserver/launch.ts";
+import { isTestServer, restartTestMs, testRunMs } from "../gameserver/launch.ts";
 import { lastStopMs, runOf, runStart } from "../gameserver/reuse.ts";
 import { type Obstacle, obstacleOf, scheduledAt, whyNotReady } from "../gameserver/why-not-ready.ts";
 
@@ -61,7 +61,7 @@ type Timing = Pick<StartSnapshot, "scheduledAt" | "now">;
 /** Milliseconds until a starting server counts as stuck. A wait for its node, or for its last process, is not held against it. */
 export function timeLeft(server: GameServer, { scheduledAt, now }: Timing): number {
   const start = (runOf(server) > 1 ? undefined : scheduledAt(server)) ?? runStart(server) ?? now;
-  const testMs = server.status?.state === "RequestReady" ? (testRunMs(server) ?? 0) : 0;
+  const testMs = (server.status?.state === "RequestReady" ? testRunMs(server) : restartTestMs(server)) ?? 0;
   return start + lastStopMs(server) + testMs + STUCK_MS - now;
 }
 

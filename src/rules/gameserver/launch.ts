@@ -2,7 +2,13 @@
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { isActive } from "#api/agones/gameserver/predicates.ts";
 import { isJsonObject } from "#api/meta/json.ts";
-import { PARAMETERS_ANNOTATION, TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "../match/keys.ts";
+import {
+  PARAMETERS_ANNOTATION,
+  RESTART_TEST_ANNOTATION,
+  TEST_PINGED_ANNOTATION,
+  TEST_RUN_ANNOTATION,
+  TEST_SERVER_ANNOTATION,
+} from "../match/keys.ts";
 import { isLoaded } from "../match/read.ts";
 
 export const launchesOnAllocation = ({ launch }: GameServerSpec): boolean => launch?.when === "Allocated";
@@ -44,9 +50,23 @@ function parse(text = "{}"): Readonly<Record<string, unknown>> {
   }
 }
 
-/** Undefined if the server has no test run. */
-export function testRunMs({ spec, metadata }: GameServer): number | undefined {
-  const seconds = Number(metadata.annotations?.[TEST_RUN_ANNOTATION]);
+/** A game must stay up for this long after Ready. If its test run ends sooner, every match would too. */
+export const MIN_TEST_MS = 5000;
+
+/** Undefined unless the server is in a first run that has a test. */
+export const testRunMs = (server: GameServer): number | undefined => durationOf(server, TEST_RUN_ANNOTATION);
+
+/** How long the game may take to load. Undefined unless a test server is trying a second start. */
+export const restartTestMs = (server: GameServer): number | undefined =>
+  isTestServer(server) ? durationOf(server, RESTART_TEST_ANNOTATION) : undefined;
+
+export const needsRestartTest = ({ reuse }: GameServerSpec): boolean => (reuse?.maxMatches ?? 1) > 1;
+
+export const hasTestPinged = ({ metadata }: GameServer): boolean =>
+  metadata.annotations?.[TEST_PINGED_ANNOTATION] !== undefined;
+
+function durationOf({ spec, metadata }: GameServer, annotation: string): number | undefined {
+  const seconds = Number(metadata.annotations?.[annotation]);
   return launchesOnAllocation(spec) && seconds > 0 ? seconds * 1000 : undefined;
 }
 

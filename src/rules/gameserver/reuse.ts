@@ -37,9 +37,16 @@ export const FAILED_STOP = "FailedStop";
 export const hasFailedToStop = ({ metadata }: GameServer): boolean =>
   metadata.annotations?.[LAST_RUN_ANNOTATION] === FAILED_STOP;
 
+/** An end reason, and a value of the last-run mark. */
+export const SLOW_RESTART = "SlowRestart";
+
+/** For a server, or for a set whose servers are not to be reused. */
+export const restartsSlowly = ({ metadata }: Pick<GameServer, "metadata">): boolean =>
+  metadata.annotations?.[LAST_RUN_ANNOTATION] === SLOW_RESTART;
+
 /** True if the server ended between two runs, so that an exit may be that of its last match's process. */
 export const endedBetweenRuns = (server: GameServer): boolean =>
-  hasFailedToStop(server) || server.metadata.annotations?.[END_REASON_ANNOTATION] === "SlowRestart";
+  hasFailedToStop(server) || server.metadata.annotations?.[END_REASON_ANNOTATION] === SLOW_RESTART;
 
 /** Why the current run is the server's last, however it ends. Undefined if another may follow. */
 export function whyLastRun(server: GameServer): string | undefined {
@@ -49,6 +56,7 @@ export function whyLastRun(server: GameServer): string | undefined {
   if (isBeingDeleted(server) || server.status?.state === "Unhealthy" || annotations[END_REASON_ANNOTATION])
     return "it is ending";
   if (runOf(server) >= reuse.maxMatches) return `it has reached maxMatches (${reuse.maxMatches})`;
+  if (restartsSlowly(server)) return `its game is slow to restart or fails to (${SLOW_RESTART})`;
   const mark = drainWarning(server)?.reason ?? annotations[REPLACE_ANNOTATION] ?? annotations[LAST_RUN_ANNOTATION];
   return mark === undefined ? undefined : `it is to be replaced (${mark})`;
 }

@@ -53,6 +53,10 @@ export const PARAMETERS_ANNOTATION = "stadion.dev/launch-parameters";
 export const TEST_RUN_ANNOTATION = "stadion.dev/test-run-seconds";
 /** The server exists only for its test run. Servers of 0.4.0 have a test run without this, and host matches after it. */
 export const TEST_SERVER_ANNOTATION = "stadion.dev/test-server";
+/** The game of a test server has sent a health ping. */
+export const TEST_PINGED_ANNOTATION = "stadion.dev/test-pinged";
+/** On a test server in its second run: how many seconds its game may take to load. An SDK server of 0.4.0 starts no game for it. */
+export const RESTART_TEST_ANNOTATION = "stadion.dev/restart-test-seconds";
 
 /** A JSON array of `SeatHold`. Absent if no seat is held. */
 export const HELD_SEATS_ANNOTATION = "stadion.dev/held-seats";
@@ -151,6 +155,8 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [REPLACED_ANNOTATION]: { lasts: "run", setBy: "transition", hidden: "always" },
   [REPLACES_ANNOTATION]: { lasts: "run", setBy: "other" },
   [TEST_SERVER_ANNOTATION]: { lasts: "run", setBy: "other" },
+  [TEST_PINGED_ANNOTATION]: { lasts: "run", setBy: "transition", hidden: "always" },
+  [RESTART_TEST_ANNOTATION]: { lasts: "run", setBy: "transition" },
   [TEST_RUN_ANNOTATION]: { lasts: "run", setBy: "other" },
 
   // These three order writes across matches and runs.

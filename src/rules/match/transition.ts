@@ -28,7 +28,10 @@ import {
   POSTPONED_STATE_ANNOTATION,
   READY_SINCE_ANNOTATION,
   RECOVERED_ANNOTATION,
+  RESTART_TEST_ANNOTATION,
   SDK_WRITE_ANNOTATION,
+  TEST_PINGED_ANNOTATION,
+  TEST_SERVER_ANNOTATION,
   WORLD_ANNOTATION,
 } from "./keys.ts";
 import { type Mark, withMark } from "./marks.ts";
@@ -67,6 +70,9 @@ export type MatchEvent = Readonly<
   /** The next run begins. A world remains until `CloseWorld`, because the last process may still be saving it. */
   | { type: "Reset"; now: number }
   | { type: "CloseWorld" }
+  | { type: "MarkTestPinged" }
+  /** A test server begins a second run, whose game has `seconds` to load. */
+  | { type: "TestRestart"; seconds: number; now: number }
   /** The server is not reused after this run. */
   | { type: "MarkLastRun"; reason: string }
   /** Its set replaces it while it is idle. */
@@ -125,6 +131,13 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
       return reset(server, event.now);
     case "CloseWorld":
       return closeWorld(server);
+    case "MarkTestPinged":
+      return annotate(server, { [TEST_PINGED_ANNOTATION]: "true" });
+    case "TestRestart":
+      return annotate(reset(server, event.now), {
+        [TEST_SERVER_ANNOTATION]: "true",
+        [RESTART_TEST_ANNOTATION]: `${event.seconds}`,
+      });
     case "MarkLastRun":
       return annotate(server, { [LAST_RUN_ANNOTATION]: event.reason });
     case "MarkForReplacement":

@@ -1,10 +1,12 @@
 /** Tries every short sequence of events on a model of the runner and the API server. The SDK server may restart at each point. */
+
 import { expect, test } from "vitest";
 import type { GameServer, GameServerSpec, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import type { RunReport } from "#api/core/supervision.ts";
-import { runOf } from "#rules/gameserver/reuse.ts";
+import { isTestServer, restartTestMs } from "#rules/gameserver/launch.ts";
+import { restartsSlowly, runOf, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
 import { annotate } from "#rules/match/edit.ts";
-import { TEST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
 import { isLoaded, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import { gameServer } from "../testing/fake-gameserver-api.ts";
@@ -37,7 +39,14 @@ interface World {
 }
 
 const stateOf = ({ server }: World) => server.status?.state;
-const factsOf = ({ server, run }: World, now = 0): RunFacts => ({ server, run, isOver: runOf(server) > run, now });
+const factsOf = ({ server, run }: World, now = 0): RunFacts => ({
+  server,
+  run,
+  isOver: runOf(server) > run,
+  hasPinged: true,
+  upSince: 0,
+  now,
+});
 const hasProcess = ({ report }: World): boolean => report.run !== undefined && report.exitCode === undefined;
 const isPlaying = (world: World): boolean =>
   hasProcess(world) && stateOf(world) === "Allocated" && world.report.run === runOf(world.server);
@@ -69,7 +78,7 @@ function call(world: World, asked: "RequestReady" | "Shutdown", isEarly = false)
   if (change.type === "annotation") world.server = annotate(before, { [change.key]: change.value });
   if (change.type === "state" && (change.onlyFrom ?? stateOf(world)) === stateOf(world)) {
     if (change.state === "Shutdown") endMatch(world);
-    else setState(world, "Ready");
+    else setState(world, isTestServer(before) ? "RequestReady" : "Ready");
   }
   if (before.status?.state === "Allocated" && world.server !== before)
     demand(world.report.run === runOf(before), "only a match's own process changes it");
@@ -78,6 +87,8 @@ function call(world: World, asked: "RequestReady" | "Shutdown", isEarly = false)
 function perform(world: World, effect: RunEffect | undefined): void {
   if (effect === "callReady") call(world, "RequestReady");
   if (effect === "callShutdown") call(world, "Shutdown");
+  if (effect === "markSlowRestart")
+    world.server = transition(world.server, { type: "MarkLastRun", reason: SLOW_RESTART });
   if (effect === "endServer") setState(world, "Shutdown");
   if (effect === "closeWorld") world.server = transition(world.server, { type: "CloseWorld" });
   if (effect === "closeWorld" || effect === "prepareNextRun") demand(!hasProcess(world), "a run outlasts its process");
@@ -108,11 +119,12 @@ function obey(world: World): void {
   if (order === "hold" && !hasProcess(world)) world.report = {};
   if (order !== "start" && typeof order === "string") return;
   const run = order === "start" ? world.lastStarted + 1 : order.run;
-  demand(!hasProcess(world) && run > world.lastStarted, "each run has one process");
+  const serial = restartTestMs(world.server) ? world.run : run;
+  demand(!hasProcess(world) && serial > world.lastStarted, "each run has one process");
   demand(run === TEST_RUN || run === runOf(world.server), "a process starts in the server's run");
   demand(stateOf(world) === "Allocated" || !readMatch(world.server).hasWorldKeys, "no run inherits a world");
   demand(!checksHealth(world.state, factsOf(world), true), "a new process gets its initial delay");
-  Object.assign(world, { report: { run }, lastStarted: run });
+  Object.assign(world, { report: { run }, lastStarted: serial });
 }
 
 function restart(world: World): void {
@@ -149,6 +161,10 @@ const STEPS: Record<string, (world: World) => unknown> = {
   exit: exit(0),
   crash: exit(1),
   endMatch: (world) => stateOf(world) === "Allocated" && endMatch(world),
+  "test a restart": (world) => {
+    if (stateOf(world) === "RequestReady" && runOf(world.server) === 1)
+      world.server = transition(world.server, { type: "TestRestart", seconds: 10, now: 0 });
+  },
   allocate: (world) => {
     if (stateOf(world) !== "Ready") return;
     world.server = transition(world.server, { type: "Allocate", request: { exclusiveKey: "a" }, now: world.run });
@@ -161,7 +177,8 @@ function checkProgress(world: World): void {
     obey(world);
     prepared(world, true);
   }
-  demand(hasProcess(world) || world.hasEnded || stateOf(world) === "Ready", "no server is stuck");
+  const hasResult = stateOf(world) === "RequestReady" || restartsSlowly(world.server);
+  demand(hasProcess(world) || world.hasEnded || hasResult || stateOf(world) === "Ready", "no server is stuck");
 }
 
 /** Returns every world that can be reached. */
@@ -201,4 +218,15 @@ test.each<[string, Partial<GameServerSpec>, string?]>([
     ...(spec.launch ? { report: {}, lastStarted: -1 } : { report: { run: 1 }, lastStarted: 1 }),
   });
   expect(worlds.filter(isPlaying).map(({ run }) => run)).toContain(spec.reuse ? 2 : 1);
+});
+
+test("every short sequence keeps the rules on a test server, whose second start never ends the container", () => {
+  const marks = { [TEST_RUN_ANNOTATION]: "30", [TEST_SERVER_ANNOTATION]: "true" };
+  const server = annotate(gameServer({ state: "Scheduled" }, { reuse, launch }), marks);
+  const worlds = explore({ server, state: restoredRunState(undefined), run: 1, report: {}, lastStarted: -1 });
+  const second = worlds.filter(({ lastStarted }) => lastStarted === 2);
+  expect(second.map(stateOf)).toContain("RequestReady");
+  expect(second.some((world) => restartsSlowly(world.server))).toBe(true);
+  expect(second.filter((world) => world.hasEnded && stateOf(world) !== "Shutdown")).toEqual([]);
+  expect(worlds.filter((world) => world.lastStarted < 2 && restartsSlowly(world.server))).toEqual([]);
 });

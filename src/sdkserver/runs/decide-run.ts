@@ -3,18 +3,28 @@
  *
  *     Unknown ─► [Idle ─►] Running ─► Exited ─► Preparing ─► Idle, for the next run
  *        │                                          └──────► Broken
- *        └─► Testing ─► StoppingTest ─► Tested ─► Idle
+ *        └─► Testing ─► StoppingTest ─► Tested ─► Idle, or Preparing for the test of a second start
  *
  * The runner repeats each report until it gets an order, so a restarted SDK server can begin again in `Unknown`.
  */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { MAX_LOAD_SECONDS } from "#api/allocation/limits.ts";
 import { failedStop } from "#api/core/container-exit.ts";
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { healthRulesOf } from "#rules/gameserver/health-rules.ts";
-import { isLaunching, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
-import { runOf, whyLastRun } from "#rules/gameserver/reuse.ts";
+import {
+  hasTestPinged,
+  isLaunching,
+  isTestServer,
+  launchesOnAllocation,
+  MIN_TEST_MS,
+  restartTestMs,
+  testRunMs,
+} from "#rules/gameserver/launch.ts";
+import { restartsSlowly, runOf, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { LOADED_ANNOTATION } from "#rules/match/keys.ts";
 import { readMatch } from "#rules/match/read.ts";
 import type { Change } from "../writes/decide-types.ts";
@@ -59,6 +69,10 @@ export interface RunFacts {
   readonly run: number;
   /** The server has been reset since that run began. */
   readonly isOver: boolean;
+  /** The game has sent a health ping to the current session. */
+  readonly hasPinged: boolean;
+  /** When this SDK server started. It stands in for the start of a process that is older. */
+  readonly upSince: number;
   readonly now: number;
 }
 
@@ -66,6 +80,8 @@ export type RunEffect =
   | "callReady"
   | "callShutdown"
   | "markLastRun"
+  | "markPinged"
+  | "markSlowRestart"
   | "startHealth"
   | "prepareNextRun"
   | "reconnect"
@@ -84,12 +100,13 @@ export interface RunDecision {
 
 /** A quiet connection could be dropped unnoticed if a report waited longer. */
 const HOLD_MS = 20_000;
-/** A test run may end for want of players, but not this soon after Ready. Every match would end as soon. */
-const MIN_TEST_MS = 5000;
+/** How often a test run is checked for its first ping. */
+const PING_POLL_MS = 1000;
 
 const isTest = ({ phase }: RunState): boolean => phase === "Testing" || phase === "StoppingTest" || phase === "Tested";
 /** Only a controller of 0.4.0 lets this happen to a server with a test run. With reuse, the match may have ended already. */
-const wasAllocated = (server: GameServer): boolean => server.status?.state === "Allocated" || runOf(server) > 1;
+const wasAllocated = (server: GameServer): boolean =>
+  server.status?.state === "Allocated" || (runOf(server) > 1 && !isTestServer(server));
 const hasTestLoaded = (server: GameServer): boolean => !isBeforeReadyCall(server) || wasAllocated(server);
 
 export const restoredRunState = (launched: Launched): RunState =>
@@ -135,6 +152,7 @@ export function decideRun(state: RunState, event: RunEvent, facts: RunFacts): Ru
   }
 }
 
+const STOP_TEST: RunDecision = { state: { phase: "StoppingTest", failed: false }, order: "stop" };
 const PREPARE: RunDecision = { state: { phase: "Preparing" }, effect: "prepareNextRun", order: "wait" };
 
 function withoutProcess(state: RunState, { server, run, isOver, now }: RunFacts): RunDecision {
@@ -182,13 +200,34 @@ function beforeStart(state: RunState, exitCode: number, { server, now }: RunFact
   return { state: { phase: "Running", startedAt: now }, effect: "startHealth", order: "start" };
 }
 
-function duringTest(state: RunState, { server, now }: RunFacts): RunDecision {
+function duringTest(state: RunState, facts: RunFacts): RunDecision {
+  const { server, isOver, hasPinged, upSince, now } = facts;
   if (state.phase !== "Testing") return { state, order: "stop" };
-  if (!hasTestLoaded(server)) return { state, order: "hold", holdMs: HOLD_MS };
-  const { endsAt = now + (testRunMs(server) ?? 0) } = state;
-  if (now >= endsAt || wasAllocated(server)) return { state: { phase: "StoppingTest", failed: false }, order: "stop" };
-  return { state: { ...state, endsAt }, order: "hold", holdMs: Math.min(endsAt - now, HOLD_MS) };
+  if (isOver || wasAllocated(server)) return STOP_TEST;
+  if (!hasTestLoaded(server)) {
+    // A Ready call counts before it is stored, so that an API outage does not fail the test.
+    const limitMs = (state.readyAt === undefined && restartTestMs(server)) || Infinity;
+    const leftMs = (state.startedAt ?? upSince) + limitMs - now;
+    return leftMs > 0 ? { state, order: "hold", holdMs: Math.min(leftMs, HOLD_MS) } : failedRestart(state, server);
+  }
+  // The controller ends the test of a second start.
+  const { endsAt = now + (testRunMs(server) ?? (isTestServer(server) ? Infinity : 0)) } = state;
+  if (now >= endsAt) return STOP_TEST;
+  const awaitsPing = isTestServer(server) && runOf(server) === 1 && !hasTestPinged(server);
+  return {
+    state: { ...state, endsAt },
+    effect: awaitsPing && hasPinged ? "markPinged" : undefined,
+    order: "hold",
+    holdMs: Math.min(endsAt - now, awaitsPing ? PING_POLL_MS : HOLD_MS),
+  };
 }
+
+/** The build works without reuse, so the server must not fail. Its controller reads the mark, and removes the server. */
+const failedRestart = (state: RunState, server: GameServer): RunDecision => ({
+  state,
+  effect: restartsSlowly(server) ? undefined : "markSlowRestart",
+  order: "wait",
+});
 
 /** The test run is ending by itself. */
 function quitting(state: RunState, now: number, hasCrashed: boolean): RunState {
@@ -197,12 +236,13 @@ function quitting(state: RunState, now: number, hasCrashed: boolean): RunState {
 }
 
 /** A test run that fails ends the container, as the game of any other server would. */
-function afterTest(last: RunState, { exitCode, writes }: Exit, { server, now }: RunFacts): RunDecision {
+function afterTest(last: RunState, { exitCode, writes }: Exit, { server, isOver, now }: RunFacts): RunDecision {
   const state = quitting(last, now, Boolean(failedStop({ exitCode })));
   if (state.phase !== "StoppingTest") return { state, order: "hold" };
   if (!writes) return { state, order: "settle" };
   if (writes === "pending" && exitCode === 0) return { state, order: "wait" };
-  if (!hasTestLoaded(server) || (state.failed && !wasAllocated(server))) return { state, order: "exit" };
+  const hasFailed = !isOver && !wasAllocated(server) && (state.failed || !hasTestLoaded(server));
+  if (hasFailed) return restartTestMs(server) ? failedRestart(state, server) : { state, order: "exit" };
   return { state: { phase: "Tested" }, effect: "reconnect", order: "wait" };
 }
 
@@ -223,10 +263,10 @@ export function decideCall(state: RunState, change: Change, server: GameServer |
   return { state, change: hasLoaded ? { type: "annotation", key: LOADED_ANNOTATION, value: "true" } : change };
 }
 
-/** Only a test run's first `Ready()`, or a `Shutdown()` in its place, is stored. */
+/** Only a test run's first `Ready()`, or a `Shutdown()` in place of the first start's, is stored. */
 function callOfTest(state: RunState, change: Change, server: GameServer | undefined, now: number): CallDecision {
   if (change.type !== "state" || (change.state !== "RequestReady" && change.state !== "Shutdown")) return { state };
-  if (server && !hasTestLoaded(server))
+  if (server && !hasTestLoaded(server) && !(change.state === "Shutdown" && restartTestMs(server)))
     return { state: state.phase === "Testing" ? { readyAt: now, ...state } : state, change };
   return {
     state: change.state === "Shutdown" ? quitting(state, now, false) : state,
@@ -234,9 +274,13 @@ function callOfTest(state: RunState, change: Change, server: GameServer | undefi
   };
 }
 
-/** True if a missed ping counts now. While a match loads, its `loadSeconds` is the only limit. */
-export function checksHealth(state: RunState, { server, isOver, now }: RunFacts, hasPinged: boolean): boolean {
-  if (isOver || readMatch(server).pendingLoad) return false;
+/** True if a missed ping counts now. */
+export function checksHealth(state: RunState, { server, isOver, upSince, now }: RunFacts, hasPinged: boolean): boolean {
+  if (isOver || restartTestMs(server)) return false;
+  const { isLoading, loadLimit } = readMatch(server);
+  const runningMs = now - (state.phase === "Running" ? state.startedAt : upSince);
+  // A controller enforces `loadSeconds`. Without it, only the health checks can end a load that hangs.
+  if (isLoading && (loadLimit || runningMs < MAX_LOAD_SECONDS * 1000)) return false;
   if (state.phase !== "Running" && state.phase !== "Testing") return state.phase === "Unknown";
   const { delayMs, startupMs } = healthRulesOf(server.spec);
   // The kubelet runs a startup probe only once, so these signs stand in for its success.

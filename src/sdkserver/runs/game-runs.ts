@@ -13,7 +13,7 @@ import { diffJson } from "#api/meta/patch/json-diff.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
 import { healthRulesOf } from "#rules/gameserver/health-rules.ts";
-import { FAILED_STOP } from "#rules/gameserver/reuse.ts";
+import { FAILED_STOP, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
 import { BOUNDARY_MESSAGE, type Boundary, boundaryBetween } from "#rules/match/log-boundary.ts";
 import { transition } from "#rules/match/transition.ts";
 import { GameServerSession, type SessionOptions } from "../game-server-session.ts";
@@ -48,6 +48,7 @@ export class GameRuns {
   /** The newest version, even if it belongs to the next run. */
   readonly #stored: RecoveringGameServer;
   readonly #closed = new AbortController();
+  readonly #upSince: number;
   #view: RunView;
   #session: GameServerSession;
   #state: RunState;
@@ -60,6 +61,7 @@ export class GameRuns {
 
   constructor(options: RunsOptions) {
     this.#options = options;
+    this.#upSince = options.clock.monotonic();
     this.#stored = new RecoveringGameServer({
       ...options,
       writerId: options.kept.id,
@@ -122,7 +124,14 @@ export class GameRuns {
   /** Only once the server has been seen. */
   get #facts(): RunFacts {
     const { run = 1, isOver } = this.#view;
-    return { server: this.#stored.current as GameServer, run, isOver, now: this.#options.clock.monotonic() };
+    return {
+      server: this.#stored.current as GameServer,
+      run,
+      isOver,
+      hasPinged: this.#session.hasPinged,
+      upSince: this.#upSince,
+      now: this.#options.clock.monotonic(),
+    };
   }
 
   get #launched(): StoredChanges["launched"] {
@@ -153,6 +162,10 @@ export class GameRuns {
         return this.#session.shutdown();
       case "markLastRun":
         return this.#session.markLastRun("PodStopping");
+      case "markPinged":
+        return this.#write(server, transition(server, { type: "MarkTestPinged" }));
+      case "markSlowRestart":
+        return this.#write(server, transition(server, { type: "MarkLastRun", reason: SLOW_RESTART }));
       case "startHealth":
         return this.#startHealth(server);
       case "closeWorld":
@@ -188,7 +201,7 @@ export class GameRuns {
     this.#cancelHealthTimers();
     this.#healthTimers = [
       // Otherwise the session would take the last run's mark for a restart, and wait for a first ping.
-      clock.after(startupMs, () => this.#session.ping()),
+      clock.after(startupMs, () => this.#session.expectPings()),
       clock.after(delayMs, () => needsPings && this.#session.probe()),
     ];
   }

@@ -45,22 +45,37 @@ async function probeFor(server: ReusingServer, seconds: number): Promise<void> {
   }
 }
 
-test("health checks spare an idle server, and begin with the initial delay after its launch", async () => {
+test("health checks spare an idle server, and begin with the initial delay after a quick load", async () => {
   const server = open();
   await orderFor(server);
   await probeFor(server, 120);
   server.allocate();
   await orderFor(server);
+  await server.ready();
   await probeFor(server, 30);
   expect(server.stored.status?.state).toBe("Allocated");
   await probeFor(server, 30);
   expect(server.stored.status?.state).toBe("Unhealthy");
 });
 
-test("health checks wait for a load that has a limit", async () => {
+test.each([false, true])(
+  "a game that never loads ends after ten minutes unless it pings (pings: %s)",
+  async (pings) => {
+    const server = await launched();
+    const states = [];
+    for (let seconds = 5; seconds <= 660; seconds += 5) {
+      if (pings) server.runs.session.ping();
+      await probeFor(server, 5);
+      if (seconds === 590 || seconds === 660) states.push(server.stored.status?.state);
+    }
+    expect(states).toEqual(["Allocated", pings ? "Allocated" : "Unhealthy"]);
+  },
+);
+
+test.each([{ loadSeconds: 120 }, {}])("health checks wait for a load, with the request %o", async (request) => {
   const server = open();
   await orderFor(server);
-  server.allocate({ loadSeconds: 120 });
+  server.allocate(request);
   await orderFor(server);
   await probeFor(server, 100);
   await server.ready();

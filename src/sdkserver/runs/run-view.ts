@@ -2,10 +2,12 @@
  * What one run sees of its GameServer. Once the server has been reset for the next run, this one sees itself as Shutdown for
  * good, and its writes are dropped. To its session, the reset therefore looks like the Shutdown that the game asked for.
  */
+
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Writer } from "#kube/client.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
+import { transition } from "#rules/match/transition.ts";
 import type { SessionOptions } from "../game-server-session.ts";
 import type { GameServerSource } from "../game-server-source.ts";
 import type { RecoveringGameServer } from "../lost-writes.ts";
@@ -102,13 +104,6 @@ export class RunView {
 /** With the version and the mark of the reset, which confirm the session's last write. */
 function asShutDown(last: GameServer, { metadata: { resourceVersion, annotations } }: GameServer): GameServer {
   const mark = annotations?.[SDK_WRITE_ANNOTATION];
-  return {
-    ...last,
-    metadata: {
-      ...last.metadata,
-      resourceVersion,
-      annotations: { ...last.metadata.annotations, ...(mark && { [SDK_WRITE_ANNOTATION]: mark }) },
-    },
-    status: { ...last.status, state: "Shutdown" },
-  };
+  const { metadata } = mark ? transition(last, { type: "MarkSdkWrite", mark }) : last;
+  return { ...last, metadata: { ...metadata, resourceVersion }, status: { ...last.status, state: "Shutdown" } };
 }

@@ -21,6 +21,10 @@ test.for([3, 7])("players get good matches with the features of seed %i", expect
 
 test.for([1, 2, 4, 5, 6, 8])("players get good matches with the features of seed %i", { tags: "slow" }, expectMatches);
 
+test("a new fleet whose test run pings is Ready without waiting for the health checks", { tags: "slow" }, async () => {
+  expect(select(await run(1, ["launch"]), "became", { state: "Ready" })[0]?.at).toBeLessThan(15_000);
+});
+
 const MATCH_CALLS: Feature[] = [
   "load-seconds",
   "keys",

@@ -8,7 +8,7 @@ import type { Settings, Workload } from "../simulation.ts";
 import { diceFor } from "../timeline.ts";
 import { AwkwardGame, TICKET } from "./awkward-game.ts";
 import { Backends } from "./backends.ts";
-import { Context, FAR, HOME } from "./context.ts";
+import { Context, FAR, HOME, TRAFFIC_MS } from "./context.ts";
 import { injectFaults } from "./faults.ts";
 import { type Feature, featuresOf } from "./features.ts";
 import { carryRequests } from "./http.ts";
@@ -32,6 +32,13 @@ export interface Failure {
 export interface Exploration {
   readonly history: History;
   readonly failures: readonly Failure[];
+}
+
+interface Load {
+  /** Each further round repeats the traffic, without faults. */
+  readonly rounds?: number;
+  /** The autoscaler's `bufferSize`. */
+  readonly buffer?: number;
 }
 
 function settingsOf(seed: number, features: readonly Feature[]): Settings {
@@ -64,13 +71,13 @@ function workloadOf(context: Context, region: string): Workload {
   };
 }
 
-async function play(context: Context): Promise<void> {
+async function play(context: Context, { rounds = 1, buffer }: Load): Promise<void> {
   const { has, home, clusters, record } = context;
   for (const [region, cluster] of clusters) cluster.workload = workloadOf(context, region);
   if (has("default-permissions")) for (const peer of home.peers.values()) peer.permissions = [];
   if (has("regions"))
     for (const [priority, region] of [HOME, FAR].entries()) await createPolicy(home, region, priority);
-  const operators = [...clusters].map(([region, cluster]) => new Operator(context, region, cluster));
+  const operators = [...clusters].map(([region, cluster]) => new Operator(context, region, cluster, buffer));
   const verdict = () => judge(operators.map((operator) => ({ ...operator.inspect(), at: 0 })));
   for (const operator of operators) await operator.install();
   await context.waitUntil(RECOVERY_MS, () => !verdict().some(({ rule }) => rule === "each fleet refills"));
@@ -81,6 +88,10 @@ async function play(context: Context): Promise<void> {
   context.during("parties", PARTY_INTERVAL_MS, () => backends.serveParty());
   startTypedUpdates(context);
   await Promise.all([injectFaults(context), ...operators.map((operator) => operator.operate())]);
+  for (let round = 2; round <= rounds; round++) {
+    context.during(`parties of round ${round}`, PARTY_INTERVAL_MS, () => backends.serveParty());
+    await context.timeline.sleep(TRAFFIC_MS);
+  }
 
   await Promise.all(operators.map((operator) => operator.finish()));
   await partiesLeave();
@@ -90,7 +101,11 @@ async function play(context: Context): Promise<void> {
   await partiesLeave();
 }
 
-export async function explore(seed: number, features: readonly Feature[] = featuresOf(seed)): Promise<Exploration> {
+export async function explore(
+  seed: number,
+  features: readonly Feature[] = featuresOf(seed),
+  load: Load = {},
+): Promise<Exploration> {
   const history: Entry[] = [];
   const { records } = await runScenario(
     {
@@ -99,7 +114,7 @@ export async function explore(seed: number, features: readonly Feature[] = featu
       run: (home) => {
         const context = new Context(home, seed, features, history);
         const restoreHttp = carryRequests(context);
-        return play(context).finally(restoreHttp);
+        return play(context, load).finally(restoreHttp);
       },
     },
     seed,

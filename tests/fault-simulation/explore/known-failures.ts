@@ -3,7 +3,7 @@
  * An entry needs evidence of its cause in the history, so that it cannot hide another bug. Delete it with the fix.
  */
 import { Facts } from "../judge/facts.ts";
-import { between, type Entry, type History, select } from "../judge/history.ts";
+import { between, type Entry, type History } from "../judge/history.ts";
 import type { Rule, Violation } from "../judge/judge.ts";
 import type { Feature } from "./features.ts";
 
@@ -26,32 +26,7 @@ interface KnownFailure {
   shows(evidence: Evidence): unknown;
 }
 
-export const KNOWN_FAILURES: readonly KnownFailure[] = [
-  // Reuse and launch
-  {
-    name: "players are given a launch that hangs because its Pod has run the game before",
-    rules: [
-      "players reach the game that they were given",
-      "no server leaks",
-      "each request is served once the faults have stopped",
-    ],
-    features: ["reuse", "launch", "hangs-on-second-start"],
-    shows: ({ entry, ofMatch, facts }) =>
-      (entry.server ? [entry] : ofMatch).some(
-        ({ server }) => select(facts.ofServer(server, entry.at), "hung").length > 0,
-      ),
-  },
-  {
-    name: "launches that hang on their Pod's second start fill the fleet",
-    rules: ["each request is served once the faults have stopped"],
-    features: ["reuse", "launch", "hangs-on-second-start"],
-    shows: ({ past, facts }) =>
-      select(past, "settled").every(
-        ({ servers, replicas }) =>
-          servers.filter(({ server }) => select(facts.ofServer(server), "hung").length > 0).length >= replicas,
-      ),
-  },
-];
+export const KNOWN_FAILURES: readonly KnownFailure[] = [];
 
 export function knownFailureOf(
   { rule, entry }: Violation,

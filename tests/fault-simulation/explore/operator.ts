@@ -54,11 +54,11 @@ export class Operator {
   readonly #cluster: Simulation;
   readonly #replicas: number;
 
-  constructor(context: Context, region: string, cluster: Simulation) {
+  constructor(context: Context, region: string, cluster: Simulation, buffer = BUFFER) {
     this.#context = context;
     this.#region = region;
     this.#cluster = cluster;
-    this.#replicas = context.has("autoscaler") ? BUFFER : REPLICAS / context.clusters.size;
+    this.#replicas = context.has("autoscaler") ? buffer : REPLICAS / context.clusters.size;
   }
 
   async install(): Promise<void> {
@@ -87,9 +87,14 @@ export class Operator {
       metadata: fleet.metadata,
       spec: {
         fleetName: FLEET,
-        policy: { type: "Buffer", buffer: { bufferSize: BUFFER, minReplicas: 0, maxReplicas: 14 } },
+        policy: {
+          type: "Buffer",
+          buffer: { bufferSize: this.#replicas, minReplicas: 0, maxReplicas: 4 * this.#replicas + 2 },
+        },
         sync: { type: "FixedInterval", fixedInterval: { seconds: 5 } },
-        ...(has("adaptive-buffer") && { behavior: { adaptiveBuffer: { targetMissPercent: 5, maxBufferSize: 6 } } }),
+        ...(has("adaptive-buffer") && {
+          behavior: { adaptiveBuffer: { targetMissPercent: 5, maxBufferSize: 2 * this.#replicas } },
+        }),
       },
     });
   }

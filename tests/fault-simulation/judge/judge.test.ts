@@ -172,3 +172,18 @@ test("what players saw is enough for a verdict, and its story leaves other match
     ["   0.000s joined    duel a game=1", "  10.000s cut       duel a"],
   ]);
 });
+
+test("only a recent launch that hung in the same region excuses the replacement of a used server", () => {
+  const change = (state: string) => ({ type: "became", server: "b", state }) as const;
+  const used = [change("Allocated"), change("Ready")];
+  const hangs = [
+    { type: "started", server, game, number: 2, isTestRun: false },
+    { type: "hung", server, game },
+  ] as const;
+  const isExcused = (...past: Observation[]) => broken(...past, change("Shutdown")).length === 0;
+  expect(isExcused(...used, became, ...hangs)).toBe(true);
+  expect(isExcused(change("Ready"), became, ...hangs)).toBe(false);
+  expect(isExcused(...used, { ...became, state: "Scheduled" }, ...hangs)).toBe(false);
+  expect(isExcused(...used, { ...became, region: "us" }, ...hangs)).toBe(false);
+  expect(isExcused(...used, became, ...hangs, ...Array(20).fill(updated))).toBe(false);
+});

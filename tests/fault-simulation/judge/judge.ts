@@ -157,12 +157,17 @@ function inherits({ state, isConfirmed, match, at }: EntryOf<"began">, facts: Fa
   return Boolean(isConfirmed && request && !request.echoes && !confirmations.some(({ since }) => since <= at));
 }
 
-/** True if a process that was not the first in its Pod has hung, or failed before it loaded, other than for a caller's map. */
-const hasRestartFailed = (facts: Facts, at: number): boolean =>
-  select(between(facts.history, 0, at), "started").some((started) => {
+/** The longest time from a restart that goes wrong until the idle servers have been replaced. */
+const PAUSE_MS = 90_000;
+
+/** True if a match in this region has just been given a later process of its Pod, which hung or failed to load. A caller's map does not count. */
+const hasRelaunchFailed = (facts: Facts, region: string | undefined, at: number): boolean =>
+  select(between(facts.history, at - PAUSE_MS, at), "started").some((started) => {
     const past = facts.ofServer(started.server, at);
-    const next = past.slice(past.indexOf(started)).find(({ type }) => /^(loaded|hung|fault)$/.test(type));
-    return started.number > 1 && (next?.type === "hung" || (next?.type === "fault" && next.fault !== "missing map"));
+    const host = facts.stateAt(started.server, started.at);
+    if (started.number === 1 || host?.state !== "Allocated" || host.region !== region) return false;
+    const next = past.slice(past.indexOf(started) + 1).find(({ type }) => /^(started|loaded|hung|fault)$/.test(type));
+    return next?.type === "hung" || (next?.type === "fault" && next.fault !== "missing map");
   });
 
 const losesIdleServer: Check = (facts) => {
@@ -171,7 +176,8 @@ const losesIdleServer: Check = (facts) => {
     const past = facts.ofServer(server, at);
     const before = select(past, "became").at(-2);
     if (before?.state !== "Ready" || at >= firstChange || facts.isDisturbed(at, at)) return false;
-    if (select(past, "started").length > 0 && hasRestartFailed(facts, at)) return false;
+    if (select(past, "became", { state: "Allocated" }).length > 0 && hasRelaunchFailed(facts, before.region, at))
+      return false;
     return !facts.hasFailed(server, before.at, at) && !select(past, "quit").some((quit) => quit.at >= before.at);
   });
 };

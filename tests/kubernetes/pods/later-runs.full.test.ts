@@ -39,6 +39,20 @@ describe.concurrent.for(["sidecar", "node"] as const)("with the %s SDK server", 
     }
   });
 
+  test.for([
+    ["hangs", LOCKS, [1, 1, 1]],
+    ["works", {}, [1, 2, 3]],
+  ] as const)("a launched game whose second start %s serves every match", async ([how, game, expected]) => {
+    const name = `relaunch-${how}-${sdkServer}`;
+    const spec = { launch: { when: "Allocated" } };
+    await retry(() => cluster.apply(nativeFleet(name, 1, { sdkServer, maxMatches: 100, spec, game })));
+    for (const run of expected) {
+      const match = await play(name);
+      expect(match.run).toBe(run);
+      await send(match, "SHUTDOWN");
+    }
+  });
+
   test("a game with its own liveness probe needs no pings in its second match", async () => {
     const name = `probe-${sdkServer}`;
     const livenessProbe = { exec: { command: ["/game", "probe"] }, timeoutSeconds: 10 };

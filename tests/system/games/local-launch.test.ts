@@ -102,7 +102,7 @@ test.each([
   await prints(`logs ${first.name}`, new RegExp(`^map mesa\n${output}\n$`));
 });
 
-test("with when: Created, a game without an SDK starts at once, and again after each match", async () => {
+test.concurrent("with when: Created, a game without an SDK starts at once, and again after each match", async () => {
   const launch = { when: "Created", parameters: [], readyOnPort: "default" };
   await applyLaunchFleet(cluster, "eager", { build: "no-sdk", launch, spec: REUSE });
   const name = (await cluster.servers("eager", 1))[0]?.metadata.name ?? "";
@@ -113,21 +113,23 @@ test("with when: Created, a game without an SDK starts at once, and again after 
   expect(await cluster.pid(name)).not.toBe(pid);
 });
 
-test("a test run that ignores the order to stop does not hold up the match", async () => {
+test.concurrent("a test run that ignores the order to stop does not hold up the match", async () => {
   await applyLaunchFleet(cluster, "stubborn", { build: "ignores-stop", spec: LONG_PROBATION });
   const match = await playWith(cluster, "stubborn", { MAP: "dunes" });
   expect(await match.ask("exit 0")).toMatchObject({ MAP: "dunes" });
   await cluster.stadion("delete fleet stubborn");
 });
 
-test.skipIf(!existsSync(TEEWORLDS))("Teeworlds starts with its match's map, and responds to a client", async () => {
-  const args = ["sv_port $(PORT)", "sv_map $(MAP)", "sv_register 0", "bindaddr 127.0.0.1"];
-  const launch = { readyOnPort: "default", parameters: [{ name: "MAP", default: "dm1" }] };
-  await applyLaunchFleet(cluster, "teeworlds", { launch, container: { command: [TEEWORLDS], args } });
-  const { name, address } = await playWith(cluster, "teeworlds", { MAP: "ctf2" });
-  expect(await echoedToken(address.port, "0badcafe")).toBe("0badcafe");
-  await prints(`logs ${name}`, /maps\/ctf2\.map/);
-});
+test
+  .skipIf(!existsSync(TEEWORLDS))
+  .concurrent("Teeworlds starts with its match's map, and responds to a client", async () => {
+    const args = ["sv_port $(PORT)", "sv_map $(MAP)", "sv_register 0", "bindaddr 127.0.0.1"];
+    const launch = { readyOnPort: "default", parameters: [{ name: "MAP", default: "dm1" }] };
+    await applyLaunchFleet(cluster, "teeworlds", { launch, container: { command: [TEEWORLDS], args } });
+    const { name, address } = await playWith(cluster, "teeworlds", { MAP: "ctf2" });
+    expect(await echoedToken(address.port, "0badcafe")).toBe("0badcafe");
+    await prints(`logs ${name}`, /maps\/ctf2\.map/);
+  });
 
 test("a launch that fails on its caller's value does not block the release", async () => {
   const rollout = async () => (await cluster.fleet("picky")).status?.rollout;

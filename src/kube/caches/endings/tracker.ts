@@ -18,6 +18,7 @@ import {
   unusedMatch,
 } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, previousExit } from "#rules/endings/game-exit.ts";
+import { isTestServer } from "#rules/gameserver/launch.ts";
 import { endedBetweenRuns, runOf } from "#rules/gameserver/reuse.ts";
 import { inRunOf } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -156,7 +157,7 @@ export class EndingTracker implements Runnable {
     const timing = this.#timings.get(server.metadata.uid);
     if (!timing || timing === "ended") return;
     if (hasEnded(server)) this.#end(old, server, timing);
-    else if (runOf(server) > runOf(old)) this.#endRun(old, server, timing);
+    else if (runOf(server) > runOf(old) && !isTestServer(server)) this.#endRun(old, server, timing);
     else this.#timer.changed(timing, old, server);
   }
 
