@@ -149,9 +149,9 @@ class ReuseReconciler {
       if (isLaunching(server)) return;
       if (waiting.isTimed) this.#historyOf(server).loadTook(clock.monotonic() - waiting.since);
       // However slow it was, it did not hang.
-      if (waiting.run > 1) this.#historyOf(server).succeeded();
+      if (waiting.run > 1) this.#historyOf(server).succeeded(objectKey(server), "load");
     } else if (waiting.run > 1) {
-      if (!waiting.hasFailed && !isLaunching(server)) this.#historyOf(server).succeeded();
+      if (!waiting.hasFailed) this.#historyOf(server).succeeded(objectKey(server), "start");
     } else if (waiting.isTimed && testRunMs(server) === undefined) {
       const game = around.pod?.status?.containerStatuses?.find(({ name }) => name === server.spec.container);
       // The kubelet may not have reported a container that has only just started.

@@ -8,8 +8,9 @@ export const DEFAULT_LIMIT_MS = 60_000;
 const MIN_LIMIT_MS = 10_000;
 const TOLERANCE = 1.5;
 const SAMPLES = 5;
-/** Once reuse has worked, fewer failures in a row are bad luck. */
-const MAX_FAILURES = 3;
+/** A failure is bad luck if this many successes make up for it. More frequent ones would use up the fleet's buffer. */
+const FAILURE_COST = 10;
+const MAX_CREDIT = 2 * FAILURE_COST;
 const FIRST_PAUSE_MS = 120_000;
 const MAX_PAUSE_MS = 3_600_000;
 
@@ -18,9 +19,10 @@ export const laterRunLimitMs = (firstMs: number): number => Math.max(MIN_LIMIT_M
 
 export class ReuseHistory {
   readonly #times: Record<Wait, number[]> = { start: [], load: [] };
-  #failuresLeft = 1;
+  #credit = 0;
+  #nextPauseMs = FIRST_PAUSE_MS;
   /** After `until`, one server, the `trial`, is reused. */
-  #pause: { readonly cause: Wait; readonly ms: number; readonly until: number; trial?: string | undefined } | undefined;
+  #pause: { readonly cause: Wait; readonly until: number; trial?: string | undefined } | undefined;
 
   /** What has failed, while reuse is paused. */
   get pausedBy(): Wait | undefined {
@@ -41,16 +43,26 @@ export class ReuseHistory {
     return times.length > 0 ? laterRunLimitMs(Math.max(...times)) : DEFAULT_LIMIT_MS;
   }
 
-  succeeded(): void {
-    this.#failuresLeft = MAX_FAILURES;
-    this.#pause = undefined;
+  /** A game may restart quickly only sometimes, so only the trial ends a pause for slow starts. */
+  succeeded(server: string, wait: Wait): void {
+    if (this.#pause) {
+      if (this.#pause.cause === wait && (wait === "load" || this.#pause.trial === server)) this.#pause = undefined;
+    } else if (wait === "start") {
+      this.#credit = Math.min(MAX_CREDIT, this.#credit + 1);
+      if (this.#credit === MAX_CREDIT) this.#nextPauseMs = FIRST_PAUSE_MS;
+    }
   }
 
   /** Returns true if a pause begins. */
   failed(server: string, cause: Wait, now: number): boolean {
-    if (this.#pause ? this.#pause.trial !== server : --this.#failuresLeft > 0) return false;
-    const ms = this.#pause ? Math.min(MAX_PAUSE_MS, 2 * this.#pause.ms) : FIRST_PAUSE_MS;
-    this.#pause = { cause, ms, until: now + ms };
+    if (this.#pause && this.#pause.trial !== server) return false;
+    if (this.#credit >= FAILURE_COST) {
+      this.#credit -= FAILURE_COST;
+      return false;
+    }
+    this.#credit = 0;
+    this.#pause = { cause, until: now + this.#nextPauseMs };
+    this.#nextPauseMs = Math.min(MAX_PAUSE_MS, 2 * this.#nextPauseMs);
     return true;
   }
 

@@ -25,7 +25,7 @@ const GAMES = [[], ...HABITS.map((habit) => [habit])]
   .filter((game) => consistent(game).length === game.length);
 const CASES: Feature[][] = process.env.ALL_GAMES
   ? GAMES.map((game, index) => (index % 3 === 0 ? [...game, "adaptive-buffer"] : game))
-  : [["launch", "hangs-on-second-start"]];
+  : [["launch", "hangs-on-second-start"], ["slow-save"]];
 /** About 120 requests. */
 const ROUNDS = 3;
 
