@@ -23,6 +23,8 @@ export interface BenchmarkOptions {
   readonly baseline?: string | undefined;
   /** `--phases A,B`: run only these phases. */
   readonly phases?: readonly string[] | undefined;
+  /** `--runs 5`: how often each phase runs. */
+  readonly runs?: number | undefined;
   /** `--profile FOLDER`: where to save CPU profiles of the API server. */
   readonly profile?: string | undefined;
 }

@@ -19,6 +19,7 @@ const { values, positionals: wanted } = parseArgs({
     servers: { type: "string" },
     baseline: { type: "string" },
     phases: { type: "string" },
+    runs: { type: "string", default: "1" },
     profile: { type: "string" },
   },
 });
@@ -27,10 +28,15 @@ const options: BenchmarkOptions = {
   servers: values.servers?.split(",").map(Number),
   baseline: folder(values.baseline),
   phases: values.phases?.split(","),
+  runs: Number(values.runs),
   profile: folder(values.profile),
 };
 if (options.servers?.some((count) => !Number.isInteger(count) || count < 1)) {
   console.error(`--servers must be positive integers separated by commas, not "${values.servers}"`);
+  process.exit(2);
+}
+if (!/^[1-9]\d*$/.test(values.runs)) {
+  console.error(`--runs must be a positive integer, not "${values.runs}"`);
   process.exit(2);
 }
 const unknown = wanted.filter((name) => !known.includes(name));

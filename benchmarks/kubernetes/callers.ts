@@ -1,11 +1,15 @@
-/** Matchmakers that allocate a Ready server of one fleet. They use HTTP/2 directly, since a full client would take CPU from the servers. */
+/** Matchmakers that allocate, by default a Ready server of one fleet. They use HTTP/2 directly, since a full client would take CPU from the servers. */
 import { once } from "node:events";
 import { type ClientHttp2Session, connect, constants, type OutgoingHttpHeaders } from "node:http2";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectionOptions } from "node:tls";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { encodeEnvelope } from "@connectrpc/connect/protocol";
-import { AllocationRequestSchema, AllocationResponseSchema } from "#proto/gen/allocation/allocation_pb.ts";
+import {
+  AllocationRequestSchema,
+  AllocationResponseSchema,
+  GameServerSelector_GameServerState as State,
+} from "#proto/gen/allocation/allocation_pb.ts";
 import { readKubeconfig } from "#tests/process-harness/api.ts";
 import { ALLOCATIONS_PATH, type Installation, type Replica } from "./installation.ts";
 import { FLEET_SELECTOR } from "./objects.ts";
@@ -21,8 +25,18 @@ export interface Deadline {
   readonly sent: boolean;
 }
 
+export interface Request {
+  readonly matchLabels?: Readonly<Record<string, string>>;
+  /** Selects an Allocated server. */
+  readonly joins?: boolean;
+  readonly idempotencyKey?: string;
+  readonly claimTimeoutSeconds?: number;
+  readonly loadSeconds?: number;
+  readonly confirm?: boolean;
+}
+
 interface Protocol {
-  readonly body: Uint8Array | string;
+  body(request: Request): Uint8Array | string;
   headers(timeoutMs: number | undefined): OutgoingHttpHeaders;
   /** `headers` includes the trailers. */
   outcome(headers: Readonly<Record<string, unknown>>, body: Buffer): Outcome;
@@ -39,12 +53,14 @@ export class Callers implements Disposable {
   readonly #connections: { readonly url: string; session?: ClientHttp2Session }[];
   readonly #tls: ConnectionOptions;
   readonly #protocol: Protocol;
+  readonly #defaultBody: Uint8Array | string;
   #turn = 0;
 
   private constructor(urls: readonly string[], tls: ConnectionOptions, protocol: Protocol) {
     this.#connections = urls.map((url) => ({ url }));
     this.#tls = tls;
     this.#protocol = protocol;
+    this.#defaultBody = protocol.body({});
   }
 
   /** Creates GameServerAllocations through the Kubernetes API. */
@@ -52,7 +68,10 @@ export class Callers implements Disposable {
     const { server, authority, token } = readKubeconfig(kubeconfig);
     const allocation = { apiVersion: "allocation.agones.dev/v1", kind: "GameServerAllocation" };
     const protocol: Protocol = {
-      body: JSON.stringify({ ...allocation, spec: { selectors: [{ matchLabels: FLEET_SELECTOR }] } }),
+      body: ({ matchLabels = FLEET_SELECTOR, joins, ...spec }) => {
+        const selectors = [{ matchLabels, gameServerState: joins ? "Allocated" : undefined }];
+        return JSON.stringify({ ...allocation, spec: { ...spec, selectors } });
+      },
       headers: (timeoutMs) => ({
         ":path": `${ALLOCATIONS_PATH}${timeoutMs ? `?timeout=${timeoutMs / 1000}s` : ""}`,
         authorization: `Bearer ${token}`,
@@ -72,9 +91,12 @@ export class Callers implements Disposable {
   static grpc(installation: Installation, allocators: readonly Replica[]): Promise<Callers> {
     const { "tls.crt": cert, "tls.key": key } = installation.secret("allocator-client.default");
     const ca = installation.secret("allocator-tls-ca")["tls-ca.crt"];
-    const request = { namespace: "default", gameServerSelectors: [{ matchLabels: FLEET_SELECTOR }] };
     const protocol: Protocol = {
-      body: encodeEnvelope(0, toBinary(AllocationRequestSchema, create(AllocationRequestSchema, request))),
+      body: ({ matchLabels = FLEET_SELECTOR, joins, ...fields }) => {
+        const gameServerSelectors = [{ matchLabels, gameServerState: joins ? State.ALLOCATED : State.READY }];
+        const request = create(AllocationRequestSchema, { ...fields, namespace: "default", gameServerSelectors });
+        return encodeEnvelope(0, toBinary(AllocationRequestSchema, request));
+      },
       headers: (timeoutMs) => ({
         ":path": "/allocation.AllocationService/Allocate",
         "content-type": "application/grpc",
@@ -106,7 +128,7 @@ export class Callers implements Disposable {
     return connection.session;
   }
 
-  allocate(deadline?: Deadline): Promise<Outcome> {
+  allocate(deadline?: Deadline, request?: Request): Promise<Outcome> {
     const { promise, resolve } = Promise.withResolvers<Outcome>();
     const protocol = this.#protocol;
     const headers = { ":method": "POST", ...protocol.headers(deadline?.sent ? deadline.ms : undefined) };
@@ -128,7 +150,7 @@ export class Callers implements Disposable {
         const complete = !stream.rstCode && response[":status"];
         resolve(complete ? protocol.outcome(response, Buffer.concat(chunks)) : { type: "refused", reason: "reset" });
       })
-      .end(protocol.body);
+      .end(request ? protocol.body(request) : this.#defaultBody);
     return promise;
   }
 

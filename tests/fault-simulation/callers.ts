@@ -21,6 +21,7 @@ export interface RequestOptions {
   readonly multiCluster?: boolean;
   readonly explain?: boolean;
   readonly waitSeconds?: number;
+  readonly loadSeconds?: number;
   readonly claimTimeoutSeconds?: number;
 }
 
@@ -29,6 +30,8 @@ export interface CallOptions {
   readonly patienceMs?: number;
   /** The allocator knows when the caller will leave, as with a gRPC deadline. */
   readonly announcesDeadline?: boolean;
+  /** Time that the request has already spent on its way, which the allocator cannot know. */
+  readonly transitMs?: number;
   /** The allocator responds, but the caller never receives it. */
   readonly losesResponse?: boolean;
   /** The call goes through the API server, and holds one of its seats. */
@@ -112,7 +115,7 @@ export class Callers {
 
   #send(request: RequestRecord, allocation: GameServerAllocation, options: CallOptions): Promise<Outcome> {
     const { timeline, allocators, records } = this.#simulation;
-    const { patienceMs, announcesDeadline, losesResponse, aggregated, onResponse } = options;
+    const { patienceMs, announcesDeadline, losesResponse, aggregated, onResponse, transitMs = 0 } = options;
     const allocator = options.allocator ?? timeline.pick(allocators.filter(({ ready }) => ready));
     if (!allocator) return Promise.resolve("Disconnected");
     const { promise, resolve } = Promise.withResolvers<Outcome>();
@@ -122,7 +125,7 @@ export class Callers {
       left.abort();
       resolve("Left");
     };
-    const stay = patienceMs === undefined ? undefined : timeline.after(patienceMs, leave);
+    const stay = patienceMs === undefined ? undefined : timeline.after(patienceMs - transitMs, leave);
     const call = { id: request.id, sentAt: timeline.now, revision: allocator.link.deliveredRevision, allocator };
     const { process } = allocator;
     const allocate = (): Promise<Result | undefined> => {

@@ -10,14 +10,18 @@ import type { Timeline } from "./timeline.ts";
 const HEALTHY = "healthy";
 const DEADLINE = { patienceMs: 2000, announcesDeadline: true };
 const SHORTAGE = { callers: 600, servers: 5, withinMs: 10_000 };
-const FLOOD = { namespace: "flooded", perSecond: 1000, warmUpMs: 500, samples: 40, intervalMs: 75, maxSlowdown: 2 };
+const FLOOD = { perSecond: 1000, warmUpMs: 500, samples: 40, intervalMs: 75, maxSlowdown: 2 };
 /** The flood exceeds either the calls that a replica makes at once, or the API server's capacity. */
 const FLOODED_API_SERVERS = [
   { capacity: 2000, latencyMs: 25 },
   { capacity: 500, latencyMs: 1 },
 ];
+const OTHER_NAMESPACE = "flooded";
+const FLOODS = [{ namespace: OTHER_NAMESPACE }, {}, { loadSeconds: 10 }].flatMap((request) =>
+  FLOODED_API_SERVERS.map((api) => ({ api, request })),
+);
 
-const settings = (timeline: Timeline): Settings => ({
+export const healthySettings = (timeline: Timeline): Settings => ({
   allocators: timeline.pick([1, 2]),
   allocatorRate: { perSecond: 400, burst: 500 },
   controllerRate: { perSecond: 400, burst: 500 },
@@ -45,7 +49,7 @@ async function expectHealthyFleetServed(simulation: Simulation, seconds: number,
 
 /** Hundreds of callers wait on the aggregated API for an empty fleet, which is then scaled up. */
 export const shortage: Scenario = {
-  settings,
+  settings: healthySettings,
   run: async (simulation) => {
     const { timeline, callers, records, network } = simulation;
     simulation.matchesEnd = false;
@@ -82,7 +86,7 @@ export const shortage: Scenario = {
 
 /** The updates of some fleets succeed slowly, as behind a slow admission webhook, and their callers are patient. */
 export const slowFleet: Scenario = {
-  settings,
+  settings: healthySettings,
   run: async (simulation) => {
     const { timeline, callers, network, variant } = simulation;
     simulation.matchesEnd = false;
@@ -126,21 +130,21 @@ async function timeHealthyFleet({ timeline, callers, records }: Simulation) {
   return meanMs;
 }
 
-/** Another namespace sends keyed requests for a fleet without servers. Each makes the allocator look for an earlier result. */
+/** Keyed requests flood a fleet without servers. Each makes the allocator look for an earlier result. */
 export const flood: Scenario = {
-  settings: (timeline) => ({ ...settings(timeline), ...timeline.caseOf(FLOODED_API_SERVERS) }),
+  settings: (timeline) => ({ ...healthySettings(timeline), ...timeline.caseOf(FLOODS).api }),
   run: async (simulation) => {
     const { timeline, callers, records, client, variant } = simulation;
-    const { namespace } = FLOOD;
+    const { request } = timeline.caseOf(FLOODS);
     simulation.matchesEnd = false;
     const habits = timeline.pick([{}, DEADLINE]);
-    Object.assign(variant, habits);
-    await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } });
+    Object.assign(variant, habits, request);
+    await client.create(NAMESPACES, { apiVersion: "v1", kind: "Namespace", metadata: { name: OTHER_NAMESPACE } });
     await createPool(simulation, HEALTHY, 3 * FLOOD.samples);
     const calm = await timeHealthyFleet(simulation);
     const calls: Promise<Outcome>[] = [];
     const stop = timeline.repeat(1000 / FLOOD.perSecond, () =>
-      calls.push(callers.request({ namespace, fleet: "empty", keyed: true }).send(habits)),
+      calls.push(callers.request({ ...request, fleet: "empty", keyed: true }).send(habits)),
     );
     await timeline.sleep(FLOOD.warmUpMs);
     const flooded = await timeHealthyFleet(simulation);
@@ -151,7 +155,7 @@ export const flood: Scenario = {
       records.totals[`percent of calm time for ${kind}`] = Math.round((100 * flooded[kind]) / calm[kind]);
       if (flooded[kind] > FLOOD.maxSlowdown * calm[kind])
         records.violation(
-          `during a flood in another namespace, ${kind} take at most twice as long`,
+          `during a flood of another fleet, ${kind} take at most twice as long`,
           `${flooded[kind].toFixed(1)} ms, against ${calm[kind].toFixed(1)} ms`,
         );
     }

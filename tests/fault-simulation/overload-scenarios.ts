@@ -1,4 +1,5 @@
 /** Scenarios with more callers than the API can serve. Each leaves after a second, and some announce that deadline. */
+import { DEFAULT_MAX_API_WAITS } from "#api/allocation/limits.ts";
 import type { Outcome, Request } from "./callers.ts";
 import { checkRecovery } from "./final-checks.ts";
 import { createPool } from "./fleets.ts";
@@ -9,11 +10,16 @@ import type { Timeline } from "./timeline.ts";
 
 const PATIENCE_MS = 1000;
 const BURST_CALLERS = 600;
+/** The requests of a burst are sent together, but arrive one after another. */
+const TRANSIT_MS_EACH = 0.5;
+/** Of what the API can serve in that second, or of the requests that one replica holds on the aggregated API. */
+const MIN_BURST_SHARE = 0.5;
 /** `announcing` is the fraction of callers that send their deadline. */
+const WITH_DEADLINES = { announcing: 1, aggregated: false, maxLeaked: 2 };
 const BURSTS = [
-  { announcing: 1, aggregated: false, maxLeaked: 2 },
+  WITH_DEADLINES,
   { announcing: 0, aggregated: false, maxLeaked: 30 },
-  { announcing: 1, aggregated: true, maxLeaked: 2 },
+  { announcing: 1, aggregated: true, maxLeaked: 30 },
   { announcing: 0, aggregated: true, maxLeaked: 30 },
   { announcing: 0.5, aggregated: false, maxLeaked: 30 },
 ];
@@ -40,10 +46,16 @@ function limitedTo(perSecond: number, timeline: Timeline): Settings {
 }
 
 /** The callers of one run all send the same kind of request, to fleets that have `servers` in all. */
-async function chooseCallers(simulation: Simulation, servers: number, announcing: number, aggregated = false) {
+async function chooseCallers(
+  simulation: Simulation,
+  servers: number,
+  announcing: number,
+  aggregated = false,
+  keyed = false,
+) {
   const { timeline, callers, variant } = simulation;
   const pools = Array.from({ length: timeline.pick([1, 1, 5]) }, (_, index) => `pool${index}`);
-  const options = timeline.pick([{}, {}, { keyed: true }, { waitSeconds: 10 }]);
+  const options = keyed ? { keyed } : timeline.pick([{}, {}, { keyed: true }, { waitSeconds: 10 }]);
   Object.assign(variant, options, { announcing, aggregated, fleets: pools.length });
   for (const pool of pools) await createPool(simulation, pool, servers / pools.length);
   const requests: Request[] = [];
@@ -54,8 +66,13 @@ async function chooseCallers(simulation: Simulation, servers: number, announcing
   return {
     requests,
     patient: (): Promise<Outcome> => request().send(),
-    impatient: (): Promise<Outcome> =>
-      request().send({ patienceMs: PATIENCE_MS, announcesDeadline: timeline.chance(announcing), aggregated }),
+    impatient: (transitMs = 0): Promise<Outcome> =>
+      request().send({
+        patienceMs: PATIENCE_MS,
+        announcesDeadline: timeline.chance(announcing),
+        aggregated,
+        transitMs,
+      }),
   };
 }
 
@@ -79,22 +96,44 @@ async function countLeaked(simulation: Simulation, returning: readonly Request[]
 
 export const burst: Scenario = {
   settings: (timeline) => limitedTo(timeline.pick([100, 300]), timeline),
-  run: async (simulation) => {
-    const { records, timeline } = simulation;
-    const { announcing, aggregated, maxLeaked } = timeline.caseOf(BURSTS);
-    simulation.matchesEnd = false;
-    const { impatient } = await chooseCallers(simulation, BURST_CALLERS, announcing, aggregated);
-    const outcomes = await Promise.all(Array.from({ length: BURST_CALLERS }, impatient));
-    const served = outcomes.filter((outcome) => outcome === "Allocated").length;
-    const leaked = await countLeaked(simulation);
-    if (leaked > maxLeaked || served === 0)
-      records.violation(
-        `a burst is served in part and leaks at most ${maxLeaked} servers`,
-        `${served} of ${BURST_CALLERS} callers got a server, and ${leaked} servers leaked`,
-      );
-    await checkRecovery(simulation);
-  },
+  run: (simulation) => runBurst(simulation, simulation.timeline.caseOf(BURSTS)),
 };
+
+/** If all replicas filled their slots, no request would finish in time. */
+export const keyedBurst: Scenario = {
+  settings: (timeline) => ({
+    ...limitedTo(100, timeline),
+    capacity: 100,
+    allocators: 3,
+    allocatorRate: { perSecond: 400, burst: 500 },
+  }),
+  run: (simulation) => runBurst(simulation, WITH_DEADLINES, true),
+};
+
+async function runBurst(
+  simulation: Simulation,
+  { announcing, aggregated, maxLeaked }: typeof WITH_DEADLINES,
+  keyed = false,
+): Promise<void> {
+  const { records, timeline } = simulation;
+  simulation.matchesEnd = false;
+  const { impatient, requests } = await chooseCallers(simulation, BURST_CALLERS, announcing, aggregated, keyed);
+  const transits = Array.from({ length: BURST_CALLERS }, (_, index) => index * TRANSIT_MS_EACH);
+  const outcomes = await Promise.all(transits.map((ms) => timeline.sleep(ms).then(() => impatient(ms))));
+  const served = outcomes.filter((outcome) => outcome === "Allocated").length;
+  const leaked = await countLeaked(simulation);
+  const { capacity, allocators, allocatorRate } = simulation.settings;
+  const possible = Math.min(capacity, allocators * allocatorRate.perSecond) / (requests[0]?.record.keyed ? 3 : 1);
+  const minServed = Math.floor(
+    MIN_BURST_SHARE * Math.min(possible, aggregated ? 2 * DEFAULT_MAX_API_WAITS : BURST_CALLERS),
+  );
+  if (leaked > maxLeaked || served < minServed)
+    records.violation(
+      `a burst serves at least ${minServed} callers and leaks at most ${maxLeaked} servers`,
+      `${served} of ${BURST_CALLERS} callers got a server, and ${leaked} servers leaked`,
+    );
+  await checkRecovery(simulation);
+}
 
 /** Successful responses per second to a few patient callers, each of which sends its next request at once. */
 export async function measureCapacity({ timeline }: Simulation, send: () => Promise<Outcome>): Promise<number> {

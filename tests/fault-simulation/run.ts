@@ -3,7 +3,8 @@ import { openTestApi } from "#tests/controller-harness/embedded-api.ts";
 import { virtualizeGlobals } from "./globals.ts";
 import { flood, shortage, slowFleet } from "./isolation-scenarios.ts";
 import { chaos, failover, steady } from "./mixed-scenarios.ts";
-import { burst, overload } from "./overload-scenarios.ts";
+import { closedLoop, slowUpdates } from "./ordinary-scenarios.ts";
+import { burst, keyedBurst, overload } from "./overload-scenarios.ts";
 import { partialOutage } from "./partial-outage-scenario.ts";
 import { brokenRegion, darkRegion, regionStorm } from "./region-scenario.ts";
 import { reuse } from "./reuse-scenario.ts";
@@ -23,7 +24,10 @@ export const SCENARIOS = {
   chaos,
   reuse,
   failover,
+  "slow-updates": slowUpdates,
+  "closed-loop": closedLoop,
   burst,
+  "keyed-burst": keyedBurst,
   overload,
   sustained,
   flood,

@@ -45,7 +45,19 @@ test("a deposed leader stops writing, and a seed determines the whole run", { ta
   expect(second).toEqual(first);
 });
 
-test.for([1, 2, 3, 4])("a burst of impatient callers leaks few servers (seed %i)", { tags: "slow" }, async (seed) => {
+test.for([1, 2, 3, 4])("a few slow updates harm no other request (seed %i)", { tags: "slow" }, async (seed) => {
+  expect((await run("slow-updates", seed))["slow or unserved"]).toBeGreaterThan(1);
+});
+
+test.for([1, 2])("callers in a loop wait equally long (seed %i)", { tags: "slow" }, async (seed) => {
+  expect((await run("closed-loop", seed))["mean ms"]).toBeGreaterThan(3000);
+});
+
+test.for([1, 2])("a keyed burst on a small API server leaks few servers (seed %i)", { tags: "slow" }, async (seed) => {
+  expect(unserved(await run("keyed-burst", seed))).toBeGreaterThan(500);
+});
+
+test.for([1, 2, 3, 4])("a burst is served in part, and leaks few servers (seed %i)", { tags: "slow" }, async (seed) => {
   expect(unserved(await run("burst", seed))).toBeGreaterThan(100);
 });
 
@@ -54,7 +66,7 @@ test.for([1, 2, 3, 4, 5])("each kind of request keeps its throughput (seed %i)",
   expect(unserved(await run("sustained", seed))).toBeGreaterThan(500);
 });
 
-test.for([1, 2])("a flood in one namespace hardly slows another (seed %i)", { tags: "slow" }, async (seed) => {
+test.for([1, 2, 6])("a flood of one fleet hardly slows another (seed %i)", { tags: "slow" }, async (seed) => {
   expect((await run("flood", seed))["healthy confirmations"]).toBe(80);
 });
 

@@ -75,6 +75,11 @@ export const FORBIDDEN: readonly { readonly from: RegExp; readonly to: RegExp; r
     why: "belongs to a listener, which the rest of allocation may not import",
   },
   {
+    from: /^allocation\/admit\//,
+    to: /^allocation\/write\//,
+    why: "belongs to the engine, which is built on allocation/admit",
+  },
+  {
     from: /^allocation\/protocol\//,
     to: /^allocation\/(?!protocol\/)[^/]+\//,
     why: "is in another folder, which allocation/protocol may not import",

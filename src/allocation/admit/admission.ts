@@ -4,11 +4,9 @@ import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Call } from "../call.ts";
 import { SortedList } from "../select/sorted-list.ts";
-import { Bursts } from "./bursts.ts";
-import { RecentNamespaces, Tally } from "./counts.ts";
-import { Departures } from "./departures.ts";
+import { RecentFleets, Tally } from "./counts.ts";
 import { fleetsOf, type Job, type Line, overloadFor, queueDeadline, RETRY_MS } from "./job.ts";
-import { Lane, mayBeLate } from "./lane.ts";
+import { Lane } from "./lane.ts";
 
 const KINDS = {
   /** Reads and updates for a confirmation. Nothing else shares these slots, because a late confirmation ends a match. */
@@ -24,7 +22,7 @@ const KINDS = {
   /** Pins a key to a cluster. A read and the call to that cluster follow. */
   pin: { slots: 16, laterCalls: 2, isFinishing: false, outlivesCaller: false },
   /** Looks for an earlier result of a key. */
-  lookup: { slots: 16, laterCalls: 0, isFinishing: false, isBackground: true, outlivesCaller: false },
+  lookup: { slots: 16, laterCalls: 0, isFinishing: false, outlivesCaller: false },
 } as const;
 
 export type CallKind = keyof typeof KINDS;
@@ -44,9 +42,7 @@ export function requesterOf({ metadata: { namespace = "" }, spec = {} }: GameSer
 }
 
 interface Queued extends Job {
-  readonly fleets: string;
   start(): void;
-  refuse(): void;
 }
 
 const NEVER_ABORTS = new AbortController().signal;
@@ -54,31 +50,17 @@ const NEVER_ABORTS = new AbortController().signal;
 export class Admission {
   /** Updates of game servers. The dispatcher keeps their lines, because a request selects its server only at its turn. */
   readonly updates: Lane;
-  /** The requests in those lines that have a key or came through the API server, by `fleetsOf`. Pinning more keys would spend the API server's capacity on requests that are then refused. */
+  /** The requests in those lines, by `fleetsOf`. Pinning more keys would only feed the lines. */
   readonly awaitingUpdate = new Tally<string>();
-  readonly bursts = new Bursts();
+  /** The fleets that have made updates, by `fleetsOf`. Lookups rarely lead to a server, so they give way to those. */
+  readonly updating = new RecentFleets();
   readonly #clock: Clock;
-  readonly #departures = new Departures();
-  readonly #namespaces = new RecentNamespaces();
   readonly #queues = new Map<CallKind, { readonly lane: Lane; readonly lines: Map<string, Line<Queued>> }>();
   #sequence = 0;
 
   constructor(maxUpdates: number, clock: Clock) {
     this.#clock = clock;
-    this.updates = new Lane({ slots: maxUpdates, namespaces: this.#namespaces, departures: this.#departures, clock });
-  }
-
-  /** Deducts the time that the API server may have held the request. */
-  withTrueDeadline(fleets: string, call: Call): Call {
-    if (!mayBeLate({ call })) return call;
-    const ms = this.bursts.heldMs(fleets, call, this.awaitingUpdate.of(fleets) > 0);
-    return ms > 0 ? { ...call, arrived: call.arrived - ms, deadline: call.deadline.minus(ms) } : call;
-  }
-
-  callerLeft(job: Job): void {
-    const now = this.#clock.monotonic();
-    this.#departures.left(job, now);
-    this.updates.leaks.left(job, now);
+    this.updates = new Lane({ slots: maxUpdates, clock });
   }
 
   /** Runs `task`, which makes one API call, in its turn. Rejects without running it if the caller leaves or the turn would be too late. */
@@ -86,7 +68,7 @@ export class Admission {
     const job = this.#job(kind, requester);
     const { lane, lines } = this.#queueOf(kind);
     job.call.signal.throwIfAborted();
-    const isFree = lines.size === 0 && lane.verdict(job, requester.fleets) === "start";
+    const isFree = lines.size === 0 && lane.canStart(job, requester.fleets);
     const end = isFree ? lane.start(job, requester.fleets) : await this.#turn(kind, job, requester);
     try {
       return await task();
@@ -116,28 +98,22 @@ export class Admission {
     }));
     const leave = (): void => {
       cancel();
-      signal.removeEventListener("abort", aborted);
+      signal.removeEventListener("abort", refuse);
       line.ends.delete(queued);
       if (--line.length === 0) lines.delete(fleets);
     };
-    const aborted = (): void => {
-      this.callerLeft(job);
-      queued.refuse();
+    const start = (): void => {
+      leave();
+      resolve(lane.start(job, fleets));
     };
-    const queued: Queued = {
-      ...job,
-      fleets,
-      start: () => {
-        leave();
-        resolve(lane.start(job, fleets));
-      },
-      refuse: () => {
-        leave();
-        reject(signal.aborted ? signal.reason : overloadFor(spec));
-      },
+    const refuse = (): void => {
+      leave();
+      lane.lost(job);
+      reject(signal.aborted ? signal.reason : overloadFor(spec));
     };
-    const cancel = job.startBy.onExpiry(queued.refuse);
-    if (signal !== NEVER_ABORTS) signal.addEventListener("abort", aborted);
+    const queued = { ...job, start };
+    const cancel = job.startBy.onExpiry(refuse);
+    if (signal !== NEVER_ABORTS) signal.addEventListener("abort", refuse);
     line.ends.add(queued);
     line.length++;
     this.#advance(kind);
@@ -146,25 +122,17 @@ export class Admission {
 
   #advance(kind: CallKind): void {
     const { lane, lines } = this.#queueOf(kind);
-    for (let job = lane.next(lines); job; job = lane.next(lines)) {
-      if (lane.verdict(job, job.fleets) !== "refuse") job.start();
-      else {
-        lane.refused(job.fleets);
-        job.refuse();
-      }
-    }
-    for (let job = lane.excess(lines); job; job = lane.excess(lines)) job.refuse();
+    for (let job = lane.next(lines); job; job = lane.next(lines)) job.start();
   }
 
   #queueOf(kind: CallKind): { readonly lane: Lane; readonly lines: Map<string, Line<Queued>> } {
     return this.#queues.getOrInsertComputed(kind, () => {
-      const yields = kind === "pin" ? (fleets: string) => this.awaitingUpdate.of(fleets) > 0 : undefined;
+      const clock = this.#clock;
       const lane = new Lane({
         ...KINDS[kind],
-        yields,
-        namespaces: this.#namespaces,
-        departures: this.#departures,
-        clock: this.#clock,
+        yields: (fleets) => kind === "pin" && this.awaitingUpdate.of(fleets) > 0,
+        isBackground: (fleets) => kind === "lookup" && this.updating.hasOtherThan(fleets, clock.monotonic()),
+        clock,
       });
       lane.onTime = () => this.#advance(kind);
       return { lane, lines: new Map() };

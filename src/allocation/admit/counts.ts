@@ -25,21 +25,21 @@ export class Tally<Key> {
   }
 }
 
-/** A namespace counts as active for this long after the start of its last call. */
+/** A fleet counts as active for this long after the start of its last call. */
 const ACTIVE_MS = 5000;
 
-/** Tells whether a namespace has the API server to itself, as far as this process knows. Times are monotonic. */
-export class RecentNamespaces {
-  #last = { namespace: "", at: Number.NEGATIVE_INFINITY };
-  /** The last call of any other namespace than that one. */
+/** Tells whether a fleet has the API server to itself, as far as this process knows. Times are monotonic. */
+export class RecentFleets {
+  #last = { fleet: "", at: Number.NEGATIVE_INFINITY };
+  /** The last call of any other fleet than that one. */
   #otherAt = Number.NEGATIVE_INFINITY;
 
-  called(namespace: string, now: number): void {
-    if (namespace !== this.#last.namespace) this.#otherAt = this.#last.at;
-    this.#last = { namespace, at: now };
+  called(fleet: string, now: number): void {
+    if (fleet !== this.#last.fleet) this.#otherAt = this.#last.at;
+    this.#last = { fleet, at: now };
   }
 
-  hasOtherThan(namespace: string, now: number): boolean {
-    return now - (namespace === this.#last.namespace ? this.#otherAt : this.#last.at) < ACTIVE_MS;
+  hasOtherThan(fleet: string, now: number): boolean {
+    return now - (fleet === this.#last.fleet ? this.#otherAt : this.#last.at) < ACTIVE_MS;
   }
 }

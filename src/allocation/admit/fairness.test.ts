@@ -95,6 +95,15 @@ test.each([
     expect(running.length).toBeLessThanOrEqual(DEFAULT_MAX_WRITES);
 });
 
+test("a busy fleet is served beside one whose callers time out on its slow updates", async () => {
+  const { world, call, every } = await withFleets({
+    slow: { servers: 60, writeMs: 3000 },
+    busy: { servers: 200, writeMs: 150 },
+  });
+  void every(100, 60, () => call("slow", 2000));
+  expect(served(await world.until(every(30, 200, () => call("busy", 1000))))).toBe(200);
+});
+
 test("a fleet that is flooded does not hold up a slow one", async () => {
   const { world, burst } = await withFleets({
     flooded: { servers: 150, writeMs: 200 },
@@ -142,8 +151,8 @@ test.each([1000, undefined])(
     await world.clock.advance(5000);
     const { items } = await world.api.client.list(GAMESERVERS);
     expect(items.filter(({ status }) => status?.state === "Allocated").length - 40).toBeLessThanOrEqual(20);
-    // The probes come on top of the limit.
-    expect(writes.most).toBeLessThanOrEqual(DEFAULT_MAX_WRITES + 3);
+    // The probes come on top of the limit: four a second, until the first caller leaves.
+    expect(writes.most).toBeLessThanOrEqual(DEFAULT_MAX_WRITES + 5);
   },
 );
 

@@ -38,7 +38,7 @@ export const RETRY_MS = 30_000;
 /** A third of a caller's time, and at most this much, is not spent in a queue. It covers the write and the network. */
 const MAX_RESERVE_MS = 1000;
 
-export const reserveMs = (budgetMs: number): number => Math.min(Math.max(0, budgetMs) / 3, MAX_RESERVE_MS);
+const reserveMs = (budgetMs: number): number => Math.min(Math.max(0, budgetMs) / 3, MAX_RESERVE_MS);
 
 /** The end of the time that a request may spend in queues, all together. */
 export const queueDeadline = ({ arrived, deadline }: Timing): Deadline =>

@@ -1,20 +1,31 @@
+/** The rules of admission. ADR 12 names the bound that needs each one. Times are monotonic milliseconds. */
 import { LRUCache } from "lru-cache";
 import type { Clock } from "#runtime/clock.ts";
-import { CallTimes, type Measurement, OUTDATED_MS } from "./call-times.ts";
-import type { RecentNamespaces } from "./counts.ts";
 import { Tally } from "./counts.ts";
-import { CAUTIOUS_MS, CROWDED, decideStart, FAST_MS, fits, isSimilar, type Verdict } from "./decide-start.ts";
-import type { Departures } from "./departures.ts";
-import { type Job, type Line, reserveMs } from "./job.ts";
-import { LeakLimit } from "./leak-limit.ts";
+import type { Job, Line } from "./job.ts";
 
-/** The calls that run at once before any has been measured. */
-const INITIAL_SLOTS = 4;
-/** A line of this many rounds of calls is never too long, in case a stall has distorted the measurement. On the aggregated API, every burst does. */
+const INITIAL_WINDOW = 4;
+/** While jobs need less than this share of their remaining time, the window doubles in each round of calls. Otherwise it grows by one. */
+const LIGHT_LOAD = 0.4;
+/** Calls vary, so a job needs this multiple of their expected time. */
+const MARGIN = 2;
+/** A call is slow if it takes this long, and this multiple of the usual time. */
+const SLOW = { ms: 250, factor: 4 };
+/** From one probe to the next, unless it succeeds. While requests are being lost, each probe may leak a server. */
+const PROBE_PAUSE_MS = { normal: 250, afterLoss: 1000 };
+/** How long a lost request says something about the others in its namespace. */
+const LOSS_MS = 2000;
+/** A caller that leaves sooner has probably cancelled. */
+const MIN_PATIENCE_MS = 1000;
+/** A line of this many rounds of calls is never too long, because a burst slows the calls that are measured. */
 const MIN_ROUNDS = { direct: 4, aggregated: 8 };
-/** It takes this many hanging calls in a row to show that the next would hang too. */
-const HANGING_CALLS = 2;
-const MAX_FLEETS = 4096;
+/** Callers without a deadline may give up together, and every running call then leaks. While they wait on slow calls, the window stays at this share. */
+const NO_DEADLINE = { share: 0.7, waitMs: 500, callMs: 125 };
+/** The API server is crowded when a call takes this multiple of the fastest. */
+const CROWDED = 2;
+/** How often queued jobs are checked if no call ends. */
+const RECHECK_MS = 25;
+const MAX_ENTRIES = 4096;
 
 export interface LaneOptions {
   readonly slots: number;
@@ -22,221 +33,210 @@ export interface LaneOptions {
   readonly isFinishing?: boolean;
   /** While this is true, the fleet runs one call at a time. */
   readonly yields?: ((fleet: string) => boolean) | undefined;
-  /** Its jobs rarely get a server, so they must not crowd the API server while other namespaces use it. */
-  readonly isBackground?: boolean;
-  readonly namespaces: RecentNamespaces;
-  readonly departures: Departures;
+  /** While this is true, the fleet's calls must not slow the API server down. */
+  readonly isBackground?: ((fleet: string) => boolean) | undefined;
   readonly clock: Clock;
 }
 
-interface Running {
-  readonly times: CallTimes;
-  readonly start: number;
-  readonly calls: number;
+interface Fleet {
+  running: number;
+  startedAt: number;
+  lastMs?: number;
+  /** The faster of its last two calls. */
+  usualMs: number;
 }
 
 interface Candidate<T> {
   readonly job: T;
-  readonly times: CallTimes;
+  readonly fleet: Fleet;
   readonly inNamespace: number;
 }
 
 const byTurn = <T>(a: Candidate<T>, b: Candidate<T>): number =>
-  a.inNamespace - b.inNamespace || a.times.running - b.times.running || a.times.activeAt - b.times.activeAt;
+  a.inNamespace - b.inNamespace || a.fleet.running - b.fleet.running || a.fleet.startedAt - b.fleet.startedAt;
 
-/** On the aggregated API, the way back takes about as long as a call. */
-const callsLeft = ({ calls, laterCalls, call }: Job): number => calls + laterCalls + (call.caller.viaApiServer ? 1 : 0);
-
-export const mayBeLate = ({ call }: Pick<Job, "call">): boolean =>
-  call.caller.viaApiServer === true && Number.isFinite(call.deadline.at);
+const neededMs = ({ calls, laterCalls }: Job, callMs: number): number => MARGIN * (calls + laterCalls) * callMs;
 
 /**
- * The slots for one kind of API call. A call cannot be cancelled, and takes effect even if its caller has left. So few run at once,
- * and none starts that is not expected to finish in time.
- *
- * Namespaces take turns for the slots, and within each its fleets. A much slower call does not count against a fleet, once another
- * has shown that the whole API server is not as slow.
+ * The slots for one kind of API call. A call cannot be cancelled, and takes effect even if its caller has left. So only a window
+ * of calls runs at once, and each must be expected to finish in time.
  */
 export class Lane {
-  /** Called when the passing of time may have changed a verdict. */
+  /** Called when a job may be able to start because time has passed. */
   onTime = (): void => {};
-  readonly leaks = new LeakLimit();
   readonly #options: LaneOptions;
   readonly #clock: Clock;
-  readonly #fleets = new LRUCache<string, CallTimes>({ max: MAX_FLEETS, memoMethod: () => new CallTimes() });
-  /** Oldest first. */
-  readonly #running = new Set<Running>();
+  readonly #fleets = new LRUCache<string, Fleet>({
+    max: MAX_ENTRIES,
+    memoMethod: () => ({ running: 0, startedAt: Number.NEGATIVE_INFINITY, usualMs: 0 }),
+  });
+  /** The last request that each namespace has lost, and the time that its caller had. */
+  readonly #losses = new LRUCache<string, { readonly at: number; readonly patienceMs: number }>({ max: MAX_ENTRIES });
+  readonly #running = new Set<{ readonly fleet: Fleet; readonly start: number }>();
   readonly #byNamespace = new Tally<string>();
-  /** The call that ended last, for any fleet. */
-  #last: Measurement = { ms: 0, concurrency: 0 };
-  /** The start of the newest call that took its fleet's usual time. */
-  #normalAt = Number.NEGATIVE_INFINITY;
-  /** All fleets share the probes. The pause between them doubles until one succeeds. */
-  #probes = { nextAt: Number.NEGATIVE_INFINITY, pauseMs: 0 };
+  #window: number;
+  #isRecheckDue = false;
+  #lastMs = 0;
+  #fastestMs = Number.POSITIVE_INFINITY;
+  /** The start of the newest call that has ended in time. */
+  #workedAt = Number.NEGATIVE_INFINITY;
+  #probe = { at: Number.NEGATIVE_INFINITY, pauseMs: 0 };
 
   constructor(options: LaneOptions) {
     this.#options = options;
     this.#clock = options.clock;
+    this.#window = options.isFinishing ? options.slots : Math.min(INITIAL_WINDOW, options.slots);
   }
 
   get running(): number {
     return this.#running.size;
   }
 
-  verdict(job: Job, fleet: string): Verdict {
-    const now = this.#clock.monotonic();
-    const times = this.#fleets.memo(fleet);
-    const { similar, competing } = this.#count(times, now);
-    if (this.#options.isFinishing) return similar < this.#options.slots ? "start" : "wait";
-    const { last, running, usualMs, fastestMs } = times;
-    // Unless it has just measured fast calls of its own, a fleet adds at most one call to what has just worked.
-    const worked =
-      running > 0 && last && usualMs * callsLeft(job) < FAST_MS
-        ? Infinity
-        : Math.max(INITIAL_SLOTS, this.#last.concurrency + 1);
-    const likelyEnd = this.#likelyEnd(job, now);
-    const share = (Math.max(usualMs, last?.ms ?? 0) * callsLeft(job)) / (likelyEnd - job.call.arrived);
-    const slots = Math.min(this.#options.slots, worked, this.leaks.slots(job.namespace, fleet, share, now));
-    if (similar >= slots || (running > 0 && this.#options.yields?.(fleet))) return "wait";
-    if (this.#options.isBackground && this.#options.namespaces.hasOtherThan(job.namespace, now)) {
-      const share = !last || last.ms > CROWDED * fastestMs ? 1 : last.concurrency + 1;
-      if (this.#byNamespace.of(job.namespace) >= share) return "wait";
-    }
-    return decideStart(
-      {
-        competing,
-        slots,
-        isIdle: similar === 0,
-        isOutdated: times.isOutdated(now),
-        isProbeDue: now >= this.#probes.nextAt,
-        recentConcurrency: times.recentConcurrency,
-        fastestMs,
-        usualMs,
-        last: last && { ...last, growth: Math.max(1, competing / last.concurrency) },
-        hangingMs: this.#hangingMs(times, now),
-        anyFleetMs: this.#last.ms,
-      },
-      {
-        calls: callsLeft(job),
-        leftMs: job.call.deadline.at - now,
-        likelyLeftMs: likelyEnd - now,
-        patienceMs: likelyEnd - job.call.arrived,
-        queuedMs: job.hasWaited ? 0 : now - job.call.arrived,
-        mayBeLate: mayBeLate(job),
-      },
-    );
+  canStart(job: Job, name: string): boolean {
+    const fleet = this.#fleets.memo(name);
+    if (fleet.running >= (this.#options.yields?.(name) ? 1 : this.#options.slots)) return false;
+    return this.#fits(job, fleet) || this.#mayProbe(job, fleet);
   }
 
   /** The queued job whose turn it is: that of the namespace, and then the fleet, with the fewest running calls. */
   next<T extends Job>(lines: ReadonlyMap<string, Line<T>>, skip?: ReadonlySet<T>): T | undefined {
     let best: Candidate<T> | undefined;
-    for (const [fleet, line] of lines) {
-      const job = this.ends(line).find((end) => !skip?.has(end) && this.verdict(end, fleet) !== "wait");
+    for (const [name, line] of lines) {
+      const job = this.ends(line).find((end) => !skip?.has(end) && this.canStart(end, name));
       if (!job) continue;
-      const candidate = { job, times: this.#fleets.memo(fleet), inNamespace: this.#byNamespace.of(job.namespace) };
+      const candidate = { job, fleet: this.#fleets.memo(name), inNamespace: this.#byNamespace.of(job.namespace) };
       if (!best || byTurn(candidate, best) < 0) best = candidate;
     }
+    if (!best && lines.size > 0) this.#recheckLater();
     return best?.job;
   }
 
   /** The last job of a line that is too long to reach it in time, even with every slot. */
   excess<T extends Job>(lines: ReadonlyMap<string, Line<T>>): T | undefined {
-    for (const [fleet, { ends, length }] of lines) {
+    for (const [name, { ends, length }] of lines) {
       const { last } = ends;
       const rounds = length / this.#options.slots;
-      if (!last || last.mayMove || rounds <= MIN_ROUNDS[mayBeLate(last) ? "aggregated" : "direct"]) continue;
-      const times = this.#fleets.memo(fleet);
-      const callMs = Math.max(times.usualMs, this.#hangingMs(times, this.#clock.monotonic()));
-      if ((rounds - 1) * callMs * last.calls > last.startBy.remainingMs) return last;
+      if (!last || last.mayMove || rounds <= MIN_ROUNDS[last.call.caller.viaApiServer ? "aggregated" : "direct"])
+        continue;
+      if ((rounds - 1) * this.#fleets.memo(name).usualMs * last.calls > last.startBy.remainingMs) return last;
     }
     return undefined;
   }
 
-  /**
-   * The jobs of a line that may go next, the best first. Under overload the oldest is always about to leave, so the newest goes
-   * first once the oldest has used half of its time in the queue. Jobs that waited for a server are never overtaken.
-   */
+  /** The jobs of a line that may go next, the best first. Once requests are being lost, the oldest is about to be lost too. */
   ends<T extends Job>({ ends: { first, last } }: Line<T>): T[] {
     if (!first || !last) return [];
     if (first.hasWaited) return [first];
-    const now = this.#clock.monotonic();
-    const { arrived } = first.call;
-    const patienceMs = this.#options.departures.patienceMs(first, now);
-    const limitMs = Math.min(first.startBy.at - arrived, patienceMs - reserveMs(patienceMs));
-    return now - arrived > limitMs / 2 ? [last, first] : [first, last];
+    const isOverloaded = this.#clock.monotonic() - first.call.arrived > this.#patienceMs(first) / 3;
+    return isOverloaded ? [last, first] : [first, last];
   }
 
   /** Takes a slot. Call the returned function when the job's calls have ended. */
-  start(job: Job, fleet: string): () => void {
+  start(job: Job, name: string): () => void {
     const clock = this.#clock;
-    const isProbe = this.verdict(job, fleet) === "probe";
-    const times = this.#fleets.memo(fleet);
-    const running = { times, start: clock.monotonic(), calls: job.calls };
-    const { start, calls } = running;
-    if (isProbe) this.#pauseProbes(start);
-    this.#running.add(running);
-    this.#options.namespaces.called(job.namespace, start);
-    const measure = times.start(start);
-    const { competing } = this.#count(times, start);
-    // A fleet that is too slow in any case must not limit the others.
-    const ownMs = Math.max(times.usualMs, this.#hangingMs(times, start));
-    if (ownMs < this.#likelyEnd(job, start) - job.call.arrived) this.leaks.started(job, fleet, competing, start);
-    const uncount = this.#byNamespace.add(job.namespace);
-    const age = (): void => {
-      cancelAging = clock.after(clock.monotonic() - start, age);
-      this.onTime();
-    };
-    let cancelAging = clock.after(FAST_MS * calls, age);
-    return () => {
-      const now = clock.monotonic();
-      const ms = (now - start) / calls;
-      if (isSimilar(ms, times.usualMs)) this.#normalAt = Math.max(this.#normalAt, start);
-      const measured = { ms, concurrency: Math.ceil((competing + this.#count(times, now).competing) / 2) };
-      if (!times.isOvertaken(start)) this.#last = measured;
-      measure(measured, now);
-      this.#running.delete(running);
-      uncount();
-      cancelAging();
-      if (!this.#options.isFinishing && !job.call.signal.aborted) this.#options.departures.stayed(job, now);
-      if (isProbe && fits(ms, callsLeft(job), this.#likelyEnd(job, now) - start))
-        this.#probes = { nextAt: now, pauseMs: 0 };
-    };
-  }
-
-  /** Call when a job is refused because of its verdict. */
-  refused(fleet: string): void {
-    this.#fleets.memo(fleet).refusals++;
-  }
-
-  /** When the caller is expected to leave. A quick departure is usually a cancellation. */
-  #likelyEnd(job: Job, now: number): number {
-    const { arrived, deadline } = job.call;
-    return Math.min(deadline.at, arrived + Math.max(CAUTIOUS_MS, this.#options.departures.patienceMs(job, now)));
-  }
-
-  /** How long the fleet's calls have been running without an answer to them or to a later one. */
-  #hangingMs(own: CallTimes, now: number): number {
-    let needed = Math.min(HANGING_CALLS, this.#options.slots);
-    for (const { times, start, calls } of this.#running)
-      if (times === own && start > own.measuredFrom && --needed === 0) return (now - start) / calls;
-    return 0;
-  }
-
-  #pauseProbes(now: number): void {
-    const lastMs = now - this.#probes.nextAt > OUTDATED_MS ? 0 : this.#probes.pauseMs;
-    const pauseMs = Math.min(OUTDATED_MS, 2 * lastMs || FAST_MS);
-    this.#probes = { nextAt: now + pauseMs, pauseMs };
-    // Timers can fire a little early.
-    this.#clock.after(pauseMs + 1, () => this.onTime());
-  }
-
-  /** `similar`: the fleet's own running calls and those of a similar speed. `competing` adds those that are slow for an unknown reason. */
-  #count(own: CallTimes, now: number): { readonly similar: number; readonly competing: number } {
-    let [similar, unexplained] = [0, 0];
-    for (const { times, start, calls } of this.#running) {
-      if (times === own || isSimilar(own.usualMs, Math.max(times.usualMs, (now - start) / calls))) similar++;
-      else if (start > this.#normalAt && isSimilar(own.usualMs, times.usualMs)) unexplained++;
+    const [fleet, start, window] = [this.#fleets.memo(name), clock.monotonic(), this.#window];
+    const running = { fleet, start };
+    if (!this.#fits(job, fleet)) {
+      this.#probe = {
+        at: start,
+        pauseMs: PROBE_PAUSE_MS[Number.isFinite(this.#patienceMs(job)) ? "afterLoss" : "normal"],
+      };
     }
-    return { similar, competing: similar + unexplained };
+    this.#running.add(running);
+    fleet.running++;
+    fleet.startedAt = start;
+    const uncount = this.#byNamespace.add(job.namespace);
+    return () => {
+      this.#running.delete(running);
+      fleet.running--;
+      uncount();
+      const ms = (clock.monotonic() - start) / job.calls;
+      fleet.usualMs = Math.min(ms, fleet.lastMs ?? 0);
+      fleet.lastMs = ms;
+      this.#lastMs = ms;
+      // It rises slowly, in case the API server has become slower for good.
+      this.#fastestMs = Math.min(Math.max(1, ms), this.#fastestMs * 1.001);
+      const load = this.#loadOf(job, ms);
+      const crowding = ms / (CROWDED * this.#fastestMs);
+      const isBackground = this.#options.isBackground?.(name);
+      const shareLeft = 1 - (start - job.call.arrived) / this.#budgetMs(job);
+      this.#resize(window, isBackground ? Math.max(load, crowding) : load, shareLeft);
+      if (crowding > 1 && this.#mayLeaveUnannounced(job, ms))
+        this.#window = Math.min(this.#window, Math.ceil(NO_DEADLINE.share * this.#options.slots));
+      if (load >= MARGIN) return;
+      this.#workedAt = Math.max(this.#workedAt, start);
+      if (start >= this.#probe.at) this.#probe.pauseMs = 0;
+    };
+  }
+
+  /** Call when a job's caller has left, or the job is refused for lack of time. */
+  lost({ namespace, call, hasWaited }: Job): void {
+    const at = this.#clock.monotonic();
+    if (!hasWaited) this.#losses.set(namespace, { at, patienceMs: Math.max(MIN_PATIENCE_MS, at - call.arrived) });
+  }
+
+  /** The share of its time that a finished job needed, with the margin. One whose caller has timed out needed all of it. */
+  #loadOf(job: Job, callMs: number): number {
+    if (this.#options.isFinishing) return 0;
+    const hasTimedOut = job.call.signal.aborted && this.#clock.monotonic() - job.call.arrived >= MIN_PATIENCE_MS;
+    return Math.max(neededMs(job, callMs) / this.#budgetMs(job), hasTimedOut ? MARGIN : 0);
+  }
+
+  /** `before` is the window at the call's start, so that one round of calls shrinks it only once. A `load` above 1 is too high. */
+  #resize(before: number, load: number, shareLeft: number): void {
+    const window = this.#window;
+    if (load > 1) this.#window = Math.max(1, Math.min(window, before / (2 * load)));
+    else this.#window = Math.min(this.#options.slots, window + (load < LIGHT_LOAD * shareLeft ? 1 : 1 / window));
+  }
+
+  #mayLeaveUnannounced({ call, calls, laterCalls, hasWaited }: Job, callMs: number): boolean {
+    if (this.#options.isFinishing || hasWaited || Number.isFinite(call.deadline.at)) return false;
+    return (
+      this.#clock.monotonic() - call.arrived > NO_DEADLINE.waitMs && callMs * (calls + laterCalls) > NO_DEADLINE.callMs
+    );
+  }
+
+  #fits(job: Job, own: Fleet): boolean {
+    const now = this.#clock.monotonic();
+    const slowMs = Math.max(SLOW.ms, SLOW.factor * own.usualMs);
+    let competing = 0;
+    // A hanging call counts until a later one has shown that the API server works.
+    for (const { fleet, start } of this.#running)
+      if (fleet.usualMs < slowMs && (now - start < slowMs || start >= this.#workedAt)) competing++;
+    if (competing + 1 > this.#window) return false;
+    const callMs = own.lastMs ?? this.#lastMs;
+    return this.#options.isFinishing || now + neededMs(job, callMs) <= job.call.arrived + this.#budgetMs(job);
+  }
+
+  /** Only a call can show that the API server has recovered, so a fleet that is held up may start one that does not fit. */
+  #mayProbe(job: Job, { running, startedAt }: Fleet): boolean {
+    const now = this.#clock.monotonic();
+    if ((running > 0 && now - startedAt < SLOW.ms) || now - this.#probe.at < this.#probe.pauseMs) return false;
+    if (job.hasWaited || now - Math.max(startedAt, this.#probe.at) >= PROBE_PAUSE_MS.afterLoss) return true;
+    // While the measurements are recent, the job needs a fair chance.
+    const [ageMs, budgetMs] = [now - job.call.arrived, this.#budgetMs(job)];
+    return ageMs <= budgetMs / 3 || (this.#running.size === 0 && ageMs + neededMs(job, this.#fastestMs) <= budgetMs);
+  }
+
+  /** How long the caller is expected to stay, from its arrival. */
+  #budgetMs(job: Job): number {
+    return Math.min(job.call.deadline.at - job.call.arrived, this.#patienceMs(job));
+  }
+
+  /** Many callers do not send their deadline. They are taken to be like the last one that was lost, until they have far outstayed it. */
+  #patienceMs({ namespace, call, hasWaited }: Job): number {
+    const now = this.#clock.monotonic();
+    const loss = hasWaited ? undefined : this.#losses.get(namespace);
+    const applies = loss && now - loss.at < LOSS_MS && now - call.arrived < 2 * loss.patienceMs;
+    return applies ? loss.patienceMs : Number.POSITIVE_INFINITY;
+  }
+
+  #recheckLater(): void {
+    if (this.#isRecheckDue) return;
+    this.#isRecheckDue = true;
+    this.#clock.after(RECHECK_MS, () => {
+      this.#isRecheckDue = false;
+      this.onTime();
+    });
   }
 }

@@ -108,11 +108,14 @@ test.each([true, false])(
 );
 
 describe("when the API server slows down", () => {
-  test("a request whose deadline is shorter than a write is refused, until a probe write shows recovery", async () => {
-    const { world, call, taken, latency } = await slowApi(5, 500);
+  test("requests whose deadline is shorter than a write are refused, until a probe shows recovery", async () => {
+    const { world, call, taken, latency } = await slowApi(30, 500);
     for (const _ of [1, 2]) await world.until(call(5000, true));
-    expect(await call(400, true)).toEqual({ outcome: "TooManyRequests", ms: 0 });
-    expect(await taken()).toBe(2);
+    const calls = names(100).map((_, index) => world.clock.sleep(50 * index).then(() => call(400, true)));
+    const refused = count(await world.until(Promise.all(calls)), "TooManyRequests");
+    await world.clock.advance(500);
+    expect(refused).toBeGreaterThan(90);
+    expect(await taken()).toBe(2 + 100 - refused);
     latency.ms = 10;
     await world.clock.advance(2100);
     const results = await world.until(Promise.all([1, 2, 3].map(() => call(400, true))));

@@ -5,7 +5,7 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { overloaded } from "../failure.ts";
 import { type Failed, refused, type Step } from "../outcome.ts";
-import { newReplicaId } from "../write/write-marks.ts";
+import { newReplicaId } from "../replica-id.ts";
 import { Tally } from "./counts.ts";
 import { fleetsOf } from "./job.ts";
 import { ReturningCallers } from "./returning-callers.ts";

@@ -5,7 +5,7 @@ import type { AllocatorToken } from "#api/allocation/token.ts";
 import { timeText } from "#api/meta/time.ts";
 import { commonNameOf, type ServerTls } from "#net/tls/tls-server.ts";
 import type { Runnable } from "#runtime/runnable.ts";
-import { newReplicaId } from "../write/write-marks.ts";
+import { newReplicaId } from "../replica-id.ts";
 import { writeDemand } from "./demand-publisher.ts";
 import { FALLBACK, type ReporterOptions } from "./request-reporter.ts";
 

@@ -8,8 +8,8 @@ import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
+import { newReplicaId } from "../replica-id.ts";
 import type { ProbedPolicy } from "../route/cluster.ts";
-import { newReplicaId } from "../write/write-marks.ts";
 
 /** A report is renewed while its process runs, so that the report of a dead one expires. */
 const RENEW_MS = 30_000;

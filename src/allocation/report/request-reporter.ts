@@ -6,7 +6,7 @@ import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { aborted, type Runnable } from "#runtime/runnable.ts";
-import { newReplicaId } from "../write/write-marks.ts";
+import { newReplicaId } from "../replica-id.ts";
 import { writeDemand } from "./demand-publisher.ts";
 import { RequestCounts } from "./request-counts.ts";
 

@@ -9,7 +9,6 @@ import { fleetKey } from "#rules/fleet/children.ts";
 import type { Eligibility } from "#rules/gameserver/eligibility.ts";
 import { readMatch } from "#rules/match/read.ts";
 import type { Admission } from "../admit/admission.ts";
-import type { Verdict } from "../admit/decide-start.ts";
 import { overloadFor } from "../admit/job.ts";
 import type { Lane } from "../admit/lane.ts";
 import { notUpdated, Refusal } from "../failure.ts";
@@ -86,7 +85,7 @@ export class Dispatcher {
       }
     }
     for (let ticket = lane.excess(queue.lines); ticket; ticket = lane.excess(queue.lines)) {
-      this.#options.admission.bursts.overflowed(ticket.fleets);
+      lane.lost(ticket);
       this.reject(ticket, overloadFor(ticket.spec));
     }
   }
@@ -166,19 +165,15 @@ export class Dispatcher {
     const entry = cache.entryOf(selected.server) as Entry;
     ticket.fleet = fleetKey(entry.server);
     ticket.calls = ticket.keys.reduce((sum, key) => sum + key.calls, 1);
-    const verdict = this.#busy.has(entry) ? "start" : this.#askForSlot(ticket, ticket.fleet, hasTurn);
-    if (verdict === "wait") return "turn";
-    if (verdict === "refuse") return void outcome.reject(overloadFor(ticket.spec));
+    if (!this.#busy.has(entry) && !this.#hasSlot(ticket, ticket.fleet, hasTurn)) return "turn";
     if (ticket.spec.explain) this.#explain(ticket, selected);
     this.#assign(ticket, entry, selected.server);
     return undefined;
   }
 
   /** While any request is queued for a slot, the lane chooses who gets the next one. */
-  #askForSlot(ticket: Ticket, fleet: string, hasTurn: boolean): Verdict {
-    const verdict = hasTurn || this.#queue.lines.size === 0 ? this.#lane.verdict(ticket, fleet) : "wait";
-    if (verdict === "refuse") this.#lane.refused(fleet);
-    return verdict;
+  #hasSlot(ticket: Ticket, fleet: string, hasTurn: boolean): boolean {
+    return (hasTurn || this.#queue.lines.size === 0) && this.#lane.canStart(ticket, fleet);
   }
 
   /** No matching server is left. */
@@ -219,6 +214,7 @@ export class Dispatcher {
   /** A server matches, but the request has run out of time. */
   #giveUp(ticket: Ticket, isBusy: boolean): void {
     const { outcome, error, lostRace, retryUntil } = ticket;
+    this.#lane.lost(ticket);
     const retriesEnded = retryUntil.hasPassed;
     if (retriesEnded && error) outcome.reject(new Refusal(notUpdated(error)));
     else if (retriesEnded && (isBusy || lostRace)) outcome.resolve({ state: "Contention" });
@@ -308,6 +304,7 @@ export class Dispatcher {
     ticket.selections++;
     if (!this.#busy.has(entry)) {
       this.#busy.set(entry, new Batch());
+      this.#options.admission.updating.called(ticket.fleets, clock.monotonic());
       const endTurn = this.#lane.start(ticket, fleetKey(server));
       // Requests that are dispatched in the same pass can still join this write.
       queueMicrotask(() => void this.#write(entry, endTurn));
@@ -320,13 +317,11 @@ export class Dispatcher {
     const tickets = this.#busy.get(entry)?.tickets ?? [];
     const next = new Batch();
     this.#busy.set(entry, next);
-    const ended = this.#options.admission.bursts.updateStarted();
     const retry = await this.#committer.commit(entry, tickets).catch((error: unknown) => {
       for (const { outcome } of tickets) outcome.reject(error);
       return [];
     });
     endTurn();
-    ended(this.#options.clock.monotonic());
     this.#busy.delete(entry);
     cache.project(entry, undefined);
     nodeCounts.anticipate(entry.server);

@@ -26,6 +26,7 @@ import { PinCheck } from "../keys/one-place.ts";
 import { allocateWithKeys, type KeyedContext } from "../keys/with-keys.ts";
 import { WorldKey } from "../keys/world-key.ts";
 import { type Allocate, allocated, failed, type Outcome, outcomeOfError, refused } from "../outcome.ts";
+import { newReplicaId } from "../replica-id.ts";
 import { DemandPublisher } from "../report/demand-publisher.ts";
 import { RefusalPublisher } from "../report/refusal-publisher.ts";
 import { AllocationCache } from "../select/allocation-cache.ts";
@@ -39,7 +40,7 @@ import { AbandonedServers } from "./abandoned-servers.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import type { Ticket } from "./ticket.ts";
 import { needsServer, WaitingTickets } from "./waiting-tickets.ts";
-import { newReplicaId, newWriter } from "./write-marks.ts";
+import { newWriter } from "./write-marks.ts";
 
 export type { AllocationResult };
 
@@ -206,7 +207,7 @@ export class AllocationEngine {
   async #commit(ticket: Ticket): Promise<AllocationResult> {
     const context = this.#context;
     const { call, spec, world } = ticket;
-    const left = (): void => context.admission.callerLeft(ticket);
+    const left = (): void => context.admission.updates.lost(ticket);
     call.signal.addEventListener("abort", left);
     if (spec.idempotencyKey || world)
       ticket.keys = [
@@ -238,11 +239,9 @@ export class AllocationEngine {
     } else if (taken && --taken.callers === 0) this.#abandoned.abandoned(taken.server);
   }
 
-  #ticket(namespace: string, spec: GameServerAllocationSpec, received: Call): Ticket {
+  #ticket(namespace: string, spec: GameServerAllocationSpec, call: Call): Ticket {
     const { clock, gates, maxListItems } = this.#options;
     const key = spec.exclusiveKey;
-    const fleets = key || spec.idempotencyKey || received.caller.viaApiServer ? fleetsOf(namespace, spec) : "";
-    const call = spec.confirm ? received : this.keys.admission.withTrueDeadline(fleets, received);
     const retryUntil = Deadline.after(clock, Math.max(RETRY_MS, call.waitUntil.remainingMs + RETRY_AFTER_WAIT_MS));
     const { cache } = this.#context;
     const peers = peersIn(cache.index, namespace);
@@ -250,7 +249,7 @@ export class AllocationEngine {
     return {
       sequence: this.#sequence++,
       namespace,
-      fleets,
+      fleets: fleetsOf(namespace, spec),
       spec,
       call,
       selectors,
@@ -261,8 +260,7 @@ export class AllocationEngine {
       laterCalls: spec.idempotencyKey ? 1 : 0,
       mayMove:
         selectors.length > 1 && selectors.some(({ fleet }) => fleet === undefined || fleet !== selectors[0]?.fleet),
-      // The reserve already allows for time in the API server, so it is not deducted twice.
-      startBy: queueDeadline(received).earliest(call.deadline).earliest(retryUntil),
+      startBy: queueDeadline(call).earliest(retryUntil),
       retryUntil,
       waits: !call.waitUntil.hasPassed,
       outcome: Promise.withResolvers(),

@@ -54,7 +54,3 @@ export function newWriter(server: GameServer, old: GameServer): string | undefin
   const last = marksOf(server, ALLOCATION_WRITES_ANNOTATION).at(-1);
   return last && prefixOf(last);
 }
-
-/** Identifies a process in its marks and in the names of its objects. */
-export const newReplicaId = (random: () => number): string =>
-  [random(), random()].map((value) => Math.floor(value * 36 ** 6).toString(36)).join("");
