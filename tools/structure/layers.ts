@@ -33,6 +33,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   extensions: ["api", "rules", "runtime", "net", "kube", "allocation"],
   wrapper: ["api", "rules", "runtime", "net"],
   ping: ["api", "runtime", "net"],
+  check: ["api", "rules", "runtime", "net", "kube"],
   hooks: ["api", "rules", "runtime", "net", "kube"],
   operations: ["api", "rules", "runtime", "net", "kube"],
   replay: ["api", "rules", "runtime", "controllers"],

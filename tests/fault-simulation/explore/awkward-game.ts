@@ -1,12 +1,12 @@
 /** A game process with the habits that the seed has chosen. It knows only its command line, its files and what the SDK shows. */
 import { create, type DescMethod, type MessageInitShape } from "@bufbuild/protobuf";
 import { type Launch, placeholderOf } from "#api/core/supervision.ts";
+import type { Settings } from "#check/judge/history.ts";
 import { SDK as Beta } from "#proto/gen/agones/dev/sdk/beta/beta_pb.ts";
 import { type GameServer, SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import { sdkMethods } from "#sdkserver/sdk-handlers.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
 import type { GamePod, GameProcess } from "../game-pod.ts";
-import type { Settings } from "../judge/history.ts";
 import type { Sidecar } from "../programs.ts";
 import { Process } from "../timeline.ts";
 import type { Context } from "./context.ts";

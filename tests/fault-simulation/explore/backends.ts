@@ -1,4 +1,6 @@
 /** Parties, and the backends that find them a game. Each call goes to any backend, and each backend has a Node.js client of its own. */
+
+import type { EntryOf } from "#check/judge/history.ts";
 import {
   type AllocateRequest,
   type Allocation,
@@ -6,7 +8,6 @@ import {
   AllocatorError,
   type MatchName,
 } from "../../../clients/node/src/index.ts";
-import type { EntryOf } from "../judge/history.ts";
 import type { Dice } from "../timeline.ts";
 import { AwkwardGame, DEFAULT_SETTINGS, HAS_CLAIM, loadMsOf, MISSING_MAP, type Party, TICKET } from "./awkward-game.ts";
 import { type Context, FAR, FLEET, HOME } from "./context.ts";

@@ -1,6 +1,6 @@
 /** `npm run test:explore`: runs consecutive seeds, and reduces each failure to the fewest features. */
 import { Command, InvalidArgumentError } from "commander";
-import { describeEntry, select } from "../judge/history.ts";
+import { describeEntry, select } from "#check/judge/history.ts";
 import { describeFailure, explore, type Failure } from "./explore.ts";
 import { consistent, FEATURES, type Feature, featuresOf, missingPairs, reduce } from "./features.ts";
 import { KNOWN_FAILURES } from "./known-failures.ts";

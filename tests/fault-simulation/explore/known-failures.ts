@@ -2,9 +2,9 @@
  * Bugs that the simulation finds and that are not fixed yet. The list must be empty at a release.
  * An entry needs evidence of its cause in the history, so that it cannot hide another bug. Delete it with the fix.
  */
-import { Facts } from "../judge/facts.ts";
-import { between, type Entry, type History } from "../judge/history.ts";
-import type { Rule, Violation } from "../judge/judge.ts";
+import { Facts } from "#check/judge/facts.ts";
+import { between, type Entry, type History } from "#check/judge/history.ts";
+import type { Rule, Violation } from "#check/judge/judge.ts";
 import type { Feature } from "./features.ts";
 
 interface Evidence {
