@@ -1,10 +1,9 @@
 /** The players of the `game-day` benchmark: they look for a game, play it over UDP, and look for another if it breaks off. */
-import { createSocket } from "node:dgram";
+import { visit } from "#check/visit.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { type Caller, nearestRegion, type Party, type Server } from "./callers.ts";
 import type { Region, RegionName, Regions } from "./region.ts";
 
-const PING_MS = 250;
 /** Players leave a server that is silent for this long. */
 const SILENCE_MS = 1500;
 const GIVE_UP_MS = 30_000;
@@ -66,7 +65,7 @@ export class Players {
       const { eu, us } = this.#regions;
       const region = server.port < us.firstPort ? eu : us;
       let lookup: Promise<Server | undefined> | undefined;
-      const ending = await visit(party, server, region, () => {
+      const ending = await playOn(party, server, region, () => {
         lookup = this.#caller.find(party).catch(() => undefined);
         search.ms = clock.monotonic() - search.startedAt;
         search.isNearest = region.name === nearestRegion(party);
@@ -96,37 +95,34 @@ export class Players {
   }
 }
 
-async function visit(
+async function playOn(
   { matchId, players }: Party,
   server: Server,
   region: Region,
   onReached: () => void,
 ): Promise<Ending> {
-  const { promise, resolve } = Promise.withResolvers<Ending>();
   const unanswered = new Set(players.map((player) => `${server.name} ${matchId} ${player}`));
   const [first = ""] = unanswered;
-  // Counts pings, not time, so that a pause of this process does not look like a silent game.
-  let silentPings = 0;
   let wasDark = false;
-  await using socket = createSocket("udp4").on("message", (datagram) => {
-    const text = datagram.toString();
-    wasDark = region.isDark;
-    if (region.isDark) return;
-    if (text === "over" || text === "crash") return resolve(text);
-    silentPings = 0;
-    if (!unanswered.delete(text) || unanswered.size > 0) return;
-    region.matches++;
-    onReached();
+  const ending = await visit<Ending>(server, {
+    say: () => {
+      wasDark ||= region.isDark;
+      if (region.isDark) return [];
+      return unanswered.size > 0 ? unanswered : [first];
+    },
+    hear: (text, leave) => {
+      wasDark = region.isDark;
+      if (region.isDark) return false;
+      if (text === "over" || text === "crash") leave(text);
+      else if (unanswered.delete(text) && unanswered.size === 0) {
+        region.matches++;
+        onReached();
+      }
+      return true;
+    },
+    maxSilenceMs: SILENCE_MS,
+    clock,
   });
-  const ping = (): void => {
-    wasDark ||= region.isDark;
-    if (silentPings++ * PING_MS >= SILENCE_MS) resolve(wasDark ? "dark" : "cut");
-    else if (!region.isDark)
-      for (const text of unanswered.size > 0 ? unanswered : [first]) socket.send(text, server.port, server.address);
-  };
-  using _timer = setInterval(ping, PING_MS);
-  ping();
-  const ending = await promise;
   if (unanswered.size === 0) region.matches--;
-  return ending;
+  return ending ?? (wasDark || region.isDark ? "dark" : "cut");
 }

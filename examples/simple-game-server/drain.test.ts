@@ -15,7 +15,7 @@ test("only a changed warning is announced, and the match ends five seconds befor
   const match = { announce: vi.fn(), finish: vi.fn() };
   const drain = new DrainWatcher(match);
   const update = (annotations: Record<string, string>) =>
-    drain.update({ object_meta: { name: "", annotations }, status: { ports: [] } });
+    drain.update({ object_meta: { name: "", annotations }, status: { state: "Allocated", ports: [] } });
 
   for (const annotations of [{}, warning(10_000), warning(10_000), {}, warning()]) update(annotations);
   expect(match.announce.mock.calls.flat()).toEqual([

@@ -2,6 +2,7 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:net";
+import { serveCheck } from "./check-game.ts";
 import { format, runCommand } from "./commands.ts";
 import { DrainWatcher } from "./drain.ts";
 import type { CommandContext } from "./replies.ts";
@@ -52,8 +53,10 @@ async function main(): Promise<void> {
     exit: (code) => process.exit(code),
   };
   const port = settings.passthrough ? await passthroughPort(sdk) : settings.port;
+  if (settings.checkKeyHash === undefined) {
   if (settings.tcp) await listenTcp(settings.address, port, context);
   if (settings.udp) await listenUdp(settings.address, port, context);
+} else await serveCheck({ ...settings, port }, sdk, fail);
   const drain = settings.drain ? followDrain(sdk) : undefined;
   if (settings.shutdownDelay > 0) followAllocations(settings, sdk, drain);
   if (settings.ready) {

@@ -18,6 +18,8 @@ export interface Settings {
   /** Number of allocations to serve before shutting down. */
   readonly readyIterations: number;
   readonly terminationDelay: number;
+  /** The SHA-256 of a key. With it, the server plays only with `stadion check`. */
+  readonly checkKeyHash: string | undefined;
 }
 
 /** An invalid setting. The program prints the message and exits. */
@@ -32,7 +34,8 @@ const BOOLEANS = new Map([
 ]);
 
 const SWITCHES = new Set(["passthrough", "ready", "udp", "tcp", "drain"]);
-const NUMBERS = new Set([
+const WITH_VALUE = new Set([
+  "checkKeyHash",
   "port",
   "automaticShutdownDelaySec",
   "automaticShutdownDelayMin",
@@ -71,6 +74,7 @@ export function readSettings(args: readonly string[], environment: NodeJS.Proces
     readyDelay: number("readyDelaySec", 0),
     readyIterations,
     terminationDelay: number("gracefulTerminationDelaySec", 0),
+    checkKeyHash: environment.CHECK_KEY_HASH || flags.get("checkKeyHash"),
   };
 }
 
@@ -79,7 +83,7 @@ function readFlags(args: readonly string[]): ReadonlyMap<string, string> {
   for (let position = 0; position < args.length; position++) {
     const [, name = "", value] = /^--?([A-Za-z]+)(?:=(.*))?$/s.exec(args[position] ?? "") ?? [];
     if (SWITCHES.has(name)) flags.set(name, value ?? "true");
-    else if (NUMBERS.has(name)) flags.set(name, value ?? args[++position] ?? "");
+    else if (WITH_VALUE.has(name)) flags.set(name, value ?? args[++position] ?? "");
     else throw new SettingsError(`unknown flag ${args[position]}`);
   }
   return flags;

@@ -66,6 +66,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     start: async () => (await import("./commands/start.ts")).addStart,
     stop: async () => (await import("./commands/stop.ts")).addStop,
     status: async () => (await import("./commands/status.ts")).addStatus,
+    check: async () => (await import("./commands/check.ts")).addCheck,
     drain: async () => (await import("./commands/drain.ts")).addDrain,
     dashboard: async () => (await import("./commands/dashboard.ts")).addDashboard,
     backup: async () => (await import("./commands/backup.ts")).addBackup,

@@ -1,9 +1,12 @@
 /** `helm test`: starts a game server, allocates it, exchanges a datagram with it and deletes it. */
-import { createSocket } from "node:dgram";
-import { once } from "node:events";
+import { hash } from "node:crypto";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
+import { CHECK_LABEL, newCheckName } from "#api/stadion/check.ts";
+import { apiAllocator } from "#check/allocators.ts";
+import { serverSpec } from "#check/manifests.ts";
+import { visit } from "#check/visit.ts";
 import type { Client } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -19,7 +22,6 @@ export interface InstallationTestOptions {
 /** Shorter than Helm's default timeout, so that the log names the step that failed. */
 const TIMEOUT_MS = 240_000;
 const RETRY_INTERVAL_MS = 1000;
-const GAME_PORT = 7654;
 const LABEL = "stadion.dev/installation-test";
 
 export async function testInstallation({
@@ -29,7 +31,11 @@ export async function testInstallation({
   clock,
   log,
 }: InstallationTestOptions): Promise<void> {
-  const name = `stadion-test-${crypto.randomUUID().slice(0, 8)}`;
+  const name = newCheckName();
+  const labels = { [LABEL]: name, [CHECK_LABEL]: name };
+  const key = crypto.randomUUID();
+  // The chart's values can name another game, which ignores this variable and may send any reply.
+  const spec = serverSpec({ image, env: [{ name: "CHECK_KEY_HASH", value: hash("sha256", key) }] });
   const deadline = clock.monotonic() + TIMEOUT_MS;
   async function step<T>(title: string, attempt: () => Promise<T>): Promise<T> {
     for (;;) {
@@ -50,50 +56,30 @@ export async function testInstallation({
     return server;
   }
 
-  await step("Create a game server", () => client.create(GAMESERVERS, testGameServer(namespace, name, image)));
+  await step("Create a game server", () => client.create(GAMESERVERS, { apiVersion: "agones.dev/v1", kind: "GameServer", metadata: { namespace, name, labels }, spec }));
   try {
     await step("Wait until it is Ready", () => expectState("Ready"));
     await step("Allocate it", async () => {
-      await client.raw("POST", `/apis/allocation.agones.dev/v1/namespaces/${namespace}/gameserverallocations`, {
-        apiVersion: "allocation.agones.dev/v1",
-        kind: "GameServerAllocation",
-        spec: { selectors: [{ matchLabels: { [LABEL]: name } }] },
-      });
-      await expectState("Allocated");
+      // If a response was lost, the server is already Allocated.
+      await expectState("Allocated").catch(() => apiAllocator(client, namespace)(labels));
     });
-    await step("Get a UDP reply", async () => awaitReply(await expectState("Allocated")));
+    await step("Get a UDP reply", async () => awaitReply(await expectState("Allocated"), key, clock));
   } finally {
     await unlessNotFound(client.delete(GAMESERVERS, namespace, name));
   }
 }
 
 /** Uses the node's internal address where there is one: its public address may be unreachable from a Pod. */
-async function awaitReply({ status }: GameServer): Promise<void> {
+async function awaitReply({ status }: GameServer, key: string, clock: Clock): Promise<void> {
   const address = status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? status?.address ?? "";
-  const socket = createSocket(address.includes(":") ? "udp6" : "udp4");
-  try {
-    socket.send("hello", status?.ports?.[0]?.port, address);
-    await once(socket, "message", { signal: AbortSignal.timeout(RETRY_INTERVAL_MS) });
-  } finally {
-    socket.close();
-  }
-}
-
-function testGameServer(namespace: string, name: string, image: string): GameServer {
-  const securityContext = {
-    runAsNonRoot: true,
-    allowPrivilegeEscalation: false,
-    capabilities: { drop: ["ALL"] },
-    seccompProfile: { type: "RuntimeDefault" },
-  };
-  return {
-    apiVersion: "agones.dev/v1",
-    kind: "GameServer",
-    metadata: { namespace, name, labels: { [LABEL]: name } },
-    spec: {
-      ports: [{ name: "default", containerPort: GAME_PORT }],
-      health: { initialDelaySeconds: 30 },
-      template: { spec: { containers: [{ name: "game", image, securityContext }] } },
-    },
-  };
+  const reply = await visit<string>({ address, port: status?.ports?.[0]?.port ?? 0 }, {
+      say: () => [`${key} PLAY`],
+      hear: (text, leave) => {
+        leave(text);
+        return true;
+      },
+      maxSilenceMs: RETRY_INTERVAL_MS,
+      clock,
+  });
+  if (reply === undefined) throw new Error(`no reply from ${address}`);
 }

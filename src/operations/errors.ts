@@ -16,7 +16,7 @@ export const EXIT_CODES = {
   RolloutStopped: 7,
   /** `migrate check` found something that blocks the switch. */
   MigrationBlocked: 8,
-  /** `migrate check` found no blocker, but could not read everything. */
+  /** `check` or `migrate check` found nothing wrong, but could not check everything. */
   CheckIncomplete: 9,
 } as const;
 

@@ -10,6 +10,7 @@ import type { Runnable } from "#runtime/runnable.ts";
 import { ACCESS_ENDED, type Call, type CallHint, hasLeft } from "../call.ts";
 import { type Failure, isOverload, SHUTTING_DOWN } from "../failure.ts";
 import type { Outcome, Step } from "../outcome.ts";
+import { CHECK_LABEL } from "#api/stadion/check.ts";
 import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
 import { isForwarded } from "../route/forwarded-request.ts";
 import type { AllocationMetrics, CountCall } from "./allocation-metrics.ts";
@@ -147,8 +148,8 @@ export class Observer {
   }
 }
 
-/** Alerts read the counts as matches that got or missed a server, which dry runs and confirmations are not. */
-const isCounted = (spec: GameServerAllocationSpec, call: Call): boolean => !call.dryRun && !spec.confirm;
+/** Alerts read the counts as matches that got or missed a server, which dry runs, confirmations and checks are not. */
+const isCounted = (spec: GameServerAllocationSpec, call: Call): boolean => !call.dryRun && !spec.confirm && !spec.selectors?.[0]?.matchLabels?.[CHECK_LABEL];
 
 function kindOf(spec: GameServerAllocationSpec, failure: Failure, call: Call): RequestKind {
   const message = failure.message.slice(0, MAX_MESSAGE_LENGTH);

@@ -7,7 +7,7 @@ import { stringifyJson } from "#api/meta/json.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
 import { nameTest, type Peers } from "#rules/allocation/named-match.ts";
 import { hasParameters, impliedDefaults, parametersMatcher } from "#rules/allocation/parameters.ts";
-import { avoidsWorlds, selectorMatcher } from "#rules/allocation/selectors.ts";
+import { avoidsWorlds, isKeptForCheck, selectorMatcher } from "#rules/allocation/selectors.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { readMatch } from "#rules/match/read.ts";
 import type { Bucket, Query } from "./bucket.ts";
@@ -40,7 +40,7 @@ export function compileSelectors(
   const preferenceKey = keyOf(preference);
   const selectors = (spec.selectors ?? []).map((selector) => {
     const state: CompiledSelector["state"] = selector.gameServerState === "Allocated" ? "Allocated" : "Ready";
-    const isMatch = selectorMatcher({ ...selector, gameServerState: state }, gates);
+    const isMatch = both(selectorMatcher({ ...selector, gameServerState: state }, gates), (server) => !isKeptForCheck(server, selector));
     const matches: Matcher = avoidsWorlds(selector) ? (server) => isMatch(server) && !readMatch(server).world : isMatch;
     return { selector, state, matches };
   });

@@ -11,6 +11,7 @@ import {
   type GameServerAllocationPolicy,
 } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { CLUSTERHEALTHREPORTS, type ClusterHealthReport } from "#api/multicluster/health-report.ts";
+import { isCheckName } from "#api/stadion/check.ts";
 import type { Reader } from "#kube/client.ts";
 import { summarizeClusters } from "../clusters.ts";
 import { observedEligibility } from "../eligibility.ts";
@@ -25,11 +26,17 @@ export interface ClusterObjects
   readonly demands: readonly AllocationDemand[] | undefined;
 }
 
+const isForPlayers = ({ metadata }: KubeObject): boolean => !isCheckName(metadata.name);
+
+/** Leaves out the objects of `stadion check`, which say nothing about real players. */
 export function snapshotOf(objects: ClusterObjects, isLocal: boolean, now: number): AllocationSnapshot {
   const { policies, healthReports, demands, ...rest } = objects;
   const targets = new Map(policies.map((policy) => [objectKey(policy), policy.spec?.connectionInfo?.namespace]));
   return {
     ...rest,
+    fleets: rest.fleets.filter(isForPlayers),
+    servers: rest.servers.filter(isForPlayers),
+    records: rest.records?.filter(({ spec }) => !isCheckName(spec.gameServerName)),
     eligibilityOf: observedEligibility(rest.nodes, rest.sets),
     regions: summarizeClusters(policies, healthReports, now).map((each) => ({
       ...each,

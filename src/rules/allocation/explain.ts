@@ -14,7 +14,7 @@ import { canOpen } from "./decide-world.ts";
 import { seatClauses } from "./hold-seats.ts";
 import { mayOpenWorld, type Peers } from "./named-match.ts";
 import { parametersMatcher } from "./parameters.ts";
-import { avoidsWorlds, type Clause, selectorMatcher } from "./selectors.ts";
+import { avoidsWorlds, type Clause, isKeptForCheck, selectorMatcher } from "./selectors.ts";
 
 /** The conditions of one way to get a server, in the order in which they are reported. */
 export interface Clauses {
@@ -51,6 +51,7 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
     return {
       own: splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) })),
       implied: [
+        { clause: "is not a server of stadion check", matches: (server) => !isKeptForCheck(server, selector) },
         ...when(avoidsWorlds(selector), "hosts no named world", (server) => !readMatch(server).world),
         ...(takesParameters ? [{ clause: "takes the parameters", matches: takesParameters }] : []),
         ...ofRequest,

@@ -6,6 +6,7 @@ import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { CounterSelector, GameServerSelector, ListSelector } from "#api/allocation/gameserverallocation.ts";
 import { labelSelectorMatcher } from "#api/meta/label-selector.ts";
+import { CHECK_LABEL } from "#api/stadion/check.ts";
 import { markOf } from "../match/marks.ts";
 import { MATCH_LABEL } from "../match/names.ts";
 
@@ -90,6 +91,10 @@ export interface Clause {
   readonly clause: string;
   readonly matches: (server: GameServer) => boolean;
 }
+
+/** True if the server belongs to a run of `stadion check` that the selector does not name. */
+export const isKeptForCheck = ({ metadata }: GameServer, { matchLabels }: GameServerSelector): boolean =>
+  metadata.labels?.[CHECK_LABEL] !== undefined && matchLabels?.[CHECK_LABEL] === undefined;
 
 /** True if the selector would put strangers into a named world. To reach one, a selector must mention the world's label. */
 export const avoidsWorlds = ({ gameServerState, matchLabels, matchExpressions }: GameServerSelector): boolean =>

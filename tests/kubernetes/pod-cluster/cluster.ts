@@ -89,7 +89,7 @@ export class PodCluster {
     const remove = (...args: readonly string[]): Promise<string> =>
       this.kubectl("delete", "--ignore-not-found", ...args);
     await remove(
-      "apiservices,validatingadmissionpolicies,validatingadmissionpolicybindings,validatingwebhookconfigurations,mutatingwebhookconfigurations,clusterroles,clusterrolebindings,priorityclasses,flowschemas,prioritylevelconfigurations,roles,rolebindings,serviceaccounts,services",
+      "apiservices,validatingadmissionpolicies,validatingadmissionpolicybindings,validatingwebhookconfigurations,mutatingwebhookconfigurations,clusterroles,clusterrolebindings,priorityclasses,flowschemas,prioritylevelconfigurations,roles,rolebindings,serviceaccounts,services,configmaps",
       "--all-namespaces",
       "--selector=app=agones",
       "--wait=false",

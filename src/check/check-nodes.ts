@@ -1,0 +1,113 @@
+/** The first step of a check: one server and one match on each game node. */
+import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
+import { NODES } from "#api/core/resources.ts";
+import { isForbidden } from "#api/meta/status.ts";
+import { listAll } from "#kube/list-all.ts";
+import { Deadline } from "#runtime/deadline.ts";
+import { messageOf } from "#runtime/describe-error.ts";
+import { apiAllocator } from "./allocators.ts";
+import { type Context, waitUntil } from "./context.ts";
+import { decideFleetPlacement, decideGameNodes, type GameNode, type Placement, withNode } from "./decide-nodes.ts";
+import { whyNotStarted } from "./diagnose.ts";
+import { gameSpec } from "./manifests.ts";
+import type { Matches } from "./matches.ts";
+import type { Problem } from "./reasons.ts";
+
+/** Lets a request select the server of one node. */
+const SERVER_LABEL = "stadion.dev/check-server";
+/** How long a failed pull or a full node may last. The kubelet repeats a pull after 10 s. */
+const OBSTACLE_MS = 15_000;
+/** If this many servers fail before any has started, the other nodes are not tried. */
+const MAX_FIRST_FAILURES = 10;
+
+/** Undefined if the user may not list nodes. */
+export async function findGameNodes(context: Context): Promise<GameNode[] | undefined> {
+  const { client, namespace, isLocal, progress } = context;
+  const ignoreForbidden = (error: unknown): undefined => {
+    if (!isForbidden(error)) throw error;
+  };
+  const nodes = await listAll(client, NODES).catch(ignoreForbidden);
+  if (!nodes) return undefined;
+  const fleets = (await listAll(client, FLEETS).catch(ignoreForbidden)) ?? (await listAll(client, FLEETS, { namespace }));
+  const gameNodes = decideGameNodes(nodes.items, fleets.items, isLocal);
+  progress(`Playing a match on each game node (${gameNodes.length} of the cluster's ${nodes.items.length})`);
+  return gameNodes;
+}
+
+/** Resolves with where a fleet can play, unless no node works. */
+export async function checkNodes(
+  context: Context,
+  matches: Matches,
+  nodes: readonly GameNode[] | undefined,
+): Promise<Placement | undefined> {
+  const { results, objects, servers, signal } = context;
+  if (!nodes) results.cannotCheck("start", { reason: "NodesUnreadable", cause: "you may not list the nodes" });
+  if (nodes?.length === 0) results.fail("start", { reason: "NoGameNode", cause: "no node takes new game servers" });
+  for (const { name: node, obstacle: cause } of nodes ?? [])
+    if (cause) results.cannotCheck("start", { reason: "NodeSkipped", cause, node });
+
+  const queue = (nodes?.filter(({ obstacle }) => !obstacle) ?? [undefined]).entries();
+  const full: Problem[] = [];
+  let hasStarted = false;
+  const work = async (): Promise<void> => {
+    for (const [index, node] of queue) {
+      if (!hasStarted && results.failures >= MAX_FIRST_FAILURES) return;
+      const name = `${objects.name}-${index + 1}`;
+      const problem = await startServer(context, name, node);
+      hasStarted ||= !problem;
+      if (!problem) await playOn(context, matches, name);
+      else if (problem.reason === "Unschedulable") full.push({ ...problem, node: node?.name, at: context.clock.now() });
+      else results.fail("start", { ...problem, node: node?.name ?? problem.node });
+      // The final cleanup tries again, and reports a failure.
+      await objects.remove(name).catch(() => {});
+    }
+  };
+  // A worker that is still creating its server must finish before the cleanup starts.
+  const workers = Array.from({ length: servers }, work);
+  await Promise.allSettled(workers);
+  matches.reportUnreachable();
+  await Promise.all(workers);
+  signal.throwIfAborted();
+  // A busy cluster has full nodes, which is no fault while others have room.
+  for (const problem of full) results[hasStarted ? "cannotCheck" : "fail"]("start", problem);
+  if (hasStarted) results.pass("start");
+  return results.nodes.size > 0 ? decideFleetPlacement(nodes ?? [], results.nodes) : undefined;
+}
+
+/** Resolves with undefined once the server is Ready. */
+async function startServer(context: Context, name: string, node: GameNode | undefined): Promise<Problem | undefined> {
+  const { objects, image, key, annotations, clock, signal } = context;
+  const manifest = {
+    apiVersion: "agones.dev/v1",
+    kind: "GameServer",
+    metadata: { name, labels: { [SERVER_LABEL]: name }, annotations },
+    spec: gameSpec({ image, key }, node ? withNode(node.placement, "In", node.name) : {}),
+  } as const;
+  try {
+    await objects.create(GAMESERVERS, manifest, Deadline.after(clock, OBSTACLE_MS), signal);
+  } catch (error) {
+    signal.throwIfAborted();
+    return { reason: "CreationRefused", cause: messageOf(error), server: name };
+  }
+  let problem: Problem | undefined;
+  let unblockedAt = clock.monotonic();
+  const isDecided = async (): Promise<boolean> => {
+    const server = objects.server(name) ?? manifest;
+    const isReady = objects.server(name)?.status?.state === "Ready";
+    problem = isReady ? undefined : whyNotStarted(server, await objects.pod(name));
+    if (problem?.reason === "NotReady") unblockedAt = clock.monotonic();
+    const isFinal = problem?.reason === "GameFailed" || problem?.reason === "CreationRefused";
+    return isReady || isFinal || clock.monotonic() - unblockedAt >= OBSTACLE_MS;
+  };
+  await waitUntil(context, isDecided, 500);
+  return problem;
+}
+
+async function playOn(context: Context, matches: Matches, name: string): Promise<void> {
+  const { client, namespace, timeoutMs, objects, results, progress } = context;
+  await matches.pace();
+  const allocate = apiAllocator(client, namespace);
+  await matches.play({ allocate, check: "allocation", labels: { [SERVER_LABEL]: name }, patienceMs: timeoutMs });
+  const { nodeName = "", address } = objects.server(name)?.status ?? {};
+  if (results.nodes.has(nodeName)) progress(`  ${nodeName} (${address}): ok`);
+}

@@ -1,0 +1,64 @@
+/** Finds the likely cause when a server does not start, cannot be reached, or loses its match. */
+import { BlockList, isIPv6 } from "node:net";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import type { Pod } from "#api/core/pod.ts";
+import { END_REASONS, storedEndReason } from "#api/endings/end-reason.ts";
+import { isCrashLooping, obstacleOf, whyNotReady } from "#rules/gameserver/why-not-ready.ts";
+import type { Problem, Reason } from "./reasons.ts";
+import type { Endpoint } from "./visit.ts";
+
+const PRIVATE_RANGES = [
+  ...["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "169.254.0.0/16", "127.0.0.0/8"],
+  ...["198.18.0.0/15", "240.0.0.0/4", "fc00::/7", "fe80::/10", "::1/128"],
+];
+
+const familyOf = (address: string): "ipv4" | "ipv6" => (isIPv6(address) ? "ipv6" : "ipv4");
+
+/** Undefined for an IP address that the internet routes. */
+export const privateRangeOf = (address: string): string | undefined =>
+  PRIVATE_RANGES.find((range) => {
+    const [network = "", bits] = range.split("/");
+    const list = new BlockList();
+    list.addSubnet(network, Number(bits), familyOf(network));
+    return list.check(address, familyOf(address));
+  });
+
+/** `reached` has the IP addresses from which games have replied. */
+export function whyUnreachable({ address, port }: Endpoint, reached: ReadonlySet<string>): Problem {
+  const range = privateRangeOf(address);
+  const silence = `no reply from UDP port ${port} of ${address}`;
+  if (reached.has(address))
+    return { reason: "PortClosed", cause: `${silence}, although other games on this node have replied` };
+  if (reached.values().some((other) => privateRangeOf(other) === range))
+    return { reason: "PortClosed", cause: `${silence}, although other nodes reply: this node's port is probably closed` };
+  if (range) return { reason: "AddressNotPublic", cause: `${silence}, which is a private address` };
+  return { reason: "PortClosed", cause: `${silence}: a firewall there, or on this machine's network, probably blocks it` };
+}
+
+export const whyNotStarted = (server: GameServer, pod: Pod | undefined): Problem => ({
+  reason: startReason(server, pod),
+  cause: obstacleOf(server, pod)?.detail ?? whyNotReady(server, pod),
+  server: server.metadata.name,
+  node: pod?.spec.nodeName,
+});
+
+function startReason(server: GameServer, pod: Pod | undefined): Reason {
+  const obstacle = obstacleOf(server, pod);
+  if (obstacle?.reason === "ServersUnschedulable") return "Unschedulable";
+  if (/ErrImage|ImagePull|InvalidImageName/.test(obstacle?.detail ?? "")) return "ImageNotPulled";
+  if (server.status?.state === "Error") return "CreationRefused";
+  const hasEnded = server.status?.state === "Unhealthy" || isBeingDeleted(server);
+  return obstacle || hasEnded || isCrashLooping(pod) ? "GameFailed" : "NotReady";
+}
+
+/** Undefined if the cluster still takes the match to be running. `server` is its last known version. */
+export function whyLost(server: GameServer | undefined, pod: Pod | undefined, hasMatch: boolean): Problem | undefined {
+  const lost = (cause: string): Problem => ({ reason: "ServerLost", cause });
+  if (!server) return undefined;
+  const ending = storedEndReason(server);
+  if (ending) return lost(`the server ended as ${ending}: ${END_REASONS[ending].summary}`);
+  if (server.metadata.deletionTimestamp) return lost("the server or its Pod was deleted");
+  if (pod?.metadata.deletionTimestamp) return lost("the Pod was deleted");
+  return hasMatch ? undefined : lost(`the server has lost its match, and is ${server.status?.state}`);
+}

@@ -1,0 +1,58 @@
+/** The checks, and the reasons why one fails or cannot be made. Both kinds of name appear in the JSON output. */
+
+/** What holds if a check passes, in the order of the report. */
+export const CHECKS = {
+  start: "A server starts on every game node",
+  allocation: "Every request gets a server",
+  address: "Servers have public addresses",
+  connection: "Players reach the game that they were given",
+  "allocator-service": "The allocator service accepts the credentials and allocates",
+  matches: "No match is cut short",
+  processes: "No process serves two matches",
+  reuse: "A server hosts its next match in a new process",
+  launch: "A game starts with its request's parameters",
+  leaks: "No server stays Allocated, and the fleet refills",
+  cleanup: "The check's objects are removed",
+} as const;
+export type CheckName = keyof typeof CHECKS;
+
+/** The next step for each reason. `stadion` stands for the command with its cluster, and SERVER and NODE for the finding's. */
+export const NEXT_STEPS = {
+  NoGameNode: "Add a node that is Ready and that your fleets' Pods may use.",
+  NodesUnreadable: "Grant list on nodes, so that each one can be checked.",
+  NodeSkipped: "See `kubectl describe node NODE`.",
+  CreationRefused:
+    "Check your permissions and the namespace's quota, and that the namespace is in the chart's gameservers.namespaces.",
+  ImageNotPulled:
+    "Check that the image was pushed, and that the SDK's service account has the pull secret. --image names another game image.",
+  Unschedulable: "Free some CPU, memory or host ports, or add a node. See `kubectl describe node NODE`.",
+  GameFailed: "Check that --image is stadion-simple-game-server, from the same release as this command.",
+  NotReady: "Run `stadion status`, and read the controller's log. If nodes are slow to pull images, raise --timeout.",
+  AllocationFailed: "Check that you may create gameserverallocations, and read the log of the extensions or allocator.",
+  CredentialsRejected: "Check --cert and --key, or --token-file. A token must be valid for this namespace.",
+  AllocatorNotTrusted: "Check --cacert, and that the allocator's certificate lists the host in --allocator.",
+  AllocatorUnreachable: "Check the address in --allocator, its load balancer, and that it serves REST.",
+  AddressNotPublic:
+    "Give game nodes public addresses. If players use a private network, run the check from there with --allow-private.",
+  PortClosed: "Open the whole range of game ports for UDP, in the node's firewall and in any NetworkPolicy.",
+  MatchNotDelivered: "Check that the SDK server on NODE reaches the API server.",
+  ServerLost: "Run `stadion why SERVER`, and look for what happened on NODE at that time.",
+  GameSilent: "Check the load on NODE, and the network between it and this machine.",
+  PromiseBroken: "Report this as a bug, with the output of -o json.",
+  NotSupported: "Upgrade the cluster to this release of Stadion, or leave the option out.",
+  NotReused: "Play more matches with --for. `stadion why` shows why servers were replaced.",
+  ServerLeaked: "Check that the SDK server on NODE reaches the API server, and read the controller's log.",
+  ApiFailed: "Run the check again when the API server responds.",
+  NotRemoved: "Run `kubectl delete fleets,gameservers -l stadion.dev/check` in the namespace, or run the check again.",
+} as const;
+export type Reason = keyof typeof NEXT_STEPS;
+
+export interface Problem {
+  readonly reason: Reason;
+  /** What was seen, and its likely cause. */
+  readonly cause: string;
+  readonly server?: string | undefined;
+  readonly node?: string | undefined;
+  /** Milliseconds since the epoch. Defaults to the present. */
+  readonly at?: number;
+}

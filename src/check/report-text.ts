@@ -1,0 +1,49 @@
+/** A check's report, for people. */
+import type { CheckName } from "./reasons.ts";
+import type { CheckResult, Finding, Report } from "./results.ts";
+
+/** For each check and reason. */
+const MAX_SHOWN = 5;
+
+const RESULTS = { Passed: "passed", Failed: "FAILED", NotChecked: "NOT CHECKED", Skipped: "skipped" } as const;
+const VERDICTS = {
+  Passed: "The check passed.",
+  Failed: "The check failed.",
+  Incomplete: "Nothing failed, but the check is incomplete.",
+} as const;
+const WHY_SKIPPED: Readonly<Partial<Record<CheckName, string>>> = {
+  address: "Private addresses are allowed",
+  "allocator-service": "Needs --allocator",
+  reuse: "Needs --reuse",
+  launch: "Needs --launch",
+};
+
+export function describeFinding({ time, reason, server, node, cause }: Finding): string {
+  const parts = [`${reason} at ${time.replace(/\.\d+/, "")}`, server && `server ${server}`, node && `node ${node}`];
+  return `${parts.filter(Boolean).join(", ")}: ${cause}`;
+}
+
+export function reportText({ result, checks, nodes, matches, firstReplyMs, longestPauseMs }: Report): string {
+  const lines = [...checks.flatMap(checkLines), ""];
+  const where = nodes.length === 1 ? "1 node" : `${nodes.length} nodes`;
+  if (matches.requested > 0)
+    lines.push(`Matches: ${matches.finished} of ${matches.requested} finished, on ${where}. Retries: ${matches.retries}.`);
+  if (firstReplyMs) {
+    const { median, p99, max } = firstReplyMs;
+    lines.push(`Request to first reply: median ${median} ms, 99th percentile ${p99} ms, longest ${max} ms.`);
+  }
+  if (longestPauseMs >= 1000) lines.push(`Longest pause for a Ready server: ${Math.round(longestPauseMs / 1000)} s.`);
+  return [...lines, VERDICTS[result]].join("\n");
+}
+
+function checkLines({ name, description, result, findings }: CheckResult): string[] {
+  const details = [...Map.groupBy(findings, ({ reason }) => reason).values()].flatMap((alike) => [
+    ...alike.slice(0, MAX_SHOWN).map(describeFinding),
+    ...(alike.length > MAX_SHOWN ? ["There are more like these, which -o json lists."] : []),
+    `Next step: ${alike[0]?.nextStep}`,
+  ]);
+  return [
+    `${RESULTS[result].padEnd(13)}${name.padEnd(19)}${result === "Skipped" ? WHY_SKIPPED[name] : description}`,
+    ...details.map((line) => `    ${line}`),
+  ];
+}

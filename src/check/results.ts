@@ -1,0 +1,119 @@
+/** Collects what a check has seen, and turns it into a report. */
+import type { Clock } from "#runtime/clock.ts";
+import { CHECKS, type CheckName, NEXT_STEPS, type Problem } from "./reasons.ts";
+
+/** For each check and result. Further findings are only counted. */
+const MAX_FINDINGS = 100;
+
+export interface Finding extends Omit<Problem, "at"> {
+  readonly result: "Failed" | "NotChecked";
+  readonly time: string;
+  readonly nextStep: string;
+}
+
+export interface CheckResult {
+  readonly name: CheckName;
+  readonly description: string;
+  /** `Skipped`: the options do not ask for it. */
+  readonly result: "Passed" | Finding["result"] | "Skipped";
+  readonly failures: number;
+  readonly findings: readonly Finding[];
+}
+
+export interface Report {
+  readonly result: "Passed" | "Failed" | "Incomplete";
+  readonly checks: readonly CheckResult[];
+  /** The nodes on which a match was played to its end. */
+  readonly nodes: readonly string[];
+  readonly matches: { readonly requested: number; readonly finished: number; readonly retries: number };
+  /** From a match's first request to the first reply that names it. */
+  readonly firstReplyMs?: { readonly median: number; readonly p99: number; readonly max: number };
+  /** The longest that a match was put off, because the check's fleet had no Ready server. */
+  readonly longestPauseMs: number;
+}
+
+interface ResultsOptions {
+  readonly skipped: readonly CheckName[];
+  /** How a command for this cluster starts. */
+  readonly commandPrefix: string;
+  readonly namespace: string;
+  readonly clock: Clock;
+  onFinding(check: CheckName, finding: Finding): void;
+}
+
+export class Results {
+  readonly matches = { requested: 0, finished: 0, retries: 0 };
+  readonly nodes = new Set<string>();
+  readonly firstReplyMs: number[] = [];
+  longestPauseMs = 0;
+  readonly #options: ResultsOptions;
+  readonly #passed = new Set<CheckName>();
+  readonly #failures = new Map<CheckName, number>();
+  readonly #findings = new Map<CheckName, Finding[]>();
+
+  constructor(options: ResultsOptions) {
+    this.#options = options;
+  }
+
+  get failures(): number {
+    return this.#failures.values().reduce((sum, count) => sum + count, 0);
+  }
+
+  /** Records evidence. A check passes only if it has some, and no finding. */
+  pass(...checks: readonly CheckName[]): void {
+    for (const check of checks) this.#passed.add(check);
+  }
+
+  hasEvidence(check: CheckName): boolean {
+    return this.#passed.has(check) || this.#findings.has(check);
+  }
+
+  fail(check: CheckName, problem: Problem): void {
+    this.#failures.set(check, (this.#failures.get(check) ?? 0) + 1);
+    this.#add(check, "Failed", problem);
+  }
+
+  cannotCheck(check: CheckName, problem: Problem): void {
+    this.#add(check, "NotChecked", problem);
+  }
+
+  report(): Report {
+    const checks = (Object.keys(CHECKS) as CheckName[]).map((name) => ({
+      name,
+      description: CHECKS[name],
+      result: this.#resultOf(name),
+      failures: this.#failures.get(name) ?? 0,
+      findings: this.#findings.get(name) ?? [],
+    }));
+    const isComplete = checks.every(({ result }) => result !== "NotChecked");
+    const times = this.firstReplyMs.toSorted((a, b) => a - b);
+    const quantile = (share: number): number => Math.round(times[Math.ceil(share * times.length) - 1] ?? 0);
+    return {
+      result: this.failures > 0 ? "Failed" : isComplete ? "Passed" : "Incomplete",
+      checks,
+      nodes: [...this.nodes].sort(),
+      matches: this.matches,
+      ...(times.length > 0 && { firstReplyMs: { median: quantile(0.5), p99: quantile(0.99), max: quantile(1) } }),
+      longestPauseMs: Math.round(this.longestPauseMs),
+    };
+  }
+
+  #resultOf(check: CheckName): CheckResult["result"] {
+    if (this.#failures.has(check)) return "Failed";
+    if (this.#options.skipped.includes(check)) return "Skipped";
+    return this.#passed.has(check) && !this.#findings.has(check) ? "Passed" : "NotChecked";
+  }
+
+  #add(check: CheckName, result: Finding["result"], { at, ...problem }: Problem): void {
+    const { commandPrefix, namespace, clock, onFinding } = this.#options;
+    const findings = this.#findings.getOrInsert(check, []);
+    if (findings.filter((each) => each.result === result).length >= MAX_FINDINGS) return;
+    const nextStep = NEXT_STEPS[problem.reason]
+      .replace("SERVER", `${problem.server} -n ${namespace}`)
+      .replace("NODE", problem.node ?? "NODE")
+      .replace("`stadion ", () => `\`${commandPrefix} `);
+    const finding = { result, time: new Date(at ?? clock.now()).toISOString(), ...problem, nextStep };
+    findings.push(finding);
+    onFinding(check, finding);
+  }
+}

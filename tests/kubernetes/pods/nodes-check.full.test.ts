@@ -1,0 +1,158 @@
+/** `stadion check` on three workers: it names each fault, and passes without one. */
+import { writeFileSync } from "node:fs";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { PODS } from "#api/core/resources.ts";
+import { CHECK_LABEL } from "#api/stadion/check.ts";
+import { readCheck } from "#tests/cli-harness/check-report.ts";
+import { startCommand } from "#tests/cli-harness/command-line.ts";
+import { PodCluster, RELEASE } from "../pod-cluster/cluster.ts";
+import { retry } from "../pod-cluster/commands.ts";
+import { assertPlaying, fleet, startMatch } from "../pod-cluster/games.ts";
+import { startWorkers } from "../pod-cluster/start.ts";
+import { workersOf } from "../pod-cluster/worker.ts";
+
+const cluster = await PodCluster.connect();
+const NODES = ["worker-1", "worker-2", "worker-3"];
+const start = (command: string) => startCommand(`--kubeconfig ${cluster.sandbox.path("kubeconfig")} ${command}`);
+
+async function outcomeOf({ ended }: ReturnType<typeof start>) {
+  const { code, out, err } = await ended;
+  expect(out, err).not.toBe("");
+  return { code, ...readCheck(out) };
+}
+const check = (flags: string) => outcomeOf(start(`check -o json ${flags}`));
+
+async function startPlaying(): Promise<ReturnType<typeof start>> {
+  const running = start("check -o json --allow-private --for 10m --servers 3");
+  onTestFinished(async () => {
+    running.interrupt();
+    await running.ended;
+  });
+  await retry(() => expect(running.err.join("\n")).toContain("Playing matches"));
+  return running;
+}
+
+function closePorts(nodes: readonly string[]): void {
+  const rule = "PREROUTING --table raw --protocol udp --dport 7000:8000 --jump DROP".split(" ");
+  for (const worker of workersOf(cluster.sandbox).filter(({ nodeName }) => nodes.includes(nodeName))) {
+    worker.exec("iptables", "--insert", ...rule);
+    onTestFinished(() => void worker.exec("iptables", "--delete", ...rule));
+  }
+}
+
+/** Any Secret with a key pair can stand in for the client's. */
+async function allocatorFlags(secret: string, namespace?: string): Promise<string> {
+  const pair = await cluster.secret(secret, namespace);
+  const { "tls-ca.crt": cacert } = await cluster.secret("allocator-tls-ca");
+  const flags = Object.entries({ cacert, cert: pair["tls.crt"], key: pair["tls.key"] }).map(([flag, pem = ""]) => {
+    writeFileSync(cluster.sandbox.path(`check-${flag}`), pem);
+    return `--${flag} ${cluster.sandbox.path(`check-${flag}`)}`;
+  });
+  return `--allocator https://${ALLOCATOR} ${flags.join(" ")}`;
+}
+const ALLOCATOR = "10.96.0.77";
+
+beforeAll(async () => {
+  await cluster.reset();
+  await startWorkers(cluster.sandbox, NODES.length);
+  await cluster.install(
+    "agones.ping.install=false",
+    `agones.allocator.service.clusterIP=${ALLOCATOR},stadion.certificates.allocatorHosts={${ALLOCATOR}}`,
+  );
+});
+afterEach(async () => {
+  expect(await cluster.kubectl("get", "fleets", `--selector=${CHECK_LABEL}`, "--output=name")).toBe("");
+  const { items } = await cluster.client.list(GAMESERVERS, { labelSelector: CHECK_LABEL });
+  expect(items.filter(({ metadata }) => !metadata.deletionTimestamp)).toEqual([]);
+});
+afterAll(() => cluster.reset());
+
+describe("names the fault", () => {
+  test("a closed port on one node", async () => {
+    closePorts(["worker-2"]);
+    const { code, findings, report } = await check("--allow-private");
+    expect(findings).toMatchObject([{ check: "connection", reason: "PortClosed", node: "worker-2" }]);
+    expect({ code, nodes: report.nodes }).toEqual({ code: 1, nodes: ["worker-1", "worker-3"] });
+  });
+
+  test("private addresses that the caller cannot reach", async () => {
+    for (const { address } of workersOf(cluster.sandbox)) {
+      const rule = `OUTPUT --destination ${address} --protocol udp --jump DROP`.split(" ");
+      cluster.sandbox.exec("iptables", "--insert", ...rule);
+      onTestFinished(() => void cluster.sandbox.exec("iptables", "--delete", ...rule));
+    }
+    const { code, findings, results } = await check("--rate 5");
+    expect(findings).toMatchObject(NODES.map(() => ({ check: "address", reason: "AddressNotPublic" })));
+    expect({ code, ...results }).toMatchObject({ code: 1, start: "Passed", matches: "NotChecked" });
+  });
+
+  test("an image that cannot be pulled", async () => {
+    const { code, findings, results } = await check("--image localhost/missing:1");
+    expect(findings).toMatchObject(NODES.map(() => ({ check: "start", reason: "ImageNotPulled" })));
+    expect({ code, ...results }).toMatchObject({ code: 1, allocation: "NotChecked", connection: "NotChecked" });
+  });
+
+  test("a full node and private addresses, which leave the check incomplete", async () => {
+    const cpu = await cluster.kubectl("get", "node/worker-3", "--output=jsonpath={.status.allocatable.cpu}");
+    const containers = [{ name: "filler", image: "localhost/pause:1", resources: { requests: { cpu } } }];
+    await cluster.apply({ apiVersion: "v1", kind: "Pod", metadata: { name: "filler" }, spec: { nodeName: "worker-3", containers } });
+    onTestFinished(async () => void (await cluster.kubectl("delete", "pod/filler", "--now")));
+    const { code, findings } = await check("--rate 5");
+    expect(findings).toMatchObject([
+      { reason: "Unschedulable", node: "worker-3", cause: expect.stringContaining("Insufficient cpu") },
+      { reason: "AddressNotPublic" },
+      { reason: "AddressNotPublic" },
+    ]);
+    expect(code).toBe(9);
+  });
+
+  test("wrong allocator credentials", async () => {
+    const { code, findings, results } = await check(`--allow-private ${await allocatorFlags("allocator-tls")}`);
+    expect(findings).toMatchObject([{ check: "allocator-service", reason: "CredentialsRejected" }]);
+    expect({ code, ...results }).toMatchObject({ code: 1, allocation: "Passed", leaks: "Passed" });
+  });
+
+  test("a Pod that is deleted under a match", async () => {
+    const running = await startPlaying();
+    const deleted = new Map<string | undefined, string | undefined>();
+    // A match is short, so it can end before the kubelet stops its game.
+    await retry(async () => {
+      const { items } = await cluster.client.list(GAMESERVERS, { labelSelector: CHECK_LABEL });
+      for (const { metadata, status } of items.filter((server) => server.status?.state === "Allocated")) {
+        deleted.set(metadata.name, status?.nodeName);
+        await cluster.client.delete(PODS, "default", metadata.name ?? "");
+      }
+      expect(running.err.join("\n")).toContain("matches: ServerLost");
+    });
+    const { allocations } = JSON.parse((await start("status -o json").ended).out);
+    expect(allocations).toMatchObject({ failedMatches: 0, refused: 0, fleets: [] });
+    running.interrupt();
+    const { code, findings, results } = await outcomeOf(running);
+    expect({ code, ...results }).toMatchObject({ code: 130, matches: "Failed", cleanup: "Passed" });
+    for (const finding of findings)
+      expect(finding).toMatchObject({ node: deleted.get(finding.server), cause: expect.stringContaining("deleted") });
+  });
+});
+
+describe("passes", () => {
+  test("with the allocator service, reuse and launch, beside a real match", async () => {
+    await cluster.apply(fleet("arena", 1));
+    onTestFinished(async () => void (await cluster.kubectl("delete", "fleet/arena")));
+    const match = await startMatch(cluster, "arena");
+    const flags = await allocatorFlags("allocator-client.default", "default");
+    const { code, findings, results } = await check(`--allow-private --reuse --launch ${flags}`);
+    expect(findings).toEqual([]);
+    expect({ code, ...results }).toMatchObject({ code: 0, "allocator-service": "Passed", reuse: "Passed", launch: "Passed" });
+    await assertPlaying(cluster, match);
+  });
+
+  test("as helm test", async () => {
+    expect(await cluster.helm("test", RELEASE, "--logs")).toContain("Get a UDP reply: ok");
+  });
+
+  test.for([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])("in a row, run %i", async () => {
+    const { code, findings, report } = await check("--allow-private");
+    expect({ code, findings, nodes: report.nodes }).toEqual({ code: 0, findings: [], nodes: NODES });
+  });
+});
