@@ -62,3 +62,29 @@ jobs:
     with:
       job: kubernetes-full
       timeout-minutes: 300
+
+  # The latest kind defaults to a current version of Kubernetes.
+  kind:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - *checkout
+      - *node
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          cache: false
+      - run: go install sigs.k8s.io/kind@latest
+      - run: npm run build:images
+      - name: Start a cluster with two workers
+        run: |
+          kind create cluster --wait 5m --config - <<EOF
+          kind: Cluster
+          apiVersion: kind.x-k8s.io/v1alpha4
+          nodes: [{role: control-plane}, {role: worker}, {role: worker}]
+          EOF
+          kind load image-archive stadion-images.tar
+          kubectl version
+      - run: helm install stadion deploy/helm/stadion -n agones-system --create-namespace --values tests/kubernetes/pod-cluster/values.yaml --wait
+      - run: npx stadion --context kind-kind check --allow-private
+      - run: npx stadion --context kind-kind check --allow-private --reuse --launch --for 2m

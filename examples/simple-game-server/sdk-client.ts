@@ -8,7 +8,10 @@ import { type Call, type SdkAddress, SdkConnection, SdkError } from "./sdk-conne
 /** The GameServer fields that this game reads. */
 export interface GameServer {
   readonly object_meta: { readonly name: string; readonly annotations: Readonly<Record<string, string>> };
-  readonly status: { readonly state: string; readonly ports: readonly { readonly name: string; readonly port: number }[] };
+  readonly status: {
+    readonly state: string;
+    readonly ports: readonly { readonly name: string; readonly port: number }[];
+  };
 }
 
 export interface Counter {

@@ -54,9 +54,9 @@ async function main(): Promise<void> {
   };
   const port = settings.passthrough ? await passthroughPort(sdk) : settings.port;
   if (settings.checkKeyHash === undefined) {
-  if (settings.tcp) await listenTcp(settings.address, port, context);
-  if (settings.udp) await listenUdp(settings.address, port, context);
-} else await serveCheck({ ...settings, port }, sdk, fail);
+    if (settings.tcp) await listenTcp(settings.address, port, context);
+    if (settings.udp) await listenUdp(settings.address, port, context);
+  } else await serveCheck({ ...settings, port }, sdk, fail);
   const drain = settings.drain ? followDrain(sdk) : undefined;
   if (settings.shutdownDelay > 0) followAllocations(settings, sdk, drain);
   if (settings.ready) {

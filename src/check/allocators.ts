@@ -101,7 +101,12 @@ async function post(
       .on("error", () => {})
       .end(JSON.stringify(body));
     const [response] = (await once(request, "response")) as [IncomingMessage];
-    return { status: response.statusCode, body: await text(response).then(JSON.parse).then(Object, () => ({})) };
+    return {
+      status: response.statusCode,
+      body: await text(response)
+        .then(JSON.parse)
+        .then(Object, () => ({})),
+    };
   } catch (error) {
     throw connectionError(error as NodeJS.ErrnoException, isSecure);
   }
@@ -109,12 +114,21 @@ async function post(
 
 function connectionError({ code = "", message }: NodeJS.ErrnoException, isSecure: boolean): AllocationError {
   if (/ALERT_.*(CERTIFICATE|UNKNOWN_CA)/.test(code))
-    return new AllocationError("CredentialsRejected", "denied", `the allocator rejected the client certificate: ${code}`);
+    return new AllocationError(
+      "CredentialsRejected",
+      "denied",
+      `the allocator rejected the client certificate: ${code}`,
+    );
   if (/CERT|UNABLE_TO_VERIFY/.test(code))
-    return new AllocationError("AllocatorNotTrusted", "denied", `the allocator's certificate is not trusted: ${message}`);
+    return new AllocationError(
+      "AllocatorNotTrusted",
+      "denied",
+      `the allocator's certificate is not trusted: ${message}`,
+    );
   // A replica that is killed looks the same, so this is not final.
   if (isSecure && (code === "ECONNRESET" || code === "EPIPE")) {
-    const cause = "the allocator closed the connection after the handshake, as it does for an unknown client certificate";
+    const cause =
+      "the allocator closed the connection after the handshake, as it does for an unknown client certificate";
     return new AllocationError("CredentialsRejected", "unknown", cause);
   }
   return new AllocationError("AllocatorUnreachable", "unknown", `the allocator did not respond: ${message || code}`);

@@ -2,8 +2,9 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { FLEETS } from "#api/agones/resources.ts";
+import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
+import { startProblemWith } from "#rules/fleet/diagnose.ts";
 import { startingServers } from "#rules/fleet/start-problems.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import { messageOf } from "#runtime/describe-error.ts";
@@ -41,7 +42,7 @@ export async function checkFleet(context: Context, matches: Matches, placement: 
 /** Resolves with whether the fleet exists as it was sent. */
 async function createFleet(context: Context, placement: Placement, replicas: number): Promise<boolean> {
   const { results, objects, annotations, timeoutMs, clock, signal } = context;
-  const template = { metadata: { labels: objects.labels, annotations }, spec: gameSpec(context, placement) };
+  const template = { metadata: { labels: objects.labels, annotations }, spec: gameSpec(context, placement, objects.labels) };
   const manifest: Fleet = {
     apiVersion: "agones.dev/v1",
     kind: "Fleet",
@@ -110,16 +111,24 @@ const ofFleet = (servers: readonly GameServer[]): GameServer[] =>
 
 /** A match waits for a Ready server, so that a small fleet causes no refusals, which alerts would count. */
 async function awaitServer(context: Context, matches: Matches): Promise<boolean> {
-  const servers = (): GameServer[] => ofFleet(context.objects.informer.lister.list());
+  const servers = (): GameServer[] => ofFleet(context.objects.watch.servers.lister.list());
   const hasServer = (): boolean => servers().filter(({ status }) => status?.state === "Ready").length > matches.claimed;
   if (await waitUntil(context, hasServer)) return true;
   context.results.fail("start", await whyShort(context, servers()));
   return false;
 }
 
-async function whyShort({ objects, timeoutMs }: Context, servers: readonly GameServer[]): Promise<Problem> {
+async function whyShort(context: Context, servers: readonly GameServer[]): Promise<Problem> {
+  const { client, namespace, objects, timeoutMs } = context;
+  // Servers that fail or are refused do not stay, so only their set knows of them.
+  const labelSelector = `${FLEET_LABEL}=${objects.name}`;
+  const sets = await client.list(GAMESERVERSETS, { namespace, labelSelector }).catch(() => undefined);
+  for (const set of sets?.items ?? []) {
+    const { reason, detail } = startProblemWith(set, "CreationRefused", "StartsFail", "FailsAfterReady") ?? {};
+    if (detail) return { reason: reason === "CreationRefused" ? reason : "GameFailed", cause: detail };
+  }
   const [starting] = startingServers(servers);
-  if (starting) return whyNotStarted(starting, await objects.pod(starting.metadata.name ?? ""));
+  if (starting) return whyNotStarted(starting, objects.watch.pod(starting.metadata.name ?? ""));
   return { reason: "NotReady", cause: `the fleet got no new server within ${formatDuration(timeoutMs)}` };
 }
 
@@ -136,7 +145,11 @@ async function checkLeaks(context: Context, replicas: number): Promise<void> {
       failure = error;
       return false;
     }
-    const states = servers.map((each) => ({ server: each.metadata.name ?? "", state: each.status?.state ?? "", build: "" }));
+    const states = servers.map((each) => ({
+      server: each.metadata.name ?? "",
+      state: each.status?.state ?? "",
+      build: "",
+    }));
     violations = judge([{ type: "settled", at: 0, region: "", replicas, servers: states }]);
     return violations.length === 0;
   };
@@ -144,7 +157,7 @@ async function checkLeaks(context: Context, replicas: number): Promise<void> {
   if (failure) return results.cannotCheck("leaks", { reason: "ApiFailed", cause: messageOf(failure) });
   for (const { rule, entry } of violations) {
     const { server = "" } = entry;
-    const node = objects.server(server)?.status?.nodeName;
+    const node = objects.watch.server(server)?.status?.nodeName;
     const leak = { reason: "ServerLeaked", cause: "the server is Allocated, but has no match", server, node } as const;
     results.fail("leaks", rule === "no server leaks" ? leak : await whyShort(context, servers));
   }

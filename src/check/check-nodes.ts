@@ -17,7 +17,7 @@ import type { Problem } from "./reasons.ts";
 const SERVER_LABEL = "stadion.dev/check-server";
 /** How long a failed pull or a full node may last. The kubelet repeats a pull after 10 s. */
 const OBSTACLE_MS = 15_000;
-/** If this many servers fail before any has started, the other nodes are not tried. */
+/** If this many servers fail before any match has finished, the other nodes are not tried. */
 const MAX_FIRST_FAILURES = 10;
 
 /** Undefined if the user may not list nodes. */
@@ -28,7 +28,8 @@ export async function findGameNodes(context: Context): Promise<GameNode[] | unde
   };
   const nodes = await listAll(client, NODES).catch(ignoreForbidden);
   if (!nodes) return undefined;
-  const fleets = (await listAll(client, FLEETS).catch(ignoreForbidden)) ?? (await listAll(client, FLEETS, { namespace }));
+  const fleets =
+    (await listAll(client, FLEETS).catch(ignoreForbidden)) ?? (await listAll(client, FLEETS, { namespace }));
   const gameNodes = decideGameNodes(nodes.items, fleets.items, isLocal);
   progress(`Playing a match on each game node (${gameNodes.length} of the cluster's ${nodes.items.length})`);
   return gameNodes;
@@ -49,9 +50,11 @@ export async function checkNodes(
   const queue = (nodes?.filter(({ obstacle }) => !obstacle) ?? [undefined]).entries();
   const full: Problem[] = [];
   let hasStarted = false;
+  let hasGivenUp = false;
   const work = async (): Promise<void> => {
     for (const [index, node] of queue) {
-      if (!hasStarted && results.failures >= MAX_FIRST_FAILURES) return;
+      hasGivenUp ||= results.nodes.size === 0 && results.failures >= MAX_FIRST_FAILURES;
+      if (hasGivenUp) return;
       const name = `${objects.name}-${index + 1}`;
       const problem = await startServer(context, name, node);
       hasStarted ||= !problem;
@@ -70,18 +73,18 @@ export async function checkNodes(
   signal.throwIfAborted();
   // A busy cluster has full nodes, which is no fault while others have room.
   for (const problem of full) results[hasStarted ? "cannotCheck" : "fail"]("start", problem);
-  if (hasStarted) results.pass("start");
+  if (hasStarted && !hasGivenUp) results.pass("start");
   return results.nodes.size > 0 ? decideFleetPlacement(nodes ?? [], results.nodes) : undefined;
 }
 
 /** Resolves with undefined once the server is Ready. */
 async function startServer(context: Context, name: string, node: GameNode | undefined): Promise<Problem | undefined> {
-  const { objects, image, key, annotations, clock, signal } = context;
+  const { objects, image, key, isLocal, annotations, clock, signal } = context;
   const manifest = {
     apiVersion: "agones.dev/v1",
     kind: "GameServer",
     metadata: { name, labels: { [SERVER_LABEL]: name }, annotations },
-    spec: gameSpec({ image, key }, node ? withNode(node.placement, "In", node.name) : {}),
+    spec: gameSpec({ image, key, isLocal }, node ? withNode(node.placement, "In", node.name) : {}, objects.labels),
   } as const;
   try {
     await objects.create(GAMESERVERS, manifest, Deadline.after(clock, OBSTACLE_MS), signal);
@@ -91,15 +94,15 @@ async function startServer(context: Context, name: string, node: GameNode | unde
   }
   let problem: Problem | undefined;
   let unblockedAt = clock.monotonic();
-  const isDecided = async (): Promise<boolean> => {
-    const server = objects.server(name) ?? manifest;
-    const isReady = objects.server(name)?.status?.state === "Ready";
-    problem = isReady ? undefined : whyNotStarted(server, await objects.pod(name));
+  const isDecided = (): boolean => {
+    const server = objects.watch.server(name) ?? manifest;
+    const isReady = objects.watch.server(name)?.status?.state === "Ready";
+    problem = isReady ? undefined : whyNotStarted(server, objects.watch.pod(name));
     if (problem?.reason === "NotReady") unblockedAt = clock.monotonic();
     const isFinal = problem?.reason === "GameFailed" || problem?.reason === "CreationRefused";
     return isReady || isFinal || clock.monotonic() - unblockedAt >= OBSTACLE_MS;
   };
-  await waitUntil(context, isDecided, 500);
+  await waitUntil(context, isDecided);
   return problem;
 }
 
@@ -108,6 +111,6 @@ async function playOn(context: Context, matches: Matches, name: string): Promise
   await matches.pace();
   const allocate = apiAllocator(client, namespace);
   await matches.play({ allocate, check: "allocation", labels: { [SERVER_LABEL]: name }, patienceMs: timeoutMs });
-  const { nodeName = "", address } = objects.server(name)?.status ?? {};
+  const { nodeName = "", address } = objects.watch.server(name)?.status ?? {};
   if (results.nodes.has(nodeName)) progress(`  ${nodeName} (${address}): ok`);
 }

@@ -11,7 +11,6 @@ export interface CheckOptions extends Game {
   /** Its requests must work after `signal` has aborted, for the cleanup. */
   readonly client: Client;
   readonly namespace: string;
-  readonly isLocal: boolean;
   /** How long the fleet plays. Without it, the fleet plays a few matches. */
   readonly durationMs?: number | undefined;
   /** The most matches that start in a second. */

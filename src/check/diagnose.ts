@@ -1,9 +1,8 @@
-/** Finds the likely cause when a server does not start, cannot be reached, or loses its match. */
+/** Finds the likely cause when a server does not start or cannot be reached. */
 import { BlockList, isIPv6 } from "node:net";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { END_REASONS, storedEndReason } from "#api/endings/end-reason.ts";
 import { isCrashLooping, obstacleOf, whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import type { Problem, Reason } from "./reasons.ts";
 import type { Endpoint } from "./visit.ts";
@@ -31,9 +30,15 @@ export function whyUnreachable({ address, port }: Endpoint, reached: ReadonlySet
   if (reached.has(address))
     return { reason: "PortClosed", cause: `${silence}, although other games on this node have replied` };
   if (reached.values().some((other) => privateRangeOf(other) === range))
-    return { reason: "PortClosed", cause: `${silence}, although other nodes reply: this node's port is probably closed` };
+    return {
+      reason: "PortClosed",
+      cause: `${silence}, although other nodes reply: this node's port is probably closed`,
+    };
   if (range) return { reason: "AddressNotPublic", cause: `${silence}, which is a private address` };
-  return { reason: "PortClosed", cause: `${silence}: a firewall there, or on this machine's network, probably blocks it` };
+  return {
+    reason: "PortClosed",
+    cause: `${silence}: a firewall there, or on this machine's network, probably blocks it`,
+  };
 }
 
 export const whyNotStarted = (server: GameServer, pod: Pod | undefined): Problem => ({
@@ -50,15 +55,4 @@ function startReason(server: GameServer, pod: Pod | undefined): Reason {
   if (server.status?.state === "Error") return "CreationRefused";
   const hasEnded = server.status?.state === "Unhealthy" || isBeingDeleted(server);
   return obstacle || hasEnded || isCrashLooping(pod) ? "GameFailed" : "NotReady";
-}
-
-/** Undefined if the cluster still takes the match to be running. `server` is its last known version. */
-export function whyLost(server: GameServer | undefined, pod: Pod | undefined, hasMatch: boolean): Problem | undefined {
-  const lost = (cause: string): Problem => ({ reason: "ServerLost", cause });
-  if (!server) return undefined;
-  const ending = storedEndReason(server);
-  if (ending) return lost(`the server ended as ${ending}: ${END_REASONS[ending].summary}`);
-  if (server.metadata.deletionTimestamp) return lost("the server or its Pod was deleted");
-  if (pod?.metadata.deletionTimestamp) return lost("the Pod was deleted");
-  return hasMatch ? undefined : lost(`the server has lost its match, and is ${server.status?.state}`);
 }

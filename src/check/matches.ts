@@ -6,10 +6,10 @@ import { Deadline } from "#runtime/deadline.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { type Allocate, type Allocated, AllocationError } from "./allocators.ts";
 import type { Context } from "./context.ts";
-import { privateRangeOf, whyLost, whyUnreachable } from "./diagnose.ts";
+import { privateRangeOf, whyUnreachable } from "./diagnose.ts";
 import type { Entry, Observation } from "./judge/history.ts";
 import { judge, type Rule } from "./judge/judge.ts";
-import { matchOn } from "./own-objects.ts";
+import { matchOn } from "./watch.ts";
 import { type Ending, endMatch, MAX_SILENCE_MS, type Player, play } from "./player.ts";
 import type { CheckName, Problem } from "./reasons.ts";
 
@@ -52,7 +52,7 @@ export class Matches {
 
   constructor(context: Context) {
     this.#context = context;
-    context.objects.informer.addHandler({ update: (server) => this.#unseen.delete(matchOn(server) ?? "") });
+    context.objects.watch.servers.addHandler({ update: (server) => this.#unseen.delete(matchOn(server) ?? "") });
   }
 
   /** How many of the servers that look Ready are taken, or are about to be. */
@@ -151,14 +151,15 @@ export class Matches {
     const ending = await play(target, player);
     const wasPlayed = ending === "finished" || ending === "cut";
     see(wasPlayed ? { type: ending, match, server } : { type: "stranded", match, server, since });
-    for (const { rule, entry } of judge(history)) if (entry.match === match) await this.#report(rule, target, ending);
+    for (const { rule, entry } of judge(history)) if (entry.match === match) this.#report(rule, target, ending);
     if (ending !== "finished") return false;
 
     results.matches.finished++;
     results.nodes.add(node);
     results.pass("matches", "processes");
     if (launch) results.pass("launch");
-    if (new Set(history.flatMap((entry) => (entry.type === "joined" ? entry.game : []))).size > 1) results.pass("reuse");
+    if (new Set(history.flatMap((entry) => (entry.type === "joined" ? entry.game : []))).size > 1)
+      results.pass("reuse");
     return endMatch(target, player);
   }
 
@@ -172,18 +173,16 @@ export class Matches {
     results.cannotCheck("address", { reason: "AddressNotPublic", cause, server, node });
   }
 
-  async #report(rule: Rule, target: Match, ending: Ending): Promise<void> {
+  #report(rule: Rule, target: Match, ending: Ending): void {
     const { results, objects, clock } = this.#context;
     const { match, server, node } = target;
     const check = CHECK_OF[rule] ?? "processes";
     const fail = (problem: Problem): void => results.fail(check, { ...problem, server, node });
-    if (check === "processes" || check === "launch")
-      return fail({ reason: "PromiseBroken", cause: `${match} broke the rule "${rule}"` });
-
     const at = clock.now() - (ending === "unaware" ? 0 : MAX_SILENCE_MS);
-    const last = objects.server(server);
-    const lost = whyLost(last, await objects.pod(server), this.#unseen.has(match) || matchOn(last) === match);
-    if (lost) fail({ ...lost, at });
+    const cause = objects.watch.endingOf(match);
+    if (check === "processes" || check === "launch")
+      fail({ reason: "PromiseBroken", cause: `${match} broke the rule "${rule}"` });
+    else if (cause) fail({ reason: "ServerLost", cause, at });
     else if (ending === "unreachable") this.#unreachable.push({ ...target, at });
     else if (ending === "cut")
       fail({ reason: "GameSilent", cause: "the game stopped replying, although its server is still Allocated", at });

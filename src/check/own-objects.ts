@@ -1,20 +1,16 @@
-/** Creates, watches and removes the objects of one check. Nothing else in the check writes to the API, apart from allocations. */
+/** Creates and removes the objects of one check. Nothing else in the check writes to the API, apart from allocations. */
 import { hostname } from "node:os";
 import { LRUCache } from "lru-cache";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
-import type { Pod } from "#api/core/pod.ts";
-import { PODS } from "#api/core/resources.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { isAlreadyExists, isRejected, unlessNotFound } from "#api/meta/status.ts";
-import { CHECK_LABEL, CHECK_MATCH_ANNOTATION, isCheckName, newCheckName } from "#api/stadion/check.ts";
+import { CHECK_LABEL, isCheckName, newCheckName } from "#api/stadion/check.ts";
 import type { Client } from "#kube/client.ts";
-import type { Informer } from "#kube/runtime/informer.ts";
-import { createInformer } from "#kube/runtime/shared-informer.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
-import { silentLogger } from "#runtime/logger.ts";
 import { isRunning } from "#runtime/processes.ts";
+import { matchOn, type Selection, Watch } from "./watch.ts";
 
 /** `EXPIRY PID HOST`: the process that uses the object, and until when, unless it renews this. */
 const HOLDER_ANNOTATION = "stadion.dev/check-holder";
@@ -26,35 +22,29 @@ const RETRY_MS = 1000;
 const TYPES = [FLEETS, GAMESERVERS] as readonly ResourceType<KubeObject>[];
 
 /** True for an object that a check has created, if that check no longer runs. */
-export function isLeftover({ metadata }: KubeObject, now: number): boolean {
+function isLeftover({ metadata }: KubeObject, now: number): boolean {
   const [expiry, pid, ...host] = metadata.annotations?.[HOLDER_ANNOTATION]?.split(" ") ?? [];
-  if (!expiry || !isCheckName(metadata.name)) return false;
+  if (!expiry || metadata.ownerReferences?.length || !isCheckName(metadata.name)) return false;
   return Date.parse(expiry) < now || (host.join(" ") === hostname() && !isRunning(Number(pid)));
 }
-
-/** The match that an Allocated server hosts. */
-export const matchOn = (server: GameServer | undefined): string | undefined =>
-  server?.status?.state === "Allocated" ? server.metadata.annotations?.[CHECK_MATCH_ANNOTATION] : undefined;
 
 export class OwnObjects {
   /** The fleet's name, and the start of each server's. */
   readonly name: string = newCheckName();
   readonly labels: Readonly<Record<string, string>> = { [CHECK_LABEL]: this.name };
-  readonly informer: Informer<GameServer>;
+  readonly watch: Watch;
   readonly #client: Client;
   readonly #namespace: string;
   readonly #clock: Clock;
   /** By name. It includes objects whose creation has an unknown outcome. */
   readonly #created = new Map<string, ResourceType<KubeObject>>();
-  readonly #deleted = new LRUCache<string, GameServer>({ max: 500 });
   readonly #abandoned = new LRUCache<string, true>({ max: 20_000 });
 
   constructor(client: Client, namespace: string, clock: Clock) {
     this.#client = client;
     this.#namespace = namespace;
     this.#clock = clock;
-    this.informer = createInformer(client, GAMESERVERS, { ...this.#selection, clock, log: silentLogger });
-    this.informer.addHandler({ delete: (server) => this.#deleted.set(server.metadata.name ?? "", server) });
+    this.watch = new Watch(client, this.#selection, clock);
   }
 
   /** Watches the servers, renews the hold on the objects, and removes abandoned servers. */
@@ -66,7 +56,7 @@ export class OwnObjects {
       }
     };
     await Promise.allSettled([
-      this.informer.run(signal),
+      this.watch.run(signal),
       every(RENEW_MS, () => this.#renew()),
       every(RETRY_MS, () => this.#removeAbandoned()),
     ]);
@@ -100,19 +90,9 @@ export class OwnObjects {
     }
   }
 
-  /** The last known version, also of a server that was deleted recently. */
-  server(name: string): GameServer | undefined {
-    return this.informer.lister.get(`${this.#namespace}/${name}`) ?? this.#deleted.get(name);
-  }
-
   /** Bypasses the watch, which may lag. */
   async listServers(): Promise<readonly GameServer[]> {
     return (await this.#client.list(GAMESERVERS, this.#selection)).items;
-  }
-
-  /** Undefined if it cannot be read. */
-  pod(name: string): Promise<Pod | undefined> {
-    return this.#client.get(PODS, this.#namespace, name).catch(() => undefined);
   }
 
   /** No player will end this match, so its server is deleted, if it has or gets one. */
@@ -156,7 +136,7 @@ export class OwnObjects {
     return names;
   }
 
-  get #selection(): { readonly namespace: string; readonly labelSelector: string } {
+  get #selection(): Selection {
     return { namespace: this.#namespace, labelSelector: `${CHECK_LABEL}=${this.name}` };
   }
 
@@ -172,7 +152,7 @@ export class OwnObjects {
 
   /** The precondition protects a reused server that has gone on to another match. */
   #removeAbandoned(): Promise<unknown>[] {
-    return this.informer.lister
+    return this.watch.servers.lister
       .list()
       .filter((server) => this.#abandoned.has(matchOn(server) ?? "") && !server.metadata.deletionTimestamp)
       .map(({ metadata: { name = "", resourceVersion } }) =>

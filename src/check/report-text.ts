@@ -27,7 +27,9 @@ export function reportText({ result, checks, nodes, matches, firstReplyMs, longe
   const lines = [...checks.flatMap(checkLines), ""];
   const where = nodes.length === 1 ? "1 node" : `${nodes.length} nodes`;
   if (matches.requested > 0)
-    lines.push(`Matches: ${matches.finished} of ${matches.requested} finished, on ${where}. Retries: ${matches.retries}.`);
+    lines.push(
+      `Matches: ${matches.finished} of ${matches.requested} finished, on ${where}. Retries: ${matches.retries}.`,
+    );
   if (firstReplyMs) {
     const { median, p99, max } = firstReplyMs;
     lines.push(`Request to first reply: median ${median} ms, 99th percentile ${p99} ms, longest ${max} ms.`);

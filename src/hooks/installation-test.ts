@@ -56,7 +56,14 @@ export async function testInstallation({
     return server;
   }
 
-  await step("Create a game server", () => client.create(GAMESERVERS, { apiVersion: "agones.dev/v1", kind: "GameServer", metadata: { namespace, name, labels }, spec }));
+  await step("Create a game server", () =>
+    client.create(GAMESERVERS, {
+      apiVersion: "agones.dev/v1",
+      kind: "GameServer",
+      metadata: { namespace, name, labels },
+      spec,
+    }),
+  );
   try {
     await step("Wait until it is Ready", () => expectState("Ready"));
     await step("Allocate it", async () => {
@@ -72,7 +79,9 @@ export async function testInstallation({
 /** Uses the node's internal address where there is one: its public address may be unreachable from a Pod. */
 async function awaitReply({ status }: GameServer, key: string, clock: Clock): Promise<void> {
   const address = status?.addresses?.find(({ type }) => type === "InternalIP")?.address ?? status?.address ?? "";
-  const reply = await visit<string>({ address, port: status?.ports?.[0]?.port ?? 0 }, {
+  const reply = await visit<string>(
+    { address, port: status?.ports?.[0]?.port ?? 0 },
+    {
       say: () => [`${key} PLAY`],
       hear: (text, leave) => {
         leave(text);
@@ -80,6 +89,7 @@ async function awaitReply({ status }: GameServer, key: string, clock: Clock): Pr
       },
       maxSilenceMs: RETRY_INTERVAL_MS,
       clock,
-  });
+    },
+  );
   if (reply === undefined) throw new Error(`no reply from ${address}`);
 }

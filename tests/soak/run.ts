@@ -17,7 +17,8 @@ await dispatch(
     "fleet-controllers": () => import("./fleet-controllers.ts"),
     "sdk-writes": () => import("./sdk-writes.ts"),
     "fault-simulation": () => import("./fault-simulation.ts"),
-    // It runs the bundles.
+    // These run the bundles.
+    endurance: () => import("../../tools/build.ts").then(() => import("./endurance/endurance.ts")),
     "kill-processes": () => import("../../tools/build.ts").then(() => import("./kill-processes.ts")),
   },
   "fleet-controllers",

@@ -3,6 +3,7 @@ import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { FORWARDED_KEY_PREFIX } from "#api/allocation/coordination.ts";
 import { type ErrorInfo, isTooFar, type Reason } from "#api/allocation/error-info.ts";
 import type { GameServerAllocation, GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { CHECK_LABEL } from "#api/stadion/check.ts";
 import { type RequestKind, resultOf, targetOf } from "#rules/allocation/recent-requests.ts";
 import { LOCAL_SOURCE } from "#rules/allocation/response.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -10,7 +11,6 @@ import type { Runnable } from "#runtime/runnable.ts";
 import { ACCESS_ENDED, type Call, type CallHint, hasLeft } from "../call.ts";
 import { type Failure, isOverload, SHUTTING_DOWN } from "../failure.ts";
 import type { Outcome, Step } from "../outcome.ts";
-import { CHECK_LABEL } from "#api/stadion/check.ts";
 import { TEST_NAMESPACE } from "../protocol/test-allocation.ts";
 import { isForwarded } from "../route/forwarded-request.ts";
 import type { AllocationMetrics, CountCall } from "./allocation-metrics.ts";
@@ -149,7 +149,8 @@ export class Observer {
 }
 
 /** Alerts read the counts as matches that got or missed a server, which dry runs, confirmations and checks are not. */
-const isCounted = (spec: GameServerAllocationSpec, call: Call): boolean => !call.dryRun && !spec.confirm && !spec.selectors?.[0]?.matchLabels?.[CHECK_LABEL];
+const isCounted = (spec: GameServerAllocationSpec, call: Call): boolean =>
+  !call.dryRun && !spec.confirm && !spec.selectors?.[0]?.matchLabels?.[CHECK_LABEL];
 
 function kindOf(spec: GameServerAllocationSpec, failure: Failure, call: Call): RequestKind {
   const message = failure.message.slice(0, MAX_MESSAGE_LENGTH);

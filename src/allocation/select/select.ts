@@ -40,7 +40,10 @@ export function compileSelectors(
   const preferenceKey = keyOf(preference);
   const selectors = (spec.selectors ?? []).map((selector) => {
     const state: CompiledSelector["state"] = selector.gameServerState === "Allocated" ? "Allocated" : "Ready";
-    const isMatch = both(selectorMatcher({ ...selector, gameServerState: state }, gates), (server) => !isKeptForCheck(server, selector));
+    const isMatch = both(
+      selectorMatcher({ ...selector, gameServerState: state }, gates),
+      (server) => !isKeptForCheck(server, selector),
+    );
     const matches: Matcher = avoidsWorlds(selector) ? (server) => isMatch(server) && !readMatch(server).world : isMatch;
     return { selector, state, matches };
   });

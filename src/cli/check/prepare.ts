@@ -37,7 +37,9 @@ export async function prepare(session: Session, client: Reader, flags: PrepareFl
         "On Agones, or Stadion 0.4.0 and earlier, pass this release's stadion-simple-game-server as --image",
     );
   const { terminal, interrupted } = session;
-  terminal.err(`Warning: in namespace ${namespace}, a request that names no fleet could get one of the check's servers.`);
+  terminal.err(
+    `Warning: in namespace ${namespace}, a request that names no fleet could get one of the check's servers.`,
+  );
   if (yes || lists.every(({ items }) => items.length === 0)) return image;
   const reply = await terminal.ask?.("The namespace has other games. Continue? [y/N] ", interrupted);
   if (/^y(es)?$/i.test(reply?.trim() ?? "")) return image;

@@ -114,7 +114,9 @@ async function check(session: Session, flags: CheckFlags): Promise<void> {
     signal: interrupted,
     progress: (line) => terminal.err(line),
   });
-  terminal.out(output === "table" ? `\n${reportText(report)}` : await formatted(report as unknown as JsonValue, output));
+  terminal.out(
+    output === "table" ? `\n${reportText(report)}` : await formatted(report as unknown as JsonValue, output),
+  );
   interrupted.throwIfAborted();
   // Unlike other errors, this one keeps its exit code when standard output is closed.
   if (report.result !== "Passed")

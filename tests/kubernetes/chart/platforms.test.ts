@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { render } from "./render.ts";
+import { render, template } from "./render.ts";
 
 const ALL_PODS = ["agones.featureGates=ProcessorAllocator=true", "agones.crds.cleanupOnDelete=true"];
 const OPENSHIFT = ["--api-versions=security.openshift.io/v1"];
@@ -58,4 +58,12 @@ test.each([
   );
   for (const component of ["allocator", "extensions"])
     expect(JSON.stringify(objects[`Deployment/agones-${component}`]).includes("system/allocator-tls")).toBe(reserves);
+});
+
+test.for(["helm", "helm3"])("%s warns of a cluster that is older than Kubernetes 1.31", async (helm) => {
+  const warns = async (...flags: string[]) => (await template([], helm, flags)).includes("WARNING: Kubernetes");
+  const cluster = "--api-versions=apps/v1/Deployment";
+  expect(await warns(cluster, "--kube-version=v1.30.9-gke.100")).toBe(true);
+  expect(await warns(cluster, "--kube-version=v1.31.0-eks-a737599")).toBe(false);
+  expect(await warns()).toBe(false);
 });

@@ -14,6 +14,7 @@ import { retry, run } from "./commands.ts";
 import { fleet } from "./games.ts";
 import { Sandbox } from "./sandbox.ts";
 import { removeWorkers } from "./start.ts";
+import { workersOf } from "./worker.ts";
 
 export const RELEASE = "stadion";
 export const SYSTEM = "agones-system";
@@ -143,6 +144,7 @@ export class PodCluster {
   killContainer({ spec, status }: Pod, name = spec.containers[0]?.name): void {
     const statuses = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
     const id = statuses.find((container) => container.name === name)?.containerID ?? "";
-    this.sandbox.ctr("tasks", "kill", "--signal=KILL", id.replace("containerd://", ""));
+    const machine = workersOf(this.sandbox).find(({ nodeName }) => nodeName === spec.nodeName) ?? this.sandbox;
+    machine.ctr("tasks", "kill", "--signal=KILL", id.replace("containerd://", ""));
   }
 }

@@ -1,12 +1,12 @@
 /** `stadion check` on three workers: it names each fault, and passes without one. */
-import { writeFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { CHECK_LABEL } from "#api/stadion/check.ts";
 import { readCheck } from "#tests/cli-harness/check-report.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
-import { PodCluster, RELEASE } from "../pod-cluster/cluster.ts";
+import { ALLOCATOR_VALUES, allocatorFlags } from "../pod-cluster/allocator-flags.ts";
+import { PodCluster, RELEASE, SYSTEM } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
 import { assertPlaying, fleet, startMatch } from "../pod-cluster/games.ts";
 import { startWorkers } from "../pod-cluster/start.ts";
@@ -26,7 +26,7 @@ const check = (flags: string) => outcomeOf(start(`check -o json ${flags}`));
 async function startPlaying(): Promise<ReturnType<typeof start>> {
   const running = start("check -o json --allow-private --for 10m --servers 3");
   onTestFinished(async () => {
-    running.interrupt();
+    running.ctrlC();
     await running.ended;
   });
   await retry(() => expect(running.err.join("\n")).toContain("Playing matches"));
@@ -41,25 +41,10 @@ function closePorts(nodes: readonly string[]): void {
   }
 }
 
-/** Any Secret with a key pair can stand in for the client's. */
-async function allocatorFlags(secret: string, namespace?: string): Promise<string> {
-  const pair = await cluster.secret(secret, namespace);
-  const { "tls-ca.crt": cacert } = await cluster.secret("allocator-tls-ca");
-  const flags = Object.entries({ cacert, cert: pair["tls.crt"], key: pair["tls.key"] }).map(([flag, pem = ""]) => {
-    writeFileSync(cluster.sandbox.path(`check-${flag}`), pem);
-    return `--${flag} ${cluster.sandbox.path(`check-${flag}`)}`;
-  });
-  return `--allocator https://${ALLOCATOR} ${flags.join(" ")}`;
-}
-const ALLOCATOR = "10.96.0.77";
-
 beforeAll(async () => {
   await cluster.reset();
   await startWorkers(cluster.sandbox, NODES.length);
-  await cluster.install(
-    "agones.ping.install=false",
-    `agones.allocator.service.clusterIP=${ALLOCATOR},stadion.certificates.allocatorHosts={${ALLOCATOR}}`,
-  );
+  await cluster.install("agones.ping.install=false", ALLOCATOR_VALUES);
 });
 afterEach(async () => {
   expect(await cluster.kubectl("get", "fleets", `--selector=${CHECK_LABEL}`, "--output=name")).toBe("");
@@ -96,7 +81,12 @@ describe("names the fault", () => {
   test("a full node and private addresses, which leave the check incomplete", async () => {
     const cpu = await cluster.kubectl("get", "node/worker-3", "--output=jsonpath={.status.allocatable.cpu}");
     const containers = [{ name: "filler", image: "localhost/pause:1", resources: { requests: { cpu } } }];
-    await cluster.apply({ apiVersion: "v1", kind: "Pod", metadata: { name: "filler" }, spec: { nodeName: "worker-3", containers } });
+    await cluster.apply({
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata: { name: "filler" },
+      spec: { nodeName: "worker-3", containers },
+    });
     onTestFinished(async () => void (await cluster.kubectl("delete", "pod/filler", "--now")));
     const { code, findings } = await check("--rate 5");
     expect(findings).toMatchObject([
@@ -108,7 +98,9 @@ describe("names the fault", () => {
   });
 
   test("wrong allocator credentials", async () => {
-    const { code, findings, results } = await check(`--allow-private ${await allocatorFlags("allocator-tls")}`);
+    const { code, findings, results } = await check(
+      `--allow-private ${await allocatorFlags(cluster, "allocator-tls", SYSTEM)}`,
+    );
     expect(findings).toMatchObject([{ check: "allocator-service", reason: "CredentialsRejected" }]);
     expect({ code, ...results }).toMatchObject({ code: 1, allocation: "Passed", leaks: "Passed" });
   });
@@ -127,11 +119,11 @@ describe("names the fault", () => {
     });
     const { allocations } = JSON.parse((await start("status -o json").ended).out);
     expect(allocations).toMatchObject({ failedMatches: 0, refused: 0, fleets: [] });
-    running.interrupt();
+    running.ctrlC();
     const { code, findings, results } = await outcomeOf(running);
     expect({ code, ...results }).toMatchObject({ code: 130, matches: "Failed", cleanup: "Passed" });
     for (const finding of findings)
-      expect(finding).toMatchObject({ node: deleted.get(finding.server), cause: expect.stringContaining("deleted") });
+      expect(finding, finding.cause).toMatchObject({ node: deleted.get(finding.server), cause: expect.stringContaining("Pod was deleted") });
   });
 });
 
@@ -140,10 +132,15 @@ describe("passes", () => {
     await cluster.apply(fleet("arena", 1));
     onTestFinished(async () => void (await cluster.kubectl("delete", "fleet/arena")));
     const match = await startMatch(cluster, "arena");
-    const flags = await allocatorFlags("allocator-client.default", "default");
+    const flags = await allocatorFlags(cluster);
     const { code, findings, results } = await check(`--allow-private --reuse --launch ${flags}`);
     expect(findings).toEqual([]);
-    expect({ code, ...results }).toMatchObject({ code: 0, "allocator-service": "Passed", reuse: "Passed", launch: "Passed" });
+    expect({ code, ...results }).toMatchObject({
+      code: 0,
+      "allocator-service": "Passed",
+      reuse: "Passed",
+      launch: "Passed",
+    });
     await assertPlaying(cluster, match);
   });
 

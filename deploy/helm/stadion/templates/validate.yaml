@@ -103,8 +103,8 @@ src/operations/chart-values applies the same rules without Helm, and a test comp
   {{- include "stadion.warn" (list . "stadion.certificates.provider" "without access to the cluster, helm generates new keys on every render. To apply rendered output, use job; see docs/guides/certificates.md") }}
 {{- end }}
 
-{{- /* Without a cluster, Helm reports the version that it was built for. */}}
-{{- if and (semverCompare "<1.31.0-0" .Capabilities.KubeVersion.Version) (lookup "v1" "ServiceAccount" .Release.Namespace "") }}
+{{- /* Without a cluster, Helm lists no kinds, and reports the version that it was built for. */}}
+{{- if and (semverCompare "<1.31.0-0" .Capabilities.KubeVersion.Version) (.Capabilities.APIVersions.Has "apps/v1/Deployment") }}
   {{- include "stadion.warn" (list . (print "Kubernetes " .Capabilities.KubeVersion.Version) "Stadion supports 1.31 and later. Upgrade the cluster, or run `stadion check` to see what works") }}
 {{- end }}
 
