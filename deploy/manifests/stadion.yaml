@@ -106,6 +106,20 @@ type: Opaque
 data:
   {}
 ---
+# Source: stadion/templates/check.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: "stadion-check"
+  namespace: "default"
+  labels:
+    app: agones
+    chart: stadion-0.4.0
+    heritage: Helm
+    release: agones-manual
+data:
+  image: "localhost/stadion-simple-game-server:0.4.0"
+---
 # Source: stadion/templates/restore-marker.yaml
 apiVersion: v1
 kind: ConfigMap

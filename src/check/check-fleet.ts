@@ -42,7 +42,10 @@ export async function checkFleet(context: Context, matches: Matches, placement: 
 /** Resolves with whether the fleet exists as it was sent. */
 async function createFleet(context: Context, placement: Placement, replicas: number): Promise<boolean> {
   const { results, objects, annotations, timeoutMs, clock, signal } = context;
-  const template = { metadata: { labels: objects.labels, annotations }, spec: gameSpec(context, placement, objects.labels) };
+  const template = {
+    metadata: { labels: objects.labels, annotations },
+    spec: gameSpec(context, placement, objects.labels),
+  };
   const manifest: Fleet = {
     apiVersion: "agones.dev/v1",
     kind: "Fleet",

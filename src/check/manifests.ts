@@ -17,7 +17,11 @@ export interface Game {
 }
 
 /** A server that meets the `restricted` Pod Security level. */
-export function serverSpec(container: Omit<Container, "name">, placement: Placement = {}, podLabels: Labels = {}): GameServerSpec {
+export function serverSpec(
+  container: Omit<Container, "name">,
+  placement: Placement = {},
+  podLabels: Labels = {},
+): GameServerSpec {
   const securityContext = {
     runAsNonRoot: true,
     allowPrivilegeEscalation: false,
@@ -27,11 +31,18 @@ export function serverSpec(container: Omit<Container, "name">, placement: Placem
   return {
     ports: [{ name: "default", containerPort: 7654 }],
     health: { initialDelaySeconds: 30 },
-    template: { metadata: { labels: podLabels }, spec: { ...podFields(placement), containers: [{ name: "game", securityContext, ...container }] } },
+    template: {
+      metadata: { labels: podLabels },
+      spec: { ...podFields(placement), containers: [{ name: "game", securityContext, ...container }] },
+    },
   };
 }
 
-export function gameSpec({ image, key, isLocal, reuse, launch }: Game, placement: Placement, podLabels: Labels): GameServerSpec {
+export function gameSpec(
+  { image, key, isLocal, reuse, launch }: Game,
+  placement: Placement,
+  podLabels: Labels,
+): GameServerSpec {
   const container = {
     image,
     ...((reuse || launch) && !isLocal && { command: ["node", "/app/simple-game-server.mjs"] }),

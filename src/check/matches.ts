@@ -7,11 +7,11 @@ import { messageOf } from "#runtime/describe-error.ts";
 import { type Allocate, type Allocated, AllocationError } from "./allocators.ts";
 import type { Context } from "./context.ts";
 import { privateRangeOf, whyUnreachable } from "./diagnose.ts";
-import type { Entry, Observation } from "./judge/history.ts";
-import { judge, type Rule } from "./judge/judge.ts";
-import { matchOn } from "./watch.ts";
+import type { Entry, History, Observation } from "./judge/history.ts";
+import { judge, type Rule, storyOf, type Violation } from "./judge/judge.ts";
 import { type Ending, endMatch, MAX_SILENCE_MS, type Player, play } from "./player.ts";
 import type { CheckName, Problem } from "./reasons.ts";
+import { matchOn } from "./watch.ts";
 
 const RETRY_MS = 1000;
 const LOAD_SECONDS = 30;
@@ -151,7 +151,8 @@ export class Matches {
     const ending = await play(target, player);
     const wasPlayed = ending === "finished" || ending === "cut";
     see(wasPlayed ? { type: ending, match, server } : { type: "stranded", match, server, since });
-    for (const { rule, entry } of judge(history)) if (entry.match === match) this.#report(rule, target, ending);
+    for (const violation of judge(history))
+      if (violation.entry.match === match) this.#report(violation, history, target, ending);
     if (ending !== "finished") return false;
 
     results.matches.finished++;
@@ -173,7 +174,8 @@ export class Matches {
     results.cannotCheck("address", { reason: "AddressNotPublic", cause, server, node });
   }
 
-  #report(rule: Rule, target: Match, ending: Ending): void {
+  #report(violation: Violation, history: History, target: Match, ending: Ending): void {
+    const { rule } = violation;
     const { results, objects, clock } = this.#context;
     const { match, server, node } = target;
     const check = CHECK_OF[rule] ?? "processes";
@@ -181,7 +183,7 @@ export class Matches {
     const at = clock.now() - (ending === "unaware" ? 0 : MAX_SILENCE_MS);
     const cause = objects.watch.endingOf(match);
     if (check === "processes" || check === "launch")
-      fail({ reason: "PromiseBroken", cause: `${match} broke the rule "${rule}"` });
+      fail({ reason: "PromiseBroken", cause: `${match} broke the rule "${rule}"`, history: storyOf(violation, history) });
     else if (cause) fail({ reason: "ServerLost", cause, at });
     else if (ending === "unreachable") this.#unreachable.push({ ...target, at });
     else if (ending === "cut")

@@ -53,6 +53,8 @@ export interface Problem {
   readonly cause: string;
   readonly server?: string | undefined;
   readonly node?: string | undefined;
+  /** What led up to a broken promise. */
+  readonly history?: readonly string[];
   /** Milliseconds since the epoch. Defaults to the present. */
   readonly at?: number;
 }

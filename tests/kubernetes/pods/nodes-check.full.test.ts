@@ -123,7 +123,10 @@ describe("names the fault", () => {
     const { code, findings, results } = await outcomeOf(running);
     expect({ code, ...results }).toMatchObject({ code: 130, matches: "Failed", cleanup: "Passed" });
     for (const finding of findings)
-      expect(finding, finding.cause).toMatchObject({ node: deleted.get(finding.server), cause: expect.stringContaining("Pod was deleted") });
+      expect(finding, finding.cause).toMatchObject({
+        node: deleted.get(finding.server),
+        cause: expect.stringContaining("Pod was deleted"),
+      });
   });
 });
 

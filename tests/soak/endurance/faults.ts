@@ -69,9 +69,10 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "ship a release",
-    inject: ({ cluster, stadion, pick }) => retry(async () => {
-      const { name = "" } = pick((await cluster.client.list(FLEETS)).items).metadata;
-      await cluster.run([...stadion, "rollout", "restart", name]);
-    }),
+    inject: ({ cluster, stadion, pick }) =>
+      retry(async () => {
+        const { name = "" } = pick((await cluster.client.list(FLEETS)).items).metadata;
+        await cluster.run([...stadion, "rollout", "restart", name]);
+      }),
   },
 ];
