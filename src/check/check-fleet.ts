@@ -21,7 +21,7 @@ import type { Problem } from "./reasons.ts";
 const FEW_SERVERS = 3;
 const PROGRESS_MS = 10_000;
 /** For the first request to the allocator service, whose failure usually means a wrong option. */
-const FIRST_PATIENCE_MS = 1500;
+const FIRST_PATIENCE_MS = 1000;
 
 export async function checkFleet(context: Context, matches: Matches, placement: Placement): Promise<void> {
   const { results, objects, servers, durationMs, reuse, progress } = context;

@@ -43,7 +43,7 @@ const COMMANDS = [
     "token list",
     "token revoke",
   ],
-  ...["get", "watch", "apply", "delete", "scale", "wrap", "backup", "restore"],
+  ...["get", "watch", "apply", "delete", "scale", "wrap", "backup", "check", "restore"],
 ];
 
 test("--help lists exactly the expected commands", async () => {
