@@ -183,7 +183,11 @@ export class Matches {
     const at = clock.now() - (ending === "unaware" ? 0 : MAX_SILENCE_MS);
     const cause = objects.watch.endingOf(match);
     if (check === "processes" || check === "launch")
-      fail({ reason: "PromiseBroken", cause: `${match} broke the rule "${rule}"`, history: storyOf(violation, history) });
+      fail({
+        reason: "PromiseBroken",
+        cause: `${match} broke the rule "${rule}"`,
+        history: storyOf(violation, history),
+      });
     else if (cause) fail({ reason: "ServerLost", cause, at });
     else if (ending === "unreachable") this.#unreachable.push({ ...target, at });
     else if (ending === "cut")

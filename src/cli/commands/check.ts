@@ -34,7 +34,7 @@ It creates servers of its own, and removes them at the end.
 Exits with 1 if a check fails, and otherwise with 9 if one could not be made.
 
 Examples:
-  npx stadion check
+  npx stadion check --reuse --launch
   npx stadion --context staging check
   npx stadion --context staging check --for 1h --rate 2`;
 
