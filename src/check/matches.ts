@@ -141,8 +141,8 @@ export class Matches {
     history.splice(0, history.length - ENTRIES_PER_SERVER);
     const see = (observation: Observation): void => void history.push({ ...observation, at: clock.monotonic() });
     see({ type: "requested", match, kind: "private", ...(launch && { settings: { [CHECK_PARAMETER]: match } }) });
-    const onJoined = ({ process: game, began, parameter = "" }: CheckReply): void => {
-      results.firstReplyMs.push(clock.monotonic() - since);
+    const onJoined = ({ process: game, began, parameter = "" }: CheckReply, reachedAt: number): void => {
+      results.firstReplyMs.push(reachedAt - since);
       this.#noteReached(target);
       if (began) see({ type: "began", match, server, game, state: began.state, allocation: began.allocation });
       see({ type: "joined", match, server, game, settings: { [CHECK_PARAMETER]: parameter } });

@@ -14,8 +14,8 @@ export interface Player {
   readonly timeoutMs: number;
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Called at the first reply that names the match. */
-  onJoined(reply: CheckReply): void;
+  /** Called at the first reply that names the match, with the monotonic time of the first reply of all. */
+  onJoined(reply: CheckReply, reachedAt: number): void;
 }
 
 /**
@@ -29,6 +29,7 @@ export async function play(endpoint: Endpoint, player: Player): Promise<Ending> 
   const { key, match, clock, signal } = player;
   let until = Deadline.after(clock, player.timeoutMs);
   let process: string | undefined;
+  let reachedAt: number | undefined;
   let hasJoined = false;
   const ending = await visit<Ending>(endpoint, {
     say: () => [`${key} PLAY ${match}`],
@@ -36,10 +37,11 @@ export async function play(endpoint: Endpoint, player: Player): Promise<Ending> 
       const reply = parse(text);
       process ??= reply?.process;
       if (!reply || reply.process !== process) return false;
+      reachedAt ??= clock.monotonic();
       if (!hasJoined && reply.match === match) {
         hasJoined = true;
         until = Deadline.after(clock, MATCH_MS);
-        player.onJoined(reply);
+        player.onJoined(reply, reachedAt);
       }
       if (until.hasPassed) leave(hasJoined ? "finished" : "unaware");
       return true;

@@ -26,7 +26,7 @@ export interface Report {
   /** The nodes on which a match was played to its end. */
   readonly nodes: readonly string[];
   readonly matches: { readonly requested: number; readonly finished: number; readonly retries: number };
-  /** From a match's first request to the first reply that names it. */
+  /** From a match's first request to its game's first reply. */
   readonly firstReplyMs?: { readonly median: number; readonly p99: number; readonly max: number };
   /** The longest that a match was put off, because the check's fleet had no Ready server. */
   readonly longestPauseMs: number;
