@@ -174,7 +174,7 @@ test("what players saw is enough for a verdict, and its story leaves other match
 });
 
 test("only a recent launch that hung in the same region excuses the replacement of a used server", () => {
-  const change = (state: string) => ({ type: "became", server: "b", state }) as const;
+  const change = (state: string) => ({ type: "became", server: "b", state, region: "eu" }) as const;
   const used = [change("Allocated"), change("Ready")];
   const hangs = [
     { type: "started", server, game, number: 2, isTestRun: false },
