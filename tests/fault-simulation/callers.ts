@@ -220,6 +220,8 @@ export class Callers {
     const taken = request.allocations.find(({ endedAt, committedAt }) => !endedAt && committedAt < call.sentAt);
     if (taken) records.violation("a key that has a server is not told that there is none", detail, taken.server);
     if (request.multiCluster) return;
+    // No other server matches while the world's last server may still be saving it.
+    if (request.allocations.some(({ endedAt, worldClosedAt = 0 }) => endedAt && worldClosedAt > call.revision)) return;
     const available = [...records.servers.values()].filter(
       ({ stored, availableSince }) => availableSince !== undefined && fleetOf(stored) === request.fleet,
     );

@@ -41,6 +41,8 @@ export interface Allocation {
   confirmedAt?: number;
   reclaimedAt?: number;
   endedAt?: number;
+  /** The revision at which the server gave up the request's world. Infinite until then, and absent without a world. */
+  worldClosedAt?: number;
 }
 
 /** A call that was not acknowledged may or may not take effect. */

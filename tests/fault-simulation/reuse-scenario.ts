@@ -10,6 +10,9 @@ import type { Simulation } from "./simulation.ts";
 
 /** Several times as long as a probation and a few matches. */
 const FINISH_MS = 120_000;
+const LATE_CALLS = 40;
+/** Longer than a set's first pause of reuse. */
+const EXTRA_MS = 180_000;
 
 export const reuse: Scenario = {
   settings: chaos.settings,
@@ -34,6 +37,10 @@ export const reuse: Scenario = {
     simulation.records.cordonedNode = node;
     await cordon(simulation.client, node);
     await expectGone(simulation, "a drain finishes", ({ stored }) => stored?.status?.nodeName === node);
+    // A game that hangs makes its set pause reuse, so the run may have had few restarts so far.
+    const until = timeline.now + EXTRA_MS;
+    while ((simulation.records.totals["late calls"] ?? 0) < LATE_CALLS && timeline.now < until)
+      await timeline.sleep(1000);
     stop();
     await checkRecovery(simulation);
   },

@@ -86,7 +86,9 @@ function foreignState({ metadata, status }: GameServer, run: RunRecord): string 
   if (annotations["agones.dev/sdk-claimed"] && !run.allocations.some(({ isConfirming }) => isConfirming))
     return "a confirmation";
   if (own.length > 0) return undefined;
-  return Object.keys({ ...labels, ...annotations }).find((key) =>
-    /claim|abandoned|sdk-check|postponed|load|hosted/.test(key),
+  // A controller also checks the SDK server of a slow restart. The check and its reply name the revision that it saw.
+  const isOwnCheck = (key: string): boolean => /claim-check/.test(key) && Number(annotations[key]) >= run.firstRevision;
+  return Object.keys({ ...labels, ...annotations }).find(
+    (key) => /claim|abandoned|sdk-check|postponed|load|hosted/.test(key) && !isOwnCheck(key),
   );
 }

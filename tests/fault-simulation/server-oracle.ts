@@ -19,6 +19,8 @@ export const isEnding = (server: GameServer | undefined): boolean =>
 export const fleetOf = (server: GameServer | undefined): string => server?.metadata.labels?.pool ?? "";
 export const isLabelled = (server: GameServer | undefined): boolean =>
   server?.metadata.labels?.[ABANDONED_LABEL] !== undefined;
+const worldOf = (server: GameServer | undefined): string | undefined =>
+  server?.metadata.labels?.["stadion.dev/exclusive-key"];
 const playersOf = (server: GameServer | undefined): readonly string[] => server?.status?.lists?.players?.values ?? [];
 export const countOf = (server: GameServer | undefined, name: string): bigint =>
   BigInt(server?.status?.counters?.[name]?.count ?? 0);
@@ -53,6 +55,8 @@ export class ServerOracle {
     }
     record.allocatedSince = stateOf(server) === "Allocated" ? (record.allocatedSince ?? this.#timeline.now) : undefined;
     if (!old) return;
+    for (const each of record.allocations)
+      if (each.worldClosedAt === Infinity && worldOf(server) !== each.request.id) each.worldClosedAt = revision;
     if (isEnding(old) && !isEnding(server))
       this.#records.violation("a server that is ending never comes back", `it was ${stateOf(old)}`, record);
     const isReset = stateOf(server) === "Scheduled" && (isInUse(old) || /Ready$/.test(stateOf(old) ?? ""));
@@ -121,7 +125,15 @@ export class ServerOracle {
       );
       if (earlier) records.violation("a request takes at most one server", id, earlier.server, record);
       if (request.unrefusedCalls === 0) records.violation(NO_SERVER_IF_REFUSED, `${id}, after its refusal`, record);
-      const allocation = { request, server: record, allocator, revision, fromReady, committedAt: this.#timeline.now };
+      const allocation = {
+        request,
+        server: record,
+        allocator,
+        revision,
+        fromReady,
+        committedAt: this.#timeline.now,
+        ...(worldOf(stored) === id && { worldClosedAt: Infinity }),
+      };
       request.allocations.push(allocation);
       record.allocations.push(allocation);
       record.run.allocations.push(allocation);
