@@ -140,7 +140,7 @@ export const TABLE: readonly Row[] = [
   { name: "a daemon", script: "(setsid ./game &)\nsleep 600" },
   {
     name: "a daemon that a trap stops",
-    script: "trap 'kill -HUP `cat pid`' TERM\n(setsid ./game & echo $! >pid)\ntail -f /dev/null & wait",
+    script: "trap 'kill -HUP `cat pid$$`' TERM\n(setsid ./game & echo $! >pid$$)\ntail -f /dev/null & wait",
     events: ["SIGHUP", "saved"],
   },
   { name: "a leftover tail", script: "tail -f /dev/null &\nexec ./game" },
