@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -46,6 +47,8 @@ type call struct {
 	// earlier lists the endpoints that come first even while they are down, because they may have the match.
 	earlier []*endpoint
 	home    home
+	// nonce tells a server that this call has leaked from one that an earlier call gave to players.
+	nonce uint64
 	// passed counts the servers and clusters that earlier keys led to.
 	passed map[string]int
 	round  int
@@ -56,6 +59,7 @@ type call struct {
 }
 
 func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
+	c.nonce = rand.Uint64()
 	for ; len(c.open) > 0 && (c.round == 0 || c.pause(ctx)); c.round++ {
 		body, e := c.tryEndpoints(ctx)
 		if body != nil {
@@ -93,8 +97,7 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 // If that fails, a confirmation keeps them all.
 func (c *call) reportDelivery(ctx context.Context, body *responseBody, e *endpoint) {
 	c.resolve(e)
-	isInDoubt := slices.ContainsFunc(c.home.doubts, func(each *endpoint) bool { return c.unknown[each] != nil })
-	if !c.isMatch || c.confirms != "" || isInDoubt || len(c.unknown) == 0 || !e.has("current-server") {
+	if !c.isMatch || c.confirms != "" || len(c.unknown) == 0 || !e.has("current-server") {
 		return
 	}
 	annotations := body.Metadata.Annotations
@@ -303,6 +306,9 @@ func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wa
 // header lets the allocator count the call once, and only when it has ended.
 func (c *call) header(wait time.Duration) string {
 	header := digest(c.identity)
+	if c.isMatch {
+		header += fmt.Sprintf(";nonce=%x", c.nonce)
+	}
 	if c.isMatch && len(c.unknown) > 0 {
 		header += fmt.Sprintf(";retry=%d", (c.timeout-c.remaining()).Milliseconds()+1)
 	}

@@ -25,7 +25,7 @@ type endpoint struct {
 	// allocations leaves out refusals, because an allocator that cannot write still gives them.
 	allocations activity
 	// A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.
-	lookupFailedAt atomic.Pointer[time.Time]
+	lookupPause atomic.Pointer[lookupPause]
 
 	mu sync.Mutex
 	// features is from the header Stadion-Features. It is empty for Agones, and before the first response.

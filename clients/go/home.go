@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	lookupLimit = 500 * time.Millisecond
-	lookupPause = 10 * time.Second
+	lookupLimit    = 500 * time.Millisecond
+	maxLookupPause = 10 * time.Second
 	// briefOutage is the time after which an outage may have taken the game with it, so that the players get another.
 	briefOutage = 2 * time.Second
 	notRunning  = -1
@@ -22,9 +22,10 @@ type home struct {
 	endpoint *endpoint
 	// staysUntil is the time until which a failure there does not send the call to another cluster.
 	staysUntil time.Time
-	// doubts lists the clusters whose server may have players, so that a failover must not make it count as leaked.
-	doubts []*endpoint
 }
+
+// lookupPause has the start of an endpoint's silence, and the time of the next lookup.
+type lookupPause struct{ since, until time.Time }
 
 // startAtHome finds the call's home. last is the endpoint that gave this process the match's server, or nil.
 func (c *call) startAtHome(ctx context.Context, request Request, last *endpoint) {
@@ -41,24 +42,37 @@ func (c *call) startAtHome(ctx context.Context, request Request, last *endpoint)
 		"namespace": c.body["namespace"], "fleet": cmp.Or(request.Fleet, labels[fleetLabel]), "matchId": id,
 		"forwarded": map[string]bool{"cacheOnly": true},
 	})
-	started, highest := time.Now(), notRunning
+	started, generations := time.Now(), map[*endpoint]int{}
+	var best responseBody
+	var source *endpoint
 	for _, e := range c.open {
 		if isCanceled(ctx) || time.Since(started) > c.timeout/3 {
 			break
 		}
-		generation, isKnown := c.home.generationAt(ctx, e, match)
-		if isKnown && e == last {
+		found := lookUp(ctx, e, match)
+		if found == nil {
+			continue
+		}
+		if e == last {
 			last = nil
 		}
-		if generation > highest {
-			c.home.endpoint, highest = e, generation
+		generations[e] = found.runningGeneration()
+		if cmp.Or(generations[e]-best.runningGeneration(), cmp.Compare(found.StartedAt, best.StartedAt)) > 0 {
+			best, source = *found, e
 		}
 	}
-	switch {
+	switch highest := best.runningGeneration(); {
 	case last != nil && highest < replacement:
-		c.home = home{last, started.Add(min(briefOutage, c.timeout/3)), append(c.home.doubts, last)}
-	case highest >= replacement*len(c.replaces): // A lower generation is a server that the request replaces.
-		c.home.staysUntil = c.deadline
+		c.home = home{last, started.Add(min(briefOutage, c.timeout/3))}
+	case slices.Contains(c.replaces, best.GameServerName): // Concurrent replacements agree only within a cluster.
+		c.home.endpoint = source
+	case highest != notRunning:
+		c.home = home{source, c.deadline}
+		// These clusters would offer a server that no longer counts.
+		c.open = slices.DeleteFunc(slices.Clone(c.open), func(e *endpoint) bool {
+			generation, isKnown := generations[e]
+			return isKnown && generation > notRunning && generation < highest
+		})
 	}
 	c.open = preferring(c.open, func(e *endpoint) bool { return e == c.home.endpoint })
 }
@@ -67,32 +81,35 @@ func (c *call) staysAt(e *endpoint) bool {
 	return e == c.home.endpoint && time.Now().Before(c.home.staysUntil) && slices.Contains(c.open, e) && !c.errors[e].is(ErrNoServer)
 }
 
-func (h *home) generationAt(ctx context.Context, e *endpoint, match []byte) (generation int, isKnown bool) {
-	if e.hasKeys() && !e.has("current-server") {
-		return notRunning, true
+func (b *responseBody) runningGeneration() int {
+	if b.State != "Running" {
+		return notRunning
 	}
-	started, isCut := time.Now(), false
+	return b.Generation
+}
+
+// lookUp returns nil if the cluster does not say.
+func lookUp(ctx context.Context, e *endpoint, match []byte) *responseBody {
+	if e.hasKeys() && !e.has("current-server") {
+		return &responseBody{}
+	}
+	started := time.Now()
+	if pause := e.lookupPause.Load(); pause != nil && (started.Before(pause.until) || e.isDown()) {
+		return nil
+	}
 	// A missed match would get a second server, so a quick failure is tried once more.
 	for _, limit := range []time.Duration{lookupLimit, lookupLimit / 2} {
-		if failed := e.lookupFailedAt.Load(); failed != nil && (time.Since(*failed) < lookupPause || e.isDown()) {
-			break
-		}
 		r, failure := e.send(ctx, match, "/matches/resolve", "", limit)
 		if failure == nil && r.status < 500 && r.status != 429 {
-			e.lookupFailedAt.Store(nil)
-			if r.body.State != "Running" {
-				return notRunning, true
-			}
-			return r.body.Generation, true
+			e.lookupPause.Store(nil)
+			return &r.body
 		}
-		isCut = failure != nil && failure.wasConnected && !failure.isTimeout
 		if time.Since(started) >= lookupLimit/2 && !isCanceled(ctx) {
-			e.lookupFailedAt.Store(&started)
+			// The pause grows with the silence, so that one lost request causes none.
+			since := cmp.Or(e.lookupPause.Load(), &lookupPause{since: started}).since
+			e.lookupPause.Store(&lookupPause{since, started.Add(min(maxLookupPause, 4*started.Sub(since)))})
+			break
 		}
 	}
-	// A cluster that takes requests and loses its responses is the one that leaks servers.
-	if !isCut {
-		h.doubts = append(h.doubts, e)
-	}
-	return notRunning, false
+	return nil
 }

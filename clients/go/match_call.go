@@ -49,7 +49,8 @@ func (c *Client) ask(ctx context.Context, q question) (*answer, error) {
 	deadline, open, errors := cmp.Or(q.deadline, c.deadline(ctx, 0)), slices.Clone(q.endpoints), map[*endpoint]*Error{}
 	isFair := time.Until(deadline) >= fairTimeout
 	var best *answer
-	isDone := func() bool { return best.rank() == rankRunning && q.method != "confirm" && q.method != "end" }
+	isRead := q.method != "confirm" && q.method != "end"
+	isDone := func() bool { return best.rank() == rankRunning && isRead }
 	for round := 0; len(open) > 0 && !isDone(); round++ {
 		if round > 0 && !c.budget.pause(ctx, round, open, errors, deadline) {
 			break
@@ -66,6 +67,11 @@ func (c *Client) ask(ctx context.Context, q question) (*answer, error) {
 				limit = min(limit/2, firstAttempt<<min(round, 16))
 			}
 			a, err := q.send(ctx, e, limit)
+			// One failure must not let another cluster's leaked server pass for the current one.
+			mayMissCurrent := isRead && !q.isExact && !q.sameCluster && len(q.endpoints) > 1
+			if mayMissCurrent && !e.isDown() && err.is(ErrUnavailable, ErrOverloaded) && time.Since(started) < limit/2 {
+				a, err = q.send(ctx, e, limit/2)
+			}
 			hasFailed := err.is(ErrUnavailable, ErrOutcomeUnknown)
 			isOpen := (hasFailed && !q.hasOthers) || err.is(ErrOverloaded)
 			if !isOpen {

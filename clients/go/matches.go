@@ -158,7 +158,7 @@ func (c *Client) askAbout(ctx context.Context, method string, m MatchName) (*ans
 		lookup := q
 		lookup.method, lookup.hasOthers, lookup.deadline = "resolve", true, time.Now().Add(min(time.Until(q.deadline)/3, firstAttempt))
 		if found, err := c.ask(ctx, lookup); err == nil && found.Generation > 0 {
-			fields["generation"] = found.Generation
+			fields["generation"], fields["nonce"] = found.Generation, found.Nonce
 			q.withGeneration = encode(fields)
 		}
 	}

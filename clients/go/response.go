@@ -78,7 +78,7 @@ type responseBody struct {
 	Shared, Draining                       bool
 	Result                                 EndResult
 	Matches                                []responseBody
-	NextPageToken                          string
+	NextPageToken, Nonce                   string
 	Generation                             int
 	Unreachable                            []string
 

@@ -13,7 +13,13 @@ import { randomUUID } from "node:crypto";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 // In your own project, import from "@stadion/client".
-import { AllocatorClient, MatchNotFoundError, NoServerError, ServerEndedError } from "../../clients/node/src/index.ts";
+import {
+  AllocatorClient,
+  MatchNotFoundError,
+  NoServerError,
+  ServerEndedError,
+  UnavailableError,
+} from "../../clients/node/src/index.ts";
 
 const { ALLOCATOR_URL = "http://127.0.0.1:8743", TOKEN_FILE, CA_FILE, FLEET = "duel", PORT = "8001" } = process.env;
 const PLAYERS_PER_MATCH = 2;
@@ -68,12 +74,20 @@ async function browse(): Promise<Reply> {
   return [200, { matches }];
 }
 
+async function replace(matchId: string, servers: string[]): Promise<Reply> {
+  // The server may have been lost with its whole region.
+  const found = await stadion
+    .getMatch({ fleet: FLEET, matchId }, { timeoutMs: 2000 })
+    .catch((error: unknown) => (error instanceof UnavailableError ? undefined : Promise.reject(error)));
+  return found?.endReason === "MatchEnded" ? [410, { error: "the match was ended" }] : findServer(matchId, servers);
+}
+
 async function serveMatch(route: string, matchId: string, servers: string[]): Promise<Reply> {
   const match = { fleet: FLEET, matchId };
   if (route === "POST /confirm") return stadion.confirm({ ...match, name: servers[0] }).then(() => [200, {}]);
   if (route === "POST /end") return [200, { result: await stadion.endMatch(match) }];
+  if (route === "POST /replace") return replace(matchId, servers);
   const { state, name, address, port, endReason } = await stadion.getMatch(match);
-  if (route === "POST /replace") return findServer(matchId, servers);
   if (state === "Ended") return [410, { error: `the match has ended: ${endReason}` }];
   return [200, { match: matchId, server: name, address, port }];
 }

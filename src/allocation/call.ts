@@ -24,6 +24,8 @@ export interface CallHint {
   readonly followsOverload: boolean;
   /** How long the call has run, if an earlier request of it may have taken a server. */
   readonly retryMs?: number;
+  /** Unlike `id`, it differs between a call and a later repeat. */
+  readonly nonce?: string;
 }
 
 export interface Caller {
@@ -56,6 +58,8 @@ export interface Call extends Timing {
   readonly isSearch?: boolean;
   /** An allocator chose the key for the request's match ID, and chooses another if this key's server no longer counts. */
   readonly followsMatch?: boolean;
+  /** Recorded on a server that the request takes for its match ID. */
+  readonly nonce?: string | undefined;
   /** Where the match's current server is. Without a policy, that is the request's own namespace. */
   readonly home?: { readonly policy?: GameServerAllocationPolicy } | undefined;
 }

@@ -29,7 +29,10 @@ import * as writes from "./testing/writes-cases.ts";
 
 const wire = (value: unknown): JsonObject => parseJson(stringifyJson(value)) as JsonObject;
 
-const withoutServers = { allocate: async () => refused(noServer("UnAllocated")) } as unknown as AllocationEngine;
+const withoutServers = {
+  keys: {},
+  allocate: async () => refused(noServer("UnAllocated")),
+} as unknown as AllocationEngine;
 const withoutPolicies = { list: async () => ({ items: [] }) } as unknown as Client;
 
 async function startServer(overrides: ApiCase["gates"], clock = new FakeClock()): Promise<TestServer> {

@@ -54,6 +54,8 @@ export class Cluster {
   readonly api: TestCluster;
   /** Allocations hang while this is set. */
   isHanging = false;
+  /** Allocations take a server, and then hang. */
+  losesResponses = false;
   /** The number of allocations in progress. */
   running = 0;
   /** Those of them that have a wait. */
@@ -73,7 +75,9 @@ export class Cluster {
   async serve(options: Partial<AllocatorServiceOptions> = {}): Promise<string> {
     const { port } = await openTestService(
       async (request, call) => {
-        if (this.isHanging) return aborted(call.signal).then(() => outcomeOfError(call.signal.reason));
+        if (this.losesResponses) await this.api.allocate(request, call);
+        if (this.isHanging || this.losesResponses)
+          return aborted(call.signal).then(() => outcomeOfError(call.signal.reason));
         const count = (change: number): void => {
           this.running += change;
           if (request.spec?.waitSeconds) this.waiting += change;

@@ -43,6 +43,8 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private readonly List<(object Place, AllocatorException Error, Endpoint Endpoint, string Key)> unknown = [];
     private readonly Home home = new(plan, context);
     private readonly CallKey key = new(plan, trail?.Key ?? plan.Key);
+    /// <summary>Tells a server that this call has leaked from one that an earlier call gave to players.</summary>
+    private readonly long nonce = Random.Shared.NextInt64();
     private double waitEnd = Clock.NowMs + plan.WaitMs;
     private int round;
     private bool hasNextCluster;
@@ -57,6 +59,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     {
         await home.FindAsync(open, earlier.Count > 0 && trail?.IsUnknown == false ? earlier[0] : null).ConfigureAwait(false);
         if (home.Endpoint is not null && open.Remove(home.Endpoint)) open.Insert(0, home.Endpoint);
+        open.RemoveAll(home.Superseded.Contains);
         for (; open.Count > 0; round++)
         {
             if (round > 0 && !await PauseAsync().ConfigureAwait(false)) break;
@@ -78,7 +81,6 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     {
         Resolve(endpoint);
         if (!plan.IsMatch || plan.Confirms is not null || unknown.Count == 0 || !endpoint.Has("current-server")) return;
-        if (unknown.Exists(each => home.Doubts.Contains(each.Endpoint))) return;
         var mark = Json.Object(
             ("namespace", JsonNode.Parse(plan.Body)!["namespace"]!.DeepClone()),
             ("matchId", body.Metadata?.Annotations?.GetValueOrDefault("match")),
@@ -229,7 +231,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     /// <summary>Lets the allocator count the call once, and only when it has ended.</summary>
     private string CallHeader(int waitSeconds)
     {
-        var id = Plan.Digest(plan.Identity);
+        var id = Plan.Digest(plan.Identity) + (plan.IsMatch ? $";nonce={nonce:x}" : "");
         if (plan.IsMatch && unknown.Count > 0) id += $";retry={(long)(context.TimeoutMs - RemainingMs) + 1}";
         if (hasNextCluster) return $"{id};next=url";
         var waitsLater = Clock.NowMs + waitSeconds * 1000 < Math.Min(waitEnd, deadline - AfterWaitMs - plan.LoadMs - 1000);

@@ -26,7 +26,7 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
     public bool IsDown => isDown;
 
     /// <summary>A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.</summary>
-    public double LookupsResumeAt { get; set; }
+    public Home.Pause? LookupPause { get; set; }
 
     public bool FailedRecently => isDown && Clock.NowMs - Volatile.Read(ref failedAt) < RecentMs;
     public bool HasKeys => Has("idempotency-key");

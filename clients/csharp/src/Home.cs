@@ -6,10 +6,13 @@ internal sealed class Home(Plan plan, CallContext context)
     /// <summary>Each replacement adds this to a server's generation.</summary>
     public const int Replacement = 2;
     private const double LookupMs = 500;
-    private const double PauseMs = 10_000;
+    private const double MaxPauseMs = 10_000;
     /// <summary>A longer outage may have taken the game with it, so the players then get another.</summary>
     private const double BriefOutageMs = 2000;
     private const int NotRunning = -1;
+
+    /// <summary>The start of an endpoint's silence, and the time of the next lookup.</summary>
+    public sealed record Pause(double Since, double Until);
 
     /// <summary>Gets the first attempt.</summary>
     public Endpoint? Endpoint { get; private set; }
@@ -17,8 +20,8 @@ internal sealed class Home(Plan plan, CallContext context)
     /// <summary>Until then, a failure there does not send the call to another cluster.</summary>
     public double StaysUntil { get; private set; }
 
-    /// <summary>A server in these clusters may have players, so a failover must not make it count as leaked.</summary>
-    public HashSet<Endpoint> Doubts { get; } = [];
+    /// <summary>These clusters would offer a server that no longer counts.</summary>
+    public List<Endpoint> Superseded { get; } = [];
 
     /// <summary>The last endpoint gave this process the match's server.</summary>
     public async Task FindAsync(List<Endpoint> endpoints, Endpoint? last)
@@ -26,49 +29,54 @@ internal sealed class Home(Plan plan, CallContext context)
         // A call with less time needs it all for the allocation.
         if (plan.Lookup is null || context.SameCluster || endpoints.Count < 2 || context.TimeoutMs < 4 * LookupMs) return;
         var outageEnd = Clock.NowMs + Math.Min(BriefOutageMs, context.TimeoutMs / 3);
-        var found = await Task.WhenAll(endpoints.Select(GenerationAtAsync)).ConfigureAwait(false);
-        var highest = found.Max() ?? NotRunning;
+        var found = await Task.WhenAll(endpoints.Select(LookUpAsync)).ConfigureAwait(false);
+        var best = found.MaxBy(each => (GenerationOf(each), Body.Time(each?.StartedAt)));
+        var highest = GenerationOf(best);
         if (last is not null && found[endpoints.IndexOf(last)] is null && highest < Replacement)
         {
             (Endpoint, StaysUntil) = (last, outageEnd);
-            Doubts.Add(last);
+        }
+        else if (plan.Replaces.Contains(best?.GameServerName ?? ""))
+        {
+            // Concurrent replacements agree only within a cluster.
+            Endpoint = endpoints[Array.IndexOf(found, best)];
         }
         else if (highest != NotRunning)
         {
-            Endpoint = endpoints[Array.IndexOf(found, highest)];
-            // A lower generation is a server that the request replaces.
-            if (highest >= Replacement * plan.Replaces.Count) StaysUntil = double.PositiveInfinity;
+            (Endpoint, StaysUntil) = (endpoints[Array.IndexOf(found, best)], double.PositiveInfinity);
+            Superseded.AddRange(endpoints.Where((_, at) => GenerationOf(found[at]) > NotRunning && GenerationOf(found[at]) < highest));
         }
     }
 
+    private static int GenerationOf(Body? body) => body?.State == MatchState.Running ? body.Generation : NotRunning;
+
     /// <summary>Null if the cluster does not say.</summary>
-    private async Task<int?> GenerationAtAsync(Endpoint endpoint)
+    private async Task<Body?> LookUpAsync(Endpoint endpoint)
     {
-        if (endpoint.HasKeys && !endpoint.Has("current-server")) return NotRunning;
-        var (started, isCut) = (Clock.NowMs, false);
-        // A missed match would get a second server, so a quick failure is tried once more.
+        if (endpoint.HasKeys && !endpoint.Has("current-server")) return new();
+        var started = Clock.NowMs;
+        if (endpoint.LookupPause is { } pause && (started < pause.Until || endpoint.IsDown)) return null;
         foreach (var limitMs in new[] { LookupMs, LookupMs / 2 })
         {
-            if (started < endpoint.LookupsResumeAt || (endpoint.LookupsResumeAt > 0 && endpoint.IsDown)) break;
             try
             {
                 var response = await endpoint.SendAsync(new(limitMs, "/matches/resolve", plan.Lookup), context.Cancellation).ConfigureAwait(false);
                 if (response.Status is < 500 and not 429)
                 {
-                    endpoint.LookupsResumeAt = 0;
-                    return response.Body is { State: MatchState.Running } body ? body.Generation : NotRunning;
+                    endpoint.LookupPause = null;
+                    return response.Body ?? new();
                 }
-                isCut = false;
             }
-            catch (TransportException failure)
+            catch (TransportException)
             {
-                isCut = failure.IsCut;
+                // A missed match would get a second server, so a quick failure is tried once more.
             }
-            if (Clock.NowMs - started >= LookupMs / 2) endpoint.LookupsResumeAt = started + PauseMs;
+            if (Clock.NowMs - started < LookupMs / 2) continue;
+            // The pause grows with the silence, so that one lost request causes none.
+            var since = endpoint.LookupPause?.Since ?? started;
+            endpoint.LookupPause = new(since, started + Math.Min(MaxPauseMs, 4 * (started - since)));
+            break;
         }
-        // A cluster that takes requests and loses its responses is the one that leaks servers.
-        if (!isCut)
-            lock (Doubts) Doubts.Add(endpoint);
         return null;
     }
 }

@@ -16,8 +16,8 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         typeof(InvalidRequestException),
     ];
 
-    /// <summary>For a confirmation: the highest in any cluster.</summary>
-    private int generation;
+    /// <summary>For a confirmation: the server with the highest generation in any cluster.</summary>
+    private Body? current;
 
     private enum Rank { Unknown, Ended, Running }
 
@@ -38,7 +38,9 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         (Body Body, Endpoint Endpoint)? best = null;
         bool IsFound() => best is { } answer && RankOf(answer.Body) == Rank.Running;
         bool IsDone() => IsFound() && !IsWrite;
-        if (method == "confirm" && !sameCluster && !IsExact && open.Count > 1) generation = await ResolveAsync().ConfigureAwait(false);
+        if (method == "confirm" && !sameCluster && !IsExact && open.Count > 1) current = await ResolveAsync().ConfigureAwait(false);
+        // One failure must not let another cluster's leaked server pass for the current one.
+        var mayMissCurrent = !IsWrite && !IsExact && !sameCluster && open.Count > 1;
         for (var round = 0; open.Count > 0 && !IsDone(); round++)
         {
             if (round > 0 && !await budget.PauseAsync(round, open.Select(errors.GetValueOrDefault), deadline, cancellation).ConfigureAwait(false)) break;
@@ -50,6 +52,8 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
                 var remainingMs = Math.Max(1, deadline - started);
                 var limitMs = endpoint == queue[^1] && round > 0 ? remainingMs : Math.Min(remainingMs / 2, Call.FirstAttemptMs * Math.Pow(2, round));
                 var outcome = await AskAsync(endpoint, started + limitMs).ConfigureAwait(false);
+                if (mayMissCurrent && !endpoint.IsDown && outcome is UnavailableException or OverloadedException && Clock.NowMs - started < limitMs / 2)
+                    outcome = await AskAsync(endpoint, started + limitMs).ConfigureAwait(false);
                 if (outcome is Body body)
                 {
                     budget.Earn();
@@ -75,16 +79,16 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
     }
 
     /// <summary>Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.</summary>
-    private async Task<int> ResolveAsync()
+    private async Task<Body?> ResolveAsync()
     {
         try
         {
             var brief = context with { TimeoutMs = Math.Min(context.TimeoutMs / 3, Call.FirstAttemptMs) };
-            return (await new MatchCall("resolve", request, brief) { RetriesUnavailable = false }.RunAsync().ConfigureAwait(false)).Body.Generation;
+            return (await new MatchCall("resolve", request, brief) { RetriesUnavailable = false }.RunAsync().ConfigureAwait(false)).Body;
         }
         catch (AllocatorException)
         {
-            return 0;
+            return null;
         }
     }
 
@@ -96,7 +100,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
             && (await endpoint.ProbeAsync(end - Clock.NowMs, context.Cancellation).ConfigureAwait(false) ?? Refusal()) is { } unusable)
             return unusable;
         var fields = request.DeepClone();
-        if (generation > 0 && endpoint.Has("current-server")) fields["generation"] = generation;
+        if (current?.Generation > 0 && endpoint.Has("current-server")) (fields["generation"], fields["nonce"]) = (current.Generation, current.Nonce ?? "");
         var json = fields.ToJsonString();
         for (var isRepeat = false; ; isRepeat = true)
         {

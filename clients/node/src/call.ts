@@ -1,5 +1,6 @@
 /** One call: which endpoint gets the next attempt, for how long, and when to give up. */
 
+import { randomUUID } from "node:crypto";
 import { CallKey } from "./call-key.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
@@ -79,6 +80,8 @@ export class Call {
   readonly #last: Endpoint | undefined;
   readonly #home = new Home();
   readonly #key: CallKey;
+  /** Tells a server that this call has leaked from one that an earlier call gave to players. */
+  readonly #nonce = randomUUID().slice(-12);
   #round = 0;
   #hasNextCluster = false;
   #wasOverloaded = false;
@@ -127,6 +130,7 @@ export class Call {
     const { sameCluster, timeoutMs, signal } = this.#context;
     if (!sameCluster) await this.#home.find([...this.#open], this.#last, this.#plan, timeoutMs, signal);
     if (this.#home.endpoint) this.#open = new Set([this.#home.endpoint, ...this.#open]);
+    for (const endpoint of this.#home.superseded) this.#open.delete(endpoint);
   }
 
   #staysAt(endpoint: Endpoint): boolean {
@@ -139,7 +143,6 @@ export class Call {
     const { isMatch, confirms, names, replaces } = this.#plan;
     this.#resolve(endpoint);
     if (!isMatch || confirms || this.#unknown.size === 0 || !endpoint.hasGenerations) return;
-    if ([...this.#home.doubts].some((each) => this.#unknown.has(each))) return;
     const matchUid = metadata?.annotations?.["stadion.dev/match-id"];
     const body = JSON.stringify({ ...names, gameServerName, matchUid, generation: REPLACEMENT * replaces.length + 1 });
     const limitMs = Math.max(1, Math.min(FIRST_ATTEMPT_MS / 2, this.#remainingMs));
@@ -301,9 +304,8 @@ export class Call {
 
   /** Lets the allocator count the call once, and only when it has ended. */
   #callHeader(waitSeconds: number): string {
-    const isRetry = this.#plan.isMatch && this.#unknown.size > 0;
-    const id =
-      digest(this.#plan.identity) + (isRetry ? `;retry=${Math.ceil(this.#context.timeoutMs - this.#remainingMs)}` : "");
+    const retry = this.#unknown.size > 0 ? `;retry=${Math.ceil(this.#context.timeoutMs - this.#remainingMs)}` : "";
+    const id = digest(this.#plan.identity) + (this.#plan.isMatch ? `;nonce=${this.#nonce}${retry}` : "");
     if (this.#hasNextCluster) return `${id};next=url`;
     const lastWait = Math.min(this.#waitEnd, this.#deadline - this.#afterWaitMs - 1000);
     const waitsLater = performance.now() + waitSeconds * 1000 < lastWait;

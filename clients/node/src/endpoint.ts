@@ -18,7 +18,7 @@ export class Endpoint {
   /** Calls try an endpoint last while it is down. */
   isDown = false;
   /** A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers. */
-  lookupsResumeAt = 0;
+  lookupPause: { readonly since: number; readonly until: number } | undefined;
   readonly #transport: Transport;
   readonly #credentials: Credentials;
   /** Refusals do not count, because an allocator that cannot write still gives them. */

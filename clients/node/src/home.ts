@@ -1,23 +1,29 @@
 /** Among separate clusters, finds the one that runs the match which a request names, and keeps the call there. */
 import type { Endpoint } from "./endpoint.ts";
 import type { Plan } from "./request.ts";
+import type { Body } from "./response.ts";
 import { TransportError } from "./transport.ts";
 
 const LOOKUP_MS = 500;
-const PAUSE_MS = 10_000;
+const MAX_PAUSE_MS = 10_000;
 /** A longer outage may have taken the game with it, so the players then get another. */
 const BRIEF_OUTAGE_MS = 2000;
 const NOT_RUNNING = -1;
 /** Each replacement adds this to a server's generation. */
 export const REPLACEMENT = 2;
 
+const generationOf = (body: Body | undefined): number =>
+  body?.state === "Running" ? (body.generation ?? 0) : NOT_RUNNING;
+
+const startOf = (body: Body | undefined): number => Date.parse(body?.startedAt ?? "") || 0;
+
 export class Home {
   /** Gets the first attempt. */
   endpoint: Endpoint | undefined;
   /** Until then, a failure there does not send the call to another cluster. */
   staysUntil = 0;
-  /** A server in these clusters may have players, so a failover must not make it count as leaked. */
-  readonly doubts = new Set<Endpoint>();
+  /** These clusters would offer a server that no longer counts. */
+  superseded: readonly Endpoint[] = [];
 
   /** `last` gave this process the match's server. */
   async find(
@@ -32,38 +38,41 @@ export class Home {
     signal?.throwIfAborted();
     const outageEnd = performance.now() + Math.min(BRIEF_OUTAGE_MS, timeoutMs / 3);
     const body = JSON.stringify({ ...lookup, forwarded: { cacheOnly: true } });
-    const found = await Promise.all(endpoints.map((each) => this.#generationAt(each, body, signal)));
-    const highest = Math.max(...found.map((each) => each ?? NOT_RUNNING));
-    if (last && found[endpoints.indexOf(last)] === undefined && highest < REPLACEMENT) {
+    const found = await Promise.all(endpoints.map((each) => lookUp(each, body, signal)));
+    const [best] = [...found].sort((a, b) => generationOf(b) - generationOf(a) || startOf(b) - startOf(a));
+    const highest = generationOf(best);
+    if (last && !found[endpoints.indexOf(last)] && highest < REPLACEMENT) {
       this.endpoint = last;
       this.staysUntil = outageEnd;
-      this.doubts.add(last);
+    } else if (replaces.includes(best?.gameServerName ?? "")) {
+      // Concurrent replacements agree only within a cluster.
+      this.endpoint = endpoints[found.indexOf(best)];
     } else if (highest !== NOT_RUNNING) {
-      this.endpoint = endpoints[found.indexOf(highest)];
-      // A lower generation is a server that the request replaces.
-      if (highest >= REPLACEMENT * replaces.length) this.staysUntil = Number.POSITIVE_INFINITY;
+      this.endpoint = endpoints[found.indexOf(best)];
+      this.staysUntil = Number.POSITIVE_INFINITY;
+      this.superseded = endpoints.filter((_, at) => ![NOT_RUNNING, highest].includes(generationOf(found[at])));
     }
   }
+}
 
-  /** Undefined if the cluster does not say. */
-  async #generationAt(endpoint: Endpoint, body: string, signal: AbortSignal | undefined): Promise<number | undefined> {
-    if (endpoint.hasKeys && !endpoint.hasGenerations) return NOT_RUNNING;
-    const started = performance.now();
-    let isCut = false;
-    // A missed match would get a second server, so a quick failure is tried once more.
-    for (const limitMs of [LOOKUP_MS, LOOKUP_MS / 2]) {
-      if (started < endpoint.lookupsResumeAt || (endpoint.lookupsResumeAt > 0 && endpoint.isDown)) break;
-      const outcome = await endpoint.send({ path: "/matches/resolve", body, limitMs, signal });
-      signal?.throwIfAborted();
-      if (!(outcome instanceof TransportError) && outcome.status < 500 && outcome.status !== 429) {
-        endpoint.lookupsResumeAt = 0;
-        return outcome.body?.state === "Running" ? (outcome.body.generation ?? 0) : NOT_RUNNING;
-      }
-      isCut = outcome instanceof TransportError && outcome.isCut;
-      if (performance.now() - started >= LOOKUP_MS / 2) endpoint.lookupsResumeAt = started + PAUSE_MS;
+/** Undefined if the cluster does not say. */
+async function lookUp(endpoint: Endpoint, body: string, signal: AbortSignal | undefined): Promise<Body | undefined> {
+  if (endpoint.hasKeys && !endpoint.hasGenerations) return {};
+  const started = performance.now();
+  if (endpoint.lookupPause && (started < endpoint.lookupPause.until || endpoint.isDown)) return undefined;
+  // A missed match would get a second server, so a quick failure is tried once more.
+  for (const limitMs of [LOOKUP_MS, LOOKUP_MS / 2]) {
+    const outcome = await endpoint.send({ path: "/matches/resolve", body, limitMs, signal });
+    signal?.throwIfAborted();
+    if (!(outcome instanceof TransportError) && outcome.status < 500 && outcome.status !== 429) {
+      endpoint.lookupPause = undefined;
+      return outcome.body ?? {};
     }
-    // A cluster that takes requests and loses its responses is the one that leaks servers.
-    if (!isCut) this.doubts.add(endpoint);
-    return undefined;
+    if (performance.now() - started < LOOKUP_MS / 2) continue;
+    // The pause grows with the silence, so that one lost request causes none.
+    const since = endpoint.lookupPause?.since ?? started;
+    endpoint.lookupPause = { since, until: started + Math.min(MAX_PAUSE_MS, 4 * (started - since)) };
+    break;
   }
+  return undefined;
 }

@@ -19,8 +19,8 @@ export interface Question {
   readonly body: object;
   /** Only one cluster can have the match. */
   readonly isExact?: boolean;
-  /** For a confirmation: the highest in any cluster. */
-  readonly generation?: number;
+  /** For a confirmation: the server with the highest generation in any cluster. */
+  readonly current?: Body | undefined;
   /** False if the caller has other clusters to go on with. */
   readonly retriesUnavailable?: boolean;
 }
@@ -58,6 +58,11 @@ const isBetter = (a: Body, b: Body): boolean =>
 const hasNoCurrent = (error: AllocatorError): boolean =>
   error instanceof ServerEndedError || error.reason === "UNSUPPORTED";
 
+const isBrief = (outcome: Body | AllocatorError, started: number, limitMs: number): boolean =>
+  outcome instanceof AllocatorError &&
+  isOneOf(outcome, UnavailableError, OverloadedError) &&
+  performance.now() - started < limitMs / 2;
+
 const isElsewhere = (error: AllocatorError): boolean =>
   error instanceof MatchNotFoundError || error.reason === "UNKNOWN_REGION";
 
@@ -68,10 +73,7 @@ export async function confirmCurrent(question: Question, context: CallContext): 
   const found = await askClusters({ ...question, method: "resolve", retriesUnavailable: false }, brief).catch(
     () => undefined,
   );
-  return askClusters(
-    { ...question, generation: found?.body.generation },
-    { ...context, timeoutMs: deadline - performance.now() },
-  );
+  return askClusters({ ...question, current: found?.body }, { ...context, timeoutMs: deadline - performance.now() });
 }
 
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
@@ -84,6 +86,8 @@ export async function askClusters(question: Question, context: CallContext): Pro
   let best: Answer | undefined;
   const isFound = () => best !== undefined && rankOf(best.body) === RANK.running;
   const needsAll = question.method === "confirm" || question.method === "end";
+  // One failure must not let another cluster's leaked server pass for the current one.
+  const mayMissCurrent = !needsAll && !isExact && !sameCluster && endpoints.length > 1;
   const isDone = () => isFound() && !needsAll;
   for (let round = 0; open.size > 0 && !isDone(); round++) {
     const lastErrors = [...open].map((each) => errors.get(each));
@@ -96,7 +100,9 @@ export async function askClusters(question: Question, context: CallContext): Pro
       const remainingMs = Math.max(1, deadline - started);
       const isLastChance = endpoint === queue.at(-1) && round > 0;
       const limitMs = isLastChance ? remainingMs : Math.min(remainingMs / 2, FIRST_ATTEMPT_MS * 2 ** round);
-      const outcome = await ask(endpoint, question, limitMs, signal);
+      let outcome = await ask(endpoint, question, limitMs, signal);
+      if (mayMissCurrent && !endpoint.isDown && isBrief(outcome, started, limitMs))
+        outcome = await ask(endpoint, question, limitMs / 2, signal);
       if (!(outcome instanceof AllocatorError)) {
         budget.earn();
         if (sameCluster || (isExact && rankOf(outcome) > RANK.unknown)) return { body: outcome, endpoint };
@@ -126,7 +132,7 @@ export async function askClusters(question: Question, context: CallContext): Pro
 
 async function ask(
   endpoint: Endpoint,
-  { method, body, generation }: Question,
+  { method, body, current: { generation, nonce } = {} }: Question,
   limitMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Body | AllocatorError> {
@@ -139,7 +145,7 @@ async function ask(
     signal?.throwIfAborted();
     if (error || lacksService()) return error ?? refusal();
   }
-  const fields = generation && endpoint.hasGenerations ? { ...body, generation } : body;
+  const fields = generation && endpoint.hasGenerations ? { ...body, generation, nonce } : body;
   const exchange = { path: `/matches/${method}`, body: JSON.stringify(fields), signal };
   const send = () => endpoint.send({ ...exchange, limitMs: Math.max(1, end - performance.now()) });
   let outcome = await send();

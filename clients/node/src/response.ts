@@ -38,6 +38,7 @@ export interface Body extends Partial<MatchFields> {
   readonly unreachable?: readonly string[];
   readonly result?: EndResult;
   readonly generation?: number;
+  readonly nonce?: string;
   readonly code?: number;
   readonly message?: string;
   readonly details?: readonly { domain?: string; reason?: string; metadata?: Record<string, string> }[];

@@ -166,21 +166,36 @@ export class AcrossClusters implements Handlers {
     throw errors[0]?.error ?? notFound(request);
   }
 
-  #resolve(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<Replies<ResolveMatchResponse>> {
+  #resolve(
+    places: readonly Place[],
+    request: MatchRequest,
+    call: MatchCall,
+    isEnough: (found: ResolveMatchResponse) => boolean = () => true,
+  ): Promise<Replies<ResolveMatchResponse>> {
     const brief = { ...call, deadline: call.deadline.atMost(call.deadline.remainingMs / 3) };
-    return this.#ask(places, "resolveMatch", request, brief, ({ state }) => state === "Running", true);
+    return this.#ask(
+      places,
+      "resolveMatch",
+      request,
+      brief,
+      (found) => found.state === "Running" && isEnough(found),
+      true,
+    );
   }
 
   /** Makes each place confirm only the highest generation. One that has not named its servers may not know generations. */
   async #withGeneration(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<Place[]> {
-    const { values } = await this.#resolve(places, request, call);
+    // After a failover, the cluster with the leaked server often still counts as down.
+    const { values } = await this.#resolve(places, request, call, ({ generation }) => generation === 0);
     const running = values.flatMap(({ value }) => value.servers).filter(({ state }) => state === "Running");
     const isOneMatch = new Set(running.map(({ fleet }) => fleet)).size <= 1;
+    const found = resolution(running);
     // Without a fleet, the caller's generation may be that of another fleet's match.
-    const highest = isOneMatch ? Math.max(request.fleet ? request.generation : 0, resolution(running).generation) : 0;
+    const current = request.fleet && request.generation > found.generation ? request : found;
     return places.map((place) => {
-      const generation = values.some((each) => each.place === place) ? highest : 0;
-      return { ...place, serve: (method, sent, own) => place.serve(method, { ...sent, generation }, own) };
+      const isRanked = isOneMatch && values.some((each) => each.place === place);
+      const { generation, nonce } = isRanked ? current : { generation: 0, nonce: "" };
+      return { ...place, serve: (method, sent, own) => place.serve(method, { ...sent, generation, nonce }, own) };
     });
   }
 

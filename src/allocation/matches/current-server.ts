@@ -169,7 +169,8 @@ class MatchAllocation {
     const { request, call, next, servers } = this.#context;
     const replaced = request.spec?.confirm ? [] : servers.all.filter(({ state }) => state === "Replaced");
     const keyed = { ...request, spec: { ...request.spec, idempotencyKey } };
-    return next(excluding(keyed, replaced), { ...call, followsMatch: true, home: current?.place });
+    const nonce = call.caller.hint?.nonce;
+    return next(excluding(keyed, replaced), { ...call, followsMatch: true, nonce, home: current?.place });
   }
 
   /** Resolves with false if the API servers have already been asked. */

@@ -35,7 +35,7 @@ import {
   positionOf,
   type RunningMatch,
 } from "#rules/match/decide-match.ts";
-import { isReplacedBy, type Mark, markOf } from "#rules/match/marks.ts";
+import { type Mark, mayHavePlayers } from "#rules/match/marks.ts";
 import { beganWithLoad, isInMatch, isLoaded, isSameMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -126,11 +126,8 @@ export class LocalMatches implements Handlers {
 
   async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
     const found = await this.#update(request, this.#confirmations, call, ({ server }, isCurrent) => {
-      const { needsConfirmation } = readMatch(server);
-      if (isCurrent) return needsConfirmation ? transition(server, { type: "Confirm" }) : undefined;
-      const isUnused =
-        needsConfirmation || isReplacedBy(markOf(server, request.matchId).generation, request.generation);
-      return isUnused ? marked(server, request.matchId, { replaced: true }) : undefined;
+      if (!isCurrent && !mayHavePlayers(server, request)) return marked(server, request.matchId, { replaced: true });
+      return readMatch(server).needsConfirmation ? transition(server, { type: "Confirm" }) : undefined;
     });
     const { state, endReason, gameServerName } = this.#best(request, found);
     if (state === "Ended") throw refusal("Gone", "SERVER_ENDED", `${describeMatch(request)} has ended: ${endReason}`);

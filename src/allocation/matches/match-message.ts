@@ -1,6 +1,7 @@
 /** Builds the `Match` messages of responses. */
 import { create } from "@bufbuild/protobuf";
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { order } from "#api/meta/object-order.ts";
 import {
   type Match,
@@ -19,6 +20,7 @@ import {
   type Names,
   type RunningMatch,
 } from "#rules/match/decide-match.ts";
+import { nonceOf } from "#rules/match/marks.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { mapValues } from "../protocol/fields.ts";
 
@@ -89,10 +91,10 @@ export const bestOf = (matches: readonly Match[]): Match | undefined => matches.
 
 /** A visit to a world has an ID too, but the world decides its server. */
 export function serversMessage({ running, ended }: Found, matchId: string, now: number): MatchServer[] {
-  const message = ({ names, startedAt, endedAt = now, reason }: EndedMatch, isRunning: boolean): MatchServer => {
+  const message = ({ names, startedAt, endedAt = now, reason }: EndedMatch, server?: GameServer): MatchServer => {
     const { replaced, ...mark } = markIn(names, matchId);
-    const state = isRunning
-      ? { state: replaced ? "Replaced" : "Running" }
+    const state = server
+      ? { state: replaced ? "Replaced" : "Running", nonce: nonceOf(server) }
       : // Ending a replaced server does not end the match.
         { state: "Ended", endReason: replaced ? "Replaced" : reason, endedMsAgo: Math.round(now - endedAt) };
     return create(MatchServerSchema, { ...fieldsOf(names), ...mark, ...state, startedAt: timeOf(startedAt) });
@@ -102,14 +104,14 @@ export function serversMessage({ running, ended }: Found, matchId: string, now: 
     .values()
     .flatMap((same) => same.slice(0, 1));
   return [...running.map((match) => endOf(match, undefined)), ...distinct].flatMap((match, at) =>
-    match.names.world ? [] : message(match, at < running.length),
+    match.names.world ? [] : message(match, running[at]?.server),
   );
 }
 
 export function resolution(servers: MatchServer[]): ResolveMatchResponse {
-  const generations = servers.flatMap(({ state, generation }) => (state === "Running" ? generation : []));
-  const state = generations.length > 0 ? "Running" : "Ended";
-  return create(ResolveMatchResponseSchema, { state, generation: Math.max(0, ...generations), servers });
+  const ranked = servers.map((each) => (each.state === "Running" ? each : { ...each, state: "Ended", generation: 0 }));
+  const { state = "Ended", generation, gameServerName, startedAt, nonce } = ranked.sort(byPrecedence)[0] ?? {};
+  return create(ResolveMatchResponseSchema, { state, generation, gameServerName, startedAt, nonce, servers });
 }
 
 /** Takes matches until the page is full. `hasMore` is true if one was left. */

@@ -154,6 +154,7 @@ export class ProcessorClient implements Runnable {
         viaApiServer: caller.viaApiServer,
         callId: caller.hint?.id,
         retryMs: caller.hint?.retryMs,
+        nonce: caller.hint?.nonce,
         loadId: caller.loadId,
         requestId,
         request: { ...pending.request, waitSeconds: waitSecondsOf(pending.call) },

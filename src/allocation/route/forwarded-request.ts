@@ -10,6 +10,7 @@ import type {
 } from "#api/allocation/gameserverallocation.ts";
 import { MAX_WAIT_SECONDS } from "#api/allocation/limits.ts";
 import type { AllocationRequest } from "#proto/gen/allocation/allocation_pb.ts";
+import type { Call } from "../call.ts";
 import { toRequest } from "../protocol/request.ts";
 
 /** No server has this label, so a cluster that does not understand a confirmation or a world finds none. */
@@ -18,11 +19,15 @@ const CONFIRMATION_LABEL = "stadion.dev/forwarded-confirmation";
 /** In the policy selector of a setting that is not enabled, which every version ignores. Its value is the request's age in milliseconds. */
 const FORWARDED_LABEL = "stadion.dev/forwarded";
 
-/** Beside it, for a call with `followsMatch`. */
+/** Beside it, for a call with `followsMatch`. Its value is the call's nonce, or empty. */
 const FOLLOWS_MATCH_LABEL = "stadion.dev/follows-match";
 
-export const followsMatch = ({ multiClusterSetting }: GameServerAllocationSpec): boolean =>
-  multiClusterSetting?.policySelector?.matchLabels?.[FOLLOWS_MATCH_LABEL] !== undefined;
+type Following = Pick<Call, "followsMatch" | "nonce">;
+
+export function followingOf({ multiClusterSetting }: GameServerAllocationSpec): Following {
+  const value = multiClusterSetting?.policySelector?.matchLabels?.[FOLLOWS_MATCH_LABEL];
+  return value === undefined ? {} : { followsMatch: true, nonce: value.slice(0, 32) };
+}
 
 /** Such a request follows no pin, because two clusters can each pin one key to the other. Earlier releases mark only confirmations. */
 export const isForwarded = (spec: GameServerAllocationSpec): boolean =>
@@ -43,14 +48,14 @@ export function forwardedRequest(
   namespace: string,
   ageMs = 0,
   pinId?: string,
-  isFollowing = false,
+  { followsMatch, nonce = "" }: Following = {},
 ): AllocationRequest {
   const { spec = {} } = allocation;
   const policySelector = {
     matchLabels: {
       [FORWARDED_LABEL]: String(Math.round(ageMs)),
       ...(pinId && { [SOURCE_PIN]: pinId }),
-      ...(isFollowing && { [FOLLOWS_MATCH_LABEL]: "true" }),
+      ...(followsMatch && { [FOLLOWS_MATCH_LABEL]: nonce }),
     },
   };
   const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>

@@ -16,7 +16,7 @@ import { type Allocate, allocated, type Outcome, refused, type Step } from "../o
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
 import { type Choice, decideClusters } from "./decide-clusters.ts";
-import { followsMatch, forwardedAgeMs, isForwarded } from "./forwarded-request.ts";
+import { followingOf, forwardedAgeMs, isForwarded } from "./forwarded-request.ts";
 import { leadsHere, MultiClusterRequest } from "./multi-cluster-request.ts";
 import { policyScope } from "./policy-scope.ts";
 import { routeConfirmation } from "./route-confirmation.ts";
@@ -104,7 +104,7 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
     const call = {
       ...received,
       firstArrived: received.firstArrived - forwardedAgeMs(spec),
-      ...(followsMatch(spec) && { followsMatch: true }),
+      ...followingOf(spec),
     };
     if (call.home) return goHome(request, call, local);
     if (spec.confirm) return confirm(request, call, local);

@@ -53,13 +53,13 @@ export class RemoteCall {
   }
 
   async send(routes: readonly Route[], namespace: string): Promise<Outcome> {
-    const { firstArrived, pinId, followsMatch } = this.#visit;
+    const { firstArrived, pinId } = this.#visit;
     const request = forwardedRequest(
       this.#allocation,
       namespace,
       this.#clock.monotonic() - firstArrived,
       pinId,
-      followsMatch,
+      this.#visit,
     );
     let outcome = await this.#retry(
       routes,

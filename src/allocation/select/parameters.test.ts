@@ -143,10 +143,12 @@ test.for<[string, GameServerAllocationSpec]>([
   ["beside a condition on capacity", { selectors: [{ ...room, lists: { players: { minAvailable: 1n } } }] }],
   ["that the game has set", { selectors: [{ ...room, matchLabels: { "agones.dev/sdk-room": "r1" } }, fleet] }],
 ])("a room code %s needs the match's password, but not its map", async ([, spec]) => {
-  const { status, ...server } = launching("a", MAP, { name: "PASSWORD" });
-  const { ask } = await open({ ...server, status: { ...status, lists: { players: { capacity: 9n, values: [] } } } });
-  const labels = { room: "r1", "agones.dev/sdk-room": "r1" };
-  await ask({ metadata: { labels }, parameters: { MAP: "dunes", PASSWORD: "secret" } });
-  expect(await ask(spec)).toBe("UnAllocated");
-  expect(await ask({ ...spec, parameters: { PASSWORD: "secret" } })).toBe("a dunes secret");
+  for (const password of [{ name: "PASSWORD" }, { name: "PASSWORD", default: "unguessable" }]) {
+    const { status, ...server } = launching("a", MAP, password);
+    const { ask } = await open({ ...server, status: { ...status, lists: { players: { capacity: 9n, values: [] } } } });
+    const labels = { room: "r1", "agones.dev/sdk-room": "r1" };
+    await ask({ metadata: { labels }, parameters: { MAP: "dunes", PASSWORD: "secret" } });
+    expect(await ask(spec)).toBe("UnAllocated");
+    expect(await ask({ ...spec, parameters: { PASSWORD: "secret" } })).toBe("a dunes secret");
+  }
 });

@@ -44,7 +44,9 @@ export function callHintOf(header: string | string[] | undefined): CallHint | un
   if (!/^[\w-]{1,64}$/.test(id)) return undefined;
   const next = (["url", "wait"] as const).find((each) => parameters.includes(`next=${each}`));
   const retryMs = Number(parameters.find((each) => /^retry=\d{1,9}$/.test(each))?.split("=")[1]);
-  return { id, next, followsOverload: parameters.includes("after=overload"), ...(retryMs > 0 && { retryMs }) };
+  const nonce = parameters.find((each) => /^nonce=[\da-f]{1,32}$/.test(each))?.split("=")[1];
+  const followsOverload = parameters.includes("after=overload");
+  return { id, next, followsOverload, ...(retryMs > 0 && { retryMs }), ...(nonce && { nonce }) };
 }
 
 export type CountMistakes = (mistakes: readonly Mistake[]) => void;

@@ -49,7 +49,11 @@ export class Committer {
       if (!attempts.has(ticket)) continue;
       const server = steps.at(-1)?.gameServer ?? base;
       if (!isWanted(ticket) || isOutdated || !matchesTicket(ticket, server)) retry.push(ticket);
-      else steps.push({ ticket, ...applyAllocation(server, ticket.spec, clock.now(), gates, maxListItems) });
+      else
+        steps.push({
+          ticket,
+          ...applyAllocation(server, ticket.spec, clock.now(), gates, maxListItems, ticket.call.nonce),
+        });
     }
     if (entry.server !== base) this.#countFailure(entry);
     if (steps.length === 0) return retry;

@@ -34,8 +34,9 @@ export function applyAllocation(
   now: number,
   gates: FeatureGates,
   maxListItems?: number,
+  nonce?: string,
 ): { readonly gameServer: GameServer; readonly errors: ActionErrors } {
-  const taken = transition(gameServer, { type: "Allocate", request: spec, now });
+  const taken = transition(gameServer, { type: "Allocate", request: spec, now, nonce });
   if (!gates.CountsAndLists) return { gameServer: taken, errors: { counters: [], lists: [] } };
   const counted = run(taken, counterActions(spec));
   const listed = run(counted.gameServer, listActions(spec, maxListItems));

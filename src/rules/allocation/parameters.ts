@@ -60,25 +60,28 @@ export function parametersMatcher(
     if (!server.spec.launch) return !isGiven;
     const running = new Map(Object.entries(parametersOf(server)));
     const defaults = Object.entries(defaultParameters(server.spec)).filter(
-      ([, value]) => implied === "All" || (implied === "Empty" && value === ""),
+      ([name, value]) => implied === "All" || (implied === "Secrets" && mayBeSecret(name, value)),
     );
     const wanted = { ...Object.fromEntries(defaults), ...spec.parameters };
     return Object.entries(wanted).every(([name, value]) => running.get(name) === value);
   };
 }
 
+const mayBeSecret = (name: string, defaultValue: string): boolean =>
+  defaultValue === "" || /pass|pw|secret|token|key|code|private/i.test(name);
+
 /**
  * Which parameters must have their defaults in a running match, if the request leaves them out. A request that may or may not name
- * its match is held only to those that are empty by default, such as a password.
+ * its match is held only to those that may be secrets.
  */
 export function impliedDefaults(
   spec: GameServerAllocationSpec,
   selector: GameServerSelector,
   peers?: Peers,
-): "All" | "Empty" | "None" {
+): "All" | "Secrets" | "None" {
   const isForWorld = spec.exclusiveKey || !avoidsWorlds(selector);
   if (selector.gameServerState !== "Allocated" || isForWorld || surelyNamesMatch(selector, spec)) return "None";
-  return ({ Yes: "None", Unclear: "Empty", No: "All" } as const)[
+  return ({ Yes: "None", Unclear: "Secrets", No: "All" } as const)[
     peers ? namesMatchByLabel(selector, spec, peers) : "No"
   ];
 }

@@ -19,6 +19,7 @@ import {
   LOADED_ANNOTATION,
   MATCH_START_ANNOTATION,
   MATCH_UID_ANNOTATION,
+  NONCE_ANNOTATION,
   PARAMETERS_ANNOTATION,
   SDK_ALLOCATION_ANNOTATION,
   WORLD_ANNOTATION,
@@ -33,7 +34,7 @@ type Request = GameServerAllocationSpec;
 const isAllocated = ({ status }: GameServer): boolean => status?.state === "Allocated";
 const timestamp = (ms: number): string => new Date(ms).toISOString();
 
-export function allocate(server: GameServer, request: Request, now: number): GameServer {
+export function allocate(server: GameServer, request: Request, now: number, nonce?: string): GameServer {
   const isJoin = isAllocated(server);
   const base = withoutLastAllocation(hasInheritedId(server) ? withoutMatchIds(server) : server);
   const match = readMatch(base);
@@ -49,7 +50,11 @@ export function allocate(server: GameServer, request: Request, now: number): Gam
     annotations: {
       ...given.annotations,
       ...replacedRecord(base, given),
-      ...(!isJoin && { ...claim(request, now), ...parameters(server, request) }),
+      ...(!isJoin && {
+        ...claim(request, now),
+        ...parameters(server, request),
+        [NONCE_ANNOTATION]: nonce || undefined,
+      }),
       // No match has begun on an abandoned server.
       ...times(base, stamp, readMatch(server).isAbandoned),
       [MATCH_UID_ANNOTATION]: uid,

@@ -38,6 +38,8 @@ export const WORLD_ANNOTATION = WORLD_LABEL;
 export const HOSTED_ANNOTATION = "stadion.dev/hosted-matches";
 /** `MATCH_UID,LABEL:GENERATION:KEY[:replaced],…`: for each match ID that has had another server, whether this one counts. */
 export const MARKS_ANNOTATION = "stadion.dev/match-marks";
+/** Identifies the client's call that took the server. */
+export const NONCE_ANNOTATION = "stadion.dev/call-nonce";
 /** `TIME/LAST_ALLOCATED`: when the match began. It is set by a join, which moves `agones.dev/last-allocated`. */
 export const MATCH_START_ANNOTATION = "stadion.dev/match-start";
 /** `TIME/LAST_ALLOCATED`. It is set when a server becomes Ready after a match, or with `maxReadySeconds`. */
@@ -134,6 +136,7 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [PARAMETERS_ANNOTATION]: { lasts: "match", setBy: "transition" },
   [HOSTED_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [MARKS_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
+  [NONCE_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [ATTEMPTS_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [SDK_ALLOCATION_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [POSTPONED_STATE_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },

@@ -1,7 +1,7 @@
 /** What allocators have decided about a server for each of its match IDs. docs/adr/0027-a-match-id-has-one-current-server.md has the rules. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { annotate } from "./edit.ts";
-import { MARKS_ANNOTATION } from "./keys.ts";
+import { MARKS_ANNOTATION, NONCE_ANNOTATION } from "./keys.ts";
 import { matchLabelOf } from "./names.ts";
 import { readMatch } from "./read.ts";
 
@@ -32,6 +32,21 @@ export function matchMarks(server: GameServer): ReadonlyMap<string, Mark> | unde
 /** Takes an ID or its label value. */
 export const markOf = (server: GameServer, matchId: string | undefined): Mark =>
   (matchId && matchMarks(server)?.get(matchLabelOf(matchId))) || UNMARKED;
+
+export const nonceOf = ({ metadata }: GameServer): string => metadata.annotations?.[NONCE_ANNOTATION] ?? "";
+
+/**
+ * Whether a server that is not current may still have players. A call that fails over gives out only its last server, but says
+ * nothing about one that an earlier call took.
+ */
+export function mayHavePlayers(
+  server: GameServer,
+  current: { readonly matchId: string; readonly generation: number; readonly nonce: string },
+): boolean {
+  const { generation, replaced } = markOf(server, current.matchId);
+  if (replaced || isReplacedBy(generation, current.generation)) return false;
+  return !readMatch(server).needsConfirmation || !current.nonce || nonceOf(server) !== current.nonce;
+}
 
 /** A generation never falls, and a replacement is never undone. */
 export function withMark(server: GameServer, matchId: string, change: Partial<Mark>): GameServer {

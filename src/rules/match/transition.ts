@@ -47,7 +47,7 @@ export type MatchEvent = Readonly<
   /** The server has become Ready, and the time is needed later. */
   | { type: "MarkReady"; now: number }
   /** A request starts a match, or joins the running one. Its counters and lists are left to the caller. */
-  | { type: "Allocate"; request: GameServerAllocationSpec; now: number }
+  | { type: "Allocate"; request: GameServerAllocationSpec; now: number; nonce?: string | undefined }
   /** The game calls `Allocate()`. With `restartsClock`, even a running match counts from now. */
   | { type: "AllocateByGame"; now: number; restartsClock?: boolean }
   /** Says whether the caller left without its response. */
@@ -101,7 +101,7 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
         [READY_SINCE_ANNOTATION]: `${new Date(event.now).toISOString()}/${annotations?.[LAST_ALLOCATED_ANNOTATION] ?? ""}`,
       });
     case "Allocate":
-      return allocate(server, event.request, event.now);
+      return allocate(server, event.request, event.now, event.nonce);
     case "AllocateByGame":
       return allocateByGame(server, event.now, event.restartsClock ?? false);
     case "SetAbandoned":

@@ -35,9 +35,11 @@ async function failOver(open: Open) {
   const [near, far] = [await eu.endpoint(), await us.endpoint()];
   const url = [near.url, far.url];
   near.always = "lost";
+  near.lookupFaults.push("lost", "lost");
   const { name } = await (await open({ url })).allocate(CLAIMED);
   expect([name, await eu.allocated()]).toEqual(["us-1", ["eu-1"]]);
   near.always = undefined;
+  near.lookupFaults.length = 0;
   return { eu, us, far, client: await open({ url }) };
 }
 
@@ -191,9 +193,11 @@ export const CURRENT_SERVER: Scenarios = {
   },
 
   async "a replacement leaves a cluster that refuses calls"(open) {
-    const { near, client } = await runNear(open);
+    const { eu, near, client } = await runNear(open);
+    await eu.add("eu-2");
+    await client.allocate({ ...CLAIMED, replaces: "eu-1", waitSeconds: 5 });
     near.always = BUSY;
-    expect((await client.allocate({ ...CLAIMED, replaces: "eu-1" })).name).toBe("us-1");
+    expect((await client.allocate({ ...CLAIMED, replaces: "eu-2" })).name).toBe("us-1");
   },
 
   async "the process that made a match waits out a brief outage of its cluster"(open) {
@@ -203,12 +207,69 @@ export const CURRENT_SERVER: Scenarios = {
   },
 
   async "a repeat that cannot find its match does not cost the players their server"(open) {
-    const { eu, near, url, client } = await runNear(open);
-    const other = await warm(open, url);
-    for (const faults of [near.faults, near.lookupFaults]) faults.push(NO_UPSTREAM, NO_UPSTREAM);
-    await other.allocate(CLAIMED);
-    await client.confirm(match);
-    expect(await isConfirmed(eu, "eu-1")).toBe(true);
+    for (const fault of [NO_UPSTREAM, "dropped"] as const) {
+      const { eu, near, url, client } = await runNear(open);
+      const other = await warm(open, url);
+      for (const faults of [near.faults, near.lookupFaults]) faults.push(fault, fault);
+      await other.allocate(CLAIMED);
+      await client.confirm(match);
+      expect(await isConfirmed(eu, "eu-1")).toBe(true);
+    }
+  },
+
+  async "through policies too, a confirmation gives up a server only if the call that failed over took it"(open) {
+    const isKept = async (isRepeat: boolean) => {
+      const { us, url } = await regions((cluster) => ({
+        matches: (...call) =>
+          cluster.losesResponses
+            ? Promise.reject(refusal("ServiceUnavailable", "UNAVAILABLE", "busy"))
+            : cluster.api.matches(...call),
+      }));
+      const [client, request] = [await open({ url }), { ...CLAIMED, latencies: latencies(80, 10) }];
+      if (isRepeat) await client.allocate(request);
+      us.losesResponses = true;
+      expect((await client.allocate(request)).name).toBe("eu-1");
+      us.losesResponses = false;
+      await client.confirm(match);
+      return isConfirmed(us, "us-1");
+    };
+    expect(await Promise.all([true, false].map(isKept))).toEqual([true, false]);
+  },
+
+  async "neither one failed read nor a full match sends players to a leaked server"(open) {
+    const { far, client } = await failOver(open);
+    for (const fault of [BUSY, NO_UPSTREAM]) {
+      far.faults.push(fault);
+      expect((await client.getMatch(match)).name).toBe("us-1");
+    }
+    const seat = (...players: string[]) => client.allocate({ ...REJOIN, seats: { players } });
+    await seat("a", "b", "c");
+    await expect(seat("d", "e")).rejects.toMatchObject({ kind: "NoServer" });
+  },
+
+  async "one lost lookup does not hide a cluster's matches from later calls"(open) {
+    const { near, url } = await runNear(open);
+    const client = await warm(open, url.toReversed());
+    near.lookupFaults.push("unanswered");
+    await expect(client.allocate({ ...match, fleet: "other" })).rejects.toBeDefined();
+    expect((await client.allocate(CLAIMED)).name).toBe("eu-1");
+  },
+
+  async "repeats and reads agree on one of two servers that nothing has ranked"(open) {
+    const { url } = await runNear(open);
+    await (await open({ url: url.slice(1) })).allocate(CLAIMED);
+    const client = await warm(open, url);
+    expect((await client.allocate(CLAIMED)).name).toBe((await client.getMatch(match)).name);
+  },
+
+  async "processes with different URL orders replace a crashed server with the same one"(open) {
+    const { eu, url, client } = await runNear(open);
+    const other = await warm(open, url.toReversed());
+    await eu.add("eu-2");
+    await crash(eu, "eu-1");
+    await expect.poll(() => client.getMatch(match), POLL).toMatchObject({ state: "Ended" });
+    const servers = await Promise.all([other, client].map((each) => each.allocate({ ...CLAIMED, replaces: "eu-1" })));
+    expect(servers.map(({ name }) => name)).toEqual(["eu-2", "eu-2"]);
   },
 
   async "a repeat finds its match behind the second URL, to which the first has a policy"(open) {

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import math
+import secrets
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -89,6 +90,8 @@ class Call:
         # Gave this process the server that the call should return.
         self._last = self._earlier[0] if self._earlier and not trail.is_unknown else None
         self._home = Home(self._cancel)
+        # Tells a server that this call has leaked from one that an earlier call gave to players.
+        self._nonce = secrets.token_hex(6)
         self._round = 0
         self._has_next_cluster = self._was_overloaded = False
         self.key = CallKey(plan, trail.key)
@@ -102,6 +105,7 @@ class Call:
     async def run(self) -> tuple[Body, Endpoint]:
         if not self._same_cluster:
             await self._home.find(self._open, self._last, self._plan, self._timeout)
+            self._open = [each for each in self._open if each not in self._home.superseded]
             self._open.sort(key=lambda each: each is not self._home.endpoint)
         while self._open and (self._round == 0 or await self._pause()):
             if result := await self._try_endpoints():
@@ -127,8 +131,6 @@ class Call:
         plan = self._plan
         self._resolve(endpoint)
         if not plan.is_match or plan.confirms or not self._unknown or "current-server" not in endpoint.features:
-            return
-        if self._home.doubts.intersection(self._unknown):
             return
         mark = {
             "namespace": plan.body["namespace"],
@@ -294,7 +296,7 @@ class Call:
 
     def _header(self, wait: int) -> str:
         """Lets the allocator count the call once, and only when it has ended."""
-        call = digest(self._plan.identity)
+        call = digest(self._plan.identity) + (f";nonce={self._nonce}" if self._plan.is_match else "")
         if self._plan.is_match and self._unknown:
             call += f";retry={math.ceil((self._timeout - self._remaining) * 1000)}"
         if self._has_next_cluster:

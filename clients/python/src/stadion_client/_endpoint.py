@@ -34,7 +34,7 @@ class Endpoint:
         self._avoid = FIRST_AVOID
         self._failed_at = self._recheck_at = 0.0
         # A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.
-        self.lookups_resume_at = 0.0
+        self.lookups_silent_since = self.lookups_resume_at = 0.0
         self._is_rechecking = False
 
     @property

@@ -4,6 +4,8 @@ import json
 import math
 import time
 from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
 
 from ._endpoint import Endpoint
 from ._request import Plan
@@ -12,12 +14,16 @@ from .cancellation import Cancellation
 
 # Times are in seconds.
 LOOKUP = 0.5
-PAUSE = 10.0
+MAX_PAUSE = 10.0
 # A longer outage may have taken the game with it, so the players then get another.
 BRIEF_OUTAGE = 2.0
 NOT_RUNNING = -1
 # Each replacement adds this to a server's generation.
 REPLACEMENT = 2
+
+
+def _generation(body: dict[str, Any]) -> int:
+    return int(body.get("generation", 0)) if body.get("state") == "Running" else NOT_RUNNING
 
 
 class Home:
@@ -27,8 +33,8 @@ class Home:
         """Gets the first attempt."""
         self.stays_until = 0.0
         """Until then, a failure there does not send the call to another cluster."""
-        self.doubts: set[Endpoint] = set()
-        """A server in these clusters may have players, so a failover must not make it count as leaked."""
+        self.superseded: list[Endpoint] = []
+        """These clusters would offer a server that no longer counts."""
 
     async def find(self, endpoints: Sequence[Endpoint], last: Endpoint | None, plan: Plan, timeout: float) -> None:
         """`last` gave this process the match's server."""
@@ -39,43 +45,41 @@ class Home:
             return
         match = {"namespace": plan.body["namespace"], "fleet": labels.get("agones.dev/fleet"), "matchId": match_id}
         body = json.dumps({**match, "forwarded": {"cacheOnly": True}}).encode()
-        started, highest = time.monotonic(), NOT_RUNNING
+        started = time.monotonic()
+        found: dict[Endpoint, dict[str, Any]] = {}
         for endpoint in endpoints:
             if time.monotonic() - started > timeout / 3:
                 break
-            generation = await self._generation_at(endpoint, body)
-            if generation is not None and endpoint is last:
-                last = None
-            if generation is not None and generation > highest:
-                self.endpoint, highest = endpoint, generation
-        if last and highest < REPLACEMENT:
+            if (reply := await self._look_up(endpoint, body)) is not None:
+                found[endpoint] = reply
+        best = max(found, key=lambda each: (_generation(found[each]), found[each].get("startedAt", "")), default=None)
+        highest = _generation(found[best]) if best else NOT_RUNNING
+        if last and last not in found and highest < REPLACEMENT:
             self.endpoint, self.stays_until = last, started + min(BRIEF_OUTAGE, timeout / 3)
-            self.doubts.add(last)
-        # A lower generation is a server that the request replaces.
-        elif highest >= REPLACEMENT * len(plan.replaces):
-            self.stays_until = math.inf
+        elif best and found[best].get("gameServerName") in plan.replaces:
+            # Concurrent replacements agree only within a cluster.
+            self.endpoint = best
+        elif highest != NOT_RUNNING:
+            self.endpoint, self.stays_until = best, math.inf
+            self.superseded = [each for each in found if NOT_RUNNING < _generation(found[each]) < highest]
 
-    async def _generation_at(self, endpoint: Endpoint, body: bytes) -> int | None:
+    async def _look_up(self, endpoint: Endpoint, body: bytes) -> dict[str, Any] | None:
         """None if the cluster does not say."""
         if endpoint.has_keys and "current-server" not in endpoint.features:
-            return NOT_RUNNING
-        started, is_cut = time.monotonic(), False
-        is_paused = started < endpoint.lookups_resume_at or (endpoint.lookups_resume_at and endpoint.is_down)
+            return {}
+        started = time.monotonic()
+        if endpoint.lookups_silent_since and (started < endpoint.lookups_resume_at or endpoint.is_down):
+            return None
         # A missed match would get a second server, so a quick failure is tried once more.
-        for limit in () if is_paused else (LOOKUP, LOOKUP / 2):
-            try:
+        for limit in (LOOKUP, LOOKUP / 2):
+            with suppress(TransportError):
                 response = await endpoint.send(body, "/matches/resolve", limit, self._cancel)
-            except TransportError as failure:
-                is_cut = failure.was_connected and not failure.is_timeout
-            else:
                 if response.status < 500 and response.status != 429:
-                    endpoint.lookups_resume_at, found = 0, response.body or {}
-                    return int(found.get("generation", 0)) if found.get("state") == "Running" else NOT_RUNNING
-                is_cut = False
+                    endpoint.lookups_silent_since = 0
+                    return response.body or {}
             if time.monotonic() - started >= LOOKUP / 2:
-                endpoint.lookups_resume_at = started + PAUSE
+                # The pause grows with the silence, so that one lost request causes none.
+                since = endpoint.lookups_silent_since = endpoint.lookups_silent_since or started
+                endpoint.lookups_resume_at = started + min(MAX_PAUSE, 4 * (started - since))
                 break
-        # A cluster that takes requests and loses its responses is the one that leaks servers.
-        if not is_cut:
-            self.doubts.add(endpoint)
         return None

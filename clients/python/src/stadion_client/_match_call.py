@@ -43,8 +43,8 @@ class Question:
     """Only one cluster can have the match."""
     retries_unavailable: bool = True
     """False if the caller has other clusters to go on with."""
-    generation: int = 0
-    """For a confirmation: the highest in any cluster."""
+    current: Body | None = None
+    """For a confirmation: the server with the highest generation in any cluster."""
 
 
 def _rank(body: Body) -> int:
@@ -67,8 +67,11 @@ async def ask_clusters(question: Question, context: Context) -> tuple[Body, Endp
         with suppress(*PRECEDENCE, MatchNotFoundError):
             brief = replace(context, timeout=min(context.timeout / 3, FIRST_ATTEMPT))
             found, _ = await ask_clusters(replace(question, method="resolve", retries_unavailable=False), brief)
-            question = replace(question, generation=found.get("generation", 0))
+            question = replace(question, current=found)
     is_found = is_done = False
+    is_read = question.method not in ("confirm", "end")
+    # One failure must not let another cluster's leaked server pass for the current one.
+    may_miss_current = is_read and not question.is_exact and not context.same_cluster and len(pending) > 1
     while pending and not is_done:
         if number and not await context.budget.pause(number, map(errors.get, pending), deadline, context.cancel):
             break
@@ -83,13 +86,16 @@ async def ask_clusters(question: Question, context: Context) -> tuple[Body, Endp
             if not (number and endpoint is queue[-1]):
                 limit = min(limit / 2, math.ldexp(FIRST_ATTEMPT, min(number, 16)))
             outcome = await _ask(endpoint, question, limit, context.cancel)
+            is_brief = not endpoint.is_down and time.monotonic() - started < limit / 2
+            if may_miss_current and is_brief and isinstance(outcome, UnavailableError | OverloadedError):
+                outcome = await _ask(endpoint, question, limit / 2, context.cancel)
             if isinstance(outcome, dict):
                 context.budget.earn()
                 if context.same_cluster or (question.is_exact and _rank(outcome) > UNKNOWN):
                     return outcome, endpoint
                 answers.append((outcome, endpoint))
                 is_found |= _rank(outcome) == RUNNING
-                is_done = is_found and question.method not in ("confirm", "end")
+                is_done = is_found and is_read
                 errors.pop(endpoint, None)
                 pending.remove(endpoint)
                 continue
@@ -124,8 +130,8 @@ async def _ask(
     if "matches" not in endpoint.features:
         return refusal
     fields = dict(question.body)
-    if question.generation and "current-server" in endpoint.features:
-        fields["generation"] = question.generation
+    if question.current and question.current.get("generation") and "current-server" in endpoint.features:
+        fields.update(generation=question.current["generation"], nonce=question.current.get("nonce", ""))
     body, path = json.dumps(fields).encode(), f"/matches/{question.method}"
     kind: type[AllocatorError] = OutcomeUnknownError if question.method in ("confirm", "end") else UnavailableError
     for is_repeat in (False, True):

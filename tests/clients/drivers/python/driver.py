@@ -64,7 +64,7 @@ def describe(result: Any) -> Any:
     return {re.sub(r"_(.)", lambda found: found[1].upper(), name): value for name, value in fields.items()}
 
 
-def describe_error(error: BaseException, client: object) -> dict[str, str]:
+def describe_error(error: BaseException, client: object) -> dict[str, object]:
     kind, reason = type(error).__name__.removesuffix("Error"), getattr(error, "reason", "")
     text = traceback.format_exc() + repr([error, vars(error), client])
     parameters = getattr(error, "parameters", ())
