@@ -58,6 +58,7 @@ test("no match is lost, doubled or ended by mistake when a matchmaker is killed"
     expect(await send("POST", `/rejoin?match=${match}`)).toMatchObject({ status: 200, server });
     if (random() < 0.5) return void running.set(match, server);
     expect(await send("POST", `/end?match=${match}`)).toMatchObject({ status: 200 });
+    expect(await send("POST", `/replace?match=${match}&server=lost`)).toMatchObject({ status: 410 });
     ended.add(match);
   };
   for (let round = 0; round < ROUNDS; round++) {
