@@ -21,7 +21,7 @@ function decide(
     set: buildSet("set", replicas),
     servers,
     nodes,
-    availabilityOf: () => "Available",
+    availabilityOf: (node) => (node === "lost" ? "Unavailable" : "Available"),
     needsRoom: () => false,
     limits: { maxCreations: 64, maxDeletions: 64, maxPending: 5000 },
     now: 0,
@@ -56,6 +56,13 @@ describe("servers marked with stadion.dev/replace", () => {
       expect(decide(2, servers)).toEqual({ ...nothing, remove: ["a"] });
     },
   );
+
+  test("on a lost node are removed before their places are filled", () => {
+    const lost = (name: string, state: GameServerState) => ({ ...marked(name), status: { state, nodeName: "lost" } });
+    const servers = [lost("a", "Ready"), lost("b", "Scheduled"), lost("c", "Unhealthy")];
+    expect(decide(3, servers)).toEqual({ ...nothing, create: 1, remove: ["a", "b", "c"] });
+    expect(decide(3, [lost("a", "Shutdown"), lost("b", "Shutdown")])).toEqual({ ...nothing, create: 3 });
+  });
 
   test("stay while another server of the set is unscheduled", () => {
     expect(decide(2, [marked("a"), replacing("a", "Ready"), buildGameServer("b", "Starting")])).toEqual(nothing);
@@ -150,7 +157,8 @@ test("a retired server does not wait for a replacement after its match, because 
   const server = (state: GameServerState) => retired(buildGameServer("a", state));
   expect(decide(1, [server("Allocated")])).toEqual(nothing);
   expect(decide(1, [server("Reserved")])).toEqual(nothing);
-  expect(decide(1, [server("Ready")])).toEqual({ ...nothing, create: 1, remove: ["a"] });
+  expect(decide(1, [server("Ready")])).toEqual({ ...nothing, remove: ["a"] });
+  expect(decide(1, [server("Shutdown")])).toEqual({ ...nothing, create: 1 });
 });
 
 test("a set without a fleet has a surge of a quarter of its replicas, and at least one", () => {

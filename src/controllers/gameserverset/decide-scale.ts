@@ -1,7 +1,7 @@
 import { ERRORED_AT_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { isActive, isBeingDeleted, isDeletable, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { deletionOrder, type NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import {
@@ -101,8 +101,11 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   const { pairs, waiting, replaced } = replacements;
   const surplus = up.length - pairs.length - target;
   const mayGrow = !set.metadata.deletionTimestamp && surplus <= 0;
-  const missing = mayGrow ? Math.max(0, -surplus) : 0;
-  const toReplace = mayGrow ? waiting.slice(0, Math.max(0, Math.min(surge - pairs.length, replacementBudget))) : [];
+  // These keep their places until their removal is stored, because it can fail or lose to an allocation.
+  const leaving = [...first].filter((server) => !isTerminal(server)).length;
+  const missing = mayGrow ? Math.max(0, -surplus - leaving) : 0;
+  const spare = Math.min(surge - pairs.length - leaving, replacementBudget);
+  const toReplace = mayGrow ? waiting.slice(0, Math.max(0, spare)) : [];
   const allowed = Math.min(missing + toReplace.length, limits.maxCreations);
   const creations = Math.max(0, Math.min(allowed, limits.maxPending - pending, creationBudget));
   const create = Math.min(missing, creations);
