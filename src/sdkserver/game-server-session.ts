@@ -268,9 +268,9 @@ export class GameServerSession {
     return this.#hasPinged;
   }
 
-  /** Makes the next ping due in one period, even if the game has sent none. */
+  /** Makes the first ping due in one period. A game that has sent one may have lost its connection since. */
   expectPings(): void {
-    this.#health.ping();
+    if (!this.#hasPinged) this.#health.ping();
   }
 
   /** Returns whether the game is healthy. The first probe starts health checking. */

@@ -269,6 +269,23 @@ test.each([
   expect(server.stored.status?.state).toBe(state);
 });
 
+test("a later run that has lost its connection keeps its match when the time for its start ends", async () => {
+  const server = await inMatch();
+  expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");
+  await server.ready();
+  server.runs.session.ping();
+  server.allocate();
+  server.runs.session.awaitReconnect();
+  await server.pass(120_000);
+  expect(server.stored.status?.state).toBe("Allocated");
+});
+
+test("the log marks the match, the exit and the next start", async () => {
+  const server = await inMatch();
+  expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");
+  expect(server.boundaries).toEqual(["MatchSeen 1", "RunExited 1", "RunStarted 2"]);
+});
+
 test("a match that ends during an API outage does not fail its health check", async () => {
   const server = await inMatch();
   server.runs.probe();

@@ -2,8 +2,10 @@ import { expect, test } from "vitest";
 import { defaultGameServerSpec } from "#api/agones/defaults.ts";
 import type { Launch as LaunchSpec } from "#api/agones/gameserver/launch.ts";
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
-import { TEST_RUN_ANNOTATION } from "#rules/match/keys.ts";
+import { restartsSlowly } from "#rules/gameserver/reuse.ts";
+import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
 import { isLoaded, readMatch } from "#rules/match/read.ts";
+import { transition } from "#rules/match/transition.ts";
 import { ReusingServer } from "../testing/runs-fixture.ts";
 
 /** The first order that is neither `wait` nor `hold`, if one comes within a few holds. */
@@ -184,4 +186,41 @@ test("a test run that never pings makes the server Unhealthy, and one that has e
   await probeFor(ended, 120);
   expect(await orderFor(ended)).toBe("hold");
   expect(ended.stored.status?.state).toBe("Ready");
+});
+
+test("the log marks each launch for a match, and leaves a test run before it outside", async () => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "60" });
+  await orderFor(server);
+  await server.ready();
+  server.allocate();
+  expect(await orderFor(server, { run: 0 })).toBe("stop");
+  await server.report({ run: 0, exitCode: 0 });
+  expect(await orderFor(server)).toMatchObject({ run: 1 });
+  await server.ready();
+  await server.report({ run: 1, exitCode: 0 });
+  await orderFor(server);
+  server.allocate();
+  expect(await orderFor(server)).toMatchObject({ run: 2 });
+  expect(server.boundaries).toEqual(["MatchSeen 1", "RunStarted 1", "RunExited 1", "MatchSeen 2", "RunStarted 2"]);
+});
+
+test.each([0, 1, 2, 3, 4, 5, 6])("a second start passes its test despite a restart after step %i", async (crashAt) => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "60", [TEST_SERVER_ANNOTATION]: "true" });
+  const start = async () => expect(await orderFor(server)).toMatchObject({ run: 0 });
+  const steps = [
+    start,
+    () => server.ready(),
+    () => server.api.create(transition(server.stored, { type: "TestRestart", seconds: 10, now: server.clock.now() })),
+    async () => expect(await orderFor(server, { run: 0 })).toBe("stop"),
+    async () => expect(await server.report({ run: 0, exitCode: 137 })).toBe("hold"),
+    start,
+    () => server.ready(),
+  ];
+  for (const [index, step] of steps.entries()) {
+    await step();
+    if (index === crashAt) server.crash();
+  }
+  expect(await orderFor(server, { run: 0 })).toBe("hold");
+  expect([server.stored.status?.state, restartsSlowly(server.stored)]).toEqual(["RequestReady", false]);
+  expect(server.boundaries).toEqual(["RunExited 1"]);
 });

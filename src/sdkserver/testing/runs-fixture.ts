@@ -5,7 +5,9 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import { FakeEventRecorder } from "#kube/testing/fake-event-recorder.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
+import { isTestServer } from "#rules/gameserver/launch.ts";
 import { ALLOCATION_WRITES_ANNOTATION } from "#rules/match/keys.ts";
+import { BOUNDARY_MESSAGE, type Boundary } from "#rules/match/log-boundary.ts";
 import { transition } from "#rules/match/transition.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
@@ -22,6 +24,8 @@ export class ReusingServer {
   readonly clock = new FakeClock();
   readonly recorder = new FakeEventRecorder();
   readonly api: FakeGameServerApi;
+  /** The log's boundaries, as in `RunStarted 2`. */
+  readonly boundaries: string[] = [];
   runs: GameRuns;
   canSave = true;
   #saved: StoredChanges = { id: "2-life", serial: 0, changes: [] };
@@ -50,7 +54,8 @@ export class ReusingServer {
   /** Lets time pass, and completes a request for Ready. */
   async pass(ms = 1000): Promise<void> {
     await this.clock.advance(ms);
-    if (this.stored.status?.state === "RequestReady") this.api.write({ status: { state: "Ready" } });
+    if (this.stored.status?.state === "RequestReady" && !isTestServer(this.stored))
+      this.api.write({ status: { state: "Ready" } });
   }
 
   /** Advances the clock until the call has resolved. */
@@ -105,7 +110,13 @@ export class ReusingServer {
       writer: { patch } as SessionOptions["writer"],
       recorder,
       clock,
-      log: silentLogger,
+      log: {
+        ...silentLogger,
+        info: (fields, message) => {
+          const { boundary, run } = fields as Boundary;
+          if (message === BOUNDARY_MESSAGE) this.boundaries.push(`${boundary} ${run}`);
+        },
+      },
       intervalMs: 500,
       resumed,
       kept,
