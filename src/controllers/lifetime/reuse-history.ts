@@ -21,8 +21,10 @@ export class ReuseHistory {
   readonly #times: Record<Wait, number[]> = { start: [], load: [] };
   #credit = 0;
   #nextPauseMs = FIRST_PAUSE_MS;
-  /** After `until`, one server, the `trial`, is reused. */
-  #pause: { readonly cause: Wait; readonly until: number; trial?: string | undefined } | undefined;
+  /** `server` caused it. After `until`, one server, the `trial`, is reused. */
+  #pause:
+    | { readonly cause: Wait; readonly server: string; readonly until: number; trial?: string | undefined }
+    | undefined;
 
   /** What has failed, while reuse is paused. */
   get pausedBy(): Wait | undefined {
@@ -43,10 +45,11 @@ export class ReuseHistory {
     return times.length > 0 ? laterRunLimitMs(Math.max(...times)) : DEFAULT_LIMIT_MS;
   }
 
-  /** A game may restart quickly only sometimes, so only the trial ends a pause for slow starts. */
+  /** A game may fail only sometimes, so a pause ends only with the trial, or when the load that caused it finishes. */
   succeeded(server: string, wait: Wait): void {
     if (this.#pause) {
-      if (this.#pause.cause === wait && (wait === "load" || this.#pause.trial === server)) this.#pause = undefined;
+      const wasOnlySlow = wait === "load" && this.#pause.server === server;
+      if (this.#pause.cause === wait && (wasOnlySlow || this.#pause.trial === server)) this.#pause = undefined;
     } else if (wait === "start") {
       this.#credit = Math.min(MAX_CREDIT, this.#credit + 1);
       if (this.#credit === MAX_CREDIT) this.#nextPauseMs = FIRST_PAUSE_MS;
@@ -61,7 +64,7 @@ export class ReuseHistory {
       return false;
     }
     this.#credit = 0;
-    this.#pause = { cause, until: now + this.#nextPauseMs };
+    this.#pause = { cause, server, until: now + this.#nextPauseMs };
     this.#nextPauseMs = Math.min(MAX_PAUSE_MS, 2 * this.#nextPauseMs);
     return true;
   }
