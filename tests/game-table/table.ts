@@ -24,6 +24,8 @@ export interface Row {
   readonly containerSignal?: "SIGINT" | "SIGQUIT" | "SIGHUP";
   /** By default, it is so long that a stop which waits for it fails the test. */
   readonly graceSeconds?: number;
+  /** A restart takes so long that a fleet may prefer a new Pod. */
+  readonly restartsSlowly?: true;
   /** What the game does during its match. After `close`, it has no listener, and is stopped later. */
   readonly action?: "crash" | "finish" | "close";
   /** What the game and its script note. By default, the game gets SIGTERM once, and saves. */
@@ -149,6 +151,7 @@ export const TABLE: readonly Row[] = [
   {
     name: "a second game with a slow save",
     script: "PORT=0 ./game --save-ms=5000 &\nsleep 1\nexec ./game",
+    restartsSlowly: true,
     events: ["SIGTERM", "saved", "SIGTERM", "saved"],
   },
   { name: "a helper that the save needs", script: "./helper &\n./game", ...thenNotes("helper stopped") },
