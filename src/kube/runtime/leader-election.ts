@@ -108,17 +108,11 @@ class LeaderElector implements Runnable {
     }
   }
 
-  async #attemptUntil(deadline: number): Promise<Attempt> {
+  #attemptUntil(deadline: number): Promise<Attempt> {
     const { clock } = this.#options;
-    const answered = new AbortController();
-    const late = clock.sleep(Math.max(0, deadline - clock.monotonic()), answered.signal).then(
-      (): Attempt => "failed",
-      (): Attempt => "failed",
-    );
-    const attempt = this.#attempt();
-    const outcome = await Promise.race([attempt, late]);
-    answered.abort();
-    return outcome;
+    const late = Promise.withResolvers<Attempt>();
+    const cancel = clock.after(Math.max(0, deadline - clock.monotonic()), () => late.resolve("failed"));
+    return Promise.race([this.#attempt(), late.promise]).finally(cancel);
   }
 
   /** Takes or renews the lease if that is allowed. */
