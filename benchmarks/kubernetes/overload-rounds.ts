@@ -76,9 +76,12 @@ export class Rounds {
       return lobbies;
     });
     const served = times.filter((ms) => ms < RETRY_MS);
-    this.#report(`${phase}: ${times.length - served.length} of ${times.length} joins failed`);
     const p99 = times.sort((a, b) => a - b)[Math.floor(0.99 * times.length)] as number;
-    return [{ name: `${phase}-p99`, value: p99, unit: "ms", against: mean(served), target: 2 }];
+    const failed = times.length - served.length;
+    return [
+      { name: `${phase}-p99`, value: p99, unit: "ms", against: mean(served), target: 2 },
+      { name: `${phase}-failed`, value: failed, unit: "requests", against: times.length, target: 0 },
+    ];
   }
 
   async flood(phase: string): Promise<Figure[]> {

@@ -11,7 +11,7 @@
  * - `sustained`: 1, 2, 5 and 20 times the unloaded rate, which is that of 32 callers without a deadline, for up to 3 s each. Leaked
  *   servers against requests, and the time per served request against the best of the four.
  * - `loop`: 256 callers without a deadline join 40 Allocated servers, one request after another. The 99th percentile, against the mean.
- *   A service account may not send that many at once.
+ *   No request may fail. A service account may not send that many at once.
  * - `flood`: 300 keyed requests a second for an empty fleet, half of them with `loadSeconds`. The mean time of another fleet's
  *   allocations and confirmations, against that without the flood.
  *
