@@ -2,7 +2,7 @@
 import { LRUCache } from "lru-cache";
 import type { Clock } from "#runtime/clock.ts";
 import { Tally } from "./counts.ts";
-import type { Job, Line } from "./job.ts";
+import { type Job, type Line, RETRY_MS } from "./job.ts";
 
 const INITIAL_WINDOW = 4;
 /** While jobs need less than this share of their remaining time, the window doubles in each round of calls. Otherwise it grows by one. */
@@ -44,6 +44,8 @@ interface Fleet {
   lastMs?: number;
   /** The faster of its last two calls. */
   usualMs: number;
+  /** The same for two calls that did not overlap, so that one stall cannot slow both. */
+  steadyMs: number;
 }
 
 interface Candidate<T> {
@@ -68,7 +70,7 @@ export class Lane {
   readonly #clock: Clock;
   readonly #fleets = new LRUCache<string, Fleet>({
     max: MAX_ENTRIES,
-    memoMethod: () => ({ running: 0, startedAt: Number.NEGATIVE_INFINITY, usualMs: 0 }),
+    memoMethod: () => ({ running: 0, startedAt: Number.NEGATIVE_INFINITY, usualMs: 0, steadyMs: 0 }),
   });
   /** The last request that each namespace has lost, and the time that its caller had. */
   readonly #losses = new LRUCache<string, { readonly at: number; readonly patienceMs: number }>({ max: MAX_ENTRIES });
@@ -118,7 +120,7 @@ export class Lane {
       const rounds = length / this.#options.slots;
       if (!last || last.mayMove || rounds <= MIN_ROUNDS[last.call.caller.viaApiServer ? "aggregated" : "direct"])
         continue;
-      if ((rounds - 1) * this.#fleets.memo(name).usualMs * last.calls > last.startBy.remainingMs) return last;
+      if ((rounds - 1) * this.#fleets.memo(name).steadyMs * last.calls > last.startBy.remainingMs) return last;
     }
     return undefined;
   }
@@ -136,6 +138,7 @@ export class Lane {
     const clock = this.#clock;
     const [fleet, start, window] = [this.#fleets.memo(name), clock.monotonic(), this.#window];
     const running = { fleet, start };
+    const previousMs = fleet.lastMs ?? 0;
     if (!this.#fits(job, fleet)) {
       this.#probe = {
         at: start,
@@ -152,6 +155,7 @@ export class Lane {
       uncount();
       const ms = (clock.monotonic() - start) / job.calls;
       fleet.usualMs = Math.min(ms, fleet.lastMs ?? 0);
+      fleet.steadyMs = Math.min(ms, previousMs);
       fleet.lastMs = ms;
       this.#lastMs = ms;
       // It rises slowly, in case the API server has become slower for good.
@@ -172,7 +176,9 @@ export class Lane {
   /** Call when a job's caller has left, or the job is refused for lack of time. */
   lost({ namespace, call, hasWaited }: Job): void {
     const at = this.#clock.monotonic();
-    if (!hasWaited) this.#losses.set(namespace, { at, patienceMs: Math.max(MIN_PATIENCE_MS, at - call.arrived) });
+    // An early refusal does not show that its caller was about to leave.
+    const until = call.signal.aborted ? at : call.deadline.atMost(RETRY_MS).at;
+    if (!hasWaited) this.#losses.set(namespace, { at, patienceMs: until - call.arrived });
   }
 
   /** The share of its time that a finished job needed, with the margin. One whose caller has timed out needed all of it. */
@@ -220,7 +226,8 @@ export class Lane {
 
   /** How long the caller is expected to stay, from its arrival. */
   #budgetMs(job: Job): number {
-    return Math.min(job.call.deadline.at - job.call.arrived, this.#patienceMs(job));
+    const { deadline, arrived } = job.call;
+    return Number.isFinite(deadline.at) ? deadline.at - arrived : this.#patienceMs(job);
   }
 
   /** Many callers do not send their deadline. They are taken to be like the last one that was lost, until they have far outstayed it. */
@@ -228,7 +235,7 @@ export class Lane {
     const now = this.#clock.monotonic();
     const loss = hasWaited ? undefined : this.#losses.get(namespace);
     const applies = loss && now - loss.at < LOSS_MS && now - call.arrived < 2 * loss.patienceMs;
-    return applies ? loss.patienceMs : Number.POSITIVE_INFINITY;
+    return applies ? Math.max(MIN_PATIENCE_MS, loss.patienceMs) : Number.POSITIVE_INFINITY;
   }
 
   #recheckLater(): void {

@@ -132,6 +132,25 @@ describe("when the API server slows down", () => {
     expect(await world.until(call(100, true))).toMatchObject({ outcome: "Allocated" });
   });
 
+  test.each([true, false])("one stall refuses no queued request (deadline known: %s)", async (isDeadlineKnown) => {
+    const { world, call, latency } = await slowApi(50, 10, { maxWrites: 2 });
+    await world.until(call(1000, true));
+    latency.ms = 2000;
+    world.clock.after(100, () => Object.assign(latency, { ms: 10 }));
+    const results = await world.until(Promise.all(names(49).map(() => call(10_000, isDeadlineKnown))));
+    expect(count(results, "Allocated")).toBe(49);
+  });
+
+  test.each([true, false])("cancellations hardly delay other callers (deadline known: %s)", async (isDeadlineKnown) => {
+    const { world, call } = await slowApi(30, 600);
+    const later = (ms: number, timeoutMs: number, isKnown: boolean) =>
+      world.clock.sleep(ms).then(() => call(timeoutMs, isKnown));
+    for (const ms of [1000, 2000, 3000]) void later(ms, 100, false);
+    const results = await world.until(Promise.all(names(25).map((_, n) => later(200 * n, 10_000, isDeadlineKnown))));
+    expect(count(results, "Allocated")).toBe(25);
+    expect(Math.max(...results.map(({ ms }) => ms))).toBeLessThanOrEqual(isDeadlineKnown ? 600 : 900);
+  });
+
   test("a few quick cancellations do not cause other requests to be refused", async () => {
     const { world, call } = await slowApi(40, 200, { maxWrites: 8 });
     await world.until(Promise.all(names(8).map(() => call(5, false))));
