@@ -17,6 +17,8 @@ export interface ClusterOptions {
 }
 
 const WAIT = { within: 110_000, every: 400 };
+/** A fleet's limit for a restart follows its first start, so this keeps a busy machine from exceeding it. */
+const SLOW_FIRST_START = ["/bin/sh", "-c", '[ -s events ] || sleep 15; exec "$@"', "sh"];
 
 /** Runs `stadion` in the test's process, and returns its output. */
 export async function stadionOn({ flags }: Pick<ClusterOptions, "flags">, command: string): Promise<string> {
@@ -48,7 +50,7 @@ function serverSpec({ imageOf, env }: ClusterOptions, game: Game): JsonObject {
   const container = {
     name: "game",
     image: imageOf(game),
-    command,
+    command: game.restartsSlowly ? [...SLOW_FIRST_START, ...command] : command,
     workingDir: folder,
     env: Object.entries(env).map(([name, value]) => ({ name, value })),
     volumeMounts: [{ name: "files", mountPath: folder }],

@@ -54,5 +54,5 @@ for (const row of process.env.ALL_GAMES ? rows : rows.slice(0, 1))
     const [plain, reused] = await Promise.all([play(row, { reuse: undefined }), play(row, {})]);
     expect(plain).toBe(MATCHES);
     // The other games may take too long to stop.
-    if (!row.graceSeconds && !row.action && !row.restartsSlowly) expect(reused).toBeLessThan(MATCHES);
+    if (!row.graceSeconds && !row.action) expect(reused).toBeLessThan(MATCHES);
   });

@@ -24,7 +24,7 @@ export interface Row {
   readonly containerSignal?: "SIGINT" | "SIGQUIT" | "SIGHUP";
   /** By default, it is so long that a stop which waits for it fails the test. */
   readonly graceSeconds?: number;
-  /** A restart takes so long that a fleet may prefer a new Pod. */
+  /** A restart takes most of the ten seconds that a fleet allows a quickly starting game. */
   readonly restartsSlowly?: true;
   /** What the game does during its match. After `close`, it has no listener, and is stopped later. */
   readonly action?: "crash" | "finish" | "close";
@@ -66,7 +66,7 @@ const AS_NOBODY = "setpriv --reuid=65534 --regid=65534 --clear-groups";
 export const TABLE: readonly Row[] = [
   { name: "a script with exec", script: "exec ./game" },
   { name: "a script without exec", script: "./inner", shell: "bash" },
-  { name: "a slow save", script: "./game --save-ms=7000", graceSeconds: 12 },
+  { name: "a slow save", script: "./game --save-ms=7000", graceSeconds: 12, restartsSlowly: true },
   { name: "a restart loop", script: "while :; do ./game; done" },
   { name: "a script that ignores the signal", script: "trap '' TERM\n./game\n./note backup", ...thenNotes("backup") },
   {
