@@ -306,7 +306,9 @@ func (c *call) post(ctx context.Context, e *endpoint, hasKeys, excludes bool, wa
 // header lets the allocator count the call once, and only when it has ended.
 func (c *call) header(wait time.Duration) string {
 	header := digest(c.identity)
-	if c.isMatch {
+	if c.isMatch && c.confirms != "" {
+		header += ";server=" + c.confirms
+	} else if c.isMatch {
 		header += fmt.Sprintf(";nonce=%x", c.nonce)
 	}
 	if c.isMatch && len(c.unknown) > 0 {

@@ -67,7 +67,11 @@ func (c *call) startAtHome(ctx context.Context, request Request, last *endpoint)
 	case slices.Contains(c.replaces, best.GameServerName): // Concurrent replacements agree only within a cluster.
 		c.home.endpoint = source
 	case highest != notRunning:
-		c.home = home{source, c.deadline}
+		c.home.endpoint = source
+		// A replacement does not wait for a server that may only have leaked.
+		if len(c.replaces) == 0 || highest >= replacement {
+			c.home.staysUntil = c.deadline
+		}
 		// These clusters would offer a server that no longer counts.
 		c.open = slices.DeleteFunc(slices.Clone(c.open), func(e *endpoint) bool {
 			generation, isKnown := generations[e]
@@ -91,7 +95,7 @@ func (b *responseBody) runningGeneration() int {
 // lookUp returns nil if the cluster does not say.
 func lookUp(ctx context.Context, e *endpoint, match []byte) *responseBody {
 	if e.hasKeys() && !e.has("current-server") {
-		return &responseBody{}
+		return nil
 	}
 	started := time.Now()
 	if pause := e.lookupPause.Load(); pause != nil && (started.Before(pause.until) || e.isDown()) {

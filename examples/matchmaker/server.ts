@@ -75,7 +75,7 @@ async function browse(): Promise<Reply> {
 }
 
 async function replace(matchId: string, servers: string[]): Promise<Reply> {
-  // The server may have been lost with its whole region.
+  // The server may have been lost with its whole region. The ID cannot be checked then, and the players still need a game.
   const found = await stadion
     .getMatch({ fleet: FLEET, matchId }, { timeoutMs: 2000 })
     .catch((error: unknown) => (error instanceof UnavailableError ? undefined : Promise.reject(error)));

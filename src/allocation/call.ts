@@ -26,6 +26,8 @@ export interface CallHint {
   readonly retryMs?: number;
   /** Unlike `id`, it differs between a call and a later repeat. */
   readonly nonce?: string;
+  /** For a confirmation: the server that the caller has. */
+  readonly server?: string;
 }
 
 export interface Caller {

@@ -231,7 +231,8 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     /// <summary>Lets the allocator count the call once, and only when it has ended.</summary>
     private string CallHeader(int waitSeconds)
     {
-        var id = Plan.Digest(plan.Identity) + (plan.IsMatch ? $";nonce={nonce:x}" : "");
+        var id = Plan.Digest(plan.Identity);
+        if (plan.IsMatch) id += plan.Confirms is null ? $";nonce={nonce:x}" : $";server={plan.Confirms}";
         if (plan.IsMatch && unknown.Count > 0) id += $";retry={(long)(context.TimeoutMs - RemainingMs) + 1}";
         if (hasNextCluster) return $"{id};next=url";
         var waitsLater = Clock.NowMs + waitSeconds * 1000 < Math.Min(waitEnd, deadline - AfterWaitMs - plan.LoadMs - 1000);

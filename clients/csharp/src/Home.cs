@@ -43,7 +43,9 @@ internal sealed class Home(Plan plan, CallContext context)
         }
         else if (highest != NotRunning)
         {
-            (Endpoint, StaysUntil) = (endpoints[Array.IndexOf(found, best)], double.PositiveInfinity);
+            Endpoint = endpoints[Array.IndexOf(found, best)];
+            // A replacement does not wait for a server that may only have leaked.
+            if (plan.Replaces.Count == 0 || highest >= Replacement) StaysUntil = double.PositiveInfinity;
             Superseded.AddRange(endpoints.Where((_, at) => GenerationOf(found[at]) > NotRunning && GenerationOf(found[at]) < highest));
         }
     }
@@ -53,7 +55,7 @@ internal sealed class Home(Plan plan, CallContext context)
     /// <summary>Null if the cluster does not say.</summary>
     private async Task<Body?> LookUpAsync(Endpoint endpoint)
     {
-        if (endpoint.HasKeys && !endpoint.Has("current-server")) return new();
+        if (endpoint.HasKeys && !endpoint.Has("current-server")) return null;
         var started = Clock.NowMs;
         if (endpoint.LookupPause is { } pause && (started < pause.Until || endpoint.IsDown)) return null;
         foreach (var limitMs in new[] { LookupMs, LookupMs / 2 })

@@ -305,7 +305,9 @@ export class Call {
   /** Lets the allocator count the call once, and only when it has ended. */
   #callHeader(waitSeconds: number): string {
     const retry = this.#unknown.size > 0 ? `;retry=${Math.ceil(this.#context.timeoutMs - this.#remainingMs)}` : "";
-    const id = digest(this.#plan.identity) + (this.#plan.isMatch ? `;nonce=${this.#nonce}${retry}` : "");
+    const { identity, isMatch, confirms } = this.#plan;
+    const subject = confirms ? `;server=${confirms}` : `;nonce=${this.#nonce}`;
+    const id = digest(identity) + (isMatch ? subject + retry : "");
     if (this.#hasNextCluster) return `${id};next=url`;
     const lastWait = Math.min(this.#waitEnd, this.#deadline - this.#afterWaitMs - 1000);
     const waitsLater = performance.now() + waitSeconds * 1000 < lastWait;

@@ -49,7 +49,8 @@ export class Home {
       this.endpoint = endpoints[found.indexOf(best)];
     } else if (highest !== NOT_RUNNING) {
       this.endpoint = endpoints[found.indexOf(best)];
-      this.staysUntil = Number.POSITIVE_INFINITY;
+      // A replacement does not wait for a server that may only have leaked.
+      if (replaces.length === 0 || highest >= REPLACEMENT) this.staysUntil = Number.POSITIVE_INFINITY;
       this.superseded = endpoints.filter((_, at) => ![NOT_RUNNING, highest].includes(generationOf(found[at])));
     }
   }
@@ -57,7 +58,7 @@ export class Home {
 
 /** Undefined if the cluster does not say. */
 async function lookUp(endpoint: Endpoint, body: string, signal: AbortSignal | undefined): Promise<Body | undefined> {
-  if (endpoint.hasKeys && !endpoint.hasGenerations) return {};
+  if (endpoint.hasKeys && !endpoint.hasGenerations) return undefined;
   const started = performance.now();
   if (endpoint.lookupPause && (started < endpoint.lookupPause.until || endpoint.isDown)) return undefined;
   // A missed match would get a second server, so a quick failure is tried once more.

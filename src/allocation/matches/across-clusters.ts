@@ -183,7 +183,7 @@ export class AcrossClusters implements Handlers {
     );
   }
 
-  /** Makes each place confirm only the highest generation. One that has not named its servers may not know generations. */
+  /** Tells each place which server is current. One that has not named its servers may not know generations. */
   async #withGeneration(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<Place[]> {
     // After a failover, the cluster with the leaked server often still counts as down.
     const { values } = await this.#resolve(places, request, call, ({ generation }) => generation === 0);

@@ -4,7 +4,7 @@ import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allo
 import { MAX_EXCLUDED_SERVERS } from "#api/allocation/limits.ts";
 import { searchOf } from "#rules/allocation/named-match.ts";
 import { MATCH_UID_ANNOTATION } from "#rules/match/keys.ts";
-import { isReplacedBy } from "#rules/match/marks.ts";
+import { isDelivered, isReplacedBy } from "#rules/match/marks.ts";
 import { MATCH_LABEL, matchIdIn } from "#rules/match/names.ts";
 import type { Call } from "../call.ts";
 import { failureOf } from "../failure.ts";
@@ -109,7 +109,7 @@ class MatchAllocation {
   }
 
   async #isFinal(outcome: Outcome, key: string, current: Located | undefined): Promise<boolean> {
-    const { chain, servers, lost } = this.#context;
+    const { request, call, chain, servers, lost } = this.#context;
     if (outcome.type !== "allocated") {
       // The key belongs to an earlier request or another region, whose server the caches may not show yet.
       const isTaken = outcome.failure.code === "AlreadyExists" || outcome.failure.info.reason === "BAD_POLICY";
@@ -126,7 +126,12 @@ class MatchAllocation {
       return false;
     }
     const known = current?.matchUid === metadata?.annotations?.[MATCH_UID_ANNOTATION] ? current : undefined;
-    if (mark.key !== (known?.key ?? "") || mark.generation > (known?.generation ?? 0)) await servers.mark(status, mark);
+    // The call that took the server may still fail over, and would then let it time out.
+    const isRepeat =
+      Boolean(request.spec?.claimTimeoutSeconds && known?.nonce && known.nonce !== call.caller.hint?.nonce) &&
+      !isDelivered(known?.generation ?? 0);
+    if (isRepeat || mark.key !== (known?.key ?? "") || mark.generation > (known?.generation ?? 0))
+      await servers.mark(status, { ...mark, replayed: isRepeat });
     return true;
   }
 
@@ -139,12 +144,21 @@ class MatchAllocation {
     return outcome;
   }
 
-  /** The caller has only the key that it sent, which this step may have changed. */
+  /** A caller that does not name its server has only the key that it sent, which this step may have changed. */
+  get #serverToConfirm(): Located | undefined {
+    const { call, chain, servers } = this.#context;
+    const name = call.caller.hint?.server;
+    const own = servers.all.filter((each) =>
+      name ? each.gameServerName === name : chain.keyOf(each) === this.#givenKey,
+    );
+    // Its cluster has not responded to the lookup, but the key may still lead there.
+    if (name && own.length === 0) return undefined;
+    return own.find((each) => each.state === "Running" && !servers.isUnused(each)) ?? this.#current;
+  }
+
   async #confirm(): Promise<Outcome> {
-    const { chain, servers } = this.#context;
-    let server =
-      servers.running.find((each) => chain.keyOf(each) === this.#givenKey && !servers.superseded.includes(each)) ??
-      this.#current;
+    const { chain } = this.#context;
+    let server = this.#serverToConfirm;
     let key = server ? chain.keyOf(server) : this.#givenKey;
     let ended: Outcome | undefined;
     for (const tried = new Set<string>(); ; ) {

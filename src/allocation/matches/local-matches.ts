@@ -35,7 +35,7 @@ import {
   positionOf,
   type RunningMatch,
 } from "#rules/match/decide-match.ts";
-import { type Mark, mayHavePlayers } from "#rules/match/marks.ts";
+import { type MarkChange, markOf, mayHavePlayers, nonceOf } from "#rules/match/marks.ts";
 import { beganWithLoad, isInMatch, isLoaded, isSameMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -125,8 +125,10 @@ export class LocalMatches implements Handlers {
   }
 
   async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
-    const found = await this.#update(request, this.#confirmations, call, ({ server }, isCurrent) => {
-      if (!isCurrent && !mayHavePlayers(server, request)) return marked(server, request.matchId, { replaced: true });
+    const found = await this.#update(request, this.#confirmations, call, ({ server }, isCurrent, local) => {
+      const current = local ? { ...markOf(local, request.matchId), nonce: nonceOf(local) } : request;
+      if (!isCurrent && !mayHavePlayers(server, request.matchId, current))
+        return marked(server, request.matchId, { replaced: true });
       return readMatch(server).needsConfirmation ? transition(server, { type: "Confirm" }) : undefined;
     });
     const { state, endReason, gameServerName } = this.#best(request, found);
@@ -261,7 +263,7 @@ export class LocalMatches implements Handlers {
     request: MatchRequest,
     { reads, writes }: Lane,
     call: MatchCall,
-    change: (match: RunningMatch, isCurrent: boolean) => GameServer | undefined,
+    change: (match: RunningMatch, isCurrent: boolean, current: GameServer | undefined) => GameServer | undefined,
   ): Promise<Found> {
     const requester = { namespace: request.namespace, fleets: `${request.namespace}/${request.fleet}`, spec: {}, call };
     for (let conflicts = 0; ; conflicts++) {
@@ -272,7 +274,9 @@ export class LocalMatches implements Handlers {
         found.running.map(({ names }) => names),
       );
       const current = currentOf(found, request).running;
-      const updates = found.running.flatMap((match) => change(match, current.includes(match)) ?? []);
+      const updates = found.running.flatMap(
+        (match) => change(match, current.includes(match), current[0]?.server) ?? [],
+      );
       try {
         for (const server of updates) {
           const stored = await this.#admission.run(writes, requester, () => this.#client.update(GAMESERVERS, server));
@@ -295,7 +299,7 @@ export class LocalMatches implements Handlers {
 }
 
 /** Undefined if the server already has the mark. */
-function marked(server: GameServer, matchId: string, mark: Partial<Mark>): GameServer | undefined {
+function marked(server: GameServer, matchId: string, mark: MarkChange): GameServer | undefined {
   const next = transition(server, { type: "Mark", matchId, mark });
   return next === server ? undefined : next;
 }

@@ -4,7 +4,7 @@ import type { GameServerAllocation, GameServerAllocationStatus } from "#api/allo
 import { MatchRequestSchema, type MatchServer } from "#proto/gen/stadion/matches/v1/matches_pb.ts";
 import { fleetsNamedBy } from "#rules/allocation/selectors.ts";
 import { MATCH_UID_ANNOTATION } from "#rules/match/keys.ts";
-import type { Mark } from "#rules/match/marks.ts";
+import { isUnusedBeside, type MarkChange } from "#rules/match/marks.ts";
 import type { Call } from "../call.ts";
 import { isLocal, type Place } from "./clusters.ts";
 import { byPrecedence } from "./match-message.ts";
@@ -44,6 +44,11 @@ export class MatchServers {
     return others.filter(({ fleet, generation }) => fleet === best?.fleet && generation < best.generation);
   }
 
+  isUnused(server: Located): boolean {
+    const [best] = this.running;
+    return best !== undefined && this.superseded.includes(server) && isUnusedBeside(server, best);
+  }
+
   async find(namespace: string, cacheOnly: boolean): Promise<void> {
     const fleet = this.#fleets?.length === 1 ? this.#fleets[0] : "";
     const replies = this.places
@@ -70,7 +75,7 @@ export class MatchServers {
   }
 
   /** Marks the server of an allocation's result. */
-  async mark({ gameServerName, source, metadata }: GameServerAllocationStatus, mark: Partial<Mark>): Promise<void> {
+  async mark({ gameServerName, source, metadata }: GameServerAllocationStatus, mark: MarkChange): Promise<void> {
     const fields = { gameServerName, matchUid: metadata?.annotations?.[MATCH_UID_ANNOTATION], ...mark };
     const places = this.places.filter(({ sources }) => sources.includes(source));
     await Promise.all(places.map((place) => this.#send(place, "markMatch", fields, MARK_MS)));

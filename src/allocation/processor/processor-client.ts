@@ -155,6 +155,7 @@ export class ProcessorClient implements Runnable {
         callId: caller.hint?.id,
         retryMs: caller.hint?.retryMs,
         nonce: caller.hint?.nonce,
+        server: caller.hint?.server,
         loadId: caller.loadId,
         requestId,
         request: { ...pending.request, waitSeconds: waitSecondsOf(pending.call) },

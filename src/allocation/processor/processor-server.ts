@@ -164,7 +164,19 @@ class ClientStream {
 
   /** Resolves with `undefined` for a request that is left to the next leader. */
   async #allocate(
-    { requestId, request, dryRun, timeoutMs, namespaces, viaApiServer, callId, retryMs, nonce, loadId }: RequestWrapper,
+    {
+      requestId,
+      request,
+      dryRun,
+      timeoutMs,
+      namespaces,
+      viaApiServer,
+      callId,
+      retryMs,
+      nonce,
+      server,
+      loadId,
+    }: RequestWrapper,
     signal: AbortSignal,
   ): Promise<ResponseWrapper | undefined> {
     const { allocate, gates, clock } = this.#options;
@@ -172,7 +184,7 @@ class ClientStream {
       if (!request) throw badRequest("request is required");
       const allocation = fromRequest(request, gates);
       const timing = arrivingNow(clock, timeoutMs || undefined);
-      const hint = callId ? { id: callId, retryMs, nonce, next: undefined, followsOverload: false } : undefined;
+      const hint = callId ? { id: callId, retryMs, nonce, server, next: undefined, followsOverload: false } : undefined;
       const caller = { namespaces: namespaces.length > 0 ? namespaces : undefined, viaApiServer, hint, loadId };
       const call = newCall(allocation, { timing, signal, waitsEnd: this.#waitsEnd, dryRun, caller }, clock);
       const outcome = await allocate(allocation, call);

@@ -43,10 +43,18 @@ export function callHintOf(header: string | string[] | undefined): CallHint | un
   const [id = "", ...parameters] = String(header ?? "").split(/; */);
   if (!/^[\w-]{1,64}$/.test(id)) return undefined;
   const next = (["url", "wait"] as const).find((each) => parameters.includes(`next=${each}`));
-  const retryMs = Number(parameters.find((each) => /^retry=\d{1,9}$/.test(each))?.split("=")[1]);
-  const nonce = parameters.find((each) => /^nonce=[\da-f]{1,32}$/.test(each))?.split("=")[1];
+  const read = (pattern: RegExp): string | undefined => parameters.find((each) => pattern.test(each))?.split("=")[1];
+  const retryMs = Number(read(/^retry=\d{1,9}$/));
+  const [nonce, server] = [read(/^nonce=[\da-f]{1,32}$/), read(/^server=[\w.-]{1,253}$/)];
   const followsOverload = parameters.includes("after=overload");
-  return { id, next, followsOverload, ...(retryMs > 0 && { retryMs }), ...(nonce && { nonce }) };
+  return {
+    id,
+    next,
+    followsOverload,
+    ...(retryMs > 0 && { retryMs }),
+    ...(nonce && { nonce }),
+    ...(server && { server }),
+  };
 }
 
 export type CountMistakes = (mistakes: readonly Mistake[]) => void;

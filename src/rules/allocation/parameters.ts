@@ -68,7 +68,7 @@ export function parametersMatcher(
 }
 
 const mayBeSecret = (name: string, defaultValue: string): boolean =>
-  defaultValue === "" || /pass|pw|secret|token|key|code|private/i.test(name);
+  defaultValue === "" || /passw|passcode|passphrase|secret|token|(^|_)(pass|pin|pwd?)($|_)/i.test(name);
 
 /**
  * Which parameters must have their defaults in a running match, if the request leaves them out. A request that may or may not name

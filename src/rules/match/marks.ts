@@ -12,10 +12,16 @@ export interface Mark {
   readonly replaced: boolean;
 }
 
+/** `replayed`: a second call has got the server, so it loses its nonce. */
+export type MarkChange = Partial<Mark & { readonly replayed: boolean }>;
+
 export const UNMARKED: Mark = { generation: 0, key: "", replaced: false };
 
 /** True if the higher generation is a replacement. A failover alone does not show that the lower one has no players. */
 export const isReplacedBy = (lower: number, higher: number): boolean => Math.floor(lower / 2) < Math.floor(higher / 2);
+
+/** True if a call has reported that it returned the server after a failover. */
+export const isDelivered = (generation: number): boolean => generation % 2 === 1;
 
 /** By the label value of each ID. */
 export function matchMarks(server: GameServer): ReadonlyMap<string, Mark> | undefined {
@@ -35,21 +41,24 @@ export const markOf = (server: GameServer, matchId: string | undefined): Mark =>
 
 export const nonceOf = ({ metadata }: GameServer): string => metadata.annotations?.[NONCE_ANNOTATION] ?? "";
 
-/**
- * Whether a server that is not current may still have players. A call that fails over gives out only its last server, but says
- * nothing about one that an earlier call took.
- */
-export function mayHavePlayers(
-  server: GameServer,
-  current: { readonly matchId: string; readonly generation: number; readonly nonce: string },
-): boolean {
-  const { generation, replaced } = markOf(server, current.matchId);
-  if (replaced || isReplacedBy(generation, current.generation)) return false;
-  return !readMatch(server).needsConfirmation || !current.nonce || nonceOf(server) !== current.nonce;
+interface Origin {
+  readonly generation: number;
+  readonly nonce: string;
+}
+
+/** A call that fails over gives out only its last server, but says nothing about one that another call took. */
+export const isUnusedBeside = (other: Origin, current: Origin): boolean =>
+  isReplacedBy(other.generation, current.generation) || (other.nonce !== "" && other.nonce === current.nonce);
+
+/** For a server that is not current. One that is confirmed has not leaked. */
+export function mayHavePlayers(server: GameServer, matchId: string, current: Origin): boolean {
+  const { generation, replaced } = markOf(server, matchId);
+  const nonce = readMatch(server).needsConfirmation ? nonceOf(server) : "";
+  return !replaced && !isUnusedBeside({ generation, nonce }, current);
 }
 
 /** A generation never falls, and a replacement is never undone. */
-export function withMark(server: GameServer, matchId: string, change: Partial<Mark>): GameServer {
+export function withMark(server: GameServer, matchId: string, change: MarkChange): GameServer {
   const { uid, idLabels } = readMatch(server);
   if (!uid) return server;
   const before = markOf(server, matchId);
@@ -61,5 +70,8 @@ export function withMark(server: GameServer, matchId: string, change: Partial<Ma
   const entries = [...marks]
     .filter(([label]) => idLabels.includes(label))
     .map(([label, { generation, key, replaced }]) => `${label}:${generation}:${key}${replaced ? ":replaced" : ""}`);
-  return annotate(server, { [MARKS_ANNOTATION]: [uid, ...entries].join() });
+  return annotate(server, {
+    [MARKS_ANNOTATION]: [uid, ...entries].join(),
+    ...(change.replayed && { [NONCE_ANNOTATION]: undefined }),
+  });
 }

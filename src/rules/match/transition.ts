@@ -34,7 +34,7 @@ import {
   TEST_SERVER_ANNOTATION,
   WORLD_ANNOTATION,
 } from "./keys.ts";
-import { type Mark, withMark } from "./marks.ts";
+import { type MarkChange, withMark } from "./marks.ts";
 import { beganWithLoad, isBetweenMatches, isLoaded } from "./read.ts";
 import { initialRecord, reset } from "./reset.ts";
 import { type SeatHold, seatRecords } from "./seats.ts";
@@ -54,7 +54,7 @@ export type MatchEvent = Readonly<
   | { type: "SetAbandoned"; abandoned: boolean }
   | { type: "Confirm" }
   /** An allocator ranks the server among those of a match ID. */
-  | { type: "Mark"; matchId: string; mark: Partial<Mark> }
+  | { type: "Mark"; matchId: string; mark: MarkChange }
   /** A caller that does not wait for the load gets the address. */
   | { type: "CancelLoadLimit" }
   /** The SDK server writes entries for its game. */

@@ -40,7 +40,7 @@ async function failOver(open: Open) {
   expect([name, await eu.allocated()]).toEqual(["us-1", ["eu-1"]]);
   near.always = undefined;
   near.lookupFaults.length = 0;
-  return { eu, us, far, client: await open({ url }) };
+  return { eu, us, near, far, client: await open({ url }) };
 }
 
 /** A client whose connections are open, since a slow lookup counts as failed. */
@@ -218,7 +218,7 @@ export const CURRENT_SERVER: Scenarios = {
   },
 
   async "through policies too, a confirmation gives up a server only if the call that failed over took it"(open) {
-    const isKept = async (isRepeat: boolean) => {
+    const isKept = async (confirms: "leak" | "id" | "result") => {
       const { us, url } = await regions((cluster) => ({
         matches: (...call) =>
           cluster.losesResponses
@@ -226,14 +226,37 @@ export const CURRENT_SERVER: Scenarios = {
             : cluster.api.matches(...call),
       }));
       const [client, request] = [await open({ url }), { ...CLAIMED, latencies: latencies(80, 10) }];
-      if (isRepeat) await client.allocate(request);
+      const first = confirms === "leak" ? undefined : await client.allocate(request);
       us.losesResponses = true;
       expect((await client.allocate(request)).name).toBe("eu-1");
       us.losesResponses = false;
-      await client.confirm(match);
+      await (confirms === "result" ? first?.confirm() : client.confirm(match));
       return isConfirmed(us, "us-1");
     };
-    expect(await Promise.all([true, false].map(isKept))).toEqual([true, false]);
+    expect(await Promise.all([isKept("leak"), isKept("id"), isKept("result")])).toEqual([false, true, true]);
+  },
+
+  async "a leaked server that another call has received is kept"(open) {
+    const { eu, near, client } = await failOver(open);
+    await (await open({ url: near.url })).allocate(CLAIMED);
+    await client.confirm(match);
+    expect(await isConfirmed(eu, "eu-1")).toBe(true);
+  },
+
+  async "a replacement does not wait for the cluster that leaked a server"(open) {
+    const { us, near, client } = await failOver(open);
+    await us.add("us-2");
+    await crash(us, "us-1");
+    near.always = BUSY;
+    expect((await client.allocate({ ...CLAIMED, replaces: "us-1" })).name).toBe("us-2");
+  },
+
+  async "after a failover to an earlier version, the process's repeat stays there"(open) {
+    const [eu, us] = [await Cluster.open("eu-1"), await Cluster.open("us-1")];
+    const [near, far] = [await eu.endpoint(), await us.endpoint({ is030: true })];
+    const client = await open({ url: [near.url, far.url] });
+    near.faults.push("lost", "lost");
+    for (const _ of [1, 2]) expect((await client.allocate(CLAIMED)).name).toBe("us-1");
   },
 
   async "neither one failed read nor a full match sends players to a leaked server"(open) {

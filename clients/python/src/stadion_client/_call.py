@@ -296,7 +296,9 @@ class Call:
 
     def _header(self, wait: int) -> str:
         """Lets the allocator count the call once, and only when it has ended."""
-        call = digest(self._plan.identity) + (f";nonce={self._nonce}" if self._plan.is_match else "")
+        call = digest(self._plan.identity)
+        if self._plan.is_match:
+            call += f";server={self._plan.confirms}" if self._plan.confirms else f";nonce={self._nonce}"
         if self._plan.is_match and self._unknown:
             call += f";retry={math.ceil((self._timeout - self._remaining) * 1000)}"
         if self._has_next_cluster:

@@ -60,13 +60,16 @@ class Home:
             # Concurrent replacements agree only within a cluster.
             self.endpoint = best
         elif highest != NOT_RUNNING:
-            self.endpoint, self.stays_until = best, math.inf
+            self.endpoint = best
+            # A replacement does not wait for a server that may only have leaked.
+            if not plan.replaces or highest >= REPLACEMENT:
+                self.stays_until = math.inf
             self.superseded = [each for each in found if NOT_RUNNING < _generation(found[each]) < highest]
 
     async def _look_up(self, endpoint: Endpoint, body: bytes) -> dict[str, Any] | None:
         """None if the cluster does not say."""
         if endpoint.has_keys and "current-server" not in endpoint.features:
-            return {}
+            return None
         started = time.monotonic()
         if endpoint.lookups_silent_since and (started < endpoint.lookups_resume_at or endpoint.is_down):
             return None
