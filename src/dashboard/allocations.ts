@@ -14,6 +14,7 @@ import { byName } from "#api/meta/object-order.ts";
 import { badRequest, invalidObject, statusError } from "#api/meta/status.ts";
 import { pathOf } from "#kube/resource.ts";
 import { decodeYaml } from "#net/http/body-text.ts";
+import { withPlainMessage } from "#operations/allocation-failure.ts";
 import type { Allocation, DryRun } from "./allocation-protocol.ts";
 import type { Backend } from "./options.ts";
 import { explainSelection } from "./selection.ts";
@@ -60,12 +61,14 @@ export async function dryRun({ caches, curl }: Pick<Backend, "caches" | "curl">,
 
 export async function allocate({ transport }: Backend, body: JsonObject): Promise<Allocation> {
   const request = parseRequest(body);
-  const response = await transport.exchange({
-    method: "POST",
-    path: pathOf(GAMESERVERALLOCATIONS, refOf(request).namespace),
-    body: request as unknown as JsonObject,
-    timeoutMs: RESPONSE_TIMEOUT_MS,
-  });
+  const response = await transport
+    .exchange({
+      method: "POST",
+      path: pathOf(GAMESERVERALLOCATIONS, refOf(request).namespace),
+      body: request as unknown as JsonObject,
+      timeoutMs: RESPONSE_TIMEOUT_MS,
+    })
+    .catch((error: unknown) => Promise.reject(withPlainMessage(error)));
   const { status } = GAMESERVERALLOCATIONS.decode(response as JsonObject);
   // The address may have another match by now.
   if (status?.ended)
@@ -114,6 +117,6 @@ function parseRequest(body: JsonObject): GameServerAllocation {
     spec,
   });
   const errors = validateAllocation(defaultAllocation(request, GATES), GATES);
-  if (errors.length > 0) throw invalidObject(group, kind, "request", errors);
+  if (errors.length > 0) throw withPlainMessage(invalidObject(group, kind, "", errors));
   return request;
 }

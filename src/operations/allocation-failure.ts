@@ -7,6 +7,15 @@ import type { AllocationFailure } from "./errors.ts";
 export const errorInfoIn = (error: unknown): ErrorInfo | undefined =>
   error instanceof StatusError ? fromCauses(error.status) : undefined;
 
+/** Rewords a refused request for people. The API's message begins with the object's kind and name, and a request has no name. */
+export function withPlainMessage(error: unknown): unknown {
+  if (!(error instanceof StatusError) || error.code !== "Invalid") return error;
+  const message = error.message
+    .replace(/^GameServerAllocation\S* "" is invalid: (?:\[(.*)\]$)?/s, "$1")
+    .replace(/spec\.parameters\[(\w+)\]: Invalid value: (?=must)/g, "launch parameter $1 ");
+  return new StatusError({ ...error.status, message });
+}
+
 export const failureOf = (info: ErrorInfo | undefined): AllocationFailure => ({
   reason: info?.reason,
   pinnedCluster: info?.reason === "OUTCOME_UNKNOWN" ? info.metadata?.cluster : undefined,

@@ -13,7 +13,7 @@ import { GAMESERVERALLOCATIONS } from "#api/allocation/resources.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "#api/meta/json.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { pathOf } from "#kube/resource.ts";
-import { errorInfoIn } from "#operations/allocation-failure.ts";
+import { errorInfoIn, withPlainMessage } from "#operations/allocation-failure.ts";
 import { clusterLinesOf, isEmptyElsewhere } from "#operations/clusters.ts";
 import { StadionError } from "#operations/errors.ts";
 import { readManifests } from "#operations/manifests.ts";
@@ -229,7 +229,7 @@ async function allocate(session: Session, fleet: string | undefined, options: Al
       for (const line of clusterLinesOf(error)) session.terminal.err(line);
       if (isEmptyElsewhere(error)) return "UnAllocated";
       if (info) for (const line of await causeLines()) session.terminal.err(line);
-      throw error;
+      throw withPlainMessage(error);
     },
   );
   if (options.dryRun) session.terminal.err("Dry run: nothing was allocated.");

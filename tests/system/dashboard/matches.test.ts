@@ -41,6 +41,10 @@ test.skipIf(!hasChromium)("a match is allocated, inspected, ended and found agai
   const main = page.getByRole("main");
   await page.goto(`${dashboard.url}#/allocate`);
   await page.getByLabel("Match ID").fill(ID);
+  await page.getByLabel("PASSWORD").fill("two words");
+  const [refusal] = await Promise.all([page.waitForResponse(/api\/allocate$/), button(page, "Allocate").click()]);
+  expect(refusal.status()).toBe(422);
+  await shows(main, /(?<!invalid: )launch parameter PASSWORD must match/);
   await page.getByLabel("PASSWORD").fill("secret-1");
   await page.getByLabel("Seconds to load").fill("30");
   await button(page, "Allocate").click();
