@@ -11,11 +11,14 @@ spec:
       ports:
         - name: default
           containerPort: 8303
+      launch:
+        when: Created # On Kubernetes, this sets PORT.
       template:
         spec:
           containers:
             - name: teeworlds
               image: teeworlds
+              command: [node, /wrap.mjs] # On the local cluster, the image's mapping replaces this.
               args:
                 - --ready-on-log=server name is
                 - --
