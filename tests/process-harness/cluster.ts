@@ -112,8 +112,8 @@ export class Cluster {
     return run(process.execPath, [STADION, "--data-dir", this.dataDir, ...words(command)], options);
   }
 
-  startStadion(command: string | readonly string[]): Program {
-    return new Program(process.execPath, [STADION, "--data-dir", this.dataDir, ...words(command)]);
+  startStadion(command: string | readonly string[], options?: Pick<RunOptions, "env">): Program {
+    return new Program(process.execPath, [STADION, "--data-dir", this.dataDir, ...words(command)], options);
   }
 
   get access(): Kubeconfig {

@@ -15,7 +15,7 @@ import { messageOf } from "#runtime/describe-error.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { type ParameterValues, programName } from "../game-options.ts";
 import type { Session } from "../session.ts";
-import { developmentLaunch, readyPorts, reportForGame } from "./fleet-launch.ts";
+import { developmentLaunch, readyPorts, reportForGame, startingValues } from "./fleet-launch.ts";
 import { runGame } from "./game-process.ts";
 import { nodeAddress, numberedPorts } from "./placement.ts";
 import { allFree, connectionLeft, portsLeft } from "./port-watch.ts";
@@ -41,6 +41,7 @@ interface Setting {
   readonly command?: readonly string[];
   /** Added to the user's environment. */
   readonly variables: Readonly<Record<string, string>>;
+  readonly parameters: ParameterValues;
   readonly manifest: GameServer;
   /** For a game without an SDK. */
   readonly readyOn: readonly GameServerPort[];
@@ -74,8 +75,9 @@ export async function dev(
     sdk,
     ...(resolved && { command: resolved }),
     readyOn: readyPorts(fleet, await loadImages(client), ports, command),
+    parameters: startingValues(launch, options.parameter),
     variables: {
-      ...Object.fromEntries((launch?.parameters ?? []).map((each) => [each.name, each.default ?? ""])),
+      ...options.parameter,
       ...portVariables(ports, fleet),
       AGONES_SDK_GRPC_PORT: String(sdkPorts.grpc),
       AGONES_SDK_HTTP_PORT: String(sdkPorts.http),
@@ -91,11 +93,17 @@ export async function dev(
       pid: process.pid,
     }),
   };
-  if (!resolved)
-    for (const [name, value] of Object.entries(setting.variables)) session.terminal.out(`${name}=${value}`);
+  if (!resolved) printVariables(setting);
   await using _present = await announceDev(dataDir, clock);
   const exitCode = await runServers(setting);
   if (exitCode !== 0) throw new ProgramEnded(exitCode);
+}
+
+/** Scripts load the standard output into their environment, where a default would replace their own value. */
+function printVariables({ session: { terminal }, variables, parameters }: Setting): void {
+  for (const [name, value] of Object.entries(variables)) terminal.out(`${name}=${value}`);
+  for (const [name, value] of Object.entries(parameters))
+    if (!Object.hasOwn(variables, name)) terminal.err(`Also set the launch parameter ${name}=${value}`);
 }
 
 /** Resolves with the game's exit code; 0 without a command, once Ctrl-C was pressed. */
@@ -111,7 +119,8 @@ async function runServers(setting: Setting): Promise<number> {
 }
 
 /** Runs one GameServer from creation to deletion. */
-async function runServer({ session, client, sdk, command, variables, manifest, readyOn }: Setting): Promise<number> {
+async function runServer(setting: Setting): Promise<number> {
+  const { session, client, sdk, command, variables, parameters, manifest, readyOn } = setting;
   const { interrupted, terminal, divertSignals } = session;
   interrupted.throwIfAborted();
   const server = await client.create(GAMESERVERS, manifest);
@@ -124,14 +133,14 @@ async function runServer({ session, client, sdk, command, variables, manifest, r
     const places = (ports ?? []).map(({ name, port }) => `${name} ${address}:${port}`).join(", ");
     const awaited = readyOn.length > 0 ? "listen" : "call Ready";
     report(`at ${places}; waiting for your game to ${awaited}${command ? "" : ". Ctrl-C removes it"}`);
-    reportForGame(lifecycle, readyOn, sdk.ports.http, report).catch(
+    reportForGame(lifecycle, readyOn, parameters, sdk.ports.http, report).catch(
       (error: unknown) => lifecycle.closed.aborted || report(messageOf(error)),
     );
     if (!command) {
       await Promise.race([lifecycle.gone, aborted(interrupted), gameEnd(manifest, lifecycle, sdk, report)]);
       return 0;
     }
-    const env = { ...process.env, PATH: session.path, ...variables };
+    const env = { ...process.env, PATH: session.path, ...parameters, ...variables };
     const [file = "", ...args] = command;
     return await runGame({
       command: [

@@ -9,13 +9,13 @@ import { isOfGame } from "#local/development/development-server.ts";
 import type { ServerLifecycle } from "#local/development/server-lifecycle.ts";
 import { StadionError } from "#operations/errors.ts";
 import { parameterErrors } from "#rules/allocation/parameters.ts";
-import { launchesOnAllocation, untestedParameters } from "#rules/gameserver/launch.ts";
+import { launchesOnAllocation, parametersOf } from "#rules/gameserver/launch.ts";
 import { waitForPort } from "#runtime/wait-for-port.ts";
 import { launchWith, type ParameterValues } from "../game-options.ts";
 
 /**
- * The game starts before its match, so the server takes only requests for the values that it has. An empty one stays open, for
- * values that differ in every match. Throws `StadionError` if the fleet would refuse `given`.
+ * The server takes the fleet's requests, except those that contradict a non-empty value in `given`.
+ * Throws `StadionError` if the fleet would refuse `given`.
  */
 export function developmentLaunch(fleet: Fleet | undefined, given: ParameterValues | undefined): Launch | undefined {
   const launch = fleet ? fleet.spec.template.spec.launch : launchWith(given);
@@ -25,11 +25,17 @@ export function developmentLaunch(fleet: Fleet | undefined, given: ParameterValu
     if (error) throw new StadionError("Usage", `--parameter ${name}: ${error.body}`);
   }
   if (!launch?.parameters) return launch;
-  const parameters = launch.parameters.map(({ default: fallback, ...parameter }) => {
-    const value = values.get(parameter.name) ?? fallback;
+  const parameters = launch.parameters.map((parameter) => {
+    const value = values.get(parameter.name);
     return value ? { ...parameter, default: value, pattern: RE2JS.quote(value) } : parameter;
   });
   return { ...launch, parameters };
+}
+
+/** The game starts before its match. Each parameter comes from `given`, else from the user's environment, else from its default. */
+export function startingValues(launch: Launch | undefined, given: ParameterValues | undefined): ParameterValues {
+  const inherited = (launch?.parameters ?? []).map((each) => [each.name, process.env[each.name] ?? each.default ?? ""]);
+  return { ...Object.fromEntries(inherited), ...given };
 }
 
 const isWrapped = (command: readonly string[]): boolean =>
@@ -59,6 +65,7 @@ export function readyPorts(
 export async function reportForGame(
   lifecycle: ServerLifecycle,
   ports: readonly GameServerPort[],
+  values: ParameterValues,
   sdkPort: number,
   log: (text: string) => void,
 ): Promise<void> {
@@ -77,6 +84,8 @@ export async function reportForGame(
   }
   if (!launchesOnAllocation(lifecycle.server.spec)) return;
   const server = await lifecycle.allocated;
-  for (const [name] of untestedParameters(server)) log(`this match sets ${name}, but your game started without it`);
+  for (const [name, value] of Object.entries(parametersOf(server)))
+    if (value !== values[name])
+      log(`this match wants another ${name}, but your game has already started. To choose the value, use --parameter`);
   await call("PUT", "/metadata/annotation", { key: "loaded", value: "true" });
 }

@@ -53,16 +53,28 @@ test.for([
     await cluster.stadion(`scale fleet ${name} --replicas 0`);
     await cluster.servers(name, 0);
 
-    for (const [flags, map] of [
-      [[], "old harbor"],
-      [["--parameter=MAP=cave"], "cave"],
-    ] as const) {
-      await using dev = cluster.startStadion(["dev", "--fleet", name, ...flags, ...COMMAND]);
+    for (const env of [{}, { MAP: "my shell" }] as Record<string, string>[]) {
+      await using dev = cluster.startStadion(["dev", "--fleet", name, ...COMMAND], { env });
       await dev.prints(/: Ready/);
-      expect((await cluster.tryStadion(`allocate ${name} --parameter MAP=dunes`)).err).toContain(map);
-      expect(await play(name)).toBe(`Welcome to ${map}`);
+      expect(await play(name, " --parameter MAP=dunes")).toBe(`Welcome to ${env.MAP ?? "old harbor"}`);
       await dev.ended;
+      expect(dev.err).toContain("wants another MAP");
     }
+    await using dev = cluster.startStadion(["dev", "--fleet", name, "--parameter=MAP=cave", ...COMMAND], {
+      env: { MAP: "my shell" },
+    });
+    await dev.prints(/: Ready/);
+    expect(await cluster.tryStadion(`allocate ${name} --parameter MAP=dunes`)).toMatchObject({
+      code: 1,
+      err: "error: launch parameter MAP must match the pattern cave\n",
+    });
+    expect(await play(name)).toBe("Welcome to cave");
+    await dev.ended;
+    expect(dev.err).not.toContain("wants another");
+
+    await using forIde = cluster.startStadion(["dev", "--fleet", name]);
+    await forIde.prints(/waiting for your game/);
+    expect([forIde.out, forIde.err].map((text) => text.includes("MAP=old harbor"))).toEqual([false, true]);
     expect((await cluster.tryStadion(["dev", "--fleet", name, "--parameter=MOP=a", ...COMMAND])).code).toBe(2);
   },
 );
@@ -83,4 +95,10 @@ test("a mapping replaces an interpreter and a script that only the image has", {
   const input = manifest.replace(/^( +)image: .*/m, "$&\n$1command: [node, /app/simple-game-server.mjs]");
   await cluster.stadion("apply -f -", { input });
   expect(await cluster.servers("in-image", 1)).toHaveLength(1);
+});
+
+test("the Teeworlds example applies without a warning", { tags: "slow" }, async () => {
+  await cluster.stadion(["images", "add", "teeworlds", "--", process.execPath, join(ROOT, "dist/wrap.mjs")]);
+  const file = join(ROOT, "examples/teeworlds/fleet.yaml");
+  expect(await cluster.tryStadion(["apply", "--dry-run", "-f", file])).toMatchObject({ code: 0, err: "" });
 });
