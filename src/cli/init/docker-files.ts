@@ -1,10 +1,11 @@
 /** The Dockerfile that `init` writes, and its ignore file. */
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { inside } from "./game-image.ts";
 
+const IGNORE_FILES = [".dockerignore", ".containerignore", "Dockerfile.dockerignore"];
 /** A builder reads each of these by default. */
-const USUAL_NAMES = ["Dockerfile", "Containerfile", ".dockerignore", ".containerignore", "Dockerfile.dockerignore"];
+const USUAL_NAMES = ["Dockerfile", "Containerfile", ...IGNORE_FILES];
 
 /** If the folder has an image already, both files get the fleet's name, so that the new ignore rules still apply. */
 export function dockerFileNames(folder: string, fleet: string): readonly [dockerfile: string, ignoreFile: string] {
@@ -25,12 +26,20 @@ ENV HOME=/game
 USER 65534:65534
 `;
 
+/** A builder reads only one ignore file, so the new one has to repeat these. They may keep secrets out. */
+export const existingIgnoreFiles = (folder: string): string[] =>
+  IGNORE_FILES.filter((name) => existsSync(join(folder, name)));
+
 /** Lists `others` if they are in the folder, and every data folder at its top level. */
 export function ignoreFile(folder: string, others: readonly string[]): string {
   const dataFolders = readdirSync(folder).filter((name) => existsSync(join(folder, name, "kubeconfig")));
   const paths = [...dataFolders, ...others].flatMap((path) => inside(folder, path)?.slice(2) || []);
   const patterns = paths.filter((path) => path !== ".stadion").map((path) => path.replace(/[\\*?[\]]|^[!#]/g, "\\$&"));
-  return `# Everything else in this folder goes into the image. Stadion's data folder holds the cluster's keys.
+  // They come first, so that none of their exceptions lets a data folder in. Trimming also removes a byte order mark.
+  const copied = existingIgnoreFiles(folder).map(
+    (name) => `# From ${name}:\n${readFileSync(join(folder, name), "utf8").trim()}\n\n`,
+  );
+  return `${copied.join("")}# Everything else in this folder goes into the image. Stadion's data folder holds the cluster's keys.
 **/.stadion
 **/.git
 **/.env

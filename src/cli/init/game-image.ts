@@ -1,6 +1,6 @@
 /** Plans an image that has the game's folder as its working directory, so that one command works inside and outside it. */
 import { lstatSync, readlinkSync, realpathSync } from "node:fs";
-import { basename, isAbsolute, relative, resolve, sep } from "node:path";
+import { basename, delimiter, dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { resolveCommand } from "#local/resolve-command.ts";
 import { statOf } from "#operations/builds.ts";
 import { StadionError } from "#operations/errors.ts";
@@ -73,10 +73,17 @@ async function placeProgram(
   // On Windows, a Linux build has no extension.
   const named = isProgramPath(typed) ? [typed, programFile(typed)].map((name) => resolve(folder, name)) : [];
   const found = named.find((each) => statOf(each)?.isFile());
-  const interpreter = interpreterName(typed);
+  // Node.js' image has its package manager, but not where this machine does.
+  const interpreter = ["npm", "npx"].includes(typed) ? "node" : interpreterName(typed);
   // A runtime that comes with the game is copied, but a link to this machine's is of no use.
-  if (interpreter && !(found && inside(folder, realpathSync(found))))
-    return { program: basename(typed, ".exe"), interpreter };
+  if (interpreter && !(found && inside(folder, realpathSync(found)))) {
+    const program = basename(typed, ".exe");
+    if (found && !SHELLS.includes(interpreter) && !path.split(delimiter).includes(dirname(found)))
+      notes.push(
+        `The manifest runs ${program} from PATH. Start the local cluster with ${shellWord(dirname(found))} first in its PATH.`,
+      );
+    return { program, interpreter };
+  }
   const file = found ?? resolveCommand([named[0] ?? typed], path)[0] ?? "";
   const own = inside(folder, file) ?? inside(folder, realpathSync(file));
   if (!own && found && !isAbsolute(typed))

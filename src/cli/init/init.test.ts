@@ -54,16 +54,34 @@ test("init says what would not run in the image", async () => {
   }
   writeFileSync("start.sh", "./game\r\n");
   symlinkSync("/bin/true", "link");
+  symlinkSync("/bin/true", "python");
   for (const [command, note] of [
     ["./start.sh", "chmod +x"],
     ["sh start.sh", "CRLF"],
     ["./link", "with a copy"],
     ["true", "/bin/true is outside"],
+    ["./python game.py", "first in its PATH"],
     ["mono game.exe", "needs mono"],
     ["./game --config=/etc/passwd", "will not have"],
     ["./game 127.0.0.1", "0.0.0.0"],
   ] as const)
     expect(await notes(command)).toContain(note);
+});
+
+test("no path of this machine reaches the manifest unnoticed", async () => {
+  const { run, folder } = await inGameFolder();
+  const { err } = await run(["init", "a", `--env=LIBS=/lib:${folder}/lib`, "--env=MAPS=./maps", "--", "npm", "start"]);
+  expect(await writtenCommand()).toEqual(["npm", "start"]);
+  expect(readFileSync("Dockerfile", "utf8")).toMatch(/^FROM \S+node:/);
+  expect(err.match(/\w+(?= names a path)/g)).toEqual(["LIBS"]);
+});
+
+test("what the folder's ignore file excludes stays out, and its exceptions let no data folder in", async () => {
+  const { run } = await inGameFolder();
+  writeFileSync(".dockerignore", "\ufeffsteam.key\n!.*");
+  expect((await run("init a -- ./game")).err).toContain("rules of .dockerignore");
+  const rules = readFileSync("a.Dockerfile.dockerignore", "utf8").match(/^[^#\n].*/gm);
+  expect(rules?.slice(0, 3)).toEqual(["steam.key", "!.*", "**/.stadion"]);
 });
 
 test("another image's files are kept, and every data folder is ignored", async () => {

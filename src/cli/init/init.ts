@@ -11,7 +11,7 @@ import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { type GameOptions, parameterWarnings } from "../game-options.ts";
 import type { Session } from "../session.ts";
-import { dockerFileNames, dockerfile, ignoreFile } from "./docker-files.ts";
+import { dockerFileNames, dockerfile, existingIgnoreFiles, ignoreFile } from "./docker-files.ts";
 import { inside, planImage } from "./game-image.ts";
 import { fleetOf, manifestText, needsWrapper, WRAPPER_FILE } from "./manifest.ts";
 
@@ -70,6 +70,7 @@ export async function initGame(
       `all of ${folder} would go into the image, with any keys in it: run init in a folder that has only the game`,
     );
   const [recipe, ignore] = dockerFileNames(folder, name);
+  const copied = existingIgnoreFiles(folder).join(" and ");
   const files: File[] = [
     [filename, manifestText(plan)],
     [recipe, dockerfile(planned.base)],
@@ -92,6 +93,7 @@ On Kubernetes:
   docker push ${image}
 ${firstMatch(remote, options, true)}`);
   printNotes();
+  if (copied) terminal.err(`Note: ${ignore} repeats the rules of ${copied}. Remove any that exclude the game's files.`);
 }
 
 /** In a clone, the CLI may run from the sources, but only the bundle works as a copy. */
@@ -108,6 +110,9 @@ function optionNotes(command: readonly string[], options: InitOptions): string[]
     ...parameterWarnings(command, options),
     !command.some((word) => /\bPORT\b|STADION_PORT_/.test(word)) &&
       "The command has no $(PORT), so the game must read its port from the variable PORT.",
+    ...(env ?? [])
+      .filter(({ value }) => value.includes(process.cwd()))
+      .map(({ name }) => `--env ${name} names a path that the image will not have. Use a relative path.`),
     env && "The manifest has the values of --env as plain text. Move any password to a Secret.",
     !image && "Without --image, the image's name is a placeholder. Replace it before you push.",
   ].filter((note) => typeof note === "string");
