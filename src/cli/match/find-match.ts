@@ -78,11 +78,14 @@ export async function findMatch(session: Session, connection: Connection, option
   const endings = records.map(({ ending }) => ending);
   // An idle server keeps the label of its last match.
   const failures = endings.filter(({ labels, inMatch }) => inMatch && labels?.[MATCH_LABEL] === label);
-  const [latest] = [...logged.map(traceOfLog), ...failures.map(traceOfRecord)]
+  const traces = [...logged.map(traceOfLog), ...failures.map(traceOfRecord)]
     .filter((each) => !fleet || each.fleet === fleet)
     .sort((a, b) => order(b.startedAt ?? "", a.startedAt ?? ""));
-  const trace = current ?? latest;
+  const trace = current ?? traces[0];
   if (!trace) throw notFound(source, namespace, matchId);
+  const other = traces.find((each) => each.fleet && trace.fleet && each.fleet !== trace.fleet);
+  if (other)
+    source.warn(`this is the match of fleet ${trace.fleet}. For another with this ID, add --fleet ${other.fleet}`);
   const { state, gameServerName, matchUid, startedAt } = trace;
   const ending = state === "Ended" ? endings.find((each) => isEndOf(trace, label, each)) : undefined;
   return {

@@ -55,6 +55,22 @@ test("an ID that gets another server names the new match, and mentions the failu
   );
 });
 
+test("an ID that two fleets have used says which match it shows", async () => {
+  const [duel, royale] = [await open("duel"), await open("royale")];
+  await (await duel.play("twice"))("of duel", "shutdown");
+  await duel.expectLog("twice", ["started", "of duel", "saved"]);
+  await (await royale.play("twice"))("of royale");
+  const logs = (...flags: string[]) => start(["logs", "--match-id", "twice", ...flags]).ended;
+  await soon(async () =>
+    expect(await logs()).toEqual({
+      code: 0,
+      out: "started\nof royale",
+      err: expect.stringMatching(/fleet royale.*--fleet duel/),
+    }),
+  );
+  expect(await logs("--fleet", "duel")).toEqual({ code: 0, out: "started\nof duel\nsaved", err: "" });
+});
+
 test("matches that share a server have no log of their own", async () => {
   const tools = await open("rooms", { lists: { players: { capacity: 4 } } });
   await tools.play("a");
