@@ -49,16 +49,18 @@ data:
         ssl_certificate_key $tls/tls.key;
         ssl_protocols TLSv1.2 TLSv1.3;
 
+        proxy_http_version 1.1;
+        proxy_set_header Upgrade $http_upgrade;
+        proxy_set_header Connection $game_connection;
+        proxy_set_header Host $http_host;
+        proxy_set_header X-Forwarded-For $remote_addr;
+        proxy_set_header X-Forwarded-Proto $scheme;
+        proxy_buffering off; # Otherwise, nginx holds back streamed responses.
+
         # A visitor chooses only one DNS label, without dots. The Service and the port are fixed.
         location ~ "^/play/(?<game>four-[a-z0-9-]{1,58})(/|$)" {
           proxy_pass http://$game.four.default.svc.cluster.local:7654$game_uri;
           proxy_connect_timeout 3s;
-          proxy_http_version 1.1;
-          proxy_set_header Upgrade $http_upgrade;
-          proxy_set_header Connection $game_connection;
-          proxy_set_header Host $http_host;
-          proxy_set_header X-Forwarded-For $remote_addr;
-          proxy_set_header X-Forwarded-Proto $scheme;
         }
 
         location / {
@@ -75,6 +77,7 @@ metadata:
   name: four-proxy
 spec:
   type: LoadBalancer
+  externalTrafficPolicy: Local # Otherwise, a node's address replaces the player's.
   selector:
     app: four-proxy
   ports:

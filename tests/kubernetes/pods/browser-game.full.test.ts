@@ -146,7 +146,7 @@ test("a reused server needs no change to a Service, and refuses the last match's
   await scale(1);
   const [server] = await untilReady(cluster, "four", 1);
   await retry(() => sh("[ $(kubectl get pods -l app=four -o name | wc -l) = 1 ]"));
-  const versions = () => sh("kubectl get services,endpointslices -o jsonpath='{..resourceVersion}'");
+  const versions = () => sh("kubectl get services,endpointslices -o jsonpath='{.items[*].metadata.resourceVersion}'");
   await using players = await meet();
   const before = await versions();
   const first = await players.match();
@@ -184,6 +184,27 @@ test("a visitor reaches no other port or Service", async () => {
     expect([await ask(`/play/${sidecar}/healthz`), await ask("/healthz", sidecar)]).toEqual(["404", "404"]);
   }
   expect(await ask(`/play/${allocator}%2f`)).toBe("404");
+});
+
+test("the proxy sees the address of a client that arrives through a node", async () => {
+  const nodePort = await cluster.kubectl("get", "service/four-proxy", "--output=jsonpath={.spec.ports[0].nodePort}");
+  const [client] = (await cluster.client.list(PODS, { labelSelector: "app=four-matchmaker" })).items;
+  const { hostIP, podIP = "" } = client?.status ?? {};
+  const node = (pod: Pod | undefined, script: string): Promise<string> =>
+    cluster.kubectl("exec", pod?.metadata.name ?? "", "--", "node", "-e", script);
+  const isSeen = async (): Promise<boolean> => {
+    // nginx closes first, so its side of the connection stays in the kernel's table for a minute.
+    const port = await node(
+      client,
+      `const s = net.connect(${nodePort}, "${hostIP}", () => console.log(s.localPort.toString(16))); s.resume().write("GET /\\n")`,
+    );
+    const ip = Buffer.from(podIP.split(".").map(Number).reverse()).toString("hex");
+    const tables = (await proxyPods()).map((pod) => node(pod, 'console.log(fs.readFileSync("/proc/net/tcp", "utf8"))'));
+    return (await Promise.all(tables)).join().toLowerCase().includes(`${ip}:${port.trim()}`);
+  };
+  await retry(async () => expect(await isSeen()).toBe(true), 30_000);
+  await cluster.kubectl("patch", "service/four-proxy", '--patch={"spec":{"externalTrafficPolicy":"Cluster"}}');
+  await retry(async () => expect(await isSeen(), "with the default policy").toBe(false), 30_000);
 });
 
 test("a server is not Ready until its name resolves", async () => {

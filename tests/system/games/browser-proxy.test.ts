@@ -2,6 +2,7 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { get } from "node:https";
 import { Server } from "socket.io";
 import { io } from "socket.io-client";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
@@ -14,12 +15,16 @@ import { NGINX, Nginx } from "#tests/process-harness/nginx.ts";
 const resources = new AsyncDisposableStack();
 afterAll(() => resources.disposeAsync());
 
-/** Responds with its name and the path. It also has a WebSocket echo service at `/`, and Socket.IO, which reports the handshake. */
+/**
+ * Responds with its name and the path. It also has a WebSocket echo service at `/`, and Socket.IO, which reports the handshake.
+ * `/stream` sends the request's headers, and never ends.
+ */
 async function standIn(name: string, host: string, port: number): Promise<void> {
   const sockets = new WebSocketServer({ noServer: true });
   const server = createServer(
     { shouldUpgradeCallback: ({ headers }) => "sec-websocket-key" in headers },
-    ({ url }, response) => response.end(`reached ${name} ${url}`),
+    ({ url, headers }, response) =>
+      url === "/stream" ? response.write(JSON.stringify(headers)) : response.end(`reached ${name} ${url}`),
   );
   server.on("upgrade", (request, socket, head) => {
     if (request.url !== "/") return;
@@ -137,6 +142,17 @@ describe.skipIf(!NGINX).for([singleHost, kubernetes].map((start) => ({ start, na
         query: { ticket: "a&b" },
         headers: { host, "x-forwarded-for": "127.0.0.1", "x-forwarded-proto": "https" },
       });
+    });
+
+    test("streams responses, and tells the matchmaker and the game who is asking", async () => {
+      const host = `127.0.0.1:${proxy.nginx.port}`;
+      for (const path of ["", proxy.path]) {
+        const request = get(`https://${host}${path}/stream`, { rejectUnauthorized: false });
+        onTestFinished(() => void request.destroy());
+        const [response] = await once(request, "response");
+        const [headers] = await once(response, "data");
+        expect(JSON.parse(headers)).toMatchObject({ host, "x-forwarded-for": "127.0.0.1" });
+      }
     });
 
     test("reaches nothing but the game's port and the matchmaker", async () => {
