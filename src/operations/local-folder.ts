@@ -49,7 +49,7 @@ export async function mapLocalFolder(
     warned(`Fleet "${manifest.metadata.name}": ${LOCAL_FOLDER_ANNOTATION} is ignored, because ${problem}`);
     return undefined;
   }
-  if (mapped && mapped.cwd !== cwd) warned(`new games of image ${image} start in ${cwd}, instead of ${mapped.cwd}`);
+  if (mapped && mapped.cwd !== cwd) warned(`new servers of image ${image} start in ${cwd}, instead of ${mapped.cwd}`);
   if (!dryRun)
     await changeImages(client, (map) => ({
       ...map,
