@@ -340,7 +340,9 @@ export class GameServerSession {
   async #ask(change: StateChange): Promise<void> {
     this.#changes.checkState(change);
     this.#options.onAsked?.(change.state);
-    const isFirst = this.#options.isNewProcess && !this.#hasAsked;
+    // `stadion dev` starts an SDK server for each game, and may make its server Ready before the game does.
+    const isDev = this.#newest.current?.metadata.annotations?.["stadion.dev/dev-process"] !== undefined;
+    const isFirst = (this.#options.isNewProcess || isDev) && !this.#hasAsked;
     this.#hasAsked = true;
     // After an etcd restore, a server can be allocated while its game still loads.
     if (isFirst && freesServer(change) && this.#newest.current?.status?.state === "Allocated") return;

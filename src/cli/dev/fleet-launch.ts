@@ -70,22 +70,20 @@ export async function reportForGame(
   log: (text: string) => void,
 ): Promise<void> {
   const signal = lifecycle.closed;
-  const call = async (method: string, path: string, body: object): Promise<void> => {
-    const response = await fetch(`http://127.0.0.1:${sdkPort}${path}`, { method, body: JSON.stringify(body), signal });
-    const text = await response.text();
-    if (!response.ok) throw new Error(`SDK call ${path} failed: ${text}`);
-  };
   if (ports.length > 0) {
     const listening = Promise.all(
       ports.map(({ hostPort = 0, protocol = "UDP" }) => waitForPort({ port: hostPort, protocol, log, signal })),
     );
-    // A second Ready could end a match.
-    if (await Promise.race([lifecycle.up, listening])) await call("POST", "/ready", {});
+    // The game may still call Ready. That must be the SDK server's first such call, because a second one ends the match.
+    if (await Promise.race([lifecycle.up, listening])) await lifecycle.requestReady();
   }
   if (!launchesOnAllocation(lifecycle.server.spec)) return;
   const server = await lifecycle.allocated;
   for (const [name, value] of Object.entries(parametersOf(server)))
     if (value !== values[name])
       log(`this match wants another ${name}, but your game has already started. To choose the value, use --parameter`);
-  await call("PUT", "/metadata/annotation", { key: "loaded", value: "true" });
+  const body = JSON.stringify({ key: "loaded", value: "true" });
+  const response = await fetch(`http://127.0.0.1:${sdkPort}/metadata/annotation`, { method: "PUT", body, signal });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`cannot report that the match has loaded: ${text}`);
 }

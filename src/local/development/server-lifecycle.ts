@@ -11,6 +11,7 @@ import { silentLogger } from "#runtime/logger.ts";
 
 export class ServerLifecycle {
   readonly server: GameServer;
+  readonly #client: Client;
   readonly #stop = new AbortController();
   readonly #up = Promise.withResolvers<void>();
   readonly #allocated = Promise.withResolvers<GameServer>();
@@ -21,6 +22,7 @@ export class ServerLifecycle {
   /** `report` is called with each new state. */
   constructor(client: Client, server: GameServer, report: (state: string) => void) {
     this.server = server;
+    this.#client = client;
     this.#state = server.status?.state;
     const { namespace, name, uid } = server.metadata;
     const informer = createInformer(client, GAMESERVERS, {
@@ -70,6 +72,16 @@ export class ServerLifecycle {
   /** Aborted by `close`. */
   get closed(): AbortSignal {
     return this.#stop.signal;
+  }
+
+  /** Does nothing if the game has already reported a state. */
+  async requestReady(): Promise<void> {
+    const { namespace = "", name = "", uid } = this.server.metadata;
+    const server = await this.#client.get(GAMESERVERS, namespace, name);
+    if (server.metadata.uid !== uid || server.status?.state !== "Scheduled") return;
+    await this.#client
+      .update(GAMESERVERS, { ...server, status: { ...server.status, state: "RequestReady" } })
+      .catch((error: unknown) => (isConflict(error) ? this.requestReady() : Promise.reject(error)));
   }
 
   /** Stops watching. */

@@ -3,6 +3,7 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ROOT, useCluster } from "#tests/process-harness/cluster.ts";
+import { eventually } from "#tests/process-harness/eventually.ts";
 
 const cluster = useCluster("--no-quick-start");
 const cwd = join(cluster.home, "my game");
@@ -101,4 +102,22 @@ test("the Teeworlds example applies without a warning", { tags: "slow" }, async 
   await cluster.stadion(["images", "add", "teeworlds", "--", process.execPath, join(ROOT, "dist/wrap.mjs")]);
   const file = join(ROOT, "examples/teeworlds/fleet.yaml");
   expect(await cluster.tryStadion(["apply", "--dry-run", "-f", file])).toMatchObject({ code: 0, err: "" });
+});
+
+test("under dev, a start script's late Ready ends no match, but its second does", { tags: "slow" }, async () => {
+  const flags = ["--replicas=0", "--protocol=TCP", "--ready-on-port", "--filename=late.yaml"];
+  await cluster.stadion(["init", "late", ...flags, ...COMMAND], { cwd });
+  await cluster.stadion("apply -f late.yaml", { cwd });
+  const script = 'echo "SDK $AGONES_SDK_HTTP_PORT"; exec "$0" "$@" >/dev/null 2>&1';
+  await using dev = cluster.startStadion(["dev", "--fleet=late", "--", "sh", "-c", script, ...COMMAND.slice(1)]);
+  await cluster.stadion("allocate late --wait 20");
+  const sdk = `http://127.0.0.1:${/SDK (\d+)/.exec(dev.out)?.[1]}`;
+  const seen = async (): Promise<string> => (await fetch(`${sdk}/gameserver`)).text();
+  await eventually(async () => expect(await seen()).toContain('"Allocated"'));
+  await fetch(`${sdk}/ready`, { method: "POST", body: "{}" });
+  expect(await seen()).toContain('"Allocated"');
+  await fetch(`${sdk}/ready`, { method: "POST", body: "{}" });
+  await eventually(async () => expect(await seen()).toContain('"Ready"'));
+  dev.signal("SIGTERM");
+  await dev.ended;
 });
