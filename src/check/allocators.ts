@@ -5,6 +5,7 @@ import { request as httpsRequest } from "node:https";
 import { text } from "node:stream/consumers";
 import type { JsonObject } from "#api/meta/json.ts";
 import { isForbidden } from "#api/meta/status.ts";
+import { CHECK_USER_AGENT } from "#api/stadion/check.ts";
 import type { Client } from "#kube/client.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { Reason } from "./reasons.ts";
@@ -91,7 +92,11 @@ async function post(
   signal: AbortSignal | undefined,
 ): Promise<{ readonly status: number | undefined; readonly body: Response }> {
   const send = url.protocol === "https:" ? httpsRequest : httpRequest;
-  const headers = { "content-type": "application/json", ...(token && { authorization: `Bearer ${token}` }) };
+  const headers = {
+    "content-type": "application/json",
+    "user-agent": CHECK_USER_AGENT,
+    ...(token && { authorization: `Bearer ${token}` }),
+  };
   const target = `${url.origin}${url.pathname.replace(/\/(gameserverallocation)?$/, "")}/gameserverallocation`;
   let isSecure = false;
   try {

@@ -168,7 +168,7 @@ class PeerConnection implements Connection {
       log,
       clientPermissions: new Map([["*", this.#peer.permissions]]),
     });
-    const identity = { caller: { name: this.#client.name }, address: this.#client.name };
+    const identity = { caller: { name: this.#client.name }, sender: { address: this.#client.name } };
     const permitted = access.permit(identity, request.namespace, NEEDED_PERMISSION[method]);
     const reply = "code" in permitted ? Promise.reject(new Refusal(permitted)) : matches(method, request, call);
     return reply.catch((error: unknown) => {
@@ -196,7 +196,7 @@ class PeerConnection implements Connection {
     const cancel = timeoutMs === undefined ? undefined : process.after(timeoutMs, () => left.abort(deadline));
     const options = { allocate, gates, clock: process, log };
     const call = allocateCall(options, new Access(options), NEVER_STOPS);
-    const identity = { caller: { name: this.#client.name }, address: this.#client.name };
+    const identity = { caller: { name: this.#client.name }, sender: { address: this.#client.name } };
     const arrival = { ...arrivingNow(process, timeoutMs), identity };
     const { response, error } = await call({ request, arrival, signal: left.signal });
     cancel?.();

@@ -19,6 +19,12 @@ const REASONS = [
 ] as const;
 export type RejectionReason = (typeof REASONS)[number];
 
+export interface Sender {
+  readonly address: string;
+  /** No player waits for a request of `stadion check`. Anyone can claim this, so the log and the metric of rejections ignore it. */
+  readonly isCheck?: boolean;
+}
+
 export interface Rejection {
   readonly reason: RejectionReason;
   /** For the log and the caller. It never contains a token. */
@@ -112,12 +118,12 @@ export class AccessReport {
     this.#matchCalls.inc({ call, result });
   }
 
-  rejected(peer: string, rejection: Rejection): void {
+  rejected({ address: peer, isCheck }: Sender, rejection: Rejection): void {
     const earlier = this.#accepted.get(rejection.fingerprint ?? "")?.caller;
     const { reason, message, caller = earlier?.name, namespace = earlier?.token?.namespaces[0] } = rejection;
     this.#rejections.inc({ reason });
     // The first is told to try again, and the second did not ask for a server.
-    if (reason !== "TokensNotLoaded" && reason !== "Permission")
+    if (reason !== "TokensNotLoaded" && reason !== "Permission" && !isCheck)
       this.#onRejected?.({ message: caller ? `${caller}: ${message}` : message, isKnown: !!caller, namespace });
     const limit = this.#limits.getOrInsertComputed(reason, () => ({
       bucket: new TokenBucket(LOG_RATE, this.#clock),

@@ -5,6 +5,7 @@ import type { GameServerAllocation } from "#api/allocation/gameserverallocation.
 import type { ClientPermissions, Permission } from "#api/allocation/permissions.ts";
 import { isReadOnly } from "#api/allocation/token.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
+import { CHECK_USER_AGENT } from "#api/stadion/check.ts";
 import type { HttpRequest, HttpResponse } from "#net/connect/dual-protocol-server.ts";
 import type { Peer } from "#net/connect/peer.ts";
 import type { ServerTls } from "#net/tls/tls-server.ts";
@@ -15,7 +16,7 @@ import { type Failure, failureOf, statusFailure } from "../failure.ts";
 import { type Allocate, type Outcome, refused } from "../outcome.ts";
 import { fromRequest } from "../protocol/request.ts";
 import { TEST_NAMESPACE, testAllocation } from "../protocol/test-allocation.ts";
-import { AccessReport, type Rejection } from "./access-report.ts";
+import { AccessReport, type Rejection, type Sender } from "./access-report.ts";
 import { authenticate, type Caller, callerOfHash, type TokenOptions } from "./authenticate.ts";
 
 export interface AccessOptions {
@@ -32,7 +33,7 @@ export interface AccessOptions {
 /** Who sent a request, as far as its headers and connection tell. */
 export interface Identity {
   readonly caller: Caller;
-  readonly address: string;
+  readonly sender: Sender;
 }
 
 /** The `WWW-Authenticate` header of a request that is refused unread. */
@@ -55,11 +56,14 @@ export class Access {
   get tls(): ServerTls | undefined {
     const { tls, tokens } = this.#options;
     const onRejected: ServerTls["onRejected"] = (address, { isPresent, problem, leaf }) =>
-      this.#report.rejected(address, {
-        reason: isPresent ? "BadCertificate" : "NoCredentials",
-        message: problem,
-        fingerprint: leaf?.fingerprint256,
-      });
+      this.#report.rejected(
+        { address },
+        {
+          reason: isPresent ? "BadCertificate" : "NoCredentials",
+          message: problem,
+          fingerprint: leaf?.fingerprint256,
+        },
+      );
     return tls && { ...tls, isCertificateOptional: tokens !== undefined, onRejected };
   }
 
@@ -71,9 +75,10 @@ export class Access {
   identify(request: HttpRequest, response: HttpResponse, peer: Peer): Identity | Failure {
     const { tokens, tls, clock } = this.#options;
     const caller = authenticate(request, peer, { tokens, isEncrypted: tls !== undefined, now: clock.now() });
+    const sender = { address: peer.address, isCheck: request.headers["user-agent"] === CHECK_USER_AGENT };
     if ("reason" in caller) {
       peer.rejected();
-      return this.#reject(peer.address, caller);
+      return this.#reject(sender, caller);
     }
     peer.accepted();
     this.#report.accepted(caller);
@@ -82,18 +87,18 @@ export class Access {
         "close",
         this.#whenInvalid(caller.token.sha256, undefined, () => response.destroy()),
       );
-    return { caller, address: peer.address };
+    return { caller, sender };
   }
 
   /** Calls `next` if the caller may allocate in the request's namespace. */
   async authorize(
-    { caller, address }: Identity,
+    { caller, sender }: Identity,
     request: GameServerAllocation,
     call: Call,
     next: Allocate,
   ): Promise<Outcome> {
     const outcome = await (caller.token
-      ? this.#allocateWithToken(next, caller.token.sha256, address, request, call)
+      ? this.#allocateWithToken(next, caller.token.sha256, sender, request, call)
       : next(request, call));
     const result = outcome.type === "allocated" ? "Allocated" : (outcome.failure.state ?? outcome.failure.code);
     this.#report.requested(caller.name, result);
@@ -101,12 +106,12 @@ export class Access {
   }
 
   /** For a call of the match service. Returns the caller's scope, or why it may not make the call. */
-  permit({ caller, address }: Identity, namespace: string, needed: Permission | undefined): Call["caller"] | Failure {
+  permit({ caller, sender }: Identity, namespace: string, needed: Permission | undefined): Call["caller"] | Failure {
     const current = caller.token ? this.#check(caller.token.sha256, namespace) : caller;
-    if ("reason" in current) return this.#reject(address, current);
+    if ("reason" in current) return this.#reject(sender, current);
     const { token, name } = current;
     if (isReadOnly(token))
-      return needed === "read" ? { namespaces: token?.namespaces } : this.#refuseReader(address, current);
+      return needed === "read" ? { namespaces: token?.namespaces } : this.#refuseReader(sender, current);
     const names = ["*", ...(name.startsWith("certificate:") ? [name.slice("certificate:".length)] : [])];
     const granted = token
       ? token.permissions
@@ -116,7 +121,7 @@ export class Access {
       ? `create a token with --allow ${needed}`
       : "an operator can grant it in the allocator's client permissions";
     const message = `${name} lacks the permission "${needed}": ${remedy}`;
-    this.#report.rejected(address, { reason: "Permission", message, caller: name });
+    this.#report.rejected(sender, { reason: "Permission", message, caller: name });
     return statusFailure("Forbidden", message);
   }
 
@@ -137,7 +142,7 @@ export class Access {
   async #allocateWithToken(
     next: Allocate,
     sha256: string,
-    address: string,
+    sender: Sender,
     request: GameServerAllocation,
     call: Call,
   ): Promise<Outcome> {
@@ -151,15 +156,15 @@ export class Access {
           ...call,
           waitUntil: call.waitUntil.atMost(0),
         });
-      return refused(this.#reject(address, caller));
+      return refused(this.#reject(sender, caller));
     }
-    if (isReadOnly(caller.token)) return refused(this.#refuseReader(address, caller));
+    if (isReadOnly(caller.token)) return refused(this.#refuseReader(sender, caller));
     const scoped = { ...call, caller: { ...call.caller, namespaces: caller.token?.namespaces ?? [] } };
     if (call.waitUntil.hasPassed && !request.spec?.loadSeconds) return next(request, scoped);
     const ended = new AbortController();
     let rejection: Failure | undefined;
     const cancel = this.#whenInvalid(sha256, namespace, (why) => {
-      rejection = this.#reject(address, why);
+      rejection = this.#reject(sender, why);
       ended.abort(ACCESS_ENDED);
     });
     const outcome = await next(request, { ...scoped, signal: AbortSignal.any([call.signal, ended.signal]) });
@@ -167,9 +172,9 @@ export class Access {
     return rejection && outcome.type === "refused" ? refused(rejection) : outcome;
   }
 
-  #refuseReader(address: string, { name }: Caller): Failure {
+  #refuseReader(sender: Sender, { name }: Caller): Failure {
     const message = `${name} may only read matches: create a token without --read-only`;
-    this.#report.rejected(address, { reason: "Permission", message, caller: name });
+    this.#report.rejected(sender, { reason: "Permission", message, caller: name });
     return statusFailure("Forbidden", message);
   }
 
@@ -196,9 +201,9 @@ export class Access {
     return () => cancel();
   }
 
-  #reject(address: string, rejection: Rejection): Failure {
+  #reject(sender: Sender, rejection: Rejection): Failure {
     const { reason, message } = rejection;
-    this.#report.rejected(address, rejection);
+    this.#report.rejected(sender, rejection);
     if (reason === "TokensNotLoaded") return statusFailure("ServiceUnavailable", message, { retryAfterSeconds: 1 });
     return statusFailure(reason === "Namespace" ? "Forbidden" : "Unauthorized", message);
   }

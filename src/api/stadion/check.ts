@@ -6,6 +6,8 @@ export const CHECK_LABEL = "stadion.dev/check";
 export const CHECK_MATCH_ANNOTATION = "stadion.dev/check-match";
 /** The launch parameter of the check's game. */
 export const CHECK_PARAMETER = "CHECK_MAP";
+/** Lets the allocator tell a check from a matchmaker before it reads the request. */
+export const CHECK_USER_AGENT = "stadion-check";
 
 export const newCheckName = (): string => `stadion-check-${crypto.randomUUID().slice(0, 8)}`;
 
