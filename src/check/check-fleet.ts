@@ -4,6 +4,7 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { formatDuration } from "#api/meta/duration.ts";
+import { isRejected } from "#api/meta/status.ts";
 import { startProblemWith } from "#rules/fleet/diagnose.ts";
 import { startingServers } from "#rules/fleet/start-problems.ts";
 import { Deadline } from "#runtime/deadline.ts";
@@ -15,10 +16,13 @@ import { whyNotStarted } from "./diagnose.ts";
 import { judge, type Violation } from "./judge/judge.ts";
 import { gameSpec } from "./manifests.ts";
 import type { Matches, MatchRequest } from "./matches.ts";
+import { SHORT_MATCH_MS } from "./player.ts";
 import type { Problem } from "./reasons.ts";
 
 /** The fleet's size in a check without a duration. */
 const FEW_SERVERS = 3;
+/** Outlasts a failed health check or a lost lease, but holds up a drain only briefly. */
+const LONG_MATCH_MS = 60_000;
 const PROGRESS_MS = 10_000;
 /** For the first request to the allocator service, whose failure usually means a wrong option. */
 const FIRST_PATIENCE_MS = 1000;
@@ -46,14 +50,21 @@ async function createFleet(context: Context, placement: Placement, replicas: num
     metadata: { labels: objects.labels, annotations },
     spec: gameSpec(context, placement, objects.labels),
   };
-  const manifest: Fleet = {
-    apiVersion: "agones.dev/v1",
-    kind: "Fleet",
-    metadata: { name: objects.name },
-    spec: { replicas, scheduling: "Distributed", template },
+  const create = (scheduling: "Distributed" | "Packed"): Promise<Fleet> => {
+    const manifest: Fleet = {
+      apiVersion: "agones.dev/v1",
+      kind: "Fleet",
+      metadata: { name: objects.name },
+      spec: { replicas, scheduling, template },
+    };
+    return objects.create(FLEETS, manifest, Deadline.after(clock, timeoutMs), signal);
   };
   try {
-    const { spec } = await objects.create(FLEETS, manifest, Deadline.after(clock, timeoutMs), signal);
+    // Distributed reaches more nodes, but GKE Autopilot forbids it.
+    const { spec } = await create("Distributed").catch((error: unknown) => {
+      if (isRejected(error)) return create("Packed");
+      throw error;
+    });
     const dropped = (["reuse", "launch"] as const).filter((field) => context[field] && !spec.template.spec[field]);
     for (const field of dropped)
       results.cannotCheck(field, { reason: "NotSupported", cause: `the cluster does not know spec.${field}` });
@@ -78,9 +89,10 @@ async function chooseRequest(context: Context, matches: Matches): Promise<MatchR
 }
 
 async function playMatches(context: Context, matches: Matches, request: MatchRequest, count: number): Promise<void> {
-  const { results, durationMs, clock, progress } = context;
+  const { results, durationMs, servers, clock, progress } = context;
   const end = Deadline.after(clock, durationMs);
   const playing = new Set<Promise<unknown>>();
+  let needsLongMatch = durationMs !== undefined && servers > 1;
   const showProgress = (): void => {
     const left = durationMs === undefined ? "" : `, ${formatDuration(Math.ceil(end.remainingMs / 1000) * 1000)} left`;
     progress(`  matches: ${results.matches.finished}, failures: ${results.failures}${left}`);
@@ -95,7 +107,11 @@ async function playMatches(context: Context, matches: Matches, request: MatchReq
       if (!hasServer && durationMs === undefined) break;
       if (!hasServer) continue;
       await matches.pace();
-      const match = matches.play(request).then(() => {
+      const isLong = needsLongMatch && end.remainingMs > SHORT_MATCH_MS;
+      needsLongMatch = false;
+      const lengthMs = isLong ? Math.min(LONG_MATCH_MS, end.remainingMs) : SHORT_MATCH_MS;
+      const match = matches.play({ ...request, lengthMs }).then(() => {
+        needsLongMatch ||= isLong;
         matches.reportUnreachable();
         playing.delete(match);
       });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { Node } from "#api/core/node.ts";
 import { nodeMatches } from "#api/core/node-affinity.ts";
-import { decideFleetPlacement, decideGameNodes, podFields } from "./decide-nodes.ts";
+import { decideFleetPlacement, decideGameNodes, decidePlacements, podFields } from "./decide-nodes.ts";
 
 const node = (name: string, labels = {}, spec = {}, ready = "True"): Node => ({
   apiVersion: "v1",
@@ -27,17 +27,17 @@ const NODES = [
 ];
 
 test("game nodes are those of the studio's fleets, including the ones that cannot be tried", () => {
-  const nodes = decideGameNodes(NODES, [fleet("stadion-check-0123abcd", {}), ARENA], false);
+  const nodes = decideGameNodes(NODES, decidePlacements([fleet("stadion-check-0123abcd", {}), ARENA], false), false);
   const canBeTried = Object.fromEntries(nodes.map(({ name, obstacle }) => [name, !obstacle]));
   expect(canBeTried).toEqual({ a: true, b: true, down: false, windows: false });
 });
 
 test("without fleets, game nodes are those without a taint", () => {
-  expect(decideGameNodes(NODES, [], false).map(({ name }) => name)).toEqual(["web"]);
+  expect(decideGameNodes(NODES, decidePlacements([], false), false).map(({ name }) => name)).toEqual(["web"]);
 });
 
 test("the fleet avoids the nodes that failed, and may use ones that join later", () => {
-  const placement = decideFleetPlacement(decideGameNodes(NODES, [ARENA], false), new Set(["a"]));
+  const placement = decideFleetPlacement(decidePlacements([ARENA], false), ["b"]) ?? expect.unreachable();
   const pod = { spec: { containers: [], ...podFields(placement) } };
   const allowed = [node("web"), node("a", POOL), node("b", POOL), node("new", POOL)].filter((each) =>
     nodeMatches(pod, each),

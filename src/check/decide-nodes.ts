@@ -24,12 +24,22 @@ export interface GameNode {
   readonly obstacle: string | undefined;
 }
 
+export const OS_LABEL = "kubernetes.io/os";
 const REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution";
 
-/** The nodes that some fleet may use, or without fleets, those that any Pod may. A node that is leaving is none. */
-export function decideGameNodes(nodes: readonly Node[], fleets: readonly Fleet[], isLocal: boolean): GameNode[] {
+/** Those of the studio's fleets, with Windows last. Without fleets, that of any Pod. */
+export function decidePlacements(fleets: readonly Fleet[], isLocal: boolean): Placement[] {
   const ofFleets = fleets.filter(({ metadata }) => !isCheckName(metadata.name)).map(placementOf);
-  const placements = ofFleets.length > 0 && !isLocal ? ofFleets : [{}];
+  const rank = ({ nodeSelector }: Placement): number => Number(nodeSelector?.[OS_LABEL] === "windows");
+  return ofFleets.length > 0 && !isLocal ? ofFleets.sort((a, b) => rank(a) - rank(b)) : [{}];
+}
+
+/** A node that is leaving is none. */
+export function decideGameNodes(
+  nodes: readonly Node[],
+  placements: readonly Placement[],
+  isLocal: boolean,
+): GameNode[] {
   return nodes.flatMap((node) => {
     const placement = placements.find((each) => allows(each, node));
     if (!placement || nodeDeparture(node)) return [];
@@ -37,11 +47,10 @@ export function decideGameNodes(nodes: readonly Node[], fleets: readonly Fleet[]
   });
 }
 
-/** The placement of most nodes that work, without the others. It names no node that works, so that the fleet can follow a node upgrade. */
-export function decideFleetPlacement(nodes: readonly GameNode[], working: ReadonlySet<string>): Placement {
-  const { good = [], bad = [] } = Object.groupBy(nodes, ({ name }) => (working.has(name) ? "good" : "bad"));
-  const [largest] = [...Map.groupBy(good, ({ placement }) => placement)].sort((a, b) => b[1].length - a[1].length);
-  return bad.reduce((placement, { name }) => withNode(placement, "NotIn", name), largest?.[0] ?? {});
+/** The placement of most nodes that work. It names only the nodes that failed, because Karpenter adds no node for a Pod that names any. */
+export function decideFleetPlacement(working: readonly Placement[], failed: readonly string[]): Placement | undefined {
+  const [largest] = [...Map.groupBy(working, (placement) => placement)].sort((a, b) => b[1].length - a[1].length);
+  return largest && failed.reduce((placement, name) => withNode(placement, "NotIn", name), largest[0]);
 }
 
 export function withNode(placement: Placement, operator: "In" | "NotIn", name: string): Placement {
@@ -73,6 +82,6 @@ const allows = (placement: Placement, node: Node): boolean =>
 
 function obstacleOn(node: Node, isLocal: boolean): string | undefined {
   if (nodeAvailability(node) !== "Available") return "the node is not Ready";
-  const isWindows = !isLocal && node.metadata.labels?.["kubernetes.io/os"] === "windows";
+  const isWindows = !isLocal && node.metadata.labels?.[OS_LABEL] === "windows";
   return isWindows ? "the check's game does not run on Windows nodes" : undefined;
 }

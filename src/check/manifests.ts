@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import type { Container } from "#api/core/pod.ts";
 import { CHECK_PARAMETER } from "#api/stadion/check.ts";
-import { type Placement, podFields } from "./decide-nodes.ts";
+import { OS_LABEL, type Placement, podFields } from "./decide-nodes.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -51,8 +51,9 @@ export function gameSpec(
     // A namespace's quota can require all four.
     resources: { requests: { cpu: "20m", memory: "64Mi" }, limits: { cpu: "500m", memory: "128Mi" } },
   };
+  const nodeSelector = { ...placement.nodeSelector, [OS_LABEL]: "linux" };
   return {
-    ...serverSpec(container, placement, podLabels),
+    ...serverSpec(container, isLocal ? placement : { ...placement, nodeSelector }, podLabels),
     ...(reuse && { reuse: { maxMatches: 100 } }),
     ...(launch && { launch: { when: "Allocated", parameters: [{ name: CHECK_PARAMETER, default: "none" }] } }),
   };

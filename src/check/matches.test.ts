@@ -37,19 +37,30 @@ async function open(deviate: (datagrams: number) => Partial<CheckReply> = () => 
     onFinding: (check, { reason }) => findings.push(`${check}: ${reason}`),
   });
   const { signal } = new AbortController();
+  const progress = vi.fn<Context["progress"]>();
   const matches = new Matches({
     objects,
     results,
     clock,
     signal,
+    progress: (line) => progress(line),
     key: "key",
-    timeoutMs: 1000,
+    timeoutMs: 4000,
     allowPrivate: true,
   } as Context);
   const server = { ...socket.address(), server: `${objects.name}-1`, node: "node" };
   const allocate = vi.fn<Allocate>().mockResolvedValue(server);
-  const play = () => matches.play({ allocate, check: "allocation", labels: {}, launch: true, patienceMs: 600_000 });
-  return { play, allocate, server, findings, abandon: vi.spyOn(objects, "abandon"), datagrams: () => datagrams };
+  const play = (patienceMs = 600_000) =>
+    matches.play({ allocate, check: "allocation", labels: {}, launch: true, patienceMs });
+  return {
+    play,
+    progress,
+    allocate,
+    server,
+    findings,
+    abandon: vi.spyOn(objects, "abandon"),
+    datagrams: () => datagrams,
+  };
 }
 
 test.each<[string, (datagrams: number) => Partial<CheckReply>, string]>([
@@ -77,6 +88,22 @@ test("gives back the server of a lost response, but lets that of a refusal show 
   await play();
   expect(findings).toEqual([]);
   expect(abandon.mock.calls).toEqual([["match-2"]]);
+});
+
+test("says why it retries, but not at every attempt", async () => {
+  const { play, allocate, progress } = await open();
+  const error = new AllocationError("AllocationFailed", "refused", "forbidden");
+  allocate.mockRejectedValueOnce(error).mockRejectedValueOnce(error);
+  await play();
+  expect(progress.mock.calls).toEqual([[expect.stringContaining("forbidden")]]);
+});
+
+test("retries a refusal even in the first request, which gives up at once after an error", async () => {
+  const { play, allocate, findings } = await open();
+  allocate.mockRejectedValueOnce(new AllocationError("AllocationFailed", "refused", "no server"));
+  allocate.mockRejectedValueOnce(new AllocationError("AllocatorUnreachable", "unknown", "no response"));
+  await play(0);
+  expect(findings).toEqual(["allocation: AllocatorUnreachable"]);
 });
 
 test("sends nothing to a server that is not its own", async () => {

@@ -2,18 +2,18 @@
 import { lookup } from "node:dns/promises";
 import { LRUCache } from "lru-cache";
 import { CHECK_MATCH_ANNOTATION, CHECK_PARAMETER, type CheckReply } from "#api/stadion/check.ts";
-import { Deadline } from "#runtime/deadline.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { type Allocate, type Allocated, AllocationError } from "./allocators.ts";
 import type { Context } from "./context.ts";
 import { privateRangeOf, whyUnreachable } from "./diagnose.ts";
 import type { Entry, History, Observation } from "./judge/history.ts";
 import { judge, type Rule, storyOf, type Violation } from "./judge/judge.ts";
-import { type Ending, endMatch, MAX_SILENCE_MS, type Player, play } from "./player.ts";
+import { type Ending, endMatch, MAX_SILENCE_MS, type Player, play, SHORT_MATCH_MS } from "./player.ts";
 import type { CheckName, Problem } from "./reasons.ts";
 import { matchOn } from "./watch.ts";
 
 const RETRY_MS = 1000;
+const RETRY_NOTICE_MS = 10_000;
 const LOAD_SECONDS = 30;
 export const REQUEST_TIMEOUT_MS: number = (LOAD_SECONDS + 10) * 1000;
 /** Each rule compares a match only with others on its server, so a long check keeps just each server's last entries. */
@@ -32,8 +32,10 @@ export interface MatchRequest {
   /** Selected in addition to the check's own label. */
   readonly labels: Readonly<Record<string, string>>;
   readonly launch?: boolean | undefined;
-  /** How long to retry. */
+  /** How long to retry after an error. A refusal gets the whole timeout, because the allocator's cache may lag. */
   readonly patienceMs: number;
+  /** By default, the match is short. */
+  readonly lengthMs?: number;
 }
 
 interface Match extends Allocated {
@@ -49,6 +51,7 @@ export class Matches {
   #unreachable: (Match & { readonly at: number })[] = [];
   #requests = 0;
   #nextStart = 0;
+  #nextNotice = 0;
 
   constructor(context: Context) {
     this.#context = context;
@@ -95,8 +98,9 @@ export class Matches {
 
   /** Each attempt names a new match, because Agones' API cannot repeat a request whose response was lost. */
   async #allocate({ allocate, check, labels, launch, patienceMs }: MatchRequest): Promise<Match | undefined> {
-    const { results, objects, clock, signal } = this.#context;
-    for (const deadline = Deadline.after(clock, patienceMs); ; results.matches.retries++) {
+    const { results, objects, timeoutMs, clock, signal } = this.#context;
+    const limitsMs = { denied: 0, unknown: patienceMs, refused: Math.max(patienceMs, timeoutMs) };
+    for (const since = clock.monotonic(); ; results.matches.retries++) {
       const match = `match-${++this.#requests}`;
       const fields = {
         metadata: { annotations: { [CHECK_MATCH_ANNOTATION]: match } },
@@ -114,12 +118,21 @@ export class Matches {
         signal.throwIfAborted();
         if (!(error instanceof AllocationError)) throw error;
         if (error.outcome === "unknown") objects.abandon(match);
-        const givesUp = error.outcome === "denied" || deadline.hasPassed;
-        if (!givesUp) await clock.sleep(RETRY_MS, signal);
+        const givesUp = clock.monotonic() - since >= limitsMs[error.outcome];
+        if (!givesUp) await this.#pauseAfter(error);
         this.#unseen.delete(match);
         if (givesUp) return void results.fail(check, { reason: error.code, cause: error.message });
       }
     }
+  }
+
+  #pauseAfter({ message }: AllocationError): Promise<void> {
+    const { clock, signal, progress } = this.#context;
+    if (clock.monotonic() >= this.#nextNotice) {
+      this.#nextNotice = clock.monotonic() + RETRY_NOTICE_MS;
+      progress(`  Retrying a request at ${new Date(clock.now()).toISOString().replace(/\.\d+/, "")}: ${message}`);
+    }
+    return clock.sleep(RETRY_MS, signal);
   }
 
   async #resolve(match: Match): Promise<Match | undefined> {
@@ -133,7 +146,7 @@ export class Matches {
   }
 
   /** Resolves with whether the game has agreed to shut down. */
-  async #playOn(target: Match, { launch }: MatchRequest, since: number): Promise<boolean> {
+  async #playOn(target: Match, { launch, lengthMs = SHORT_MATCH_MS }: MatchRequest, since: number): Promise<boolean> {
     const { results, key, timeoutMs, clock, signal } = this.#context;
     const { match, server, node } = target;
     const history = this.#histories.get(server) ?? [];
@@ -147,7 +160,7 @@ export class Matches {
       if (began) see({ type: "began", match, server, game, state: began.state, allocation: began.allocation });
       see({ type: "joined", match, server, game, settings: { [CHECK_PARAMETER]: parameter } });
     };
-    const player: Player = { key, match, timeoutMs, clock, signal, onJoined };
+    const player: Player = { key, match, lengthMs, timeoutMs, clock, signal, onJoined };
     const ending = await play(target, player);
     const wasPlayed = ending === "finished" || ending === "cut";
     see(wasPlayed ? { type: ending, match, server } : { type: "stranded", match, server, since });

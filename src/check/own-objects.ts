@@ -1,4 +1,5 @@
 /** Creates and removes the objects of one check. Nothing else in the check writes to the API, apart from allocations. */
+import { existsSync, readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import { LRUCache } from "lru-cache";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
@@ -21,11 +22,17 @@ const RETRY_MS = 1000;
 
 const TYPES = [FLEETS, GAMESERVERS] as readonly ResourceType<KubeObject>[];
 
+const PID_NAMESPACE = "/proc/self/ns/pid";
+
+/** Where a process ID is valid. A container can have its machine's host name. */
+const thisHost = (): string =>
+  existsSync(PID_NAMESPACE) ? `${hostname()} ${readlinkSync(PID_NAMESPACE)}` : hostname();
+
 /** True for an object that a check has created, if that check no longer runs. */
 function isLeftover({ metadata }: KubeObject, now: number): boolean {
   const [expiry, pid, ...host] = metadata.annotations?.[HOLDER_ANNOTATION]?.split(" ") ?? [];
   if (!expiry || metadata.ownerReferences?.length || !isCheckName(metadata.name)) return false;
-  return Date.parse(expiry) < now || (host.join(" ") === hostname() && !isRunning(Number(pid)));
+  return Date.parse(expiry) < now || (host.join(" ") === thisHost() && !isRunning(Number(pid)));
 }
 
 export class OwnObjects {
@@ -123,6 +130,11 @@ export class OwnObjects {
     }
   }
 
+  /** Rejects if the user could not clean up. Nothing has this name yet. */
+  async assertRemovable(): Promise<void> {
+    for (const type of TYPES) await this.#delete(type, this.name);
+  }
+
   /** Removes the objects of checks that were killed, and resolves with their names. */
   async removeLeftovers(): Promise<string[]> {
     const names: string[] = [];
@@ -142,7 +154,7 @@ export class OwnObjects {
 
   #holder(): Record<string, string> {
     const expiry = new Date(this.#clock.now() + HOLD_MS).toISOString();
-    return { [HOLDER_ANNOTATION]: `${expiry} ${process.pid} ${hostname()}` };
+    return { [HOLDER_ANNOTATION]: `${expiry} ${process.pid} ${thisHost()}` };
   }
 
   #renew(): Promise<unknown>[] {

@@ -4,12 +4,13 @@ import type { Clock } from "#runtime/clock.ts";
 import { Deadline } from "#runtime/deadline.ts";
 import { type Endpoint, visit } from "./visit.ts";
 
-const MATCH_MS = 2000;
+export const SHORT_MATCH_MS = 2000;
 export const MAX_SILENCE_MS = 5000;
 
 export interface Player {
   readonly key: string;
   readonly match: string;
+  readonly lengthMs: number;
   /** How long a game that replies may take to learn of its match. */
   readonly timeoutMs: number;
   readonly clock: Clock;
@@ -40,7 +41,7 @@ export async function play(endpoint: Endpoint, player: Player): Promise<Ending> 
       reachedAt ??= clock.monotonic();
       if (!hasJoined && reply.match === match) {
         hasJoined = true;
-        until = Deadline.after(clock, MATCH_MS);
+        until = Deadline.after(clock, player.lengthMs);
         player.onJoined(reply, reachedAt);
       }
       if (until.hasPassed) leave(hasJoined ? "finished" : "unaware");

@@ -18,14 +18,14 @@ export type CheckName = keyof typeof CHECKS;
 
 /** The next step for each reason. `stadion` stands for the command with its cluster, and SERVER and NODE for the finding's. */
 export const NEXT_STEPS = {
-  NoGameNode: "Add a node that is Ready and that your fleets' Pods may use.",
   NodesUnreadable: "Grant list on nodes, so that each one can be checked.",
   NodeSkipped: "See `kubectl describe node NODE`.",
   CreationRefused:
-    "Check your permissions and the namespace's quota, and that the namespace is in the chart's gameservers.namespaces.",
+    "Check your permissions, and that the namespace is in gameservers.namespaces and allows host ports. For a small quota, lower --servers.",
   ImageNotPulled:
     "Check that the image was pushed, and that the SDK's service account has the pull secret. --image names another game image.",
-  Unschedulable: "Free some CPU, memory or host ports, or add a node. See `kubectl describe node NODE`.",
+  Unschedulable:
+    "Free some CPU, memory or host ports, or add a node. If an autoscaler is slow to add one, raise --timeout.",
   GameFailed: "Check that --image is stadion-simple-game-server, from the same release as this command.",
   NotReady: "Run `stadion status`, and read the controller's log. If nodes are slow to pull images, raise --timeout.",
   AllocationFailed: "Check that you may create gameserverallocations, and read the log of the extensions or allocator.",

@@ -10,7 +10,7 @@ import type { CheckName } from "./reasons.ts";
 import { describeFinding } from "./report-text.ts";
 import { type Report, Results } from "./results.ts";
 
-/** When the signal aborts, it cleans up and reports what it has seen. Rejects if it cannot read the cluster at the start. */
+/** When the signal aborts, it cleans up and reports what it has seen. Rejects if it cannot read or delete at the start. */
 export async function runCheck(options: CheckOptions): Promise<Report> {
   const { client, namespace, allowPrivate, service, reuse, launch, clock, signal, progress } = options;
   setMaxListeners(0, signal);
@@ -22,6 +22,7 @@ export async function runCheck(options: CheckOptions): Promise<Report> {
   });
   const objects = new OwnObjects(client, namespace, clock);
   const context: Context = { ...options, objects, results };
+  await objects.assertRemovable();
   for (const name of await objects.removeLeftovers()) progress(`Removed ${name}, which an earlier check left behind`);
   const nodes = await findGameNodes(context);
 

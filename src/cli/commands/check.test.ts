@@ -1,5 +1,6 @@
 /** What `check` does before it plays. The API server has no controllers, and looks like one with Agones. */
 import { writeFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
@@ -29,13 +30,13 @@ async function openCluster() {
         ...fleetManifest(name, 1),
         metadata: { name, namespace: "default", ...metadata },
       } as Fleet),
-    check: (flags: string) => startCommand(`--kubeconfig ${kubeconfig} check ${flags}`).ended,
+    check: (flags: string) => startCommand(`--kubeconfig ${kubeconfig} check --timeout 1s ${flags}`).ended,
   };
 }
 
 test("where other callers could get its servers, it says so first, and needs consent beside other games", async () => {
   const { check, addFleet } = await openCluster();
-  const hasRun = { code: 1, err: expect.stringMatching(/^Warning/), out: expect.stringContaining("NoGameNode") };
+  const hasRun = { code: 1, err: expect.stringMatching(/^Warning/), out: expect.stringContaining("NotReady") };
   expect(await check("--yes")).toMatchObject({ code: 2, err: expect.stringContaining("--image") });
   expect(await check("--image game")).toMatchObject(hasRun);
   await addFleet("arena");
@@ -43,18 +44,23 @@ test("where other callers could get its servers, it says so first, and needs con
   expect(await check("--image game --yes")).toMatchObject(hasRun);
 });
 
-test("removes another machine's check only after it has expired, and never a user's copy", async () => {
+test("removes the check of another machine or container only after it has expired, and never a user's copy", async () => {
   const { check, addFleet, client } = await openCluster();
-  const heldUntil = (year: number) => ({
+  const heldUntil = (year: number, host = "another-machine") => ({
     labels: { [CHECK_LABEL]: "any" },
-    annotations: { "stadion.dev/check-holder": `${year}-01-01T00:00:00Z 4194305 another-machine` },
+    annotations: { "stadion.dev/check-holder": `${year}-01-01T00:00:00Z 4194305 ${host}` },
   });
   await addFleet("copy", heldUntil(2000));
   await addFleet("stadion-check-00000000", heldUntil(2000));
   await addFleet("stadion-check-11111111", heldUntil(3000));
+  await addFleet("stadion-check-22222222", heldUntil(3000, `${hostname()} pid:[1]`));
   await check("--image game");
   const { items } = await client.list(FLEETS);
-  expect(items.map(({ metadata }) => metadata.name)).toEqual(["copy", "stadion-check-11111111"]);
+  expect(items.map(({ metadata }) => metadata.name)).toEqual([
+    "copy",
+    "stadion-check-11111111",
+    "stadion-check-22222222",
+  ]);
 });
 
 test.each([

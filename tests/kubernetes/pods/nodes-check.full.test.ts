@@ -1,4 +1,5 @@
 /** `stadion check` on three workers: it names each fault, and passes without one. */
+import { writeFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
@@ -105,6 +106,19 @@ describe("names the fault", () => {
     expect({ code, ...results }).toMatchObject({ code: 1, allocation: "Passed", leaks: "Passed" });
   });
 
+  test("a user who may not delete, before it creates anything", async () => {
+    const kubectl = (command: string) => cluster.kubectl(...command.split(" "));
+    await kubectl("create serviceaccount lead");
+    onTestFinished(async () => void (await kubectl("delete serviceaccount,role,rolebinding lead")));
+    await kubectl("create role lead --verb=create,get,list,watch,patch --resource=fleets,gameservers,configmaps");
+    await kubectl("create rolebinding lead --role=lead --serviceaccount=default:lead");
+    const config = JSON.parse(await kubectl("config view --raw --output=json"));
+    config.users[0].user = { token: (await kubectl("create token lead")).trim() };
+    writeFileSync(cluster.sandbox.path("lead"), JSON.stringify(config));
+    const { ended } = startCommand(`--kubeconfig ${cluster.sandbox.path("lead")} check --timeout 5s`);
+    expect(await ended).toMatchObject({ code: 1, out: "", err: expect.stringContaining("cannot delete") });
+  });
+
   test("a Pod that is deleted under a match", async () => {
     const running = await startPlaying();
     const deleted = new Map<string | undefined, string | undefined>();
@@ -147,6 +161,33 @@ describe("passes", () => {
     await assertPlaying(cluster, match);
   });
 
+  test("on a tainted pool that has no node until a Pod waits for one", async () => {
+    const spec = { nodeSelector: { pool: "games" }, tolerations: [{ key: "games", operator: "Exists" }] };
+    await cluster.apply(fleet("arena", 0));
+    const patch = JSON.stringify({ spec: { template: { spec: { template: { spec } } } } });
+    await cluster.kubectl("patch", "fleet/arena", "--type=merge", `--patch=${patch}`);
+    await cluster.kubectl("taint", "node", "worker-1", "games:NoSchedule");
+    onTestFinished(async () => {
+      await cluster.kubectl("delete", "fleet/arena");
+      await cluster.kubectl("taint", "node", "worker-1", "games-");
+    });
+    const checking = check("--allow-private --servers 1");
+    await retry(async () => {
+      const { items } = await cluster.client.list(PODS, { labelSelector: CHECK_LABEL });
+      expect(items).toMatchObject([{ status: { conditions: [{ reason: "Unschedulable" }] } }]);
+      expect(items[0]?.spec.affinity).not.toHaveProperty("nodeAffinity");
+    });
+    await cluster.kubectl("label", "node", "worker-1", "pool=games");
+    expect(await checking).toMatchObject({ code: 0, report: { nodes: ["worker-1"] } });
+  });
+
+  test("within a quota of two Pods, with one server", async () => {
+    await cluster.kubectl("create", "quota", "small", "--hard=pods=2");
+    onTestFinished(async () => void (await cluster.kubectl("delete", "quota/small")));
+    await cluster.kubectl("wait", "quota/small", "--for=jsonpath={.status.used.pods}=0");
+    expect(await check("--allow-private --servers 1")).toMatchObject({ code: 0, findings: [] });
+  });
+
   test("as helm test", async () => {
     expect(await cluster.helm("test", RELEASE, "--logs")).toContain("Get a UDP reply: ok");
   });
@@ -154,5 +195,21 @@ describe("passes", () => {
   test.for([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])("in a row, run %i", async () => {
     const { code, findings, report } = await check("--allow-private");
     expect({ code, findings, nodes: report.nodes }).toEqual({ code: 0, findings: [], nodes: NODES });
+  });
+
+  test("under GKE Autopilot's admission rules", async () => {
+    await cluster.kubectl(
+      "set",
+      "env",
+      `--namespace=${SYSTEM}`,
+      "deploy/agones-extensions",
+      "CLOUD_PRODUCT=gke-autopilot",
+    );
+    await cluster.untilServing();
+    const probe = fleet("probe", 0) as { spec: object };
+    const distributed = { ...probe, spec: { ...probe.spec, scheduling: "Distributed" } };
+    const path = "/apis/agones.dev/v1/namespaces/default/fleets?dryRun=All";
+    await retry(() => expect(cluster.client.raw("POST", path, distributed)).rejects.toThrow("Autopilot"));
+    expect(await check("--allow-private")).toMatchObject({ code: 0, findings: [] });
   });
 });

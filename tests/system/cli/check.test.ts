@@ -1,6 +1,7 @@
 /** `stadion check` on a local cluster. tests/kubernetes/pods/nodes-check has the faults that need real nodes. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
 import { readCheck } from "#tests/cli-harness/check-report.ts";
 import { askUdp } from "#tests/process-harness/ask.ts";
@@ -40,7 +41,7 @@ test("passes with the allocator service, reuse and launch, and leaves nothing be
 
 describe("beside other callers and faults", { tags: "slow", timeout: 120_000 }, () => {
   test("no other request gets its servers, and no stranger commands its game", async () => {
-    await using running = cluster.startStadion("check -o json --for 10m --servers 3 --rate 0.5");
+    await using running = cluster.startStadion("check -o json --for 10m --servers 4 --rate 0.5");
     await running.prints(/Playing matches/);
     const { status } = await eventually(async () => {
       const ready = (await cluster.gameServers()).filter((server) => server.status?.state === "Ready");
@@ -83,6 +84,19 @@ describe("beside other callers and faults", { tags: "slow", timeout: 120_000 }, 
     for (const { server } of findings) expect(killed).toContain(server);
   });
 
+  test("sees a fault that takes several seconds to end a match", async () => {
+    await using running = cluster.startStadion("check -o json --for 15s --servers 2 --rate 0.3");
+    await running.prints(/Playing matches/);
+    const name = await eventually(async () => {
+      const servers = await cluster.gameServers();
+      const server = servers.find(({ metadata, status }) => metadata.ownerReferences && status?.state === "Allocated");
+      return server?.metadata.name ?? expect.unreachable();
+    });
+    await sleep(4000);
+    await cluster.stadion(`delete gameserver ${name} --yes`);
+    expect(readCheck((await running.ended).out).findings).toMatchObject([{ reason: "ServerLost", server: name }]);
+  });
+
   test("removes the fleet of a check that was killed, but not that of one that runs", async () => {
     await using living = cluster.startStadion("check --for 10m --servers 1");
     await living.prints(/Playing matches/);
@@ -97,10 +111,16 @@ describe("beside other callers and faults", { tags: "slow", timeout: 120_000 }, 
     await living.ended;
   });
 
-  test("names a wrong token, and makes the other checks without it", async () => {
+  test("names a wrong token, which status does not count, and makes the other checks without it", async () => {
     const { code, findings, results } = await check(await withToken(await cluster.stadion("token create eu -n eu")));
     expect(findings).toMatchObject([{ check: "allocator-service", reason: "CredentialsRejected" }]);
     expect({ code, ...results }).toMatchObject({ code: 1, leaks: "Passed" });
+    // Calls are reported in order, so a player's shows that the rejection would have arrived.
+    await cluster.tryStadion("allocate -l absent");
+    await eventually(async () => {
+      const { allocations } = JSON.parse(await cluster.stadion("status -o json"));
+      expect(allocations).toMatchObject({ refused: 1, causes: [{ reason: "NoMatchingServer" }] });
+    });
   });
 
   test("a game that exits fails the start, and nothing that depends on it passes", async () => {
