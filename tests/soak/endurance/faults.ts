@@ -6,6 +6,7 @@ import { PODS } from "#api/core/resources.ts";
 import { type PodCluster, SYSTEM } from "#tests/kubernetes/pod-cluster/cluster.ts";
 import { retry } from "#tests/kubernetes/pod-cluster/commands.ts";
 import { workersOf } from "#tests/kubernetes/pod-cluster/worker.ts";
+import { log } from "./output.ts";
 
 export interface Target {
   readonly cluster: PodCluster;
@@ -63,8 +64,9 @@ export const FAULTS: readonly Fault[] = [
     name: "drain a node",
     inject: async ({ cluster, pick }) => {
       const { nodeName } = pick(workersOf(cluster.sandbox));
-      await cluster.kubectl("drain", nodeName, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=5m");
-      await cluster.kubectl("uncordon", nodeName);
+      await cluster
+        .kubectl("drain", nodeName, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=5m")
+        .finally(() => retry(() => cluster.kubectl("uncordon", nodeName)));
     },
   },
   {
@@ -72,7 +74,10 @@ export const FAULTS: readonly Fault[] = [
     inject: ({ cluster, stadion, pick }) =>
       retry(async () => {
         const { name = "" } = pick((await cluster.client.list(FLEETS)).items).metadata;
-        await cluster.run([...stadion, "rollout", "restart", name]);
+        await cluster.run([...stadion, "rollout", "restart", name]).catch((error: Error) => {
+          log(`Retrying a release: ${error.message.trim()}`);
+          throw error;
+        });
       }),
   },
 ];

@@ -1,11 +1,14 @@
 /** Samples what could grow without bound: the memory and open files of Stadion's components, and the number of objects. */
 import { readdirSync, readFileSync } from "node:fs";
-import type { PodCluster } from "#tests/kubernetes/pod-cluster/cluster.ts";
+import { PODS } from "#api/core/resources.ts";
+import { type PodCluster, SYSTEM } from "#tests/kubernetes/pod-cluster/cluster.ts";
 
 export type Usage = Record<string, number>;
 
 const KINDS =
   "pods,gameservers,gameserversets,controllerrevisions,gameserverrecords,allocationkeys,allocationdemands,leases";
+/** A restart would hide a leak, so this count may not grow at all. */
+const RESTARTS = "restarts of components";
 const COMPONENT = /\/app\/(controller|extensions|allocator|node-sdk-server)\.mjs/;
 
 /** Of several replicas, the largest counts. */
@@ -16,7 +19,9 @@ export async function sampleUsage(cluster: PodCluster): Promise<Usage> {
       usage[name] = Math.max(value, usage[name] ?? 0);
   const names = await cluster.kubectl("get", KINDS, "--all-namespaces", "--output=name");
   for (const [kind] of names.matchAll(/^\w+/gm)) usage[`${kind}s`] = (usage[`${kind}s`] ?? 0) + 1;
-  return usage;
+  const { items } = await cluster.client.list(PODS, { namespace: SYSTEM });
+  const containers = items.flatMap(({ status }) => status?.containerStatuses ?? []);
+  return { ...usage, [RESTARTS]: containers.reduce((sum, { restartCount = 0 }) => sum + restartCount, 0) };
 }
 
 function usageOf(pid: string, cgroup: string): Usage {
@@ -45,6 +50,10 @@ export interface Trend {
 export function trendsOf(samples: readonly Usage[]): Trend[] {
   const third = Math.ceil(samples.length / 3);
   return [...new Set(samples.flatMap(Object.keys))].sort().map((name) => {
+    if (name === RESTARTS) {
+      const [earlier = 0, later = 0] = [samples[third]?.[name], samples.at(-1)?.[name]];
+      return { name, earlier, later, grows: later > earlier };
+    }
     const median = (some: readonly Usage[]): number =>
       some.map((usage) => usage[name] ?? 0).sort((a, b) => a - b)[some.length >> 1] ?? 0;
     const [earlier, later] = [median(samples.slice(-2 * third, -third)), median(samples.slice(-third))];
