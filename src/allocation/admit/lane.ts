@@ -5,6 +5,8 @@ import { Tally } from "./counts.ts";
 import { type Job, type Line, RETRY_MS } from "./job.ts";
 
 const INITIAL_WINDOW = 4;
+/** After this long without a call, the window starts again. */
+const IDLE_MS = 1000;
 /** While jobs need less than this share of their remaining time, the window doubles in each round of calls. Otherwise it grows by one. */
 const LIGHT_LOAD = 0.4;
 /** Calls vary, so a job needs this multiple of their expected time. */
@@ -79,6 +81,7 @@ export class Lane {
   #window: number;
   #isRecheckDue = false;
   #lastMs = 0;
+  #endedAt = 0;
   #fastestMs = Number.POSITIVE_INFINITY;
   /** The start of the newest call that has ended in time. */
   #workedAt = Number.NEGATIVE_INFINITY;
@@ -87,7 +90,7 @@ export class Lane {
   constructor(options: LaneOptions) {
     this.#options = options;
     this.#clock = options.clock;
-    this.#window = options.isFinishing ? options.slots : Math.min(INITIAL_WINDOW, options.slots);
+    this.#window = this.#largestWindow;
   }
 
   get running(): number {
@@ -120,7 +123,10 @@ export class Lane {
       const rounds = length / this.#options.slots;
       if (!last || last.mayMove || rounds <= MIN_ROUNDS[last.call.caller.viaApiServer ? "aggregated" : "direct"])
         continue;
-      if ((rounds - 1) * this.#fleets.memo(name).steadyMs * last.calls > last.startBy.remainingMs) return last;
+      const { usualMs, steadyMs } = this.#fleets.memo(name);
+      // A sudden slowdown is expected to last for only a few rounds.
+      const waitMs = Math.max((MIN_ROUNDS.direct - 1) * usualMs, (rounds - 1) * steadyMs);
+      if (waitMs * last.calls > last.startBy.remainingMs) return last;
     }
     return undefined;
   }
@@ -136,6 +142,7 @@ export class Lane {
   /** Takes a slot. Call the returned function when the job's calls have ended. */
   start(job: Job, name: string): () => void {
     const clock = this.#clock;
+    if (this.running === 0 && clock.monotonic() - this.#endedAt > IDLE_MS) this.#window = this.#largestWindow;
     const [fleet, start, window] = [this.#fleets.memo(name), clock.monotonic(), this.#window];
     const running = { fleet, start };
     const previousMs = fleet.lastMs ?? 0;
@@ -158,12 +165,13 @@ export class Lane {
       fleet.steadyMs = Math.min(ms, previousMs);
       fleet.lastMs = ms;
       this.#lastMs = ms;
+      this.#endedAt = clock.monotonic();
       // It rises slowly, in case the API server has become slower for good.
       this.#fastestMs = Math.min(Math.max(1, ms), this.#fastestMs * 1.001);
       const load = this.#loadOf(job, ms);
       const crowding = ms / (CROWDED * this.#fastestMs);
       const isBackground = this.#options.isBackground?.(name);
-      const shareLeft = 1 - (start - job.call.arrived) / this.#budgetMs(job);
+      const shareLeft = job.hasWaited ? 1 : 1 - (start - job.call.arrived) / this.#budgetMs(job);
       this.#resize(window, isBackground ? Math.max(load, crowding) : load, shareLeft);
       if (crowding > 1 && this.#mayLeaveUnannounced(job, ms))
         this.#window = Math.min(this.#window, Math.ceil(NO_DEADLINE.share * this.#options.slots));
@@ -192,7 +200,13 @@ export class Lane {
   #resize(before: number, load: number, shareLeft: number): void {
     const window = this.#window;
     if (load > 1) this.#window = Math.max(1, Math.min(window, before / (2 * load)));
-    else this.#window = Math.min(this.#options.slots, window + (load < LIGHT_LOAD * shareLeft ? 1 : 1 / window));
+    else this.#window = Math.min(this.#largestWindow, window + (load < LIGHT_LOAD * shareLeft ? 1 : 1 / window));
+  }
+
+  /** A window that is not in use has not been shown to be safe. */
+  get #largestWindow(): number {
+    const { slots, isFinishing } = this.#options;
+    return isFinishing ? slots : Math.min(slots, INITIAL_WINDOW + this.#running.size);
   }
 
   #mayLeaveUnannounced({ call, calls, laterCalls, hasWaited }: Job, callMs: number): boolean {
