@@ -317,3 +317,15 @@ test("waiting requests share the slots of a slow API server when their servers c
   await world.make(...names(20).map((name) => serverOf(`late-${name}`)));
   expect(count(await world.until(Promise.all(calls)), "Allocated")).toBe(20);
 });
+
+test("a burst that stalls the API server leaks no more after light load than on a new replica", async () => {
+  const leaked = async (earlierCalls: number) => {
+    const { world, latency, call, taken } = await slowApi(60, 10);
+    for (const _ of names(earlierCalls)) await world.until(call(1000, true));
+    latency.ms = 1500;
+    await world.until(Promise.all(names(30).map(() => call(1000, true))));
+    await world.clock.advance(2000);
+    return (await taken()) - earlierCalls;
+  };
+  expect(await leaked(20)).toBeLessThanOrEqual(await leaked(0));
+});
