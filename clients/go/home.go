@@ -69,7 +69,8 @@ func (c *call) startAtHome(ctx context.Context, request Request, last *endpoint)
 	case highest != notRunning:
 		c.home.endpoint = source
 		// A replacement does not wait for a server that may only have leaked.
-		if len(c.replaces) == 0 || highest >= replacement {
+		isLost := func(each responseBody) bool { return slices.Contains(c.replaces, each.GameServerName) }
+		if len(c.replaces) == 0 || highest > 0 || slices.ContainsFunc(best.Servers, isLost) {
 			c.home.staysUntil = c.deadline
 		}
 		// These clusters would offer a server that no longer counts.

@@ -77,7 +77,7 @@ type responseBody struct {
 	Labels, Annotations                    map[string]string
 	Shared, Draining                       bool
 	Result                                 EndResult
-	Matches                                []responseBody
+	Matches, Servers                       []responseBody
 	NextPageToken, Nonce                   string
 	Generation                             int
 	Unreachable                            []string

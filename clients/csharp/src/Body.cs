@@ -28,6 +28,7 @@ internal sealed record Body
     public Dictionary<string, string>? Labels { get; init; }
     public Dictionary<string, string>? Annotations { get; init; }
     public int Generation { get; init; }
+    public Body[]? Servers { get; init; }
     public string? Nonce { get; init; }
     public bool Shared { get; init; }
     public bool Draining { get; init; }

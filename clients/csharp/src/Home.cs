@@ -45,7 +45,8 @@ internal sealed class Home(Plan plan, CallContext context)
         {
             Endpoint = endpoints[Array.IndexOf(found, best)];
             // A replacement does not wait for a server that may only have leaked.
-            if (plan.Replaces.Count == 0 || highest >= Replacement) StaysUntil = double.PositiveInfinity;
+            var followsLost = best?.Servers?.Any(each => plan.Replaces.Contains(each.GameServerName ?? "")) == true;
+            if (plan.Replaces.Count == 0 || highest > 0 || followsLost) StaysUntil = double.PositiveInfinity;
             Superseded.AddRange(endpoints.Where((_, at) => GenerationOf(found[at]) > NotRunning && GenerationOf(found[at]) < highest));
         }
     }

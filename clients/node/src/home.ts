@@ -50,7 +50,8 @@ export class Home {
     } else if (highest !== NOT_RUNNING) {
       this.endpoint = endpoints[found.indexOf(best)];
       // A replacement does not wait for a server that may only have leaked.
-      if (replaces.length === 0 || highest >= REPLACEMENT) this.staysUntil = Number.POSITIVE_INFINITY;
+      const followsLost = best?.servers?.some(({ gameServerName = "" }) => replaces.includes(gameServerName));
+      if (replaces.length === 0 || highest > 0 || followsLost) this.staysUntil = Number.POSITIVE_INFINITY;
       this.superseded = endpoints.filter((_, at) => ![NOT_RUNNING, highest].includes(generationOf(found[at])));
     }
   }

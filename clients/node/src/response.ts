@@ -39,6 +39,7 @@ export interface Body extends Partial<MatchFields> {
   readonly result?: EndResult;
   readonly generation?: number;
   readonly nonce?: string;
+  readonly servers?: readonly Body[];
   readonly code?: number;
   readonly message?: string;
   readonly details?: readonly { domain?: string; reason?: string; metadata?: Record<string, string> }[];

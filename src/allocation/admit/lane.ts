@@ -124,9 +124,9 @@ export class Lane {
       if (!last || last.mayMove || rounds <= MIN_ROUNDS[last.call.caller.viaApiServer ? "aggregated" : "direct"])
         continue;
       const { usualMs, steadyMs } = this.#fleets.memo(name);
-      // A sudden slowdown is expected to last for only a few rounds.
-      const waitMs = Math.max((MIN_ROUNDS.direct - 1) * usualMs, (rounds - 1) * steadyMs);
-      if (waitMs * last.calls > last.startBy.remainingMs) return last;
+      // A sudden slowdown is expected to last for only a few rounds, and never to outlast a patient caller.
+      const suddenMs = Math.min((MIN_ROUNDS.direct - 1) * usualMs * last.calls, MIN_PATIENCE_MS);
+      if (Math.max(suddenMs, (rounds - 1) * steadyMs * last.calls) > last.startBy.remainingMs) return last;
     }
     return undefined;
   }

@@ -135,7 +135,7 @@ describe("when the API server slows down", () => {
   test.each([true, false])("one stall refuses no queued request (deadline known: %s)", async (isDeadlineKnown) => {
     const { world, call, latency } = await slowApi(50, 10, { maxWrites: 2 });
     await world.until(call(1000, true));
-    latency.ms = 2000;
+    latency.ms = 3000;
     world.clock.after(100, () => Object.assign(latency, { ms: 10 }));
     const results = await world.until(Promise.all(names(49).map(() => call(10_000, isDeadlineKnown))));
     expect(count(results, "Allocated")).toBe(49);

@@ -67,8 +67,10 @@ export function parametersMatcher(
   };
 }
 
-const mayBeSecret = (name: string, defaultValue: string): boolean =>
-  defaultValue === "" || /passw|passcode|passphrase|secret|token|(^|_)(pass|pin|pwd?)($|_)/i.test(name);
+const SECRET_NAME =
+  /pass(w|code|phrase)|secret|token|(^|_)(pass|pin|private|pwd?)($|_)|(access|invite|join|server)_?(code|key|pass)/i;
+
+const mayBeSecret = (name: string, defaultValue: string): boolean => defaultValue === "" || SECRET_NAME.test(name);
 
 /**
  * Which parameters must have their defaults in a running match, if the request leaves them out. A request that may or may not name

@@ -243,6 +243,16 @@ export const CURRENT_SERVER: Scenarios = {
     expect(await isConfirmed(eu, "eu-1")).toBe(true);
   },
 
+  async "a replacement stays with the server that another process's repeat has taken"(open) {
+    const { eu, near, url, client } = await runNear(open);
+    await eu.add("eu-2");
+    await crash(eu, "eu-1");
+    await expect.poll(() => client.getMatch(match), POLL).toMatchObject({ state: "Ended" });
+    await (await warm(open, url)).allocate(CLAIMED);
+    near.faults.push(BUSY);
+    expect((await client.allocate({ ...CLAIMED, replaces: "eu-1" })).name).toBe("eu-2");
+  },
+
   async "a replacement does not wait for the cluster that leaked a server"(open) {
     const { us, near, client } = await failOver(open);
     await us.add("us-2");

@@ -59,10 +59,11 @@ class Home:
         elif best and found[best].get("gameServerName") in plan.replaces:
             # Concurrent replacements agree only within a cluster.
             self.endpoint = best
-        elif highest != NOT_RUNNING:
+        elif best and highest != NOT_RUNNING:
             self.endpoint = best
             # A replacement does not wait for a server that may only have leaked.
-            if not plan.replaces or highest >= REPLACEMENT:
+            follows_lost = any(each.get("gameServerName") in plan.replaces for each in found[best].get("servers", ()))
+            if not plan.replaces or highest > 0 or follows_lost:
                 self.stays_until = math.inf
             self.superseded = [each for each in found if NOT_RUNNING < _generation(found[each]) < highest]
 
