@@ -22,7 +22,7 @@ export type RejectionReason = (typeof REASONS)[number];
 export interface Sender {
   readonly address: string;
   /** No player waits for a request of `stadion check`. Anyone can claim this, so the log and the metric of rejections ignore it. */
-  readonly isCheck?: boolean;
+  readonly isUncounted?: boolean;
 }
 
 export interface Rejection {
@@ -118,12 +118,12 @@ export class AccessReport {
     this.#matchCalls.inc({ call, result });
   }
 
-  rejected({ address: peer, isCheck }: Sender, rejection: Rejection): void {
+  rejected({ address: peer, isUncounted }: Sender, rejection: Rejection): void {
     const earlier = this.#accepted.get(rejection.fingerprint ?? "")?.caller;
     const { reason, message, caller = earlier?.name, namespace = earlier?.token?.namespaces[0] } = rejection;
     this.#rejections.inc({ reason });
     // The first is told to try again, and the second did not ask for a server.
-    if (reason !== "TokensNotLoaded" && reason !== "Permission" && !isCheck)
+    if (reason !== "TokensNotLoaded" && reason !== "Permission" && !isUncounted)
       this.#onRejected?.({ message: caller ? `${caller}: ${message}` : message, isKnown: !!caller, namespace });
     const limit = this.#limits.getOrInsertComputed(reason, () => ({
       bucket: new TokenBucket(LOG_RATE, this.#clock),

@@ -75,7 +75,9 @@ export class Access {
   identify(request: HttpRequest, response: HttpResponse, peer: Peer): Identity | Failure {
     const { tokens, tls, clock } = this.#options;
     const caller = authenticate(request, peer, { tokens, isEncrypted: tls !== undefined, now: clock.now() });
-    const sender = { address: peer.address, isCheck: request.headers["user-agent"] === CHECK_USER_AGENT };
+    // A lookup precedes an allocation, which counts as the call.
+    const isUncounted = request.headers["user-agent"] === CHECK_USER_AGENT || request.url === "/matches/resolve";
+    const sender = { address: peer.address, isUncounted };
     if ("reason" in caller) {
       peer.rejected();
       return this.#reject(sender, caller);
