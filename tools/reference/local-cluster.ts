@@ -6,19 +6,20 @@ import { code, table } from "./markdown.ts";
 const HEADINGS: readonly (readonly [FieldRule["support"], string])[] = [
   ["works", "Supported"],
   ["harmless", "Accepted without a warning"],
-  ["warning", "Can cause a warning"],
 ];
 
-/** One table for each level of support, in which fields with the same note share a row. */
+/** Fields with the same note share a row. Those that warn are only named, because the warning prints the note. */
 function fieldTables(rules: readonly FieldRule[]): string {
-  return HEADINGS.flatMap(([level, heading]) => {
+  const tables = HEADINGS.flatMap(([level, heading]) => {
     const own = rules.filter(({ support }) => support === level);
     const rows = [...Map.groupBy(own, ({ note }) => note)].map(([note, all]) => [
       all.flatMap(({ fields }) => fields.map(code)).join(", "),
       note,
     ]);
     return rows.length === 0 ? [] : [table([heading, "Notes"], rows)];
-  }).join("\n\n");
+  });
+  const warning = new Set(rules.flatMap(({ support, fields }) => (support === "warning" ? fields : [])));
+  return [...tables, `These can cause a warning: ${[...warning].sort().map(code).join(", ")}.`].join("\n\n");
 }
 
 /** The page describes these once, for the Pod. */
@@ -26,14 +27,10 @@ const isAboutUser = ({ fields }: FieldRule): boolean =>
   fields.every((field) => field.startsWith("securityContext.runAs"));
 
 export function localClusterBlocks(): Map<string, string> {
-  const kinds = [...Map.groupBy(INERT_KINDS, ({ advice }) => advice)].map(([advice, all]) => [
-    all.map(({ kind }) => kind).join(", "),
-    advice,
-  ]);
   return new Map([
     ["launch", fieldTables(LAUNCH_FIELDS)],
     ["pod", fieldTables(POD_FIELDS)],
     ["container", fieldTables(CONTAINER_FIELDS.filter((rule) => !isAboutUser(rule)))],
-    ["kinds", table(["Kinds", "Warning"], kinds)],
+    ["kinds", `${INERT_KINDS.map(({ kind }) => kind).join(", ")}.`],
   ]);
 }

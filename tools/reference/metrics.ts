@@ -22,6 +22,9 @@ import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { nodeMetrics } from "#sdkserver/node/node-metrics.ts";
 import { code, table } from "./markdown.ts";
 
+/** These describe Stadion's internals, so the page only names them. */
+const isInternal = ({ name }: { readonly name: string }): boolean => /^agones_(k8s_client|grpc_io)_/.test(name);
+
 export function metricReference(): string {
   const registry = new Registry();
   for (const register of Object.values(prometheus)) register(registry, createHealthChecks());
@@ -40,19 +43,23 @@ export function metricReference(): string {
     readonly type: string;
     readonly labelNames?: readonly string[];
   }[];
-  const rows = metrics.map(({ name, type, labelNames = [], help }) => [
-    code(name),
-    type,
-    labelNames
-      .filter((label) => label !== "le")
-      .map(code)
-      .join(", "),
-    help,
-  ]);
-  return table(
-    ["Name", "Kind", "Labels", "Meaning"],
-    rows.toSorted(([a = ""], [b = ""]) => (a < b ? -1 : 1)),
-  );
+  const sorted = metrics.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const rows = sorted
+    .filter((each) => !isInternal(each))
+    .map(({ name, type, labelNames = [], help }) => [
+      code(name),
+      type,
+      labelNames
+        .filter((label) => label !== "le")
+        .map(code)
+        .join(", "),
+      help,
+    ]);
+  const internal = sorted.filter(isInternal).map(({ name }) => code(name));
+  return [
+    table(["Name", "Kind", "Labels", "Meaning"], rows),
+    `The \`HELP\` lines of \`/metrics\` describe those of the gRPC server and the Kubernetes client: ${internal.join(", ")}.`,
+  ].join("\n\n");
 }
 
 /** Uses empty caches, because only the metric definitions are needed. */

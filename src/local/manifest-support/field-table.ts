@@ -86,7 +86,7 @@ export const LAUNCH_FIELDS: readonly FieldRule[] = [
     "An image mapping can use `$(NAME)` too. On Windows, the game cannot start through `cmd`.",
   ),
   works("launch.readyOnPort", "The game must listen on the host port. See [Ports](#ports)."),
-  works("launch.stopSignal", "Sent to the container's first process."),
+  works("launch.stopSignal", "Sent to the game in place of SIGTERM."),
   warning(
     "launch.readyOnPort",
     "A UDP port can be checked only on Linux, so elsewhere the game never becomes ready. Use a TCP port, or the wrapper's `--ready-on-log`.",
