@@ -100,6 +100,8 @@ export class Program implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.isRunning) this.signal("SIGKILL");
+    // A child that inherited the output would keep it open, and turn the test's error into a timeout.
+    this.closeOutput();
     await this.ended;
   }
 }

@@ -20,7 +20,7 @@ import { runGame } from "./game-process.ts";
 import { nodeAddress, numberedPorts } from "./placement.ts";
 import { allFree, connectionLeft, portsLeft } from "./port-watch.ts";
 import { connectionsTo } from "./sdk-connection.ts";
-import { choosePorts, SdkProcess } from "./sdk-process.ts";
+import { reservePorts, SdkProcess } from "./sdk-process.ts";
 
 export interface DevOptions {
   readonly name?: string;
@@ -61,7 +61,7 @@ export async function dev(
   const fleet = options.fleet === undefined ? undefined : await client.get(FLEETS, options.namespace, options.fleet);
   const launch = developmentLaunch(fleet, options.parameter);
   const ports = await numberedPorts({ ...options, fleet, servers, mustBeFree: resolved !== undefined });
-  const sdkPorts = await choosePorts();
+  using sdkPorts = await reservePorts();
   // Pass only PATH: the SDK server would read variables such as TEST and FILE as settings.
   const env = { PATH: session.path };
   const featureGates = await featureGatesOf(session);

@@ -1,4 +1,6 @@
 /** The SDK server of `stadion dev`: a child process that uses the same ports for each successive GameServer. */
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -28,12 +30,20 @@ const HOST = "localhost";
 const START_TIMEOUT_MS = 30_000;
 const POLL_MS = 25;
 const GRACE_MS = 3_000;
+const USUAL_PORTS: SdkPorts = { grpc: 9357, http: 9358 };
 
-/** The SDKs' default ports if they are free, otherwise any free ports. */
-export async function choosePorts(): Promise<SdkPorts> {
-  const usual = { grpc: 9357, http: 9358 };
-  if ((await isFree(usual.grpc, "TCP", HOST)) && (await isFree(usual.http, "TCP", HOST))) return usual;
-  return { grpc: await freePort("TCP", HOST), http: await freePort("TCP", HOST) };
+/**
+ * The SDKs' default ports if they are free, otherwise any free ports. They are closed whenever the SDK server starts or restarts,
+ * so a UDP port of the same number keeps another `stadion dev` from taking them.
+ */
+export async function reservePorts(): Promise<SdkPorts & Disposable> {
+  const { grpc, http } = USUAL_PORTS;
+  const lock = createSocket("udp4").bind(grpc, "127.0.0.1");
+  const isLocked = await once(lock, "listening").catch(() => false);
+  if (isLocked && (await isFree(grpc, "TCP", HOST)) && (await isFree(http, "TCP", HOST)))
+    return { grpc, http, [Symbol.dispose]: () => void lock.close() };
+  lock.close();
+  return { grpc: await freePort("TCP", HOST), http: await freePort("TCP", HOST), [Symbol.dispose]: () => {} };
 }
 
 export class SdkProcess {
