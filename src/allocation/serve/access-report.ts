@@ -21,7 +21,7 @@ export type RejectionReason = (typeof REASONS)[number];
 
 export interface Sender {
   readonly address: string;
-  /** No player waits for a request of `stadion check`. Anyone can claim this, so the log and the metric of rejections ignore it. */
+  /** Keeps a lookup, or a request of `stadion check`, out of `status`. Anyone can claim this, so the log and the metric ignore it. */
   readonly isUncounted?: boolean;
 }
 
