@@ -16,6 +16,7 @@ import {
   untilReady,
 } from "../pod-cluster/games.ts";
 import { DAEMON, getGameServerFrom, NODE_SDK_VALUES } from "../pod-cluster/node-sdk.ts";
+import { NODE_NAME } from "../pod-cluster/sandbox.ts";
 import { startWorkers } from "../pod-cluster/start.ts";
 
 const cluster = await PodCluster.connect();
@@ -88,4 +89,13 @@ test("each node's SDK server serves only the games on its node", async () => {
     expect(await (await fetch(`http://${podIP}:8080/metrics`)).text()).toMatch(/^stadion_node_sdk_games 1$/m);
     expect(await getGameServerFrom([], podIP)).toMatchObject({ code: 7 });
   }
+});
+
+test("a rollout keeps a component on the dedicated node", async () => {
+  const deployment = ["deployment/agones-extensions", `--namespace=${SYSTEM}`];
+  await cluster.kubectl("rollout", "restart", ...deployment);
+  await cluster.kubectl("rollout", "status", ...deployment);
+  const { items } = await cluster.client.list(PODS, { labelSelector: "agones.dev/role=extensions" });
+  const current = items.filter(({ metadata }) => !metadata.deletionTimestamp);
+  expect(current.map(({ spec }) => spec.nodeName)).toContain(NODE_NAME);
 });

@@ -156,6 +156,8 @@ spec:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
+          {{- /* If the old Pods counted, an upgrade would push the new ones off the dedicated nodes. */}}
+          matchLabelKeys: [pod-template-hash]
           labelSelector:
             matchLabels:
               {{ include "stadion.roleLabel" .component }}
