@@ -56,6 +56,11 @@ describe("a rollout", () => {
     expect(pass({ sets, upSeconds: 30 }).sizes).toEqual({ v1: 0, v2: 0 });
   });
 
+  test("does not make that server surplus once it has players", () => {
+    const sets = { v1: { allocated: 20, wants: 0 }, v2: { allocated: 1 } };
+    expect(pass({ sets, upSeconds: 30 }).sizes).toEqual({ v1: 0, v2: 1 });
+  });
+
   test("goes on when its only server is allocated, or has ended", () => {
     for (const more of [
       { sets: { v1: { ready: 20 }, v2: { allocated: 1 } } },

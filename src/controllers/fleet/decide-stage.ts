@@ -92,7 +92,8 @@ export function decideSizing(stage: Stage, snapshot: StageSnapshot, rejected: re
   if (!carrier) {
     if (fleet.spec.strategy?.type === "Recreate") return { mode: "Recreate" };
     const isOnProbation = fallback !== undefined && !health.probationPassed;
-    return { mode: "Roll", keepsOne: isOnProbation || hasRejectedInUse };
+    // A surplus server gets the overflow labels, which would tell the new build's only players to leave.
+    return { mode: "Roll", keepsOne: isOnProbation || hasRejectedInUse || replicaCounts(current).busy > 0 };
   }
   const carried = { carrier, keepsOne: isRejected && hasRejectedInUse };
   if (stage === "Aborted") return { ...carried, mode: "Withdraw" };
