@@ -39,6 +39,12 @@ async function startMatches(world: World, count: number): Promise<(string | unde
   );
 }
 
+async function scaleCloudToZero(world: World): Promise<void> {
+  const patch = { spec: { behavior: { scaleToZero: true } } };
+  await world.api.client.patch(FLEETAUTOSCALERS, "default", "arena-cloud", { type: "merge", patch });
+  await world.pass(360_000, 10_000);
+}
+
 async function serversOf(world: World, fleet: string) {
   const { items } = await world.api.client.list(GAMESERVERS);
   return items.filter(({ metadata }) => metadata.labels?.["agones.dev/fleet"] === fleet);
@@ -54,9 +60,7 @@ test("matches go to the cloud once the owned machines are full", async () => {
 
 test("with scaleToZero, the cloud has servers only during each peak", async () => {
   const world = await applyRecipe();
-  const patch = { spec: { behavior: { scaleToZero: true } } };
-  await world.api.client.patch(FLEETAUTOSCALERS, "default", "arena-cloud", { type: "merge", patch });
-  await world.pass(360_000, 10_000);
+  await scaleCloudToZero(world);
   for (let peak = 0; peak < 2; peak++) {
     expect(await startMatches(world, 4)).toEqual(["owned", "owned", "owned", "owned"]);
     expect(await serversOf(world, "arena-cloud")).toEqual([]);
@@ -69,8 +73,9 @@ test("with scaleToZero, the cloud has servers only during each peak", async () =
   }
 });
 
-test("the cloud takes over from lost machines", async () => {
+test.each([false, true])("the cloud takes over from lost machines (scaleToZero: %s)", async (scaleToZero) => {
   const world = await applyRecipe();
+  if (scaleToZero) await scaleCloudToZero(world);
   expect(await startMatches(world, 1)).toEqual(["owned"]);
 
   await world.nodes.remove("owned");

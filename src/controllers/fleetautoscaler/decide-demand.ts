@@ -15,6 +15,8 @@ export interface ScalableFleet {
   readonly fleet: Fleet;
   /** The maximum size minus the servers in use. */
   readonly headroom: number;
+  /** Some of its servers fit on no node. */
+  readonly lacksNodes?: boolean;
 }
 
 /** What requests need from one fleet. */
@@ -40,17 +42,18 @@ const MAX_SIMULATED = 5000;
 
 /**
  * The demand on each fleet, by name. A request counts for the first fleet whose new servers would match it,
- * in selector order, and for the next one when that fleet is at its maximum.
+ * in selector order, and for the next one when that fleet is at its maximum. If that fleet lacks nodes, it counts for both.
  */
 export function decideDemand(
   requests: readonly WaitingRequests[],
   fleets: readonly ScalableFleet[],
   gates: FeatureGates,
 ): ReadonlyMap<string, FleetDemand> {
-  const targets = fleets.map(({ fleet, headroom }) => ({
+  const targets = fleets.map(({ fleet, headroom, lacksNodes }) => ({
     name: fleet.metadata.name ?? "",
     server: newServer(fleet),
     headroom,
+    lacksNodes,
     needed: 0,
     requests: [] as WaitingRequests[],
   }));
@@ -75,7 +78,7 @@ export function decideDemand(
       const served = Math.min(left, free * perServer);
       target.needed += served / perServer;
       target.requests.push({ ...request, count: served });
-      left -= served;
+      if (!target.lacksNodes) left -= served;
     }
   }
   // Sums of fractions may be slightly above a whole number.

@@ -1,5 +1,5 @@
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isDeletable } from "#api/agones/gameserver/predicates.ts";
 import {
@@ -15,6 +15,7 @@ import { byName } from "#api/meta/object-order.ts";
 import type { Client } from "#kube/client.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
+import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { BY_OWNER, type ControllerInformers } from "../informers.ts";
@@ -106,12 +107,15 @@ export class WaitingDemand {
     if (!fleet || status?.ableToScale === false || conditionOf(status?.conditions, "ScalingActive")?.status === "False")
       return undefined;
     const max = maxReplicas(effectivePolicy(autoscaler), fleet) ?? Number.POSITIVE_INFINITY;
-    return { fleet, headroom: max - this.#inUse(fleet) };
+    return { fleet, headroom: max - this.#inUse(fleet), lacksNodes: this.#setsOf(fleet).some(lacksNodes) };
   }
 
-  #inUse({ metadata: { uid = "" } }: Fleet): number {
-    const sets = this.#options.informers.gameServerSets.lister.byIndex(BY_OWNER, uid);
-    return sets.reduce((sum, { metadata }) => sum + (this.#inUseBySet.get(metadata.uid) ?? 0), 0);
+  #setsOf({ metadata: { uid = "" } }: Fleet): readonly GameServerSet[] {
+    return this.#options.informers.gameServerSets.lister.byIndex(BY_OWNER, uid);
+  }
+
+  #inUse(fleet: Fleet): number {
+    return this.#setsOf(fleet).reduce((sum, { metadata }) => sum + (this.#inUseBySet.get(metadata.uid) ?? 0), 0);
   }
 
   #count(server: GameServer, by: 1 | -1): void {
