@@ -44,7 +44,9 @@ export function replacedRecord(server: GameServer, given: Readonly<Record<Kind, 
   const replaced = KINDS.map((kind) => {
     const before = new Map(Object.entries(server.metadata[kind] ?? {}));
     const keys = Object.keys(given[kind]).filter((key) => !isFromGame(key));
-    return [kind, { ...Object.fromEntries(keys.map((key) => [key, before.get(key) ?? null])), ...earlier[kind] }];
+    // A director may add and remove a key for each room.
+    const kept = pick(earlier[kind], (key, value) => value !== null || before.has(key));
+    return [kind, { ...Object.fromEntries(keys.map((key) => [key, before.get(key) ?? null])), ...kept }];
   });
   return { [REPLACED_ANNOTATION]: JSON.stringify(Object.fromEntries(replaced)) };
 }

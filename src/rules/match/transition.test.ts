@@ -114,3 +114,12 @@ test("a reset does not bring back an SDK write that an allocator of 0.4.0 record
   });
   expect(after(server, RESET).metadata.annotations).toMatchObject({ "stadion.dev/sdk-write": "2-a.7", map: "harbor" });
 });
+
+test("a server does not grow with the rooms whose annotations a director has removed", () => {
+  const withRoom = (server: GameServer, id: number): GameServer =>
+    annotate(after(server, allocate({ metadata: { annotations: { [`room-${id}`]: "a" } } })), {
+      [`room-${id}`]: undefined,
+    });
+  const sizeAfter = (...ids: number[]): number => JSON.stringify(ids.reduce(withRoom, running).metadata).length;
+  expect(sizeAfter(1, 2, 3, 4)).toBe(sizeAfter(1));
+});
