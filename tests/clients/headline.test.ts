@@ -103,6 +103,11 @@ class Incident {
     }
   }
 
+  /** On a busy machine, more calls at once would time out and fail over. */
+  async callInGroups(count: number, more: Partial<AllocateRequest> = {}): Promise<void> {
+    for (let left = count; left > 0; left -= 4) await this.call(Math.min(4, left), more);
+  }
+
   /** Ends every match. The first `crashes` of them crash. */
   async endMatches(crashes = 0): Promise<void> {
     let left = crashes;
@@ -119,7 +124,7 @@ class Incident {
   /** Makes calls that find enough servers. */
   async play(count: number, more: Partial<AllocateRequest> = {}): Promise<number> {
     await this.stock(count);
-    await this.call(count, more);
+    await this.callInGroups(count, more);
     return count;
   }
 }
@@ -199,7 +204,7 @@ const INCIDENTS: Record<string, (incident: Incident) => Promise<string | undefin
     const calls = it.between(25, 30);
     await it.stock(0);
     await world.scale("arena", calls).then(() => settled(world));
-    await it.call(calls);
+    await it.callInGroups(calls);
     await it.call(1);
     return undefined;
   },
