@@ -9,7 +9,7 @@ import {
   TEST_RUN_ANNOTATION,
   TEST_SERVER_ANNOTATION,
 } from "../match/keys.ts";
-import { isLoaded } from "../match/read.ts";
+import { hasLoadedOnce } from "../match/read.ts";
 
 export const launchesOnAllocation = ({ launch }: GameServerSpec): boolean => launch?.when === "Allocated";
 
@@ -18,7 +18,7 @@ export const needsRunner = ({ reuse, launch }: GameServerSpec): boolean => Boole
 
 /** True until the game that an allocation starts has loaded. */
 export const isLaunching = ({ spec, metadata }: GameServer): boolean =>
-  launchesOnAllocation(spec) && !isLoaded(metadata.annotations);
+  launchesOnAllocation(spec) && !hasLoadedOnce(metadata.annotations);
 
 /** Every declared parameter, with its default. */
 export const defaultParameters = ({ launch }: GameServerSpec): Record<string, string> =>
@@ -49,6 +49,9 @@ function parse(text = "{}"): Readonly<Record<string, unknown>> {
     return {};
   }
 }
+
+/** Filled in like a parameter, because a test server hosts matches after a rollback to 0.4.0. */
+export const TEST_RUN_VARIABLE = "STADION_TEST_RUN";
 
 /** A game must stay up for this long after Ready. If its test run ends sooner, every match would too. */
 export const MIN_TEST_MS = 5000;

@@ -49,6 +49,8 @@ export const READY_SINCE_ANNOTATION = "stadion.dev/ready-since";
 export const LOAD_ANNOTATION = "stadion.dev/load-timeout";
 /** With the value `true`, the match is playable. A game sets it by calling `SetAnnotation("loaded", "true")`. */
 export const LOADED_ANNOTATION = "agones.dev/sdk-loaded";
+/** A launched game has taken that value back, as between two maps. */
+export const WAS_LOADED_ANNOTATION = "stadion.dev/was-loaded";
 /** JSON: the launch parameters of the allocation that started the match. */
 export const PARAMETERS_ANNOTATION = "stadion.dev/launch-parameters";
 /** On a server of an unproved revision: for how many seconds after Ready a test run of the game continues. */
@@ -136,6 +138,7 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [PARAMETERS_ANNOTATION]: { lasts: "match", setBy: "transition" },
   [HOSTED_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [MARKS_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
+  [WAS_LOADED_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [NONCE_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [ATTEMPTS_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [SDK_ALLOCATION_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },

@@ -20,6 +20,7 @@ import {
   READY_SINCE_ANNOTATION,
   RUN_START_ANNOTATION,
   SDK_ALLOCATION_ANNOTATION,
+  WAS_LOADED_ANNOTATION,
   WORLD_ANNOTATION,
 } from "./keys.ts";
 import { keyTag, MATCH_LABEL, matchIdIn, matchKeyOf, UNNAMED, worldLabelOf } from "./names.ts";
@@ -167,7 +168,7 @@ class MatchState {
 
   /** A game that an allocation starts always says when it has loaded. Any other is known to do so only if a request waits for it. */
   get isLoading(): boolean {
-    if (!isInMatch(this.#server) || isLoaded(this.#annotations)) return false;
+    if (!isInMatch(this.#server) || hasLoadedOnce(this.#annotations)) return false;
     return this.#server.spec.launch?.when === "Allocated" || this.loadLimit !== undefined;
   }
 
@@ -225,6 +226,9 @@ export function isSameMatch(allocated: GameServer, current: GameServer | undefin
 
 /** Takes the annotations of a server or of a response. */
 export const isLoaded = (annotations: Entries | undefined): boolean => annotations?.[LOADED_ANNOTATION] === "true";
+
+export const hasLoadedOnce = (annotations: Entries | undefined): boolean =>
+  isLoaded(annotations) || annotations?.[WAS_LOADED_ANNOTATION] !== undefined;
 
 /** True if a request with `loadSeconds` can wait for the match's load. Takes the annotations of a server or of a response. */
 export function beganWithLoad(annotations: Entries | undefined): boolean {

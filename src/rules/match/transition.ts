@@ -11,6 +11,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { ENDED_BY_ANNOTATION, endedBy } from "#api/endings/end-reason.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
+import { launchesOnAllocation } from "../gameserver/launch.ts";
 import { runOf, whyNotReused } from "../gameserver/reuse.ts";
 import { allocate, allocateByGame } from "./allocate.ts";
 import { annotate, type Entries, edit, endScope, pick } from "./edit.ts";
@@ -32,6 +33,7 @@ import {
   SDK_WRITE_ANNOTATION,
   TEST_PINGED_ANNOTATION,
   TEST_SERVER_ANNOTATION,
+  WAS_LOADED_ANNOTATION,
   WORLD_ANNOTATION,
 } from "./keys.ts";
 import { type MarkChange, withMark } from "./marks.ts";
@@ -160,11 +162,16 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
 
 function setMetadata(server: GameServer, labels: Entries, annotations: Entries): GameServer {
   const stored = server.metadata.annotations;
+  const unloads = isLoaded(stored) && !isLoaded({ ...stored, ...annotations });
   // A match that was loaded has players, so its limit must not start again.
-  const endsLimit = beganWithLoad(stored) && isLoaded(stored) && !isLoaded({ ...stored, ...annotations });
+  const endsLimit = unloads && beganWithLoad(stored);
   return edit(server, {
     labels: { ...labels, ...(CLAIMED_ANNOTATION in annotations && { [ABANDONED_LABEL]: undefined }) },
-    annotations: { ...annotations, ...(endsLimit && { [LOAD_ANNOTATION]: stored?.[MATCH_UID_ANNOTATION] }) },
+    annotations: {
+      ...annotations,
+      ...(endsLimit && { [LOAD_ANNOTATION]: stored?.[MATCH_UID_ANNOTATION] }),
+      ...(unloads && launchesOnAllocation(server.spec) && { [WAS_LOADED_ANNOTATION]: "true" }),
+    },
   });
 }
 

@@ -26,7 +26,7 @@ import {
 } from "#rules/gameserver/launch.ts";
 import { restartsSlowly, runOf, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { LOADED_ANNOTATION } from "#rules/match/keys.ts";
-import { readMatch } from "#rules/match/read.ts";
+import { isLoaded, readMatch } from "#rules/match/read.ts";
 import type { Change } from "../writes/decide-types.ts";
 import { decideLaunch, isListening, TEST_RUN } from "./decide-launch.ts";
 
@@ -251,6 +251,7 @@ export interface CallDecision {
   /** Absent if the call changes nothing. */
   readonly change?: Change;
   readonly refusal?: string;
+  readonly warning?: string;
 }
 
 /** What an SDK call means. After a restart, it can arrive before the GameServer. */
@@ -259,8 +260,14 @@ export function decideCall(state: RunState, change: Change, server: GameServer |
   const asked = change.type === "state" ? change.state : undefined;
   if (asked === "Reserved") return { state, refusal: "Reserve() cannot be used with spec.launch.when: Allocated" };
   if (isTest(state)) return callOfTest(state, change, server, now);
-  const hasLoaded = asked === "RequestReady" && (!server || server.status?.state === "Allocated");
-  return { state, change: hasLoaded ? { type: "annotation", key: LOADED_ANNOTATION, value: "true" } : change };
+  if (asked !== "RequestReady" || (server && server.status?.state !== "Allocated")) return { state, change };
+  // Some games repeat the call while they wait for players, so it cannot end the match.
+  const isRepeat = server && isLoaded(server.metadata.annotations) && !server.spec.launch?.readyOnPort;
+  return {
+    state,
+    change: { type: "annotation", key: LOADED_ANNOTATION, value: "true" },
+    ...(isRepeat && { warning: "Ready() does not end a launched game's match. To end it, call Shutdown() or exit." }),
+  };
 }
 
 /** Only a test run's first `Ready()`, or a `Shutdown()` in place of the first start's, is stored. */

@@ -184,10 +184,14 @@ export class GameRuns {
 
   /** It is only a warning, because a proxy in the Pod may forward to the game. */
   #warnOfLoopback(server: GameServer, ports: readonly string[]): void {
+    const message = `The game listens on ${ports.join(" and ")} only on loopback, which players cannot reach in a Pod. Make it listen on 0.0.0.0.`;
+    this.#warnOnce(server, "LoopbackOnly", message);
+  }
+
+  #warnOnce(server: GameServer, reason: string, message: string): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    const message = `The game listens on ${ports.join(" and ")} only on loopback, which players cannot reach in a Pod. Make it listen on 0.0.0.0.`;
-    this.#options.recorder.event(server, "Warning", "LoopbackOnly", message);
+    this.#options.recorder.event(server, "Warning", reason, message);
   }
 
   #checksHealth(hasPinged: boolean): boolean {
@@ -279,8 +283,10 @@ export class GameRuns {
       writer: view.writer,
       recorder: { event },
       translate: (asked) => {
-        const { state, change, refusal } = decideCall(this.#state, asked, this.#stored.current, clock.monotonic());
+        const server = this.#stored.current;
+        const { state, change, refusal, warning } = decideCall(this.#state, asked, server, clock.monotonic());
         if (refusal) throw new RpcError("FailedPrecondition", refusal);
+        if (server && warning) this.#warnOnce(server, "SDKChangeDropped", warning);
         this.#enter(state);
         return change;
       },

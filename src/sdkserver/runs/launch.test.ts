@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { defaultGameServerSpec } from "#api/agones/defaults.ts";
 import type { Launch as LaunchSpec } from "#api/agones/gameserver/launch.ts";
-import type { RunOrder, RunReport } from "#api/core/supervision.ts";
+import { placeholderOf, type RunOrder, type RunReport } from "#api/core/supervision.ts";
+import { isLaunching } from "#rules/gameserver/launch.ts";
 import { restartsSlowly } from "#rules/gameserver/reuse.ts";
 import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
 import { isLoaded, readMatch } from "#rules/match/read.ts";
@@ -115,6 +116,35 @@ test("a launched game cannot return its server to the pool", async () => {
   await server.ready();
   await server.pass(5000);
   expect([server.stored.status?.state, isLoaded(server.stored.metadata.annotations)]).toEqual(["Allocated", true]);
+});
+
+test("a launched game is warned once that a later Ready() does not end its match", async () => {
+  const server = await launched();
+  const counts = [];
+  for (let calls = 0; calls < 3; calls++) {
+    await server.ready();
+    counts.push(server.recorder.events.filter(({ reason }) => reason === "SDKChangeDropped").length);
+  }
+  expect(counts).toEqual([0, 1, 1]);
+});
+
+test("a match stays launched while its game loads the next map, and the next match loads anew", async () => {
+  const server = await launched();
+  await server.ready();
+  await server.until(server.runs.session.setAnnotation("loaded", "false"));
+  await server.pass(2000);
+  expect(server.stored.metadata.annotations?.["agones.dev/sdk-loaded"]).toBe("false");
+  expect([readMatch(server.stored).isLoading, isLaunching(server.stored)]).toEqual([false, false]);
+  expect(isLaunching(transition(server.stored, { type: "Reset", now: 1 }))).toBe(true);
+});
+
+test("a test server that a controller of 0.4.0 allocates tells only its test run that it is one", async () => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "60", [TEST_SERVER_ANNOTATION]: "true" });
+  const variable = placeholderOf("STADION_TEST_RUN");
+  expect(await orderFor(server)).toMatchObject({ replacements: { [variable]: "true" } });
+  await server.ready();
+  server.allocate();
+  expect(await orderFor(server)).toMatchObject({ run: 1, replacements: { [variable]: "" } });
 });
 
 test("a match that is ended before its game has started frees the server and its world", async () => {
