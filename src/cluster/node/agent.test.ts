@@ -284,6 +284,25 @@ describe.skipIf(process.platform !== "linux")("a restarted node agent", () => {
     expect(Number(pod()?.metadata.resourceVersion)).toBeGreaterThan(Number(version));
   });
 
+  test("does not repeat a startup probe that has passed", async () => {
+    await start();
+    const probe = (name: string) => ({
+      exec: { command: ["sh", "-c", `echo ${name} >>${folder}/probes`] },
+      periodSeconds: 1,
+      timeoutSeconds: 30,
+    });
+    const probes = () => readFileSync(join(folder, "probes"), "utf8").trim().split("\n");
+    await create({
+      containers: [game("exec sleep 100", { startupProbe: probe("startup"), livenessProbe: probe("live") })],
+    });
+    await eventually(() => expect(gameStatus()?.started).toBe(true));
+    await stop();
+    const before = probes().length;
+    await start();
+    await eventually(() => expect(probes().length).toBeGreaterThan(before + 1));
+    expect(probes().slice(before)).not.toContain("startup");
+  });
+
   test("reports the exit code of a game that ended while no agent was running", async () => {
     await start();
     await create({ containers: [game("while ! [ -e ../../go ]; do sleep 0.05; done; exit 6")] });

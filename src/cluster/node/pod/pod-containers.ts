@@ -270,8 +270,10 @@ export class PodContainers {
     const spec = this.#specs.get(name);
     const state = this.#views.get(name)?.state;
     if (!attempt || !spec || state?.kind !== "running" || this.#endProbes.has(name) || this.#hooks.has(name)) return;
+    const container = isSupervised(pod(), name) && this.#views.get(name)?.restartCount ? inLaterRun(spec) : spec;
     const stop = startProbes({
-      container: isSupervised(pod(), name) && this.#views.get(name)?.restartCount ? inLaterRun(spec) : spec,
+      // It may have passed under an earlier agent.
+      container: state.started ? { ...container, startupProbe: undefined } : container,
       startedAt: state.startedAt,
       clock,
       attempt: async (probe) =>
