@@ -95,7 +95,9 @@ export function trimPod(pod: Pod): Pod {
   const { nodeName, restartPolicy } = pod.spec;
   const { phase, reason, podIPs, conditions, containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
   const game = annotations?.[CONTAINER_ANNOTATION];
-  const containers = containerStatuses.filter(({ name, state }) => name === game || isBlocked(state));
+  const containers = containerStatuses.filter(
+    ({ name, state }) => name === game || isBlocked(state) || state?.terminated?.exitCode,
+  );
   const initContainers = initContainerStatuses.filter(
     ({ state }) => isBlocked(state) || (phase === "Failed" && state?.terminated?.exitCode),
   );

@@ -4,8 +4,9 @@ import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import { PODS } from "#api/core/resources.ts";
 import { GAMESERVERRECORDS } from "#api/endings/record.ts";
-import { runOf } from "#rules/gameserver/reuse.ts";
+import { runOf, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { annotate } from "#rules/match/edit.ts";
 import { LOADED_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
@@ -148,4 +149,25 @@ test("servers are still reused when callers choose a map that takes longer to lo
   }
   // The first long load cannot be told from one that hangs.
   expect(runs.filter((run) => run === 1).length).toBeLessThanOrEqual(2);
+});
+
+test.each([
+  [0, undefined],
+  [1, "it is to be replaced (ContainerFailed)"],
+])("whether a server is reused after another container has exited with %i", async (exitCode, why) => {
+  const { world, traffic } = await fixed(1, { spec: { template } });
+  for (const pod of await world.all(PODS)) {
+    const other = {
+      name: "uploader",
+      image: "a",
+      imageID: "",
+      ready: false,
+      restartCount: 0,
+      state: { terminated: { exitCode } },
+    };
+    const containerStatuses = [...(pod.status?.containerStatuses ?? []), other];
+    await world.api.client.updateStatus(PODS, { ...pod, status: { ...pod.status, containerStatuses } });
+  }
+  await traffic.idle(2000);
+  expect((await world.servers()).map(whyLastRun)).toEqual([why]);
 });

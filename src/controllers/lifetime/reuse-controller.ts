@@ -1,5 +1,6 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import type { Pod } from "#api/core/pod.ts";
 import { END_REASONS, endedBy } from "#api/endings/end-reason.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { isConflict } from "#api/meta/status.ts";
@@ -38,6 +39,14 @@ function waitOf(server: GameServer): Wait | undefined {
   return launchesOnAllocation(server.spec) && readMatch(server).isLoading ? "load" : undefined;
 }
 
+/** Why no run may follow in this Pod. The runner learns of a deletion only after the `preStop` hook, which a restart would cut short. */
+function whyUnfit({ spec }: GameServer, pod: Pod | undefined): string | undefined {
+  if (pod?.metadata.deletionTimestamp) return "PodStopping";
+  const others = pod?.status?.containerStatuses?.filter(({ name }) => name !== spec.container);
+  const hasFailed = pod?.spec.restartPolicy === "Never" && others?.some(({ state }) => state?.terminated?.exitCode);
+  return hasFailed ? "ContainerFailed" : undefined;
+}
+
 export function createReuseController(options: Options): Controller {
   const reuse = new ReuseReconciler(options, (key, ms) => controller.enqueueAfter(key, ms));
   const controller = createController({
@@ -70,13 +79,21 @@ class ReuseReconciler {
         this.#histories.get(controllerOf(server)?.uid)?.ended(objectKey(server));
       },
     });
+    const podChanged = (pod: Pod): void => {
+      const server = options.informers.gameServers.lister.get(objectKey(pod));
+      if (!server || (server.spec.reuse && whyUnfit(server, pod))) enqueue(objectKey(pod), 0);
+    };
+    options.informers.pods.addHandler({ add: podChanged, update: podChanged });
     options.informers.gameServerSets.addHandler({ delete: (set) => void this.#histories.delete(set.metadata.uid) });
   }
 
   async reconcile(key: string): Promise<Outcome> {
-    const { informers, clock } = this.#options;
+    const { client, informers, clock } = this.#options;
     const [server, waiting] = [informers.gameServers.lister.get(key), this.#waiting.get(key)];
     if (!server?.spec.reuse || hasEnded(server)) return;
+    const reason =
+      !whyLastRun(server) && !isTestServer(server) && whyUnfit(server, surroundingsOf(informers, server).pod);
+    if (reason) return void (await client.update(GAMESERVERS, transition(server, { type: "MarkLastRun", reason })));
     await this.#markDuringPause(server);
     if (!waiting || waiting.run === 1 || waiting !== this.#waiting.get(key)) return;
     const limitMs = Math.max(this.#historyOf(server).limitMs(waiting.wait), waiting.isTimed ? 0 : DEFAULT_LIMIT_MS);
