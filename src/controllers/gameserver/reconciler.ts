@@ -18,6 +18,7 @@ import { timeText } from "#api/meta/time.ts";
 import type { Client } from "#kube/client.ts";
 import { ExpectedRetry, type Outcome } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
+import { testGraceSeconds } from "#rules/gameserver/launch.ts";
 import { withReadyStamp } from "#rules/gameserver/lifetime.ts";
 import { morePorts } from "#rules/gameserver/why-not-ready.ts";
 import { buildPod, DEFAULT_SERVICE_ACCOUNT, type PodOptions } from "#rules/pod/pod.ts";
@@ -225,7 +226,11 @@ export class GameServerReconciler {
   async #deletePod(gameServer: GameServer, pod: Pod): Promise<boolean> {
     const { client, recorder } = this.#options;
     const { namespace = "", name = "", uid } = pod.metadata;
-    const deletion = client.delete(PODS, namespace, name, uid ? { preconditions: { uid } } : {});
+    const gracePeriodSeconds = testGraceSeconds(gameServer);
+    const deletion = client.delete(PODS, namespace, name, {
+      ...(uid && { preconditions: { uid } }),
+      ...(gracePeriodSeconds && { gracePeriodSeconds }),
+    });
     const existed = await unlessDeleted(deletion.then(() => true));
     recorder.event(gameServer, "Normal", gameServer.status?.state ?? "", `Deleting Pod ${name}`);
     return existed ?? false;

@@ -55,6 +55,23 @@ test.each([1, 3])("a fleet of %i that fills its cluster is released", async (siz
   expect(await traffic.ready()).toEqual(times(size, "good2"));
 });
 
+test("only a test server's Pod gets a shorter grace period", async () => {
+  const periods: (number | undefined)[] = [];
+  const { world, traffic } = await fixed(1, {
+    ...options,
+    wrapClient: (client) => ({
+      ...client,
+      delete: (type, namespace, name, how) => {
+        if (type.kind === "Pod") periods.push(how?.gracePeriodSeconds);
+        return client.delete(type, namespace, name, how);
+      },
+    }),
+  });
+  await world.scale("arena", 0);
+  await traffic.idle(5000);
+  expect(periods).toEqual([10, undefined]);
+});
+
 test("a fleet that fills its quota of Pods keeps serving, and is released", async () => {
   const { traffic } = await fixed(3, {
     spec,

@@ -63,7 +63,9 @@ export function reviseReason(reason: EndReason, server: GameServer, pod: Pod | u
 
 /** True if a working game is asked to stop. Other games have already failed, or have nothing to save. */
 export const isOrderlyStop = (reason: EndReason, lastSeen: GameServer): boolean =>
-  (END_REASONS[reason].outcome !== "Failed" || reason === "MaxAllocatedSeconds") && !isBeforeReadyCall(lastSeen);
+  (END_REASONS[reason].outcome !== "Failed" || reason === "MaxAllocatedSeconds") &&
+  reason !== "TestPassed" &&
+  !isBeforeReadyCall(lastSeen);
 
 /** True until the game calls Ready for the first time. */
 export const isBeforeReadyCall = (server: GameServer): boolean =>

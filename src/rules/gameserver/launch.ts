@@ -1,6 +1,9 @@
 /** A server with `launch.when: Allocated` is Ready without a game. An allocation records its parameters, and the SDK server starts the game. */
+
+import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { isActive } from "#api/agones/gameserver/predicates.ts";
+import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
 import { isJsonObject } from "#api/meta/json.ts";
 import {
   PARAMETERS_ANNOTATION,
@@ -55,6 +58,17 @@ export const TEST_RUN_VARIABLE = "STADION_TEST_RUN";
 
 /** A game must stay up for this long after Ready. If its test run ends sooner, every match would too. */
 export const MIN_TEST_MS = 5000;
+
+/** Many games ignore the request to stop until their match ends, and a test server may hold its fleet's only place. */
+const TEST_GRACE_SECONDS = 10;
+
+/** Undefined if the Pod's own grace period applies. */
+export function testGraceSeconds(server: GameServer): number | undefined {
+  const usual = Number(server.spec.template.spec?.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS);
+  // After a rollback to 0.4.0, it may have hosted a match.
+  const isUnused = isTestServer(server) && !server.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION];
+  return isUnused && usual > TEST_GRACE_SECONDS ? TEST_GRACE_SECONDS : undefined;
+}
 
 /** Undefined unless the server is in a first run that has a test. */
 export const testRunMs = (server: GameServer): number | undefined => durationOf(server, TEST_RUN_ANNOTATION);

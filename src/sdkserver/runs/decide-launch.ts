@@ -1,17 +1,16 @@
 /** Decides whether to start the game of a server with `spec.launch`, and how. */
 
 import type { GameServer, GameServerPort } from "#api/agones/gameserver/gameserver.ts";
-import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
 import { type Launch, placeholderOf, protocolsOf } from "#api/core/supervision.ts";
 import { isBeforeReadyCall } from "#rules/endings/classify.ts";
 import {
   defaultParameters,
   isTestServer,
   launchesOnAllocation,
-  needsRestartTest,
   parametersOf,
   restartTestMs,
   TEST_RUN_VARIABLE,
+  testGraceSeconds,
   testRunMs,
 } from "#rules/gameserver/launch.ts";
 import { TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
@@ -20,8 +19,6 @@ import { TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
 export const TEST_RUN = 0;
 /** For the test run of a server that 0.4.0 created, because players may be waiting for that server. */
 const TEST_GRACE_SECONDS = 2;
-/** Before a test of a second start. Many games ignore the request to stop, and exit by themselves after a match. */
-const RESTART_GRACE_SECONDS = 10;
 
 /** For a server without a process. Undefined if it must wait for an allocation. */
 export function decideLaunch(server: GameServer, run: number): Launch | undefined {
@@ -29,10 +26,8 @@ export function decideLaunch(server: GameServer, run: number): Launch | undefine
     return launchOf(server, run, parametersOf(server));
   if (!isBeforeReadyCall(server) || (testRunMs(server) ?? restartTestMs(server)) === undefined) return undefined;
   const launch = launchOf(server, TEST_RUN, defaultParameters(server.spec));
-  if (!isTestServer(server)) return { ...launch, graceSeconds: TEST_GRACE_SECONDS };
-  const usual = Number(server.spec.template.spec?.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS);
-  const isShortened = run === 1 && needsRestartTest(server.spec) && usual > RESTART_GRACE_SECONDS;
-  return isShortened ? { ...launch, graceSeconds: RESTART_GRACE_SECONDS } : launch;
+  const graceSeconds = isTestServer(server) ? testGraceSeconds(server) : TEST_GRACE_SECONDS;
+  return graceSeconds === undefined ? launch : { ...launch, graceSeconds };
 }
 
 function launchOf(server: GameServer, run: number, values: Readonly<Record<string, string>>): Launch {
