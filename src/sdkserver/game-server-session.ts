@@ -100,6 +100,7 @@ export class GameServerSession {
   #lastCheck: string | undefined;
   #unsubscribe = (): void => {};
   #hasPinged = false;
+  #healthStreams = 0;
 
   constructor(options: SessionOptions) {
     const { clock, log, resumed } = options;
@@ -262,6 +263,19 @@ export class GameServerSession {
   ping(): void {
     this.#hasPinged = true;
     this.#health.ping();
+  }
+
+  async followPings(pings: AsyncIterable<unknown>): Promise<void> {
+    this.#healthStreams++;
+    try {
+      for await (const _ of pings) this.ping();
+    } finally {
+      this.#healthStreams--;
+    }
+  }
+
+  get hasHealthStream(): boolean {
+    return this.#healthStreams > 0;
   }
 
   get hasPinged(): boolean {

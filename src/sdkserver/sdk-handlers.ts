@@ -35,10 +35,7 @@ const coreHandlers: ServiceHandlers<typeof SDK, Served> = {
   reserve: ({ seconds }, _context, { session }) => nothing(session.reserve(seconds)),
   setLabel: ({ key, value }, _context, { session }) => nothing(session.setLabel(key, value)),
   setAnnotation: ({ key, value }, _context, { session }) => nothing(session.setAnnotation(key, value)),
-  health: async (pings, _context, { session }) => {
-    for await (const _ of pings) session.ping();
-    return {};
-  },
+  health: (pings, _context, { session }) => nothing(session.followPings(pings)),
   getGameServer: async (_request, { signal }, { session, gates }) => toSdkGameServer(await session.read(signal), gates),
   watchGameServer: (_request, { signal }, { session, gates }) =>
     mapAsync(session.watch(signal), (gameServer) => toSdkGameServer(gameServer, gates)),

@@ -251,6 +251,27 @@ test("a later run gets the initial delay, and then fails its health check withou
   expect([server.runs.probe(), server.stored.status?.state]).toEqual([false, "Unhealthy"]);
 });
 
+test.each([
+  ["another container", 1e9, "Ready"],
+  ["the game", 20, "Unhealthy"],
+])("silent later runs, after a health stream of %s", async (_, closesAfterMs, state) => {
+  const server = await inMatch();
+  await server.until(server.runs.session.shutdown());
+  await server.pass();
+  async function* pings() {
+    yield {};
+    await server.clock.sleep(closesAfterMs);
+  }
+  void server.runs.session.followPings(pings());
+  expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");
+  await server.ready();
+  server.allocate();
+  expect(await server.report({ run: 2, exitCode: 0 })).toBe("start");
+  await server.ready();
+  await server.pass(120_000);
+  expect(server.stored.status?.state).toBe(state);
+});
+
 const PROBE = { tcpSocket: { port: 7000 }, periodSeconds: 10, failureThreshold: 30 };
 
 test.each([

@@ -16,6 +16,7 @@ import { healthRulesOf } from "#rules/gameserver/health-rules.ts";
 import { FAILED_STOP, SLOW_RESTART } from "#rules/gameserver/reuse.ts";
 import { BOUNDARY_MESSAGE, type Boundary, boundaryBetween } from "#rules/match/log-boundary.ts";
 import { transition } from "#rules/match/transition.ts";
+import { Semaphore } from "#runtime/semaphore.ts";
 import { GameServerSession, type SessionOptions } from "../game-server-session.ts";
 import { RecoveringGameServer } from "../lost-writes.ts";
 import { NOT_REUSED } from "../writes/decide-write.ts";
@@ -42,6 +43,9 @@ export interface RunsOptions extends SessionOptions {
 
 /** How long one report waits for pending writes. */
 const SETTLE_MS = 2000;
+/** A process's streams close within this time of its exit. */
+const STREAM_CLOSE_MS = 250;
+const STREAM_POLL_MS = 2;
 
 export class GameRuns {
   readonly #options: RunsOptions;
@@ -55,6 +59,10 @@ export class GameRuns {
   #preparing: Promise<void> | undefined;
   #isStopped = false;
   #hasWarned = false;
+  /** Another container pings for the game. Agones' SDKs do not reopen a stream, so its silence in later runs means nothing. */
+  #hasCutPings = false;
+  /** Two at once would bind the same ports. */
+  readonly #reconnects = new Semaphore(1);
   #healthTimers: (() => void)[] = [];
   /** Releases the reports that wait for a change. */
   readonly #held = new Set<() => void>();
@@ -176,7 +184,7 @@ export class GameRuns {
       }
       // These two close the report's own connection, so they are not awaited.
       case "reconnect":
-        return void this.#options.reconnect().catch(() => {});
+        return void this.#reconnects.run(this.#options.reconnect).catch(() => {});
       case "prepareNextRun":
         this.#preparing = this.#prepareNextRun();
     }
@@ -205,7 +213,7 @@ export class GameRuns {
     this.#cancelHealthTimers();
     this.#healthTimers = [
       // Otherwise the session would take the last run's mark for a restart, and wait for a first ping.
-      clock.after(startupMs, () => this.#session.expectPings()),
+      clock.after(startupMs, () => this.#hasCutPings || this.#session.expectPings()),
       clock.after(delayMs, () => needsPings && this.#session.probe()),
     ];
   }
@@ -238,6 +246,7 @@ export class GameRuns {
     const run = this.#facts.run + 1;
     this.#cancelHealthTimers();
     await this.#session.stop(0);
+    this.#hasCutPings ||= await this.#hasOtherPinger();
     const next = { id: kept.id, serial: this.#session.lastSerial, changes: [], run, launched: this.#launched };
     this.#view = new RunView(this.#options, this.#stored, run);
     this.#session = this.#open(next, false);
@@ -245,12 +254,19 @@ export class GameRuns {
     let succeeded = true;
     try {
       // After a restart, the old number would make the new run look finished.
-      await Promise.all([keep?.(next), reconnect()]);
+      await Promise.all([keep?.(next), this.#reconnects.run(reconnect)]);
     } catch (error) {
       log.error({ error }, "cannot prepare the next run");
       succeeded = false;
     }
     this.#enter(decideRun(this.#state, { type: "Prepared", succeeded }, this.#facts).state);
+  }
+
+  /** Call after the game's last process has exited. */
+  async #hasOtherPinger(): Promise<boolean> {
+    for (let ms = 0; this.#session.hasHealthStream && ms < STREAM_CLOSE_MS; ms += STREAM_POLL_MS)
+      await this.#options.clock.sleep(STREAM_POLL_MS);
+    return this.#session.hasHealthStream;
   }
 
   /** The next report finds the result, or repeats the write. */

@@ -147,6 +147,22 @@ test("a test server that a controller of 0.4.0 allocates tells only its test run
   expect(await orderFor(server)).toMatchObject({ run: 1, replacements: { [variable]: "" } });
 });
 
+test("a test server gets its second start although another container's stream delays the closing of its ports", async () => {
+  const server = open({}, { [TEST_RUN_ANNOTATION]: "60", [TEST_SERVER_ANNOTATION]: "true" });
+  let [closing, most] = [0, 0];
+  server.reconnect = async () => {
+    most = Math.max(most, ++closing);
+    await server.clock.sleep(3000);
+    closing--;
+  };
+  await orderFor(server);
+  await server.ready();
+  server.api.create(transition(server.stored, { type: "TestRestart", seconds: 10, now: server.clock.now() }));
+  expect(await server.report({ run: 0 })).toBe("stop");
+  await server.report({ run: 0, exitCode: 0 });
+  expect([await orderFor(server), most]).toMatchObject([{ run: 0 }, 1]);
+});
+
 test("a match that is ended before its game has started frees the server and its world", async () => {
   const server = open();
   await orderFor(server);

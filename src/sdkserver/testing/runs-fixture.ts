@@ -28,6 +28,7 @@ export class ReusingServer {
   readonly boundaries: string[] = [];
   runs: GameRuns;
   canSave = true;
+  reconnect = async (): Promise<void> => {};
   #saved: StoredChanges = { id: "2-life", serial: 0, changes: [] };
   #isAlive = { value: true };
   #allocations = 0;
@@ -125,7 +126,7 @@ export class ReusingServer {
         if (isAlive.value) this.#saved = content;
       },
       random: () => 1,
-      reconnect: async () => {},
+      reconnect: () => this.reconnect(),
     });
     runs.session.start();
     return runs;
