@@ -114,9 +114,11 @@ export function whyNotReady(server: GameServer, pod: Pod | undefined, portSettin
   if (storedEndReason(server) === "MaxStartingSeconds")
     return heldUpBy(pod) ?? `the game did not ${listen ?? "call the SDK's Ready()"} within lifetime.maxStartingSeconds`;
   if (pod?.status?.message) return pod.status.message;
-  const failure = pod?.status?.containerStatuses?.map(containerFailure).find((each) => each !== undefined);
+  const isGame = ({ name }: { readonly name: string }): number => Number(name === server.spec.container);
+  const containers = pod?.status?.containerStatuses?.toSorted((a, b) => isGame(b) - isGame(a));
+  const failure = containers?.map(containerFailure).find((each) => each !== undefined);
   if (failure) return failure;
-  const ended = pod?.status?.containerStatuses?.find(({ state: container }) => container?.terminated)?.name;
+  const ended = containers?.find(({ state: container }) => container?.terminated)?.name;
   const must = `a game must ${listen ?? "call Ready"} and keep running`;
   const before = whenEnded(server);
   if (state === "Shutdown" && ended) return `container ${ended} exited with code 0 ${before}: ${must}`;

@@ -13,7 +13,6 @@ import {
   testGraceSeconds,
   testRunMs,
 } from "#rules/gameserver/launch.ts";
-import { TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
 
 /** The number under which a test run is reported. Other runs count from 1. */
 export const TEST_RUN = 0;
@@ -33,8 +32,7 @@ export function decideLaunch(server: GameServer, run: number): Launch | undefine
 function launchOf(server: GameServer, run: number, values: Readonly<Record<string, string>>): Launch {
   const { stopSignal, stopCommand, normalExitCodes } = server.spec.launch ?? {};
   const replacements = Object.fromEntries(Object.entries(values).map(([name, value]) => [placeholderOf(name), value]));
-  if (server.metadata.annotations?.[TEST_SERVER_ANNOTATION] !== undefined)
-    replacements[placeholderOf(TEST_RUN_VARIABLE)] = run === TEST_RUN ? "true" : "";
+  replacements[placeholderOf(TEST_RUN_VARIABLE)] = run === TEST_RUN ? "true" : "";
   return { run, replacements, port: readyPorts(server)[0]?.containerPort, stopSignal, stopCommand, normalExitCodes };
 }
 

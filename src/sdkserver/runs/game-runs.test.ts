@@ -252,9 +252,10 @@ test("a later run gets the initial delay, and then fails its health check withou
 });
 
 test.each([
-  ["another container", 1e9, "Ready"],
-  ["the game", 20, "Unhealthy"],
-])("silent later runs, after a health stream of %s", async (_, closesAfterMs, state) => {
+  ["another container", 1e9, false, "Ready"],
+  ["another container, and a restart", 1e9, true, "Ready"],
+  ["the game", 20, false, "Unhealthy"],
+])("silent later runs, after a health stream of %s", async (_, closesAfterMs, restarts, state) => {
   const server = await inMatch();
   await server.until(server.runs.session.shutdown());
   await server.pass();
@@ -263,9 +264,11 @@ test.each([
     await server.clock.sleep(closesAfterMs);
   }
   void server.runs.session.followPings(pings());
+  await server.pass(0);
   expect(await server.report({ run: 1, exitCode: 0 })).toBe("start");
   await server.ready();
   server.allocate();
+  if (restarts) server.crash();
   expect(await server.report({ run: 2, exitCode: 0 })).toBe("start");
   await server.ready();
   await server.pass(120_000);

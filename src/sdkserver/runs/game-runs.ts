@@ -59,7 +59,7 @@ export class GameRuns {
   #preparing: Promise<void> | undefined;
   #isStopped = false;
   #hasWarned = false;
-  /** Another container pings for the game. Agones' SDKs do not reopen a stream, so its silence in later runs means nothing. */
+  /** A restart or a new run may have closed another container's health stream, which Agones' SDKs do not reopen. */
   #hasCutPings = false;
   /** Two at once would bind the same ports. */
   readonly #reconnects = new Semaphore(1);
@@ -246,7 +246,8 @@ export class GameRuns {
     const run = this.#facts.run + 1;
     this.#cancelHealthTimers();
     await this.#session.stop(0);
-    this.#hasCutPings ||= await this.#hasOtherPinger();
+    if (this.#session.hasPinged) this.#hasCutPings = await this.#hasOtherPinger();
+    else this.#hasCutPings ||= this.#options.resumed;
     const next = { id: kept.id, serial: this.#session.lastSerial, changes: [], run, launched: this.#launched };
     this.#view = new RunView(this.#options, this.#stored, run);
     this.#session = this.#open(next, false);
