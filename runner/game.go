@@ -122,6 +122,9 @@ func (game *game) exitCode() int {
 	}
 }
 
+// pressEnter does nothing if the game has the runner's standard input.
+func (game *game) pressEnter() { _, _ = game.input.WriteString("\n") }
+
 // release kills what is left of the run.
 func (game *game) release() error {
 	defer func() { _ = game.input.Close() }()

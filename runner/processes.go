@@ -22,7 +22,7 @@ const (
 )
 
 type process struct {
-	pid, parent, startTime int
+	pid, parent, group, startTime int
 	// The leader of its session, if that has a terminal.
 	terminalOwner int
 	// Bit masks of signals.
@@ -32,6 +32,8 @@ type process struct {
 	args []string
 	// For a shell, its commands without comments. Empty if they cannot be read.
 	script string
+	// The targets of its standard input and output.
+	input, output string
 }
 
 // adoptOrphans makes the runner the parent of every descendant that loses its own, also in a Pod that shares process IDs.
@@ -96,7 +98,7 @@ func readStat(pid int) *process {
 	if len(fields) < 32 || (strings.ContainsAny(fields[0], "ZX") && field(20) <= 1) {
 		return nil
 	}
-	found := &process{pid: pid, parent: field(4), startTime: field(22), awaited: field(32), ignored: field(33), caught: field(34)}
+	found := &process{pid: pid, parent: field(4), group: field(5), startTime: field(22), awaited: field(32), ignored: field(33), caught: field(34)}
 	if field(7) != 0 {
 		found.terminalOwner = field(6)
 	}
@@ -132,6 +134,11 @@ func (p *process) readCommand() {
 		words = words[1:]
 	}
 	p.name, p.args = path.Base(words[0]), words[1:]
+	_ = p.withAccess(func() (err error) {
+		p.input, _ = os.Readlink(p.file("fd/0"))
+		p.output, err = os.Readlink(p.file("fd/1"))
+		return err
+	})
 	if !p.isShell() {
 		// A program can also take its signals from a descriptor, or in sigwait(3), which shows only in where it sleeps.
 		if place, _ := os.ReadFile(p.file("wchan")); len(place) <= 1 || bytes.Contains(place, []byte("sig")) {
@@ -155,6 +162,16 @@ func (p *process) readCommand() {
 	}
 	isComment := func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "#") }
 	p.script = strings.Join(slices.DeleteFunc(strings.Split(string(text), "\n"), isComment), "\n")
+}
+
+// hasVariable looks for the start of an entry, such as "NAME=".
+func (p *process) hasVariable(start string) bool {
+	var entries []byte
+	_ = p.withAccess(func() (err error) {
+		entries, err = os.ReadFile(p.file("environ"))
+		return err
+	})
+	return strings.Contains("\x00"+string(entries), "\x00"+start)
 }
 
 // openFiles returns the target of each descriptor.

@@ -3,7 +3,9 @@
 package main
 
 import (
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 )
@@ -40,22 +42,40 @@ func (p *process) isShell() bool {
 	return slices.Contains([]string{"sh", "ash", "bash", "dash", "ksh", "zsh"}, strings.TrimPrefix(p.name, "-"))
 }
 
-// isInit is false for an init that rewrites signals, because that must get them.
-func (p *process) isInit() bool {
-	return hasPrefix(p.name, "tini", "dumb-init", "docker-init", "catatonit") &&
-		!slices.ContainsFunc(p.args[:min(3, len(p.args))], func(word string) bool { return hasPrefix(word, "-r", "--rewrite") })
+// hasInitFlag leaves out the arguments of the init's command.
+func (p *process) hasInitFlag(short, long string) bool {
+	for at := 0; at < len(p.args) && hasPrefix(p.args[at], "-") && p.args[at] != "--"; at++ {
+		if hasShortFlag(p.args[at], short) || hasPrefix(p.args[at], long) {
+			return true
+		}
+		if p.args[at] == "-p" || p.args[at] == "-e" {
+			at++
+		}
+	}
+	return false
 }
 
+// isInit is false for an init that rewrites signals, because that must get them.
+func (p *process) isInit() bool {
+	return hasPrefix(p.name, "tini", "dumb-init", "docker-init", "catatonit") && !p.hasInitFlag("r", "--rewrite")
+}
+
+// isDumbInit is true for the init that also sends a signal when its command exits.
+func (p *process) isDumbInit() bool { return hasPrefix(p.name, "dumb-init") }
+
 func (p *process) signalsGroup() bool {
-	flags := p.args[:min(3, len(p.args))]
-	if hasPrefix(p.name, "dumb-init") {
-		return p.isInit() && len(flags) > 0 && flags[0] != "-c" && flags[0] != "--single-child"
+	if p.isDumbInit() {
+		return p.isInit() && !p.hasInitFlag("c", "--single-child") && !p.hasVariable("DUMB_INIT_SETSID=0")
 	}
-	return p.isInit() && slices.ContainsFunc(flags, func(word string) bool { return hasShortFlag(word, "g") })
+	return p.isInit() && (p.hasInitFlag("g", "-g") || p.hasVariable("TINI_KILL_PROCESS_GROUP="))
 }
 
 // isRelay is true for a program that only runs a command, and exits when that does.
-func (p *process) isRelay() bool {
+// npm passes a signal only to the shell that it has started.
+func (p *process) isRelay() bool { return p.startsGroup() || hasPrefix(p.name, "npm ") }
+
+// startsGroup is true for the relays that take their command out of the process group.
+func (p *process) startsGroup() bool {
 	// These kill or hang up on their command soon after a signal, or send it twice.
 	impatient := []string{"su", "runuser", "sudo", "timeout", "script", "screen", "SCREEN"}
 	return p.isInit() || slices.Contains(impatient, p.name) || hasPrefix(p.name, "tmux")
@@ -65,10 +85,22 @@ func (p *process) isRelay() bool {
 func (p *process) isIdle() bool { return p.name == "tail" || p.name == "sleep" }
 
 func (p *process) idlesForever() bool {
-	awaitsProcess := slices.ContainsFunc(p.args, func(word string) bool { return hasPrefix(word, "--pid") })
-	return p.isIdle() && !awaitsProcess && slices.ContainsFunc(p.args, func(word string) bool {
+	if _, rest, awaitsProcess := strings.Cut(strings.Join(p.args, " "), "--pid"); awaitsProcess {
+		// Without a file, tail reads its input, and never looks at the process.
+		words := wordsOf(rest + " 0")
+		pid, _ := strconv.Atoi(words[0])
+		hasFile := slices.ContainsFunc(p.args, func(word string) bool { return word != "" && word != words[0] && word[0] != '-' })
+		return p.isIdle() && !hasFile && p.hasInput() && readStat(pid) == nil
+	}
+	return p.isIdle() && slices.ContainsFunc(p.args, func(word string) bool {
 		return hasShortFlag(word, "fF") || hasPrefix(word, "--follow", "inf")
 	})
+}
+
+func (p *process) hasInput() bool { return p.input != "" && p.input != os.DevNull }
+
+func wordsOf(text string) []string {
+	return strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(" \t\n;='\"", c) })
 }
 
 // isInBackground relies on a script starting its background commands with these signals ignored. A program can undo that.
@@ -97,7 +129,52 @@ func (p *process) uses(command string) bool {
 // cannotRunTrap relies on a shell running its trap only in `wait`, or between two commands.
 // A trap from another file may come with its own `wait`.
 func (p *process) cannotRunTrap(child *process) bool {
-	return child.parent == p.pid && !child.isInBackground() && p.uses("trap") && !p.uses("wait")
+	if child.parent != p.pid || !p.uses("trap") {
+		return false
+	}
+	without := strings.NewReplacer("&&", "", ">&", "", "&>", "", "<<", "").Replace(p.script)
+	if child.isInBackground() {
+		// A script that is itself in the background passes that on to every command.
+		return !strings.Contains(without, "&") && !p.loadsCode()
+	}
+	// A background command reads /dev/null, unless the script redirects its input or uses job control.
+	keepsInput := child.hasInput() && child.input == p.input && child.group == p.group && !strings.Contains(without, "<")
+	return !p.uses("wait") || (keepsInput && !p.loadsCode())
+}
+
+func (p *process) loadsCode() bool { return p.uses(".") || p.uses("source") }
+
+// mayTrap is false if the script nowhere names the signal. A number counts only in a line that can end a trap command.
+func (p *process) mayTrap(name, number string) bool {
+	for line := range strings.Lines(strings.ToUpper(p.script)) {
+		words := wordsOf(line)
+		isTrap := slices.Contains(words, "TRAP") || strings.Count(line, "'")%2 == 1
+		if slices.Contains(words, name) || slices.Contains(words, "SIG"+name) || (isTrap && slices.Contains(words, number)) {
+			return true
+		}
+	}
+	return p.loadsCode()
+}
+
+// runsExitTrapEarly is true for a bash that would run its trap on EXIT at once, and can be left to run it after its child.
+// With that trap, bash catches every fatal signal. A loop that sleeps might never get there.
+func (p *process) runsExitTrapEarly(child *process) bool {
+	return p.catches(syscall.SIGVTALRM) && p.cannotRunTrap(child) && !p.mayTrap("TERM", "15") && !p.mayKillAny() &&
+		(!p.uses("while") || !p.uses("sleep"))
+}
+
+// mayPrompt is true for a script that can be waiting for the Enter key.
+func (p *process) mayPrompt() bool { return p.uses("read") }
+
+// loggers returns the rest of the pipeline that the process writes to.
+func (p *process) loggers(all []*process) []*process {
+	next := firstOf(all, func(each *process) bool {
+		return hasPrefix(p.output, "pipe:") && each.input == p.output && each.parent == p.parent
+	})
+	if next == nil {
+		return nil
+	}
+	return append(next.loggers(filter(all, func(each *process) bool { return each != next })), next)
 }
 
 // sendsNoSignal is true for a script that relies on an init to signal the whole group.
@@ -105,13 +182,16 @@ func (p *process) sendsNoSignal() bool { return p.script != "" && !strings.Conta
 
 // mayKillAny is true if a script can signal a game without having its process ID.
 func (p *process) mayKillAny() bool {
-	ways := []string{"kill 0", "pkill", "killall", "pidof", "pgrep", "jobs", "-$$"}
+	ways := []string{"kill 0", "%1", "%%", "pkill", "killall", "pidof", "pgrep", "jobs", "-$$"}
 	return slices.ContainsFunc(ways, func(way string) bool { return strings.Contains(p.script, way) })
 }
 
+// killsOnlyLast is true for a script that knows no process of a pipeline but the last.
+func (p *process) killsOnlyLast() bool { return strings.Contains(p.script, "$!") && !p.mayKillAny() }
+
 // handles allows for shells, which catch SIGINT even without a trap.
 func (p *process) handles(signal syscall.Signal) bool {
-	return p.catches(signal) && (signal != syscall.SIGINT || !p.isShell() || p.catches(syscall.SIGTERM) || p.uses("trap"))
+	return p.catches(signal) && (signal != syscall.SIGINT || !p.isShell() || p.catches(syscall.SIGTERM) || (p.uses("trap") && p.mayTrap("INT", "2")))
 }
 
 // isPassive is true for a process that cannot pass the signal on.
@@ -134,11 +214,8 @@ func (p *process) ancestors(all []*process) []*process {
 // dependsOnLaunchers is true if the game would get a signal when its launcher ends: from dumb-init, or because its terminal
 // or its output closes.
 func (p *process) dependsOnLaunchers(all []*process) bool {
-	return slices.ContainsFunc(all, func(each *process) bool { return each.pid == p.terminalOwner || hasPrefix(each.name, "dumb-init") }) ||
-		slices.ContainsFunc(p.ancestors(all), func(each *process) bool {
-			output, own := p.openFiles()["1"], each.openFiles()
-			return hasPrefix(output, "pipe:") && own["1"] != output && own["2"] != output && each.holdsAny(output)
-		})
+	return slices.ContainsFunc(all, func(each *process) bool { return each.pid == p.terminalOwner || each.isDumbInit() }) ||
+		slices.ContainsFunc(p.ancestors(all), func(each *process) bool { return each.reads(p.output) })
 }
 
 func (p *process) newestChild(all []*process) (child *process) {

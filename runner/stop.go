@@ -22,15 +22,19 @@ const (
 
 // round stops the processes that are most likely to have something to save.
 type round struct {
-	ctx         context.Context
-	run         *game
-	all, games  []*process
-	signal      syscall.Signal
-	isFirst     bool
+	ctx        context.Context
+	run        *game
+	all, games []*process
+	signal     syscall.Signal
+	isFirst    bool
+	// The games are known by their port.
+	isCertain   bool
 	doubtEndsAt time.Time
 
 	mutex sync.Mutex
 	asked []*process
+	// The launchers that get no signal, and are left to finish.
+	spared []*process
 }
 
 // stop returns when the context ends, which must be before another game starts.
@@ -47,7 +51,7 @@ func (game *game) stop(ctx context.Context, signal syscall.Signal, command []str
 		if len(likely) == 0 {
 			likely = filter(all, (*process).handlesAnyStop)
 		}
-		r := &round{ctx: ctx, run: game, all: all, signal: syscall.SIGTERM, isFirst: isFirst, doubtEndsAt: doubtEndsAt}
+		r := &round{ctx: ctx, run: game, all: all, signal: syscall.SIGTERM, isFirst: isFirst, isCertain: len(listeners) > 0, doubtEndsAt: doubtEndsAt}
 		if isGameOver && find(all, game.pid) == nil && game.exitCode() != codeOf(syscall.SIGTERM) {
 			time.AfterFunc(leftoverTime, func() {
 				for _, each := range filter(all, func(p *process) bool { return p.isShell() || p.isIdle() }) {
@@ -101,10 +105,15 @@ func (r *round) byCommand(lines []string) {
 	if _, err := r.run.input.WriteString(strings.Join(lines, "\n") + "\n"); err != nil && !areGone(r.all) {
 		say("cannot write the stop command: %v", err)
 	}
-	r.asked = filter(r.all, func(each *process) bool { return each.pid == r.run.pid })
-	r.until(func() bool { return areGone(r.games) || areGone(r.asked) }, forever)
+	r.spared = filter(r.all, func(each *process) bool { return each.pid == r.run.pid })
+	for !r.until(func() bool { return areGone(r.games) || areGone(r.spared) }, reactionTime) {
+		// A console such as OpenTTD's leaves the other lines in its buffer until more input comes.
+		if len(lines) > 1 {
+			r.run.pressEnter()
+		}
+	}
 	// A script may have passed the command on without waiting.
-	if slices.ContainsFunc(r.asked, func(p *process) bool { return p.isShell() || p.isRelay() }) {
+	if slices.ContainsFunc(r.spared, func(p *process) bool { return p.isShell() || p.isRelay() }) {
 		r.until(func() bool { return slices.ContainsFunc(r.games, (*process).isGone) }, time.Until(r.doubtEndsAt))
 	}
 }
@@ -126,16 +135,33 @@ func (r *round) deliver(game *process) {
 	path := pathTo(game, r.all, r.run.pid, r.signal)
 	launchers := filter(path[:len(path)-1], func(each *process) bool { return !each.isRelay() })
 	init := firstOf(path[:len(path)-1], (*process).signalsGroup)
-	survivor := firstOf(launchers, func(each *process) bool { return each.catches(r.signal) || !each.isPassive(r.signal) })
-	// Another relay, such as su, takes its command out of the group.
-	if init != nil && survivor != nil && survivor.sendsNoSignal() && len(filter(path, (*process).isRelay)) == 1 {
+	childOf := func(launcher *process) *process { return path[slices.Index(path, launcher)+1] }
+	isLeftToFinish := func(each *process) bool {
+		return r.isFirst && r.isCertain && r.signal == syscall.SIGTERM && game.handles(r.signal) && each.runsExitTrapEarly(childOf(each))
+	}
+	survivor := firstOf(launchers, func(each *process) bool {
+		return !isLeftToFinish(each) && (each.catches(r.signal) || !each.isPassive(r.signal))
+	})
+	if init != nil && survivor != nil && survivor.sendsNoSignal() && len(filter(path, (*process).startsGroup)) == 1 {
 		launchers = []*process{init}
 	}
 	sparesLaunchers := r.isFirst && game.dependsOnLaunchers(r.all)
+	if r.isCertain {
+		r.holdOutput(game)
+	}
+	isTrapDue := false
 	for _, launcher := range launchers {
 		switch {
+		case isLeftToFinish(launcher):
+			r.mutex.Lock()
+			r.spared, isTrapDue = append(r.spared, launcher), true
+			r.mutex.Unlock()
 		case launcher == init || !launcher.isPassive(r.signal):
-			r.entrust(launcher, path[slices.Index(path, launcher)+1], game, init)
+			r.entrust(launcher, childOf(launcher), game, init)
+			isTrapDue = isTrapDue || !launcher.isGone()
+		case isTrapDue:
+			// Its exit would start the trap before the game has saved.
+			defer r.ask(launcher, syscall.SIGTERM)
 		case sparesLaunchers:
 		case launcher.catches(syscall.SIGTERM):
 			r.ask(launcher, r.signal)
@@ -163,7 +189,7 @@ func (r *round) entrust(launcher, child, game, init *process) {
 	if !r.until(isOver, reactionTime) && !r.wake(launcher, child) {
 		hasReacted := func() bool {
 			newest := launcher.newestChild(descendants())
-			return newest == nil || find(r.all, newest.pid) == nil
+			return newest == nil || r.isNew(newest)
 		}
 		for isWaiting := isHeldUp; isWaiting && !hasReacted(); isWaiting = !r.until(isOver, reactionTime) {
 			// What does not listen may be the script's work after its game, such as an upload.
@@ -174,12 +200,15 @@ func (r *round) entrust(launcher, child, game, init *process) {
 	}
 	// Below such an init, a script may be waiting for a game that it has not asked.
 	if init == nil || launcher == init {
-		r.until(isOver, forever)
+		// After `game | tee &`, the script has the process ID of the logger, and so its trap stops only that.
+		loggers := filter(child.loggers(r.all), func(*process) bool { return launcher.killsOnlyLast() })
+		r.until(func() bool { return isOver() || slices.ContainsFunc(loggers, (*process).isGone) }, forever)
 	}
 	mayHaveAsked := !isHeldUp || launcher.mayKillAny()
 	if !launcher.isShell() {
 		mayHaveAsked = launcher == init || r.hasActed(launcher, game)
 	}
+	mayHaveAsked = mayHaveAsked || (init != nil && init.isDumbInit() && launcher.parent == init.pid && launcher.isGone())
 	// Nothing shows whether the game has had a signal. If it is saving, a second one could end that.
 	if mayHaveAsked && !r.until(game.isGone, time.Until(r.doubtEndsAt)) {
 		say("%s has not stopped %s, which gets signal %d now: make it pass the signal on, and wait", launcher.name, game.name, r.signal)
@@ -208,14 +237,25 @@ func (r *round) wake(shell, game *process) (wasIdle bool) {
 
 // outlastLaunchers lets a script make a backup after its game, but not wait for a leftover tail.
 func (r *round) outlastLaunchers() {
+	awaited := filter(slices.Concat(r.asked, r.spared), isBusy)
 	// The end of any other sleep could start a scheduled job.
-	sleeps := filter(r.all, func(each *process) bool { return each.name == "sleep" && find(r.asked, each.parent) != nil })
-	for !r.outlast(filter(r.asked, isBusy), reactionTime) {
-		for _, each := range slices.Concat(sleeps, filter(descendants(), (*process).idlesForever)) {
+	sleeps := filter(r.all, func(each *process) bool { return each.name == "sleep" && find(awaited, each.parent) != nil })
+	for !r.outlast(awaited, reactionTime) {
+		all := descendants()
+		// A loop has started the game again. The next round signals both.
+		if !areGone(r.spared) && len(listenersAmong(filter(all, r.isNew), r.run.gamePort())) > 0 {
+			return
+		}
+		if slices.ContainsFunc(all, (*process).mayPrompt) {
+			r.run.pressEnter()
+		}
+		for _, each := range slices.Concat(sleeps, filter(all, (*process).idlesForever)) {
 			r.ask(each, syscall.SIGTERM)
 		}
 	}
 }
+
+func (r *round) isNew(p *process) bool { return !slices.ContainsFunc(r.all, p.is) }
 
 func (r *round) ask(p *process, signal syscall.Signal) {
 	r.mutex.Lock()

@@ -46,11 +46,13 @@ func (game *game) watch(ctx context.Context) bool {
 		return false
 	}
 	launchers := filter(games[0].ancestors(known), isBusy)
-	// The script sleeps to stay alive, and not between two steps.
-	sleeps := slices.ContainsFunc(known, func(p *process) bool { return p.name == "sleep" })
+	// A sleep that also ran during the game keeps a script alive. Any other is a pause between two steps.
+	isRoutine := func(p *process) bool {
+		return p.isIdle() && slices.ContainsFunc(known, func(old *process) bool { return old.parent == p.parent && slices.Equal(old.args, p.args) })
+	}
 	isWorking := func(p *process) bool {
 		isHelper := find(known, p.pid) != nil && find(launchers, p.pid) == nil
-		return !isHelper && !p.isShell() && !p.isRelay() && !p.idlesForever() && (!sleeps || !p.isIdle())
+		return !isHelper && !p.isShell() && !p.isRelay() && !p.idlesForever() && !isRoutine(p)
 	}
 	// The script may work for one grace period after its game, for example to upload a replay.
 	for missing, idle := 0, 0; idle < idleChecks && time.Duration(missing-idleChecks)*watchPause < game.grace; {
@@ -66,6 +68,8 @@ func (game *game) watch(ctx context.Context) bool {
 			missing, idle = 0, 0
 		} else if slices.ContainsFunc(all, isWorking) {
 			idle = 0
+		} else if slices.ContainsFunc(all, (*process).mayPrompt) {
+			game.pressEnter()
 		}
 	}
 	return true

@@ -17,6 +17,7 @@ import {
   GAME_LOST_GRACE_MS,
   sightGame,
   untilGameIsLost,
+  untilOnlyScriptsRun,
 } from "#runtime/games/watch-game.ts";
 import { nameOf } from "#runtime/proc-files.ts";
 import type { ProcessFamily } from "#runtime/socket-owner.ts";
@@ -50,6 +51,7 @@ export class GameProcess {
   readonly #game: ChildGame;
   readonly #options: WrapperOptions;
   readonly #log: Log;
+  readonly #write: (text: string) => void;
   readonly #closed: Promise<unknown>;
   /** The signals that have asked the game to stop. Empty after a stop command, and `undefined` before any request. */
   #stopSignals: NodeJS.Signals[] | undefined;
@@ -89,12 +91,13 @@ export class GameProcess {
   private constructor(child: ChildProcess, streams: Streams, id: string, options: WrapperOptions, log: Log) {
     const { stdin, stdout, stderr } = streams;
     this.#child = child;
+    this.#write = (text) => stdin?.write(`${this.#isInputMidLine ? "\n" : ""}${text}`);
     this.#game = new ChildGame(child, {
       marker: ["STADION_WRAP_ID", id],
       port: typeof options.readyOnPort === "number" ? options.readyOnPort : Number(process.env.PORT),
       clock: systemClock,
       log,
-      write: (text) => stdin?.write(`${this.#isInputMidLine ? "\n" : ""}${text}`),
+      write: this.#write,
     });
     this.#options = options;
     this.#log = log;
@@ -131,7 +134,14 @@ export class GameProcess {
 
   /** From now on, the game counts as crashed if the process that listens on the port exits below a script that lives on. */
   async watch(port: number, signal: AbortSignal): Promise<void> {
-    const options = { tree: this.#game, port, graceMs: ASSUMED_GRACE_MS, clock: systemClock, signal };
+    const options = {
+      tree: this.#game,
+      port,
+      graceMs: ASSUMED_GRACE_MS,
+      clock: systemClock,
+      signal,
+      write: this.#write,
+    };
     const sighting = await sightGame(options);
     const fail = (): void => {
       if (this.isStopping) return;
@@ -140,7 +150,12 @@ export class GameProcess {
       this.#game.stop({});
       void this.exited.then(systemClock.after(GAME_LOST_GRACE_MS, () => void this.#game.kill()));
     };
-    if (sighting) untilGameIsLost(sighting, options).then(fail, () => {});
+    if (!this.#options.readyOnPort)
+      untilOnlyScriptsRun(sighting, options).then(
+        (isLost) => isLost && fail(),
+        () => {},
+      );
+    else if (sighting) untilGameIsLost(sighting, options).then(fail, () => {});
   }
 
   /** After the exit, resolves once the remaining output has been copied. */

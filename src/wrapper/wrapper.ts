@@ -27,10 +27,9 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
     const { readyOnLog, readyOnPort, protocol, drainSignal } = options;
     const port = readyOnPort === true ? Number(process.env.PORT) : readyOnPort;
     if (readyOnLog) await waitForLine(game.output, readyOnLog);
-    if (port) {
-      await waitForPort({ port, protocol, family: game.family, log, signal });
-      await game.watch(port, signal);
-    }
+    if (port) await waitForPort({ port, protocol, family: game.family, log, signal });
+    const watched = port || Number(process.env.PORT);
+    if (watched) await game.watch(watched, signal);
     // A game may finish loading before it acts on a request to stop. It must not be offered to players.
     if (game.isStopping) return;
     wasReady = true;

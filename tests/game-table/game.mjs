@@ -2,16 +2,15 @@
 import { spawn } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { appendFileSync, openSync, writeSync } from "node:fs";
-import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
 
 const { values: flags } = parseArgs({ strict: false });
-const { PORT, GAME_HOST = "127.0.0.1" } = process.env;
+const { PORT, GAME_HOST = "127.0.0.1", EVENTS = "events" } = process.env;
 
 function note(event) {
   // This throws if the reader of a pipeline has gone.
   writeSync(1, `${event}\n`);
-  appendFileSync(new URL("events", import.meta.url), `${event}\n`);
+  appendFileSync(new URL(EVENTS, import.meta.url), `${event}\n`);
 }
 
 let isSaving = false;
@@ -29,14 +28,23 @@ function stop(request) {
   );
 }
 
+/** Like OpenTTD, it runs only the first of the lines that arrive together, until more input comes. */
+let buffered = [];
+function readConsole(text) {
+  const [first, ...rest] = text.split("\n");
+  for (const line of [...buffered, first].filter(Boolean)) (line.startsWith("say") ? note : stop)(line);
+  buffered = rest;
+}
+
 for (const signal of ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP"]) process.on(signal, () => stop(signal));
-if (flags.console) createInterface({ input: process.stdin }).on("line", stop);
+if (flags.console) process.stdin.setEncoding("utf8").on("data", readConsole);
 if (flags.terminal) openSync("/dev/tty", "r");
 if (flags.child) spawn(flags.child, { stdio: "ignore" });
 setInterval(() => {}, 60_000);
 
 const listen = () => createSocket("udp4").bind(Number(PORT), GAME_HOST);
 const socket = listen();
+if (flags.announce) socket.on("listening", () => console.log("listening"));
 const actions = {
   crash: () => process.exit(3),
   finish: () => process.exit(0),

@@ -9,6 +9,7 @@ import { askUdp } from "#tests/process-harness/ask.ts";
 import { useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { IMAGE } from "#tests/process-harness/manifests.ts";
+import { onPath } from "#tests/process-harness/on-path.ts";
 import { isAlive } from "#tests/process-harness/processes.ts";
 import { playDebianGames } from "./debian-games.ts";
 import { allocate, applyFleet, stadionOn } from "./in-cluster.ts";
@@ -52,6 +53,19 @@ test("TMPDIR leaves room for a Unix socket, and a listener on loopback causes a 
   const { name } = await allocate(options, fleet, "a");
   expect(events()).toMatch(/^\/.{1,50}\n$/);
   await prints(`why ${name}`, /only on loopback/);
+});
+
+test.runIf(onPath("tmux"))("the end of a match leaves another server's game in tmux running", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const play = async () => {
+    const started = await start(cleanup, 'tmux -L stadion-test new -d "PORT=$PORT ./game"\ntail -f /dev/null');
+    return { ...started, ...(await allocate(options, started.fleet, "a")) };
+  };
+  const [first, second] = [await play(), await play()];
+  await stadionOn(options, `match end a --fleet ${first.fleet}`);
+  await allocate(options, first.fleet, "b");
+  expect([first.events(), second.events()]).toEqual(["SIGTERM\nsaved\n", ""]);
+  await eventually(() => askUdp(second.address, "hello"));
 });
 
 test("a script that would lose its save in a Pod without the runner causes a warning", async () => {

@@ -8,12 +8,13 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { afterAll, beforeAll, describe, expect } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { failedStop } from "#api/core/container-exit.ts";
 import type { RunOrder, RunReport } from "#api/core/supervision.ts";
 import { createPortableProcessHost } from "#cluster/node/process/portable-process-host.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { runnerRoute } from "#sdkserver/runs/runner-route.ts";
+import { askUdp } from "#tests/process-harness/ask.ts";
 import { ROOT, STADION, useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
@@ -23,7 +24,7 @@ import { childrenOf, killAll, processesOf } from "#tests/process-harness/process
 import { Program } from "#tests/process-harness/program.ts";
 import { compileRunner, goVersion } from "../../tools/images/runner.ts";
 import { inCluster } from "./in-cluster.ts";
-import { type Game, runTable } from "./run-table.ts";
+import { type Game, runTable, writeFiles } from "./run-table.ts";
 
 const cluster = useCluster("--no-quick-start");
 const programs = join(tmpdir(), `stadion-table-${basename(cluster.home)}`);
@@ -36,6 +37,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(programs, { recursive: true }));
 
+const WRAPPER = [process.execPath, join(ROOT, "dist/wrap.mjs")];
 const endOf = (exitCode: number) => failedStop({ exitCode }) ?? ("Clean" as const);
 const local = (port: number) => ({ address: "127.0.0.1", port });
 
@@ -107,12 +109,31 @@ describe("the process host for macOS and Windows", () => {
 });
 
 describe("the wrapper", () => {
+  test.runIf(process.platform === "linux").concurrent.for([
+    ["notices a dead game", "tail -f /dev/null", "Crashed"],
+    [
+      "keeps a program that outlives the listener",
+      `"$NODE" -e 'setInterval(() => fs.existsSync("over") && setTimeout(process.exit, 7000), 100)'`,
+      "Clean",
+    ],
+  ])("with --ready-on-log, %s", async ([, rest, expected], { expect }) => {
+    await using cleanup = new AsyncDisposableStack();
+    const script = `(./game --announce; : >over) &\n${rest}`;
+    const [folder, port] = [writeFiles({ script }, cleanup), await freePort()];
+    const env = { ...(await serveSdk(cleanup, (_, response) => response.end("{}"))), PORT: `${port}` };
+    const game = { name: "", script, folder, command: [join(folder, "start")], graceSeconds: 30 };
+    const { program, end } = startProgram(game, cleanup, [...WRAPPER, "--ready-on-log=listening", "--"], env);
+    await program.prints(/is Ready/);
+    await askUdp(local(port), "crash");
+    expect(await end()).toBe(expected);
+  });
+
   runTable("wrapper", async (game, cleanup) => {
     const port = await freePort();
     const env = await serveSdk(cleanup, (_, response) => response.end("{}"));
     const { stopSignal, stopCommand = [] } = game.launch ?? {};
     const flags = stopSignal ? [`--stop-signal=${stopSignal}`] : stopCommand.map((line) => `--stop-command=${line}`);
-    const command = [process.execPath, join(ROOT, "dist/wrap.mjs"), "--ready-on-port", ...flags, "--"];
+    const command = [...WRAPPER, "--ready-on-port", ...flags, "--"];
     const started = startProgram(game, cleanup, command, { ...env, PORT: `${port}` });
     await started.program.prints(/is Ready/);
     return { ...started, address: local(port) };

@@ -42,7 +42,8 @@ export function whyNotFor(supervisor: SupervisorName, row: Row): string | undefi
   if (row.launch && supervisor === "dev") return "it has no stop settings";
   if (row.end === "Killed" && isOneOf("wrapper", "dev")) return "the grace period is its caller's";
   if (row.action === "crash" && supervisor === "dev") return "a debugger outlives its game";
-  if (row.action === "crash" && supervisor === "portable host") return "only Linux shows who holds a port";
+  const needsWatch = row.action === "crash" || (row.action === "finish" && row.launch);
+  if (needsWatch && supervisor === "portable host") return "only Linux shows who holds a port";
   return undefined;
 }
 
@@ -52,6 +53,7 @@ export const FILES: Readonly<Record<string, string>> = {
   // Like the script that Unreal generates.
   inner: './game "$@"\nexit $?',
   library: "serve() { trap 'kill $!; wait; exit' TERM; ./game --save-ms=2000 & wait; }",
+  held: "trap exit TERM\n./game",
   // Like a display server or a database.
   helper: "trap './note helper stopped; exit' TERM\nsleep 600 & wait",
 };
@@ -66,7 +68,13 @@ const AS_NOBODY = "setpriv --reuid=65534 --regid=65534 --clear-groups";
 export const TABLE: readonly Row[] = [
   { name: "a script with exec", script: "exec ./game" },
   { name: "a script without exec", script: "./inner", shell: "bash" },
-  { name: "a slow save", script: "./game --save-ms=7000", graceSeconds: 12, restartsSlowly: true },
+  {
+    name: "a slow save below a trap",
+    script: FORWARDS.replace("./game", "./game --save-ms=7000"),
+    shell: "bash",
+    graceSeconds: 12,
+    restartsSlowly: true,
+  },
   { name: "a restart loop", script: "while :; do ./game; done" },
   { name: "a script that ignores the signal", script: "trap '' TERM\n./game\n./note backup", ...thenNotes("backup") },
   {
@@ -77,14 +85,12 @@ export const TABLE: readonly Row[] = [
   { name: "a script that reads the output", script: "while read -r line; do :; done < <(./game)", shell: "bash" },
   { name: "a pipe from a console", script: "tail -f /dev/null | ./game" },
 
-  { name: "a trap that passes the signal on", script: FORWARDS, shell: "bash" },
   {
     name: "a trap that changes the signal",
     script: FORWARDS.replace("kill", "kill -HUP"),
     events: ["SIGHUP", "saved"],
   },
   { name: "a trap that does not wait", script: "trap 'kill $!' TERM\n./game & wait $!" },
-  { name: "a trap that only exits", script: "trap 'exit 0' TERM\n./game & wait $!", graceSeconds: 8 },
   { name: "a trap that reaches only an inner script", script: FORWARDS.replace("./game", "./inner"), graceSeconds: 8 },
   {
     name: "a trap that the game holds up",
@@ -94,7 +100,23 @@ export const TABLE: readonly Row[] = [
   },
   { name: "a trap that tail holds up", script: FORWARDS.replace(/wait \$game$/, "tail -f /dev/null | cat") },
   { name: "a trap that also waits for tail", script: "trap 'kill $!; wait' TERM\ntail -f /dev/null &\n./game & wait" },
-  { name: "a trap on EXIT", script: "sleep 600 &\ntrap 'kill $!' EXIT\n./game", shell: "bash" },
+  { name: "a trap on EXIT", script: "trap './note backup' EXIT\n./inner", shell: "bash", ...thenNotes("backup") },
+  {
+    name: "a trap in a script in the background",
+    script: `bash -c "trap './note backup' TERM; ./inner; exit" &\nwait`,
+    ...thenNotes("backup"),
+  },
+  {
+    name: "a trap after an earlier wait",
+    script: `sleep 600 | bash -c "trap './note backup' TERM; true & wait; ./game; exit"`,
+    ...thenNotes("backup"),
+  },
+  {
+    name: "a trap that reaches only a logger",
+    script: FORWARDS.replace("./game", "./game | cat"),
+    shell: "bash",
+    graceSeconds: 8,
+  },
   { name: "a trap in a library", script: ". ./library\nserve", shell: "bash" },
   {
     name: "a trap that waits with tail, beside a scheduled job",
@@ -105,9 +127,18 @@ export const TABLE: readonly Row[] = [
     ...thenNotes("backup"),
   },
 
-  { name: "tini", script: "./game", ...below("tini", "--") },
+  { name: "tini and a flag of the game", script: "exec tini -- ./held -log", needs: ["tini"] },
+  {
+    name: "dumb-init with a variable for its mode",
+    script: "DUMB_INIT_SETSID=0 exec dumb-init ./held",
+    needs: ["dumb-init"],
+  },
   { name: "tini -g", script: "./game", ...below("tini", "-g", "--") },
-  { name: "tini -g and a trap that only waits", script: "trap wait TERM\n./game & wait", ...below("tini", "-g", "--") },
+  {
+    name: "tini with a variable for its mode",
+    script: "TINI_KILL_PROCESS_GROUP=1 exec tini -- sh -c 'trap wait TERM; ./game & wait'",
+    needs: ["tini"],
+  },
   {
     name: "tini -g and stopSignal",
     script: "./game\n./note backup",
@@ -117,15 +148,14 @@ export const TABLE: readonly Row[] = [
     events: ["SIGINT", "saved", "backup"],
   },
   {
-    name: "dumb-init and a launcher that only waits",
-    script: `exec "$NODE" -e 'process.on("SIGTERM", () => {}); child_process.spawn("./game")'`,
+    name: "dumb-init and a trap that stops only a helper",
+    script: "sleep 600 & other=$!\ntrap 'kill $other; wait' TERM\n./game & wait",
     graceSeconds: 8,
     ...below("dumb-init"),
   },
   {
-    name: "dumb-init and a trap that stops only a helper",
-    script: "sleep 600 & other=$!\ntrap 'kill $other; wait' TERM\n./game & wait",
-    graceSeconds: 8,
+    name: "dumb-init and a launcher that dies",
+    script: `exec "$NODE" -e 'child_process.spawn("./game", { stdio: "inherit" })'`,
     ...below("dumb-init"),
   },
   { name: "dumb-init and a pipeline", script: "./game | cat", ...below("dumb-init") },
@@ -163,13 +193,29 @@ export const TABLE: readonly Row[] = [
   { name: "a terminal", script: "./game --terminal", hasTerminal: true, needs: ["script"] },
   { name: "a terminal of the script's own", script: "script -qec './inner --terminal' /dev/null", needs: ["script"] },
 
-  { name: "stopSignal below sh", script: "./game", ...BY_SIGINT },
+  {
+    name: "stopSignal below a script like xvfb-run",
+    script: "trap : EXIT\ntrue & wait\n./game </dev/null",
+    ...BY_SIGINT,
+  },
+  {
+    name: "stopSignal below a launcher like npm",
+    script: `exec "$NODE" --title="npm start" -e 'const shell = child_process.spawn("./game; exit", { shell: true, stdio: "inherit" });
+      process.on("SIGINT", () => shell.kill("SIGINT"))'`,
+    ...BY_SIGINT,
+  },
   { name: "stopSignal in a restart loop of bash", script: "while :; do ./game; done", shell: "bash", ...BY_SIGINT },
   {
-    name: "stopCommand",
-    script: "./game --console\n./note backup",
+    name: "stopCommand of two lines, and then a prompt",
+    script: "./game --console\nread -r key\n./note backup",
+    launch: { stopCommand: ["say bye", "quit"] },
+    events: ["say bye", "quit", "saved", "backup"],
+  },
+  {
+    name: "stopCommand in a restart loop",
+    script: "while :; do ./game --console; export EVENTS=/dev/null; done",
+    restartsSlowly: true,
     ...BY_COMMAND,
-    events: ["quit", "saved", "backup"],
   },
   {
     name: "stopCommand that a script passes on",
@@ -177,7 +223,11 @@ export const TABLE: readonly Row[] = [
     shell: "bash",
     ...BY_COMMAND,
   },
-  { name: "stopCommand and a leftover tail", script: "tail -f /dev/null &\n./game --console\nwait", ...BY_COMMAND },
+  {
+    name: "stopCommand and a tail that reads the input",
+    script: "true &\n./game --console\ntail --pid=$! -f",
+    ...BY_COMMAND,
+  },
   {
     name: "STOPSIGNAL SIGINT",
     script: "./game",
@@ -192,7 +242,7 @@ export const TABLE: readonly Row[] = [
   { name: "a save that hangs", script: "./game --hang", graceSeconds: 3, events: ["SIGTERM"], end: "Killed" },
   {
     name: "a crash below a loop",
-    script: "./helper &\n./game &\nwhile sleep 1; do :; done",
+    script: "./helper &\n./game &\nwhile sleep 600; do :; done",
     action: "crash",
     events: ["helper stopped"],
     end: "Crashed",
@@ -209,9 +259,17 @@ export const TABLE: readonly Row[] = [
   },
   {
     name: "an upload after the match",
-    script: `"$NODE" -e 'child_process.spawnSync("./game"); setTimeout(() => {}, 7000)'\nsleep 7\n./note uploaded`,
+    script: `(while sleep 300; do :; done) >/dev/null 2>&1 &
+      "$NODE" -e 'child_process.spawnSync("./game"); setTimeout(() => {}, 7000)'\nsleep 7\n./note uploaded`,
     action: "finish",
     events: ["uploaded"],
+  },
+  {
+    name: "a prompt after the match",
+    script: "./game --console\nread -r key",
+    ...BY_COMMAND,
+    action: "finish",
+    events: [],
   },
   { name: "a game that closes its listener", script: "./game &\ntail -f /dev/null", action: "close" },
   { name: "a map change that holds up a trap", script: "trap exit TERM\n./game --reopen", action: "close" },

@@ -10,6 +10,10 @@ import { holdsAny } from "../socket-owner.ts";
 
 export interface Member extends ProcessIdentity {
   readonly parent: number;
+  readonly group?: number;
+  /** The targets of its standard input and output. */
+  readonly input?: string | undefined;
+  readonly output?: string | undefined;
   /** The leader of its session, if that has a terminal. */
   readonly terminalOwner?: number | undefined;
   /** Of the program, or of a script's interpreter. */
@@ -60,14 +64,17 @@ export async function listenersAmong<T extends { pid: number }>(members: readonl
   return members.filter((_, at) => holds[at]);
 }
 
-/** Whether the launcher has the other end of the game's output. False except on Linux. */
-export function readsOutput(launcher: Member, game: Member): boolean {
-  const linkOf = ({ pid }: Member, descriptor: string) => attempt(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`));
-  const output = linkOf(game, "1");
-  if (!output?.startsWith("pipe:") || ["1", "2"].some((own) => linkOf(launcher, own) === output)) return false;
-  return (attempt(() => readdirSync(`/proc/${launcher.pid}/fd`)) ?? []).some(
-    (each) => linkOf(launcher, each) === output,
-  );
+export const linkOf = ({ pid }: Pick<Member, "pid">, descriptor: string): string | undefined =>
+  attempt(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`));
+
+/** Looks for the start of an entry, such as `NAME=`. False except on Linux. */
+export const hasVariable = ({ pid }: Member, start: string): boolean =>
+  `\0${attempt(() => readFileSync(`/proc/${pid}/environ`, "latin1")) ?? ""}`.includes(`\0${start}`);
+
+/** Whether the process has the pipe, and not as its output. False except on Linux. */
+export function reads(member: Member, link: string | undefined): boolean {
+  if (!link?.startsWith("pipe:") || ["1", "2"].some((own) => linkOf(member, own) === link)) return false;
+  return (attempt(() => readdirSync(`/proc/${member.pid}/fd`)) ?? []).some((each) => linkOf(member, each) === link);
 }
 
 /** Empty on Windows, and if the process has exited. */
@@ -93,6 +100,9 @@ function readMember(pid: number): Member | undefined {
     pid,
     startTime: stat.startTime,
     parent: stat.parent,
+    group: stat.group,
+    input: linkOf({ pid }, "0"),
+    output: linkOf({ pid }, "1"),
     terminalOwner: stat.hasTerminal ? stat.session : undefined,
     ...command,
     mayAwait: has(mayAwaitSignals ? -1 : stat.blocked),
@@ -140,7 +150,7 @@ const readScript = (file: string): string | undefined =>
   });
 
 /** A process can exit at any moment. */
-function attempt<T>(read: () => T): T | undefined {
+export function attempt<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch {

@@ -1,32 +1,51 @@
 /** Tells a game from its launchers and helpers. `runner/roles.go` has the same rules. */
 import { STOP_SIGNALS, type StopSignal } from "#api/core/supervision.ts";
-import { isShell, type Member, readsOutput } from "./process-tree.ts";
+import { readStat } from "../proc-files.ts";
+import { hasVariable, isShell, type Member, reads } from "./process-tree.ts";
 
 const INIT = /^(?:tini.*|dumb-init.*|docker-init|catatonit)$/;
 /** These kill or hang up on their command soon after a signal, or send it twice. */
 const IMPATIENT = /^(?:su|runuser|sudo|timeout|script|screen|SCREEN|tmux.*)$/;
 
+/** Leaves out the arguments of the init's command. */
+function hasInitFlag({ args }: Member, flag: RegExp): boolean {
+  const end = args.findIndex(
+    (word, at) => word === "--" || !(word.startsWith("-") || /^-[pe]$/.test(args[at - 1] ?? "")),
+  );
+  return args.slice(0, end).some((word) => flag.test(word));
+}
+
 /** An init that rewrites signals must get them, and so counts as an ordinary program. */
-const isInit = ({ name, args }: Member): boolean =>
-  INIT.test(name) && !args.slice(0, 3).some((word) => /^(?:-r|--rewrite)/.test(word));
+const isInit = (member: Member): boolean => INIT.test(member.name) && !hasInitFlag(member, /^(?:-\w*r|--rewrite)/);
+
+/** It also sends a signal when its command exits. */
+export const isDumbInit = ({ name }: Member): boolean => name.startsWith("dumb-init");
 
 export const signalsGroup = (member: Member): boolean =>
   isInit(member) &&
-  (member.name.startsWith("dumb-init")
-    ? !["-c", "--single-child"].includes(member.args[0] ?? "")
-    : member.args.slice(0, 3).some((word) => /^-[a-z]*g/.test(word)));
+  (isDumbInit(member)
+    ? !hasInitFlag(member, /^(?:-\w*c|--single-child)/) && !hasVariable(member, "DUMB_INIT_SETSID=0")
+    : hasInitFlag(member, /^-\w*g/) || hasVariable(member, "TINI_KILL_PROCESS_GROUP="));
 
-/** It only runs a command, and exits when that does. */
-export const isRelay = (member: Member): boolean => isInit(member) || IMPATIENT.test(member.name);
+/** These relays take their command out of the process group. */
+export const startsGroup = (member: Member): boolean => isInit(member) || IMPATIENT.test(member.name);
+
+/** It only runs a command, and exits when that does. npm passes a signal only to the shell that it has started. */
+export const isRelay = (member: Member): boolean => startsGroup(member) || member.name.startsWith("npm ");
 
 /** Scripts use these to stay alive. */
 export const isIdle = ({ name }: Member): boolean => name === "tail" || name === "sleep";
 
-/** `tail --pid` waits for another process. */
-export const idlesForever = (member: Member): boolean =>
-  isIdle(member) &&
-  !member.args.some((word) => word.startsWith("--pid")) &&
-  member.args.some((word) => /^(?:-\w*[fF]|--follow|inf)/.test(word));
+const hasInput = ({ input }: Member): boolean => input !== undefined && input !== "/dev/null";
+
+export function idlesForever(member: Member): boolean {
+  if (!isIdle(member)) return false;
+  const pid = /--pid[= ](\d+)/.exec(member.args.join(" "))?.[1];
+  if (!pid) return member.args.some((word) => /^(?:-\w*[fF]|--follow|inf)/.test(word));
+  // Without a file, tail reads its input, and never looks at the process.
+  const hasFile = member.args.some((word) => word !== pid && /^[^-]/.test(word));
+  return !hasFile && hasInput(member) && readStat(Number(pid))?.hasExited !== false;
+}
 
 /** A script starts its background commands with these signals ignored. A program can undo that. */
 export const isInBackground = (member: Member): boolean => member.ignores("SIGINT") || member.ignores("SIGQUIT");
@@ -43,20 +62,69 @@ const uses = ({ script = "" }: Member, command: string): boolean =>
   });
 
 /** A shell runs its trap only in `wait`, or between two commands. A trap from another file may come with its own `wait`. */
-export const cannotRunTrap = (shell: Member, child: Member): boolean =>
-  child.parent === shell.pid && !isInBackground(child) && uses(shell, "trap") && !uses(shell, "wait");
+export function cannotRunTrap(shell: Member, child: Member): boolean {
+  if (child.parent !== shell.pid || !uses(shell, "trap")) return false;
+  const without = shell.script?.replace(/&&|>&|&>|<</g, "") ?? "";
+  // A script that is itself in the background passes that on to every command.
+  if (isInBackground(child)) return !without.includes("&") && !loadsCode(shell);
+  // A background command reads /dev/null, unless the script redirects its input or uses job control.
+  const keepsInput =
+    hasInput(child) && child.input === shell.input && child.group === shell.group && !without.includes("<");
+  return !uses(shell, "wait") || (keepsInput && !loadsCode(shell));
+}
+
+const loadsCode = (shell: Member): boolean => uses(shell, ".") || uses(shell, "source");
+
+/** False if the script nowhere names the signal. A number counts only in a line that can end a trap command. */
+const mayTrap = (shell: Member, name: string, number: string): boolean =>
+  loadsCode(shell) ||
+  (shell.script ?? "")
+    .toUpperCase()
+    .split("\n")
+    .some((line) => {
+      const words = line.split(/[\s;='"]/);
+      const isTrap = words.includes("TRAP") || line.split("'").length % 2 === 0;
+      return words.includes(name) || words.includes(`SIG${name}`) || (isTrap && words.includes(number));
+    });
+
+/**
+ * Whether bash would run its trap on EXIT at once, and can be left to run it after its child.
+ * With that trap, bash catches every fatal signal. A loop that sleeps might never get there.
+ */
+export const runsExitTrapEarly = (shell: Member, child: Member): boolean =>
+  shell.catches("SIGVTALRM") &&
+  cannotRunTrap(shell, child) &&
+  !mayTrap(shell, "TERM", "15") &&
+  !mayKillAny(shell) &&
+  !(uses(shell, "while") && uses(shell, "sleep"));
+
+/** Whether a script can be waiting for the Enter key. */
+export const mayPrompt = (member: Member): boolean => uses(member, "read");
+
+/** The rest of the pipeline that the process writes to. */
+export function loggersOf({ output, parent }: Member, all: readonly Member[]): Member[] {
+  const next = all.find((each) => output?.startsWith("pipe:") && each.input === output && each.parent === parent);
+  const others = all.filter((each) => each !== next);
+  return next ? [next, ...loggersOf(next, others)] : [];
+}
 
 /** Below an init that signals the whole group, a script that sends no signal itself relies on that. */
 export const sendsNoSignal = (member: Member): boolean => member.script?.includes("kill") === false;
 
 /** Whether a script can signal a game without having its process ID. */
 export const mayKillAny = ({ script = "" }: Member): boolean =>
-  /kill 0|pkill|killall|pidof|pgrep|jobs|-\$\$/.test(script);
+  /kill 0|%1|%%|pkill|killall|pidof|pgrep|jobs|-\$\$/.test(script);
+
+/** Whether a script knows no process of a pipeline but the last. */
+export const killsOnlyLast = (shell: Member): boolean => Boolean(shell.script?.includes("$!")) && !mayKillAny(shell);
 
 /** A shell catches SIGINT even without a trap. */
 export const handles = (member: Member, signal: NodeJS.Signals): boolean =>
   member.catches(signal) &&
-  (signal !== "SIGINT" || !isShell(member) || member.catches("SIGTERM") || uses(member, "trap"));
+  (signal !== "SIGINT" ||
+    !isShell(member) ||
+    member.catches("SIGTERM") ||
+    (uses(member, "trap") && mayTrap(member, "INT", "2")));
 
 /** It cannot pass the signal on. */
 export const isPassive = (member: Member, signal: NodeJS.Signals): boolean =>
@@ -75,8 +143,8 @@ export function ancestorsOf(member: Member, all: readonly Member[]): Member[] {
 
 /** When its launcher ends, the game would get a signal: from dumb-init, or because its terminal or its output closes. */
 export const dependsOnLaunchers = (game: Member, all: readonly Member[]): boolean =>
-  all.some(({ pid, name }) => pid === game.terminalOwner || name.startsWith("dumb-init")) ||
-  ancestorsOf(game, all).some((each) => readsOutput(each, game));
+  all.some((each) => each.pid === game.terminalOwner || isDumbInit(each)) ||
+  ancestorsOf(game, all).some((each) => reads(each, game.output));
 
 const newestChild = (member: Member, all: readonly Member[]): Member | undefined =>
   all.filter(({ parent }) => parent === member.pid).at(-1);

@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../clock.ts";
 import { exitCodeOf, sendSignal } from "../processes.ts";
+import { holdOutput } from "./hold-output.ts";
 import {
   childrenOf,
   isGone,
@@ -19,15 +20,21 @@ import {
   handles,
   handlesAnyStop,
   idlesForever,
+  isDumbInit,
   isIdle,
   isInBackground,
   isPassive,
   isRelay,
+  killsOnlyLast,
   launchersOf,
+  loggersOf,
   mainAmong,
   mayKillAny,
+  mayPrompt,
+  runsExitTrapEarly,
   sendsNoSignal,
   signalsGroup,
+  startsGroup,
 } from "./roles.ts";
 
 export interface StopRequest {
@@ -93,7 +100,8 @@ export async function stopGame(request: StopRequest, options: StopOptions): Prom
     const cancelKill = isLeftover
       ? clock.after(LEFTOVER_MS, () => killAll(all.filter((each) => isShell(each) || isIdle(each))))
       : undefined;
-    const round = new Round({ ...options, asked, all, games, doubtEndsAt, isFirst, port, signal: wanted });
+    const isCertain = listeners.length > 0;
+    const round = new Round({ ...options, asked, all, games, doubtEndsAt, isFirst, isCertain, port, signal: wanted });
     // The game may have exited by itself, just as the stop began.
     isGameOver ||= isFirst && likely.length === 0 && tree.first() === undefined;
     if (isGameOver) killAll(games.filter((each) => each.ignores(wanted)));
@@ -114,6 +122,8 @@ interface RoundOptions extends StopOptions {
   readonly games: readonly Member[];
   readonly signal: NodeJS.Signals;
   readonly isFirst: boolean;
+  /** The games are known by their port. */
+  readonly isCertain: boolean;
   readonly port: number | undefined;
   readonly doubtEndsAt: number;
 }
@@ -123,6 +133,8 @@ class Round {
   readonly #first: number | undefined;
   /** The launchers that may have work to do after the game. */
   readonly #awaited = new Set<Member>();
+  /** The launchers that get no signal, and are left to finish. */
+  readonly #spared: Member[] = [];
 
   constructor(options: RoundOptions) {
     this.#options = options;
@@ -133,10 +145,12 @@ class Round {
     const { all, games, asked, write, doubtEndsAt, clock } = this.#options;
     if (!asked.has("command")) write?.(`${lines.join("\n")}\n`);
     asked.add("command");
-    for (const each of all) if (each.pid === this.#first) this.#awaited.add(each);
-    await pollUntil(() => games.every(isGone) || [...this.#awaited].every(isGone), clock);
+    this.#spared.push(...all.filter(({ pid }) => pid === this.#first));
+    // A console such as OpenTTD's leaves the other lines in its buffer until more input comes.
+    while (!(await pollUntil(() => games.every(isGone) || this.#spared.every(isGone), clock, REACTION_MS)))
+      if (lines.length > 1) write?.("\n");
     // A script may have passed the command on without waiting.
-    if ([...this.#awaited].some((each) => isShell(each) || isRelay(each)))
+    if (this.#spared.some((each) => isShell(each) || isRelay(each)))
       await pollUntil(() => games.some(isGone), clock, doubtEndsAt - clock.monotonic());
     await this.#outlastLaunchers();
   }
@@ -148,25 +162,35 @@ class Round {
 
   /** Goes from the outermost launcher to the game, and ends at the first process that acts on the signal. */
   async #deliver(game: Member): Promise<void> {
-    const { all, signal, isFirst, onBypass, clock } = this.#options;
+    const { all, signal, isFirst, isCertain, onBypass, clock, log } = this.#options;
     const launchers = launchersOf(game, all, this.#first, signal);
     const init = launchers.find(signalsGroup);
-    const survivor = launchers.find((each) => !isRelay(each) && (each.catches(signal) || !isPassive(each, signal)));
-    // Another relay, such as su, takes its command out of the group.
-    const isLeftToInit = survivor && sendsNoSignal(survivor) && launchers.filter(isRelay).length === 1;
+    const childOf = (launcher: Member): Member => launchers[launchers.indexOf(launcher) + 1] ?? game;
+    const isLeftToFinish = (each: Member): boolean =>
+      isFirst && isCertain && signal === "SIGTERM" && handles(game, signal) && runsExitTrapEarly(each, childOf(each));
+    const survivor = launchers.find(
+      (each) => !isRelay(each) && !isLeftToFinish(each) && (each.catches(signal) || !isPassive(each, signal)),
+    );
+    const isLeftToInit = survivor && sendsNoSignal(survivor) && launchers.filter(startsGroup).length === 1;
     const path = init && isLeftToInit ? [init] : launchers.filter((each) => !isRelay(each));
     const sparesLaunchers = isFirst && dependsOnLaunchers(game, all);
-    for (const launcher of path) {
-      const child = launchers[launchers.indexOf(launcher) + 1] ?? game;
-      if (launcher === init || !isPassive(launcher, signal)) await this.#entrust(launcher, child, game, init);
+    if (isCertain) holdOutput(game, all, clock, log);
+    const traps = path.filter((each) => each === init || !isPassive(each, signal));
+    const deferred: Member[] = [];
+    for (const [at, launcher] of path.entries()) {
+      if (isLeftToFinish(launcher)) this.#spared.push(launcher);
+      else if (traps.includes(launcher)) await this.#entrust(launcher, childOf(launcher), game, init);
+      // Its exit would start the trap before the game has saved.
+      else if (path.slice(0, at).some((each) => traps.includes(each) && !isGone(each))) deferred.push(launcher);
       // This keeps a loop from starting the game again.
       else if (!sparesLaunchers) this.#ask(launcher, launcher.catches("SIGTERM") ? signal : "SIGTERM");
-      if (isGone(game)) return;
+      if (isGone(game)) break;
       if (isFirst && isShell(launcher)) onBypass?.();
     }
     this.#ask(game, signal);
     if (!(await pollUntil(() => isGone(game), clock, REACTION_MS))) this.#wake(game, game);
     await pollUntil(() => isGone(game), clock);
+    for (const each of deferred) this.#ask(each, "SIGTERM");
   }
 
   /**
@@ -186,11 +210,14 @@ class Round {
         await pollUntil(isOver, clock, REACTION_MS);
       }
     }
+    // After `game | tee &`, the script has the process ID of the logger, and so its trap stops only that.
+    const loggers = killsOnlyLast(launcher) ? loggersOf(child, all) : [];
     // Below such an init, a script may be waiting for a game that it has not asked.
-    if (!init || launcher === init) await pollUntil(isOver, clock);
-    const mayHaveAsked = isShell(launcher)
+    if (!init || launcher === init) await pollUntil(() => isOver() || loggers.some(isGone), clock);
+    let mayHaveAsked = isShell(launcher)
       ? !isHeldUp || mayKillAny(launcher)
       : launcher === init || (await this.#hasActed(launcher, game));
+    mayHaveAsked ||= launcher.parent === init?.pid && isDumbInit(init) && isGone(launcher);
     // Nothing shows whether the game has had a signal. If it is saving, a second one could end that.
     if (mayHaveAsked && !(await pollUntil(() => isGone(game), clock, doubtEndsAt - clock.monotonic())))
       log(
@@ -217,14 +244,19 @@ class Round {
 
   /** A script may make a backup after its game, but must not wait for a leftover `tail`. */
   async #outlastLaunchers(): Promise<void> {
-    const { all, tree, clock } = this.#options;
+    const { all, tree, port, write, clock } = this.#options;
+    const awaited = [...this.#awaited, ...this.#spared].filter((each) => !isIdle(each));
     // The end of any other sleep could start a scheduled job.
-    const sleeps = all.filter(
-      ({ name, parent }) => name === "sleep" && [...this.#awaited].some(({ pid }) => pid === parent),
-    );
-    while (!(await pollUntil(() => [...this.#awaited].every(isGone), clock, REACTION_MS)))
-      for (const each of [...sleeps, ...(await membersOf(tree, all)).filter(idlesForever)])
+    const sleeps = all.filter(({ name, parent }) => name === "sleep" && awaited.some(({ pid }) => pid === parent));
+    while (!(await pollUntil(() => awaited.every(isGone), clock, REACTION_MS))) {
+      const members = await membersOf(tree, all);
+      const added = members.filter((each) => !all.some(({ pid }) => pid === each.pid));
+      // A loop has started the game again. The next round signals both.
+      if (!this.#spared.every(isGone) && (await listenersAmong(added, port)).length > 0) return;
+      if (members.some(mayPrompt)) write?.("\n");
+      for (const each of [...sleeps, ...members.filter(idlesForever)])
         if (!isGone(each)) sendSignal(each.pid, "SIGTERM");
+    }
   }
 
   #ask(member: Member, signal: NodeJS.Signals): void {

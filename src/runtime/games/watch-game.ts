@@ -1,8 +1,8 @@
 /** Notices that a game has exited below a script that lives on. `runner/watch.go` has the same rules. */
 import type { Clock } from "../clock.ts";
 import type { ProcessIdentity } from "../proc-files.ts";
-import { isGone, isShell, listenersAmong, membersOf, type ProcessTree } from "./process-tree.ts";
-import { ancestorsOf, idlesForever, isIdle, isRelay, mainAmong } from "./roles.ts";
+import { isGone, isShell, listenersAmong, type Member, membersOf, type ProcessTree } from "./process-tree.ts";
+import { ancestorsOf, idlesForever, isIdle, isRelay, mainAmong, mayPrompt } from "./roles.ts";
 
 export const GAME_LOST = "the game has exited, but the command that started it is still running";
 /** The game's own code is known only to its parent. */
@@ -20,8 +20,8 @@ export interface Sighting {
   readonly games: readonly ProcessIdentity[];
   /** Those that have not started the game, and so do nothing about its exit. */
   readonly helpers: readonly number[];
-  /** The script sleeps to stay alive, and not between two steps. */
-  readonly sleeps: boolean;
+  /** A sleep that also ran during the game keeps a script alive. Any other is a pause between two steps. */
+  readonly routines?: readonly string[];
 }
 
 export interface WatchOptions {
@@ -31,7 +31,11 @@ export interface WatchOptions {
   readonly graceMs: number;
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  /** Writes to the game's standard input. */
+  readonly write: (text: string) => void;
 }
+
+const routineOf = ({ parent, args }: Member): string => [parent, ...args].join(" ");
 
 /** Undefined if there is nothing to watch: the game is the first process, or none is seen to listen. */
 export async function sightGame({ tree, port }: Pick<WatchOptions, "tree" | "port">): Promise<Sighting | undefined> {
@@ -44,13 +48,18 @@ export async function sightGame({ tree, port }: Pick<WatchOptions, "tree" | "por
   return {
     games: games.map(({ pid, startTime }) => ({ pid, startTime })),
     helpers: all.flatMap((each) => (launchers.includes(each) ? [] : each.pid)),
-    sleeps: all.some(({ name }) => name === "sleep"),
+    routines: all.filter(isIdle).map(routineOf),
   };
 }
 
 /** Follows the process and not its socket, which a game may close when it is full. Rejects when the signal aborts. */
-export async function untilGameIsLost({ games, helpers, sleeps }: Sighting, options: WatchOptions): Promise<void> {
-  const { tree, port, graceMs, clock, signal } = options;
+export async function untilGameIsLost(
+  { games, helpers, routines = [] }: Sighting,
+  options: WatchOptions,
+): Promise<void> {
+  const { tree, port, graceMs, clock, signal, write } = options;
+  const staysAlive = (each: Member): boolean =>
+    idlesForever(each) || (isIdle(each) && routines.includes(routineOf(each)));
   let [missing, idle] = [0, 0];
   while (idle < IDLE_CHECKS && (missing - IDLE_CHECKS) * POLL_MS < graceMs) {
     await clock.sleep(POLL_MS, signal);
@@ -58,11 +67,26 @@ export async function untilGameIsLost({ games, helpers, sleeps }: Sighting, opti
     const all = await membersOf(tree);
     games = mainAmong(await listenersAmong(all, port), all);
     const isWorking = all.some(
-      (each) =>
-        !(helpers.includes(each.pid) || isShell(each) || isRelay(each) || (sleeps ? isIdle : idlesForever)(each)),
+      (each) => !(helpers.includes(each.pid) || isShell(each) || isRelay(each) || staysAlive(each)),
     );
     missing = games.length > 0 ? 0 : missing + 1;
     idle = games.length > 0 || isWorking ? 0 : idle + 1;
+    if (idle > 0 && all.some(mayPrompt)) write("\n");
   }
   signal.throwIfAborted();
+}
+
+/** A game may say that it is ready before it opens its port. */
+const SIGHTING_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
+
+/**
+ * For a port that is only a guess. Its listener could be a proxy, so the game is lost only when no other program runs either.
+ * Resolves with false if nothing is seen to listen.
+ */
+export async function untilOnlyScriptsRun(first: Sighting | undefined, options: WatchOptions): Promise<boolean> {
+  let sighting = first;
+  for (const ms of SIGHTING_DELAYS_MS)
+    sighting ??= await options.clock.sleep(ms, options.signal).then(() => sightGame(options));
+  if (sighting) await untilGameIsLost({ ...sighting, helpers: [] }, { ...options, graceMs: Infinity });
+  return sighting !== undefined;
 }

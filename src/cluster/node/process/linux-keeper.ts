@@ -1,5 +1,5 @@
 /** The keeper of a run on Linux: its shell script, and how the agent stops the command below it. */
-import { closeSync, constants, openSync, writeSync } from "node:fs";
+import { closeSync, constants, existsSync, openSync, writeSync } from "node:fs";
 import type { Clock } from "#runtime/clock.ts";
 import { WRAPPER_NAME } from "#runtime/games/child-game.ts";
 import { childrenOf, type ProcessTree } from "#runtime/games/process-tree.ts";
@@ -142,7 +142,13 @@ export class RunProcess implements HostProcess {
   #follow(watch: NonNullable<RunNote["watch"]>): void {
     this.#isWatched = true;
     const { signal } = this.#playing;
-    untilGameIsLost(watch, { ...watch, tree: this.#tree, clock: this.#clock, signal }).then(
+    untilGameIsLost(watch, {
+      ...watch,
+      tree: this.#tree,
+      clock: this.#clock,
+      signal,
+      write: (text) => this.#write(text),
+    }).then(
       () => {
         logToRun(this.runFile, GAME_LOST);
         this.#isLost = true;
@@ -158,6 +164,7 @@ export class RunProcess implements HostProcess {
   }
 
   #write(text: string): void {
+    if (!existsSync(stdinFileOf(this.runFile))) return;
     // Without a reader, a named pipe would block the call.
     const input = openSync(stdinFileOf(this.runFile), constants.O_WRONLY | constants.O_NONBLOCK);
     try {

@@ -1,7 +1,7 @@
 /** Turns a container and its image mapping into a command line, an environment, a working directory and a user. */
 import { existsSync } from "node:fs";
 import { chown, stat } from "node:fs/promises";
-import { isAbsolute, resolve } from "node:path";
+import { delimiter, isAbsolute, resolve } from "node:path";
 import type { Container, Pod } from "#api/core/pod.ts";
 import { isSupervised } from "#api/core/supervision.ts";
 import { expandVariables } from "#api/core/variables.ts";
@@ -75,8 +75,21 @@ export async function prepareSpawn(
       );
   });
   const runFile = folder.runFile(uid, container.name, run);
-  return { runFile, command, environment, workingDirectory, user, stdin: container.stdin || container.tty };
+  // Servers would otherwise share one tmux server, which ends with the run that has started it.
+  const tmux = needsTmuxFolder(environment) && (await folder.makeTmuxFolder(uid, podGroup));
+  const stdin = container.stdin || container.tty;
+  return {
+    runFile,
+    command,
+    environment: { ...environment, ...(tmux && { TMUX_TMPDIR: tmux }) },
+    workingDirectory,
+    user,
+    stdin,
+  };
 }
+
+const needsTmuxFolder = ({ TMUX_TMPDIR, PATH = "" }: Environment): boolean =>
+  TMUX_TMPDIR === undefined && PATH.split(delimiter).some((folder) => existsSync(resolve(folder, "tmux")));
 
 function forOtherUser({ USER: _user, TMPDIR: _temporary, ...rest }: Environment, home: string): Environment {
   return { ...rest, HOME: home };

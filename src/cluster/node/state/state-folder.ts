@@ -135,6 +135,15 @@ export class StateFolder implements PodStore {
     return folder;
   }
 
+  /** Creates a folder for the socket of a pod's own tmux server. Undefined if no path is short enough. */
+  async makeTmuxFolder(uid: string, group?: number): Promise<string | undefined> {
+    if (!canShareFolders()) return undefined;
+    const folder = join(this.#shared(uid, group), "tmux");
+    await mkdir(folder, { recursive: true });
+    await chmod(folder, 0o1777);
+    return folder;
+  }
+
   #shared(uid: string, group: number | undefined): string {
     return makeSharedFolder(join(this.#pods, safeName(uid) + SHARED_LINK), group);
   }

@@ -1,0 +1,31 @@
+/** Keeps a saving game from dying of SIGPIPE when a signal has ended its logger or its launcher. `runner/output.go` has the same rules. */
+import { closeSync, constants, openSync, readSync } from "node:fs";
+import type { Clock } from "../clock.ts";
+import { attempt, isGone, linkOf, type Member, reads } from "./process-tree.ts";
+
+const POLL_MS = 20;
+const PIPE_BYTES = 64 * 1024;
+
+/** Opens the pipes that the game writes to, and copies them to the log once their readers have exited. */
+export function holdOutput(game: Member, all: readonly Member[], clock: Clock, log: (text: string) => void): void {
+  const skipped = [linkOf(process, "1"), linkOf(process, "2")];
+  for (const descriptor of ["1", "2"]) {
+    const link = linkOf(game, descriptor);
+    const readers = skipped.includes(link) ? [] : all.filter((each) => reads(each, link));
+    skipped.push(link);
+    if (readers.length === 0) continue;
+    const pipe = attempt(() =>
+      openSync(`/proc/${game.pid}/fd/${descriptor}`, constants.O_RDONLY | constants.O_NONBLOCK),
+    );
+    if (pipe === undefined) continue;
+    const buffer = Buffer.alloc(PIPE_BYTES);
+    const copy = (): void => {
+      const isLast = isGone(game);
+      const bytes = readers.every(isGone) && attempt(() => readSync(pipe, buffer));
+      if (bytes) log(buffer.toString("utf8", 0, bytes).trimEnd());
+      if (isLast) closeSync(pipe);
+      else clock.after(POLL_MS, copy);
+    };
+    copy();
+  }
+}
