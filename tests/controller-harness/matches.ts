@@ -55,6 +55,12 @@ export async function editServer(
   });
 }
 
+/** For `editServer`: the list `players` once its holds have ended. `expired` is the run's total. */
+export const withoutHolds = (values: readonly string[], expired: number): [GameServerStatus, object] => [
+  { lists: { players: { values: [...values] } } },
+  { "stadion.dev/held-seats": null, "stadion.dev/expired-seats": String(expired) },
+];
+
 export const LOADED = { "agones.dev/sdk-loaded": "true" };
 
 /** A request that prefers a running server. */

@@ -21,6 +21,7 @@ import type { Ticket } from "../write/ticket.ts";
 import { attemptId } from "../write/write-marks.ts";
 import type { Key } from "./key-record.ts";
 import { KeyRecord } from "./key-record.ts";
+import { renewSeats } from "./renew-seats.ts";
 import type { KeyedContext } from "./with-keys.ts";
 
 /** How often a server is read while the controller checks its overdue claim: for about a second. */
@@ -68,17 +69,26 @@ export class IdempotencyKey implements Key {
     return this.#replay(state.server, state.server, replayed);
   }
 
-  async #replay(result: GameServer, server: GameServer | undefined, replayed: boolean): Promise<AllocationResult> {
-    const { metadata, loadSeconds, excludeServers } = this.#ticket.spec;
-    const goesOn = isSameMatch(result, server) && !markOf(server, matchIdIn(metadata)).replaced;
-    if (
-      goesOn &&
-      !loadSeconds &&
-      readMatch(server).pendingLoad &&
-      !excludeServers?.includes(server.metadata.name ?? "")
-    )
-      await this.#record.updateServer(transition(server, { type: "CancelLoadLimit" }));
-    return { state: "Allocated", gameServer: result, replayed, ended: replayed && !goesOn };
+  async #replay(
+    result: GameServer,
+    server: GameServer | undefined,
+    replayed: boolean,
+  ): Promise<AllocationResult | undefined> {
+    const { spec, call } = this.#ticket;
+    const goesOn = isSameMatch(result, server) && !markOf(server, matchIdIn(spec.metadata)).replaced;
+    const replay = { state: "Allocated", gameServer: result, replayed, ended: replayed && !goesOn } as const;
+    if (!goesOn || spec.excludeServers?.includes(server.metadata.name ?? "")) return replay;
+    // Holds do not run during a load.
+    if (readMatch(server).pendingLoad) {
+      if (!spec.loadSeconds) await this.#record.updateServer(transition(server, { type: "CancelLoadLimit" }));
+      return replay;
+    }
+    const renewed = this.#record.isOfSeatingCall ? renewSeats(spec, result, server, this.#context.clock.now()) : server;
+    if (renewed === server) return replay;
+    // The party needs another server, which a match must not get.
+    if (!renewed) return call.followsMatch ? { state: "UnAllocated" } : undefined;
+    const { status } = await this.#record.updateServer(renewed);
+    return { ...replay, gameServer: { ...result, status } };
   }
 
   async record(server: GameServer): Promise<string> {

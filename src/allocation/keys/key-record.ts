@@ -5,6 +5,7 @@ import {
   ALLOCATIONKEYS,
   type AllocationKey,
   type AllocationKeySpec,
+  CALL_ID,
   COORDINATION_API_VERSION,
   expiryLabels,
   FORWARDED_KEY_PREFIX,
@@ -29,6 +30,7 @@ import { TokenBucket } from "#runtime/token-bucket.ts";
 import type { Admission, CallKind, Requester } from "../admit/admission.ts";
 import { failure, overloaded, Refusal } from "../failure.ts";
 import { retryDelayMs } from "../write/guarded-write.ts";
+import { seatingCallOf } from "./renew-seats.ts";
 import { isRepeat, type RequestHashes, requestHashes } from "./request-hash.ts";
 
 export interface KeyContext {
@@ -111,6 +113,17 @@ export class KeyRecord {
     return this.#attempt?.isOwn === true && this.#attempt.id === this.state?.attempt?.id;
   }
 
+  /** The request holds seats, and belongs to the call that recorded the attempt. */
+  get isOfSeatingCall(): boolean {
+    const stored = this.#stored?.metadata.annotations?.[CALL_ID];
+    return stored !== undefined && stored === this.#seatingCall;
+  }
+
+  get #seatingCall(): string | undefined {
+    const { spec, call } = this.#requester;
+    return this.#purpose === "server" ? seatingCallOf(spec, call.caller.hint) : undefined;
+  }
+
   /** The UID of the server whose claim timed out, if any. */
   get reclaimed(): string | undefined {
     return this.#stored?.metadata.annotations?.[RECLAIMED_ANNOTATION];
@@ -180,10 +193,12 @@ export class KeyRecord {
     const labels = expiryLabels(clock.now() + this.#retentionMs);
     const pinId = this.#requester.spec.multiClusterSetting?.policySelector?.matchLabels?.[SOURCE_PIN];
     const metadata = this.#stored?.metadata ?? (pinId ? { annotations: { [SOURCE_PIN]: pinId } } : {});
+    const callId = state.result ? undefined : this.#seatingCall;
+    const ofCall = callId && { annotations: { ...metadata.annotations, [CALL_ID]: callId } };
     const record: AllocationKey = {
       apiVersion: COORDINATION_API_VERSION,
       kind: ALLOCATIONKEYS.kind,
-      metadata: { ...metadata, namespace: this.#requester.namespace, name: this.#name, labels },
+      metadata: { ...metadata, ...ofCall, namespace: this.#requester.namespace, name: this.#name, labels },
       spec: { key: this.#key, requestHash: "", ...this.#hashes, ...state },
     };
     if (this.#stored) {

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { INT64_MAX } from "#api/agones/gameserver/counters-and-lists.ts";
-import { SOURCE_PIN } from "#api/allocation/coordination.ts";
+import { CALL_ID, SOURCE_PIN } from "#api/allocation/coordination.ts";
 import type {
   GameServerAllocation,
   GameServerAllocationSpec,
@@ -11,6 +11,7 @@ import type {
 import { MAX_WAIT_SECONDS } from "#api/allocation/limits.ts";
 import type { AllocationRequest } from "#proto/gen/allocation/allocation_pb.ts";
 import type { Call } from "../call.ts";
+import { seatingCallOf } from "../keys/renew-seats.ts";
 import { toRequest } from "../protocol/request.ts";
 
 /** No server has this label, so a cluster that does not understand a confirmation or a world finds none. */
@@ -48,13 +49,15 @@ export function forwardedRequest(
   namespace: string,
   ageMs = 0,
   pinId?: string,
-  { followsMatch, nonce = "" }: Following = {},
+  { followsMatch, nonce = "", caller }: Following & Partial<Pick<Call, "caller">> = {},
 ): AllocationRequest {
   const { spec = {} } = allocation;
+  const callId = seatingCallOf(spec, caller?.hint);
   const policySelector = {
     matchLabels: {
       [FORWARDED_LABEL]: String(Math.round(ageMs)),
       ...(pinId && { [SOURCE_PIN]: pinId }),
+      ...(callId && { [CALL_ID]: callId }),
       ...(followsMatch && { [FOLLOWS_MATCH_LABEL]: nonce }),
     },
   };

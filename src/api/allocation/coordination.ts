@@ -25,6 +25,9 @@ export const RECLAIMED_ANNOTATION = "stadion.dev/reclaimed-server";
 /** The UID of the `cluster` record for which a request was forwarded. It is a label in that request's policy selector, and an annotation on its `server` record. */
 export const SOURCE_PIN = "stadion.dev/source-pin";
 
+/** Identifies a call that holds seats. It is passed on and stored like `SOURCE_PIN`. */
+export const CALL_ID = "stadion.dev/call";
+
 /**
  * An idempotency key has a `server` record where it allocates, and a `cluster` record where a multi-cluster request arrives.
  * A world has a `world` record.

@@ -1,0 +1,61 @@
+/** A hold runs from the allocation, but a call whose response was lost cannot tell its players until a retry succeeds. */
+import { hash } from "node:crypto";
+import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
+import { appendListValues } from "#api/agones/gameserver/counters-and-lists.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { CALL_ID, FORWARDED_KEY_PREFIX } from "#api/allocation/coordination.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { seatsMatcher, withRequestedHolds } from "#rules/allocation/hold-seats.ts";
+import { matchIdIn } from "#rules/match/names.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { expiredSeats, heldValues, seatHolds } from "#rules/match/seats.ts";
+import type { CallHint } from "../call.ts";
+
+/** A retry within this share of the hold costs no write. */
+const FRESH_SHARE = 0.1;
+
+/** Tells the retries of a call from a later repeat of its key. Undefined if nothing does, or if the request holds no seats. */
+export function seatingCallOf(spec: GameServerAllocationSpec, hint: CallHint | undefined): string | undefined {
+  if (!Object.values(spec.lists ?? {}).some(({ holdSeconds }) => holdSeconds)) return undefined;
+  if (spec.idempotencyKey?.startsWith(FORWARDED_KEY_PREFIX)) return spec.idempotencyKey;
+  const forwarded = spec.multiClusterSetting?.policySelector?.matchLabels?.[CALL_ID];
+  // All calls for a match have the same ID.
+  const id = matchIdIn(spec.metadata) && !spec.exclusiveKey ? undefined : hint?.id;
+  // A label's value is shorter than an ID can be, and has stricter rules.
+  return forwarded ?? hint?.nonce ?? (id && hash("sha256", id).slice(0, 32));
+}
+
+/**
+ * Holds the request's seats again on `server`, a later version of the allocation's `result`. Players who have arrived or left
+ * are skipped. Returns `server` itself if nothing needs to change, and undefined if others have taken the places.
+ */
+export function renewSeats(
+  spec: GameServerAllocationSpec,
+  result: GameServer,
+  server: GameServer,
+  now: number,
+): GameServer | undefined {
+  const ageMs = now - Date.parse(result.metadata.annotations?.[LAST_ALLOCATED_ANNOTATION] ?? "");
+  const lists: Record<string, { addValues: string[]; holdSeconds: number }> = {};
+  let seated = server;
+  for (const [name, { addValues = [], holdSeconds }] of Object.entries(spec.lists ?? {})) {
+    if (!holdSeconds) continue;
+    const held = new Set(heldValues(readMatch(server).holds, name));
+    const listed = new Set(server.status?.lists?.[name]?.values);
+    // The others were connected at the time, so the end of that visit says nothing about this one.
+    const expected = new Set(heldValues(seatHolds(result), name)).intersection(new Set(addValues));
+    // A server counts its expired seats, but does not name them.
+    const haveExpired = expiredSeats(server) - expiredSeats(result) >= expected.difference(listed).size;
+    const due = addValues.filter((value) =>
+      held.has(value)
+        ? ageMs > FRESH_SHARE * holdSeconds * 1000
+        : !expected.has(value) || (haveExpired && !listed.has(value)),
+    );
+    if (due.length === 0) continue;
+    lists[name] = { addValues: due, holdSeconds };
+    seated = appendListValues(seated, name, due).gameServer;
+  }
+  const hasRoom = seatsMatcher({ lists });
+  if (!hasRoom) return server;
+  return hasRoom(server) ? withRequestedHolds(server, seated, { lists }) : undefined;
+}
