@@ -162,7 +162,7 @@ export async function openFakeClusters(names: readonly string[], wrap = (client:
       stopping.abort();
       return world.until(running);
     };
-    return { allocate, start, send, registry, stop };
+    return { allocate, start, send, registry, monitor, stop };
   };
   return { world, clock, client, endpoint, startReplica, ...(await startReplica("first")) };
 }

@@ -26,6 +26,8 @@ export interface Place {
   readonly sources: readonly string[];
   /** It is still asked, because its cache may outlast its API server, but no call waits long for it. */
   readonly isDown: boolean;
+  /** It is down and does not respond, so allocations do not ask it for their match. */
+  readonly isDark: boolean;
   readonly policy?: Policy;
   readonly serve: ServeMatches;
 }
@@ -45,6 +47,7 @@ export function findPlaces(local: ServeMatches, monitor: Policies): FindPlaces {
     region: "",
     sources: [LOCAL_SOURCE],
     isDown: false,
+    isDark: false,
     serve: local,
   });
   const placeOf = (policy: Policy): Place => {
@@ -57,7 +60,8 @@ export function findPlaces(local: ServeMatches, monitor: Policies): FindPlaces {
     };
     if (!(cluster instanceof RemoteCluster)) return place;
     const sources = endpointsOf(policy).map(withPort);
-    return { ...place, sources, isDown: cluster.standing() === "down", serve: remoteMatches(name, cluster) };
+    const isDown = cluster.standing() === "down";
+    return { ...place, sources, isDown, isDark: cluster.isDark, serve: remoteMatches(name, cluster) };
   };
   return async ({ namespace, region }, { caller }) => {
     const policies = monitor.mayHavePolicies(namespace) ? await monitor.policiesIn(namespace) : [];
@@ -77,22 +81,27 @@ export function findPlaces(local: ServeMatches, monitor: Policies): FindPlaces {
 
 export const isLocal = ({ sources }: Place): boolean => sources[0] === LOCAL_SOURCE;
 
-/** Every call is safe to repeat, so one that gets no answer goes to the cluster's next endpoint. */
+/** Every call is safe to repeat, so one that gets no answer goes to the cluster's next endpoint. An only endpoint gets it twice. */
 function remoteMatches(name: string, cluster: RemoteCluster): ServeMatches {
-  return async (method, request, { deadline, signal }) => {
+  const serve: ServeMatches = async (method, request, { deadline, signal }) => {
     const endpoints = await cluster.endpoints().catch((error: unknown) => Promise.reject(failureIn(name, error)));
     let last: unknown;
-    for (const [at, endpoint] of endpoints.entries()) {
+    const tries = endpoints.length === 1 && !cluster.isDark ? [...endpoints, ...endpoints] : endpoints;
+    for (const [at, endpoint] of tries.entries()) {
       try {
-        await endpoint.connect(deadline.remainingMs / (endpoints.length - at), signal);
+        await endpoint.connect(deadline.remainingMs / Math.max(1, endpoints.length - at), signal);
         return await send(endpoint.transport as Transport, method, request, deadline.remainingMs, signal);
       } catch (error) {
         last = error;
-        if (signal.aborted || failureIn(name, error).failure.info.reason !== "UNAVAILABLE") break;
+        if (signal.aborted || deadline.hasPassed || failureIn(name, error).failure.info.reason !== "UNAVAILABLE") break;
       }
     }
     throw failureIn(name, last);
   };
+  return (method, request, call) =>
+    method === "resolveMatch" && request.forwarded?.cacheOnly
+      ? cluster.observeLookup(call.deadline.remainingMs, () => serve(method, request, call))
+      : serve(method, request, call);
 }
 
 function send<M extends Method>(

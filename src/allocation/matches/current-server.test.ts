@@ -64,6 +64,7 @@ test("a party that leaves a lobby takes only its own ID along", async () => {
   await allocate({ ...JOIN, ...match, excludeServers: [gameServerName] });
   expect(await call("endMatch", match)).toMatchObject({ result: "Ended" });
   expect(await call("getMatch", { matchId: "host" })).toMatchObject({ state: "Running", gameServerName });
+  expect((await call("listMatches", {})).matches).toMatchObject([{ gameServerName }]);
   expect(await stateOf(gameServerName)).toBe("Allocated");
 });
 

@@ -115,6 +115,7 @@ export class LocalMatches implements Handlers {
     const matches = this.#index
       .after(request.namespace, request.fleet, request.pageToken)
       .filter(({ server }) => wanted.every(([key, value]) => server.metadata.labels?.[key] === value))
+      .filter((match) => !isReplaced(match))
       .map((match) => runningMessage(match, request.includeValues));
     const { page, hasMore } = fillPage(matches, request.pageSize || DEFAULT_PAGE_SIZE);
     const last = hasMore ? page.at(-1) : undefined;
@@ -296,6 +297,13 @@ export class LocalMatches implements Handlers {
     const isCached = (): boolean => !this.#index.running(query).some(({ server }) => isNewerVersion(stored, server));
     return this.#index.until(query, isCached, call.deadline.minus(CACHE_WAIT_MS).atMost(CACHE_WAIT_MS), call.signal);
   }
+}
+
+/** True if every match on the server has moved to another. */
+function isReplaced({ names: { marks, world }, server }: RunningMatch): boolean {
+  if (!marks || world) return false;
+  const { labels, isComplete } = readMatch(server).hosted;
+  return isComplete && labels.length > 0 && labels.every((label) => marks.get(label)?.replaced);
 }
 
 /** Undefined if the server already has the mark. */

@@ -10,7 +10,7 @@ import { isLocal, type Place } from "./clusters.ts";
 import { byPrecedence } from "./match-message.ts";
 import type { Input, Output } from "./service.ts";
 
-/** A cluster that hangs delays a new match by this much, until its probes fail. */
+/** A cluster that hangs delays a new match by this much, until it counts as down. */
 const LOOKUP_MS = 500;
 const MARK_MS = 1000;
 
@@ -52,7 +52,7 @@ export class MatchServers {
   async find(namespace: string, cacheOnly: boolean): Promise<void> {
     const fleet = this.#fleets?.length === 1 ? this.#fleets[0] : "";
     const replies = this.places
-      .filter((place) => (this.#isLocalOnly ? isLocal(place) && place.namespace === namespace : !place.isDown))
+      .filter((place) => (this.#isLocalOnly ? isLocal(place) && place.namespace === namespace : !place.isDark))
       .map(async (place) => {
         const reply = await this.#send(place, "resolveMatch", { fleet, forwarded: { cacheOnly } }, LOOKUP_MS);
         return (

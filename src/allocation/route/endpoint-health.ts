@@ -91,6 +91,10 @@ export class EndpointHealth {
     };
   }
 
+  get failsProbes(): boolean {
+    return this.#probeFails;
+  }
+
   get standing(): Standing {
     const state = this.#advance();
     if (this.#probeFails) return state === "Down" ? "down" : "reserve";

@@ -1,9 +1,11 @@
 /** Requests that belong in one cluster: those for a named match, and those for a world. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { REGION_LABEL } from "#api/multicluster/gameserverallocationpolicy.ts";
 import { names, serverOf } from "#tests/controller-harness/allocation.ts";
 import { openFakeClusters } from "#tests/controller-harness/fake-clusters.ts";
+import { failure } from "../failure.ts";
+import { failed } from "../outcome.ts";
 
 const LOCAL_ONLY = { multiClusterSetting: { enabled: false } };
 const orNew = (labels: Record<string, string>): GameServerAllocationSpec => ({
@@ -27,6 +29,12 @@ test("a match is found in a cluster beyond the latency limit, before the nearest
   const latencies = Object.entries({ local: 10, far: 200 }).map(([region, ms]) => ({ player: "ana", region, ms }));
   const request = { ...orNew({ match: "m1" }), multiClusterSetting: { latencies, maxLatencyMs: 100 } };
   expect(await send({ ...request, idempotencyKey: "k" })).toMatchObject({ outcome: "far" });
+});
+
+test("one failed search does not start the match again", async () => {
+  const { send, far } = await open();
+  vi.spyOn(far, "allocate").mockResolvedValueOnce(failed(failure("Unavailable", "HTTP 503"), true));
+  expect(await send(orNew({ match: "m1" }))).toMatchObject({ outcome: "far" });
 });
 
 test.each(["empty", "refusing", "overloaded"] as const)(

@@ -6,7 +6,7 @@ import type { Clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import type { Call } from "../call.ts";
 import { badPolicy, failure, Refusal } from "../failure.ts";
-import { type Outcome, refused } from "../outcome.ts";
+import { type Outcome, outcomeOfError, refused } from "../outcome.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
 import { expiryOf, type SecretReader } from "./client-secret.ts";
 import type { Cluster, Send, Visit } from "./cluster.ts";
@@ -20,6 +20,9 @@ import type { Endpoint } from "./remote-endpoint.ts";
 
 /** How old the Secret may be when a request uses it, while the cluster is failing, and otherwise. */
 const SECRET_AGE_MS = { inUse: 1000, failing: 5000, idle: 30_000 };
+/** A lookup that takes this share of its time counts as unanswered. */
+const SILENT_SHARE = 0.8;
+const LOOKUP_PAUSE_MS = 10_000;
 const STANDINGS: readonly Standing[] = ["available", "reserve", "down"];
 
 export interface RemoteClusterOptions {
@@ -41,6 +44,8 @@ export class RemoteCluster implements Cluster {
   #problem: Required<Pick<HealthStatus, "state" | "lastError">> | undefined;
   #reading: Promise<void> | undefined;
   #readAt = Number.NEGATIVE_INFINITY;
+  /** Set while lookups get no response: the monotonic time for the next. */
+  #nextLookupAt: number | undefined;
   #isClosed = false;
 
   /** `namespace` is that of the policy and its Secret. */
@@ -68,6 +73,24 @@ export class RemoteCluster implements Cluster {
     return "down";
   }
 
+  /** It is down, and is not expected to respond to a lookup either. */
+  get isDark(): boolean {
+    const isPaused = this.#nextLookupAt !== undefined && this.#options.clock.monotonic() < this.#nextLookupAt;
+    return this.standing() === "down" && (isPaused || this.#routes.every(({ health }) => health.failsProbes));
+  }
+
+  /** Runs a lookup of a match, and learns whether the cluster responds to them. */
+  observeLookup<T>(limitMs: number, lookUp: () => Promise<T>): Promise<T> {
+    const { clock } = this.#options;
+    const started = clock.monotonic();
+    // After a pause, only one request waits to find out.
+    this.#nextLookupAt &&= started + LOOKUP_PAUSE_MS;
+    return lookUp().finally(() => {
+      const isSilent = clock.monotonic() - started >= SILENT_SHARE * limitMs;
+      this.#nextLookupAt = isSilent ? started + LOOKUP_PAUSE_MS : undefined;
+    });
+  }
+
   choose(): Send {
     const routes = this.#bestFirst();
     // An endpoint that is down only delays a request, unless they all are.
@@ -82,13 +105,16 @@ export class RemoteCluster implements Cluster {
     const endpoint = this.#bestFirst()[0]?.endpoint;
     if (!endpoint) return false;
     const request = forwardedRequest(search, this.#connection.namespace);
-    return endpoint
-      .connect(deadline.remainingMs, signal)
-      .then(() => endpoint.allocate(request, deadline.remainingMs, signal, true))
-      .then(
-        ({ type }) => type === "allocated",
-        () => false,
-      );
+    const ask = () =>
+      endpoint
+        .connect(deadline.remainingMs, signal)
+        .then(() => endpoint.allocate(request, deadline.remainingMs, signal, true))
+        .catch(outcomeOfError);
+    const outcome = await ask();
+    if (outcome.type === "allocated") return true;
+    // A missed match would start again elsewhere.
+    const mayPass = outcome.type === "unknown" || outcome.failure.code === "Unavailable";
+    return mayPass && !signal.aborted && (await ask()).type === "allocated";
   }
 
   /** Its endpoints, best first, for the calls of other services. Rejects if the policy's Secret is unusable. */
