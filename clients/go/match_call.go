@@ -67,9 +67,9 @@ func (c *Client) ask(ctx context.Context, q question) (*answer, error) {
 				limit = min(limit/2, firstAttempt<<min(round, 16))
 			}
 			a, err := q.send(ctx, e, limit)
-			// One failure must not let another cluster's leaked server pass for the current one.
+			// One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
 			mayMissCurrent := isRead && !q.isExact && !q.sameCluster && len(q.endpoints) > 1
-			if mayMissCurrent && !e.isDown() && err.is(ErrUnavailable, ErrOverloaded) && time.Since(started) < limit/2 {
+			if (mayMissCurrent || q.hasOthers) && !e.isDown() && err.is(ErrUnavailable, ErrOverloaded) && time.Since(started) < limit/2 {
 				a, err = q.send(ctx, e, limit/2)
 			}
 			hasFailed := err.is(ErrUnavailable, ErrOutcomeUnknown)

@@ -39,6 +39,8 @@ export class FaultProxy {
   is030 = false;
   /** POST requests are held until this resolves. */
   gate: Promise<void> | undefined;
+  /** Runs after the allocator has sent a response that will be `lost`. */
+  beforeLoss: (() => Promise<void>) | undefined;
   readonly posts: Post[] = [];
   connections = 0;
   readonly #target: string;
@@ -102,7 +104,10 @@ export class FaultProxy {
     response.once("close", () => onward.destroy());
     const [reply] = (await once(onward, "response")) as [IncomingMessage];
     const replyBody = await text(reply);
-    if (fault === "lost") return void socket.destroy();
+    if (fault === "lost") {
+      await this.beforeLoss?.();
+      return void socket.destroy();
+    }
     if (fault === "unanswered") return;
     const { connection: _connection, ...replyHeaders } = reply.headers;
     if (this.isAgones) for (const name of STADION_HEADERS) delete replyHeaders[name];

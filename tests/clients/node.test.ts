@@ -1,7 +1,7 @@
 /** The Node.js client's sources. `npm run test:conformance` runs the same scenarios on every package. */
 import { join } from "node:path";
-import { expect, test } from "vitest";
-import { AllocatorClient, InvalidRequestError } from "../../clients/node/src/index.ts";
+import { expect, onTestFinished, test } from "vitest";
+import { AllocatorClient, InvalidRequestError, NoServerError } from "../../clients/node/src/index.ts";
 import { Cluster } from "./clusters.ts";
 import { testClient } from "./scenarios.ts";
 
@@ -31,4 +31,14 @@ test("mistakes that only JavaScript allows are refused before anything is sent",
   const reason = new Error("the party left");
   await expect(client.allocate({ fleet: "arena", signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
   expect(endpoint.connections).toBe(0);
+});
+
+test("an undefined label is left out, unless it would name a running match", async () => {
+  const client = new AllocatorClient({ url: await (await Cluster.open("a")).serve() });
+  onTestFinished(() => client.close());
+  const select = (gameServerState: "Ready" | "Allocated", label: string) =>
+    client.allocate({ fleet: "arena", selectors: [{ gameServerState, matchLabels: { [label]: undefined as never } }] });
+  expect((await select("Ready", "match")).name).toBe("a");
+  expect((await select("Allocated", "mode")).name).toBe("a");
+  await expect(select("Allocated", "match")).rejects.toBeInstanceOf(NoServerError);
 });

@@ -101,7 +101,7 @@ public sealed class AllocatorClient : IDisposable
         ListMatchesRequest? request = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         request ??= new();
-        var (@namespace, labels) = (request.Namespace ?? options.Namespace, request.Labels?.ToDictionary());
+        var (@namespace, labels) = (request.Namespace ?? options.Namespace, Plan.KeepingNames(request.Labels));
         CheckNames(("Namespace", @namespace), ("Fleet", request.Fleet), ("Region", request.Region));
         var clusters = endpoints.Chunk(options.SameCluster ? endpoints.Length : 1).ToList();
         // Clusters with policies also list each other's matches.

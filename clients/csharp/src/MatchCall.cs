@@ -39,8 +39,8 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         bool IsFound() => best is { } answer && RankOf(answer.Body) == Rank.Running;
         bool IsDone() => IsFound() && !IsWrite;
         if (method == "confirm" && !sameCluster && !IsExact && open.Count > 1) current = await ResolveAsync().ConfigureAwait(false);
-        // One failure must not let another cluster's leaked server pass for the current one.
-        var mayMissCurrent = !IsWrite && !IsExact && !sameCluster && open.Count > 1;
+        // One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
+        var asksTwice = !RetriesUnavailable || (!IsWrite && !IsExact && !sameCluster && open.Count > 1);
         for (var round = 0; open.Count > 0 && !IsDone(); round++)
         {
             if (round > 0 && !await budget.PauseAsync(round, open.Select(errors.GetValueOrDefault), deadline, cancellation).ConfigureAwait(false)) break;
@@ -52,7 +52,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
                 var remainingMs = Math.Max(1, deadline - started);
                 var limitMs = endpoint == queue[^1] && round > 0 ? remainingMs : Math.Min(remainingMs / 2, Call.FirstAttemptMs * Math.Pow(2, round));
                 var outcome = await AskAsync(endpoint, started + limitMs).ConfigureAwait(false);
-                if (mayMissCurrent && !endpoint.IsDown && outcome is UnavailableException or OverloadedException && Clock.NowMs - started < limitMs / 2)
+                if (asksTwice && !endpoint.IsDown && outcome is UnavailableException or OverloadedException && Clock.NowMs - started < limitMs / 2)
                     outcome = await AskAsync(endpoint, started + limitMs).ConfigureAwait(false);
                 if (outcome is Body body)
                 {

@@ -12,6 +12,7 @@ internal sealed record Plan
     public const string FleetLabel = "agones.dev/fleet";
     private const string RegionLabel = "topology.kubernetes.io/region";
     private const string MatchLabel = "match";
+    private const string WorldLabel = "stadion.dev/exclusive-key";
     /// <summary>The allocator reads this as a failed ping, and Stadion 0.3.0 accepts no more.</summary>
     private const double UnreachableMs = 60_000;
 
@@ -35,7 +36,7 @@ internal sealed record Plan
         var tried = (request.Selectors is { Count: > 0 } given ? given : [new Selector()]).SelectMany<Selector, Selector>(each =>
             request.Backfill && each.GameServerState != GameServerState.Allocated ? [each with { GameServerState = GameServerState.Allocated }, each] : [each]);
         var selectors = tried.Select(each => Json.Object(
-            ("matchLabels", Json.ToNode(With(each.MatchLabels, FleetLabel, fleet))),
+            ("matchLabels", Json.ToNode(With(KeepingNames(each.MatchLabels), FleetLabel, fleet))),
             ("matchExpressions", Json.ToNode(each.MatchExpressions)),
             ("gameServerState", each.GameServerState?.Name?.ToUpperInvariant()),
             ("counters", Json.ToNode(each.Counters)),
@@ -127,6 +128,10 @@ internal sealed record Plan
     public static string Digest(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 16).ToLowerInvariant();
 
     private static long? Seconds(TimeSpan? time) => time is { } given ? (long)Math.Ceiling(given.TotalSeconds) : null;
+
+    /// <summary>A null label that names a match or world becomes empty, so that it selects none.</summary>
+    public static Dictionary<string, string>? KeepingNames(IReadOnlyDictionary<string, string>? labels) =>
+        labels?.ToDictionary(each => each.Key, each => each.Key is MatchLabel or WorldLabel ? each.Value ?? "" : each.Value);
 
     private static Dictionary<string, string> With(IReadOnlyDictionary<string, string>? map, string name, string? value)
     {

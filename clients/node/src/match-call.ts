@@ -86,8 +86,8 @@ export async function askClusters(question: Question, context: CallContext): Pro
   let best: Answer | undefined;
   const isFound = () => best !== undefined && rankOf(best.body) === RANK.running;
   const needsAll = question.method === "confirm" || question.method === "end";
-  // One failure must not let another cluster's leaked server pass for the current one.
-  const mayMissCurrent = !needsAll && !isExact && !sameCluster && endpoints.length > 1;
+  // One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
+  const asksTwice = !retriesUnavailable || (!needsAll && !isExact && !sameCluster && endpoints.length > 1);
   const isDone = () => isFound() && !needsAll;
   for (let round = 0; open.size > 0 && !isDone(); round++) {
     const lastErrors = [...open].map((each) => errors.get(each));
@@ -101,7 +101,7 @@ export async function askClusters(question: Question, context: CallContext): Pro
       const isLastChance = endpoint === queue.at(-1) && round > 0;
       const limitMs = isLastChance ? remainingMs : Math.min(remainingMs / 2, FIRST_ATTEMPT_MS * 2 ** round);
       let outcome = await ask(endpoint, question, limitMs, signal);
-      if (mayMissCurrent && !endpoint.isDown && isBrief(outcome, started, limitMs))
+      if (asksTwice && !endpoint.isDown && isBrief(outcome, started, limitMs))
         outcome = await ask(endpoint, question, limitMs / 2, signal);
       if (!(outcome instanceof AllocatorError)) {
         budget.earn();

@@ -1,5 +1,5 @@
 /** The requests and results of the calls that find, confirm and end matches. */
-import { check, checkNames, refuseUnknown } from "./request.ts";
+import { check, checkNames, keepingNames, refuseUnknown } from "./request.ts";
 import { type Body, mapValues, toServer } from "./response.ts";
 import type { ListMatchesRequest, Match, MatchName } from "./types.ts";
 
@@ -25,7 +25,7 @@ export function toListRequest(request: ListMatchesRequest, defaultNamespace: str
   const { timeoutMs: _timeoutMs, signal: _signal, ...unknown } = rest;
   refuseUnknown(unknown, "the request");
   checkNames({ namespace, fleet, region });
-  return { namespace, fleet, region, labels: { ...labels }, includeValues, pageSize };
+  return { namespace, fleet, region, labels: keepingNames(labels), includeValues, pageSize };
 }
 
 export function toMatch(body: Body, namespace: string, endpoint: string): Match {

@@ -36,6 +36,7 @@ const REGION_LABEL = "topology.kubernetes.io/region";
 /** The allocator reads this as a failed ping, and Stadion 0.3.0 accepts no more. */
 const UNREACHABLE_MS = 60_000;
 const MATCH = "match";
+const WORLD_LABEL = "stadion.dev/exclusive-key";
 const LABEL_VALUE = /^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/;
 
 export const digest = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 32);
@@ -52,6 +53,13 @@ export function refuseUnknown(rest: object, of: string): void {
 export function checkNames(names: Readonly<Record<string, unknown>>): void {
   for (const [name, value] of Object.entries(names))
     check(value === undefined || (typeof value === "string" && value), `${name} must be a non-empty string: ${value}`);
+}
+
+/** A label without a value is left out. One that names a match or world becomes empty instead, so that it selects none. */
+export function keepingNames(labels: Selector["matchLabels"]): Record<string, string> {
+  const copy = { ...labels };
+  for (const key of [MATCH, WORLD_LABEL]) if (key in copy) copy[key] ??= "";
+  return copy;
 }
 
 export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan {
@@ -85,7 +93,12 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     namespace,
     gameServerSelectors: tried.map((selector) => ({
       ...selector,
-      matchLabels: { ...selector.matchLabels, ...(fleet && { [FLEET_LABEL]: fleet }) },
+      matchLabels: {
+        ...(selector.gameServerState?.toUpperCase() === "ALLOCATED"
+          ? keepingNames(selector.matchLabels)
+          : selector.matchLabels),
+        ...(fleet && { [FLEET_LABEL]: fleet }),
+      },
       gameServerState: selector.gameServerState?.toUpperCase(),
     })),
     metadata: { labels: { ...labels, ...match }, annotations: { ...annotations, ...(match && { [MATCH]: matchId }) } },

@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { refusal, type ServeMatches } from "#allocation/matches/service.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { readMatch } from "#rules/match/read.ts";
-import { editServer } from "#tests/controller-harness/matches.ts";
+import { editServer, withoutHolds } from "#tests/controller-harness/matches.ts";
 import { arenaServer, Cluster, latencies, MTLS, POLL } from "../clusters.ts";
 import type { Request } from "../driver.ts";
 import type { Scenarios } from "../scenarios.ts";
@@ -82,6 +82,7 @@ export const CURRENT_SERVER: Scenarios = {
     const { name } = await one.allocate({ ...match, replaces: frozen.name });
     for (const found of [await two.allocate(REJOIN), await two.allocate(match), await two.getMatch(match)])
       expect(found.name).toBe(name);
+    await expect.poll(() => two.listMatches(), POLL).toMatchObject({ matches: [{ name }] });
     await crash(cluster, name);
     await expect.poll(() => two.getMatch(match), POLL).toMatchObject({ state: "Ended", name });
     await expect(two.allocate(REJOIN)).rejects.toMatchObject({ kind: "NoServer" });
@@ -171,6 +172,35 @@ export const CURRENT_SERVER: Scenarios = {
     for (const fault of [BUSY, "dropped"] as const) {
       far.lookupFaults.push(fault);
       expect([(await client.allocate(CLAIMED)).name, far.lookupFaults]).toEqual(["us-1", []]);
+    }
+  },
+
+  async "one failure at one of two URLs does not fail a list"(open) {
+    const { near, client } = await runNear(open);
+    near.faults.push(NO_UPSTREAM);
+    expect((await client.listMatches()).error).toBeUndefined();
+  },
+
+  async "a match or world label without a value selects no stranger's match"(open) {
+    const client = await open({ url: await (await Cluster.open("a", "b", "c", "d")).serve() });
+    const taken = [(await client.allocate(match)).name, (await client.allocate({ fleet: "arena" })).name];
+    for (const label of ["match", "stadion.dev/exclusive-key"]) {
+      const labels = { [label]: null as never };
+      const rejoin = { gameServerState: "Allocated", matchLabels: labels } as const;
+      await expect(client.allocate({ selectors: [rejoin] })).rejects.toMatchObject({ kind: "NoServer" });
+      expect(taken).not.toContain((await client.allocate({ selectors: [rejoin, {}] })).name);
+      expect(await client.listMatches({ labels })).toEqual({ matches: [] });
+    }
+  },
+
+  async "seats that expire while a response is lost are held again, also in another region"(open) {
+    for (const name of [{}, match]) {
+      const { hub, us } = await regions();
+      const endpoint = await hub.endpoint();
+      endpoint.faults.push("lost");
+      endpoint.beforeLoss = () => editServer(us.api.client, "us-1", ...withoutHolds([], 1));
+      await (await open({ url: endpoint.url })).allocate({ ...name, region: "us", seats: { players: ["ana"] } });
+      expect(readMatch(await us.get("us-1")).holds).toMatchObject([{ values: ["ana"] }]);
     }
   },
 

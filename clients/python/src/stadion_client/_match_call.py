@@ -72,6 +72,7 @@ async def ask_clusters(question: Question, context: Context) -> tuple[Body, Endp
     is_read = question.method not in ("confirm", "end")
     # One failure must not let another cluster's leaked server pass for the current one.
     may_miss_current = is_read and not question.is_exact and not context.same_cluster and len(pending) > 1
+    asks_twice = may_miss_current or not question.retries_unavailable
     while pending and not is_done:
         if number and not await context.budget.pause(number, map(errors.get, pending), deadline, context.cancel):
             break
@@ -87,7 +88,7 @@ async def ask_clusters(question: Question, context: Context) -> tuple[Body, Endp
                 limit = min(limit / 2, math.ldexp(FIRST_ATTEMPT, min(number, 16)))
             outcome = await _ask(endpoint, question, limit, context.cancel)
             is_brief = not endpoint.is_down and time.monotonic() - started < limit / 2
-            if may_miss_current and is_brief and isinstance(outcome, UnavailableError | OverloadedError):
+            if asks_twice and is_brief and isinstance(outcome, UnavailableError | OverloadedError):
                 outcome = await _ask(endpoint, question, limit / 2, context.cancel)
             if isinstance(outcome, dict):
                 context.budget.earn()

@@ -16,6 +16,7 @@ REGION_LABEL = "topology.kubernetes.io/region"
 # The allocator reads this as a failed ping, and Stadion 0.3.0 accepts no more.
 UNREACHABLE_MS = 60_000
 MATCH = "match"
+WORLD_LABEL = "stadion.dev/exclusive-key"
 LABEL_VALUE = re.compile(r"[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?", re.ASCII)
 
 
@@ -151,7 +152,8 @@ def to_match_request(match: Mapping[str, Any], given: MatchName, namespace: str)
 
 def to_list_request(given: MatchFilter, namespace: str) -> dict[str, Any]:
     _check_fields(given, MatchFilter)
-    return {"namespace": namespace, **{_camel(name): value for name, value in _to_json(given).items()}}
+    fields = _to_json({**given, "labels": _keeping_names(given.get("labels"))})
+    return {"namespace": namespace, **{_camel(name): value for name, value in fields.items()}}
 
 
 def _check_fields(given: Mapping[str, object], kind: type) -> None:
@@ -173,7 +175,17 @@ def _selectors(request: Request) -> list[Selector]:
         if request.get("backfill") and each.game_server_state != "Allocated":
             selectors.append(replace(each, game_server_state="Allocated"))
         selectors.append(each)
-    return selectors
+    return [
+        replace(each, match_labels=_keeping_names(each.match_labels))
+        if each.game_server_state.upper() == "ALLOCATED"
+        else each
+        for each in selectors
+    ]
+
+
+def _keeping_names(labels: Mapping[str, str] | None) -> Mapping[str, str]:
+    """A label that is None is left out. One that names a match or world becomes empty instead, and selects none."""
+    return {key: (value or "") if key in (MATCH, WORLD_LABEL) else value for key, value in (labels or {}).items()}
 
 
 def _whole_ms(ms: float | None) -> int:
