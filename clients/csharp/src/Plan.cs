@@ -36,7 +36,7 @@ internal sealed record Plan
         var tried = (request.Selectors is { Count: > 0 } given ? given : [new Selector()]).SelectMany<Selector, Selector>(each =>
             request.Backfill && each.GameServerState != GameServerState.Allocated ? [each with { GameServerState = GameServerState.Allocated }, each] : [each]);
         var selectors = tried.Select(each => Json.Object(
-            ("matchLabels", Json.ToNode(With(KeepingNames(each.MatchLabels), FleetLabel, fleet))),
+            ("matchLabels", Json.ToNode(With(each.GameServerState == GameServerState.Allocated ? KeepingNames(each.MatchLabels) : each.MatchLabels, FleetLabel, fleet))),
             ("matchExpressions", Json.ToNode(each.MatchExpressions)),
             ("gameServerState", each.GameServerState?.Name?.ToUpperInvariant()),
             ("counters", Json.ToNode(each.Counters)),

@@ -9,9 +9,11 @@
  * Otherwise it makes sure that the named version is gone, so that step 2 can never happen, and records an attempt of its own.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
+import { isConflict, statusError } from "#api/meta/status.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { markOf } from "#rules/match/marks.ts";
 import { keyTag, matchIdIn } from "#rules/match/names.ts";
@@ -85,9 +87,19 @@ export class IdempotencyKey implements Key {
     }
     const renewed = this.#record.isOfSeatingCall ? renewSeats(spec, result, server, this.#context.clock.now()) : server;
     if (renewed === server) return replay;
-    // The party needs another server, which a match must not get.
-    if (!renewed) return call.followsMatch ? { state: "UnAllocated" } : undefined;
-    const { status } = await this.#record.updateServer(renewed);
+    if (!renewed) {
+      // The party needs another server. A match must not get one, and a counter must not change twice.
+      if (!call.followsMatch && (spec.exclusiveKey || Object.keys(spec.counters ?? {}).length === 0)) return undefined;
+      throw statusError(
+        "Conflict",
+        `spec.lists: the seats on ${server.metadata.name} have expired, and others have taken them`,
+      );
+    }
+    const { status } = await this.#record.updateServer(renewed).catch((error: Error) => {
+      // Seats that are still held are better than no response.
+      if (isConflict(error.cause) || !isDeepStrictEqual(renewed.status?.lists, server.status?.lists)) throw error;
+      return server;
+    });
     return { ...replay, gameServer: { ...result, status } };
   }
 

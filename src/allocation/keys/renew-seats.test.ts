@@ -74,8 +74,14 @@ test.each([
   expect([after.status, readMatch(after).holds]).toEqual([before.status, []]);
 });
 
+test("a player who has left does not cost the others their seats", async () => {
+  const { retry, leaveOnly } = await open();
+  await leaveOnly([], 1);
+  expect((await retry()).lists?.players?.values).toContain("ben");
+});
+
 test("a party whose places were taken gets another lobby, once", async () => {
-  const { name, retry, leaveOnly } = await open();
+  const { name, retry, leaveOnly } = await open({ ...KEYED, counters: {} });
   await leaveOnly(names(7), 2);
   const { gameServerName, lists } = await retry();
   expect([gameServerName === name, lists?.players?.values]).toEqual([false, ["ana", "ben"]]);
@@ -84,7 +90,8 @@ test("a party whose places were taken gets another lobby, once", async () => {
 
 test.each([
   ["WORLD_FULL", { ...KEYED, exclusiveKey: "hall" }, callOf("k")],
-  ["NO_SERVER", MATCH, matchCall("1")],
+  ["KEY_REUSED", KEYED, callOf("k")],
+  ["KEY_REUSED", MATCH, matchCall("1")],
 ])("a party that cannot go elsewhere gets %s", async (reason, fields, call) => {
   const { retry, leaveOnly } = await open(fields, call);
   await leaveOnly(names(7), 2);

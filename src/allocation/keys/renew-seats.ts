@@ -26,7 +26,7 @@ export function seatingCallOf(spec: GameServerAllocationSpec, hint: CallHint | u
 }
 
 /**
- * Holds the request's seats again on `server`, a later version of the allocation's `result`. Players who have arrived or left
+ * Holds the request's seats again on `server`, a later version of the allocation's `result`. Players who have arrived
  * are skipped. Returns `server` itself if nothing needs to change, and undefined if others have taken the places.
  */
 export function renewSeats(
@@ -45,7 +45,7 @@ export function renewSeats(
     // The others were connected at the time, so the end of that visit says nothing about this one.
     const expected = new Set(heldValues(seatHolds(result), name)).intersection(new Set(addValues));
     // A server counts its expired seats, but does not name them.
-    const haveExpired = expiredSeats(server) - expiredSeats(result) >= expected.difference(listed).size;
+    const haveExpired = expiredSeats(server) > expiredSeats(result);
     const due = addValues.filter((value) =>
       held.has(value)
         ? ageMs > FRESH_SHARE * holdSeconds * 1000
