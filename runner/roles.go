@@ -135,12 +135,20 @@ func (p *process) cannotRunTrap(child *process) bool {
 	without := strings.NewReplacer("&&", "", ">&", "", "&>", "", "<<", "").Replace(p.script)
 	if child.isInBackground() {
 		// A script that is itself in the background passes that on to every command.
-		return !strings.Contains(without, "&") && !p.loadsCode()
+		return !strings.Contains(without, "&") && !p.uses("coproc") && !p.loadsCode()
 	}
 	// A background command reads /dev/null, unless the script redirects its input or uses job control.
 	keepsInput := child.hasInput() && child.input == p.input && child.group == p.group && !strings.Contains(without, "<")
 	return !p.uses("wait") || (keepsInput && !p.loadsCode())
 }
+
+// usesConsole is true for a script whose trap may ask the game to save, and so needs it alive.
+func (p *process) usesConsole() bool {
+	words := []string{"rcon ", "rcon-cli", "telnet ", " nc ", "send-keys", " stuff "}
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(p.script, word) })
+}
+
+func (p *process) hasLoop() bool { return p.uses("while") || p.uses("until") }
 
 func (p *process) loadsCode() bool { return p.uses(".") || p.uses("source") }
 
@@ -159,7 +167,7 @@ func (p *process) mayTrap(name, number string) bool {
 // runsExitTrapEarly is true for a bash that would run its trap on EXIT at once, and can be left to run it after its child.
 // With that trap, bash catches every fatal signal. A loop that sleeps might never get there.
 func (p *process) runsExitTrapEarly(child *process) bool {
-	return p.catches(syscall.SIGVTALRM) && p.cannotRunTrap(child) && !p.mayTrap("TERM", "15") && !p.mayKillAny() &&
+	return p.catches(syscall.SIGVTALRM) && p.cannotRunTrap(child) && !p.mayTrap("TERM", "15") && !p.mayKillAny() && !p.usesConsole() &&
 		(!p.uses("while") || !p.uses("sleep"))
 }
 
@@ -180,9 +188,14 @@ func (p *process) loggers(all []*process) []*process {
 // sendsNoSignal is true for a script that relies on an init to signal the whole group.
 func (p *process) sendsNoSignal() bool { return p.script != "" && !strings.Contains(p.script, "kill") }
 
+// onlyCleansUp is true for a trap on EXIT that sends no signal, as for a PID file.
+func (p *process) onlyCleansUp() bool {
+	return p.sendsNoSignal() && !p.usesConsole() && p.mayTrap("EXIT", "0") && !p.mayTrap("TERM", "15") && !p.mayTrap("INT", "2")
+}
+
 // mayKillAny is true if a script can signal a game without having its process ID.
 func (p *process) mayKillAny() bool {
-	ways := []string{"kill 0", "%1", "%%", "pkill", "killall", "pidof", "pgrep", "jobs", "-$$"}
+	ways := []string{"kill 0", " %1", " %%", "pkill", "killall", "pidof", "pgrep", "jobs", "-$$"}
 	return slices.ContainsFunc(ways, func(way string) bool { return strings.Contains(p.script, way) })
 }
 

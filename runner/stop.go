@@ -159,10 +159,10 @@ func (r *round) deliver(game *process) {
 		case launcher == init || !launcher.isPassive(r.signal):
 			r.entrust(launcher, childOf(launcher), game, init)
 			isTrapDue = isTrapDue || !launcher.isGone()
-		case isTrapDue:
+		case sparesLaunchers:
+		case isTrapDue && !launcher.hasLoop():
 			// Its exit would start the trap before the game has saved.
 			defer r.ask(launcher, syscall.SIGTERM)
-		case sparesLaunchers:
 		case launcher.catches(syscall.SIGTERM):
 			r.ask(launcher, r.signal)
 		default:
@@ -204,11 +204,11 @@ func (r *round) entrust(launcher, child, game, init *process) {
 		loggers := filter(child.loggers(r.all), func(*process) bool { return launcher.killsOnlyLast() })
 		r.until(func() bool { return isOver() || slices.ContainsFunc(loggers, (*process).isGone) }, forever)
 	}
-	mayHaveAsked := !isHeldUp || launcher.mayKillAny()
+	mayHaveAsked := (!isHeldUp && !launcher.onlyCleansUp()) || launcher.mayKillAny()
 	if !launcher.isShell() {
 		mayHaveAsked = launcher == init || r.hasActed(launcher, game)
 	}
-	mayHaveAsked = mayHaveAsked || (init != nil && init.isDumbInit() && launcher.parent == init.pid && launcher.isGone())
+	mayHaveAsked = mayHaveAsked || (init != nil && init.isDumbInit() && launcher.parent == init.pid && launcher.group == game.group && launcher.isGone())
 	// Nothing shows whether the game has had a signal. If it is saving, a second one could end that.
 	if mayHaveAsked && !r.until(game.isGone, time.Until(r.doubtEndsAt)) {
 		say("%s has not stopped %s, which gets signal %d now: make it pass the signal on, and wait", launcher.name, game.name, r.signal)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -20,6 +21,10 @@ const (
 	watchPause  = time.Second
 	// For how many checks in a row a script must have done nothing. It may be about to exit, or to start the game again.
 	idleChecks = 5
+	// A loop that sleeps no longer than this may be polling for the game's exit.
+	maxPollSeconds = 60
+	// For how many checks in all a program that follows the game, such as an upload, does not use up the grace period.
+	workChecks = 600
 )
 
 // watch reports the port until the SDK server accepts it, and then follows the process and not its socket, which a game may
@@ -45,17 +50,28 @@ func (game *game) watch(ctx context.Context) bool {
 	if len(games) == 0 || games[0].pid == game.pid {
 		return false
 	}
-	launchers := filter(games[0].ancestors(known), isBusy)
+	return game.untilLost(ctx, games, known)
+}
+
+// untilLost takes the processes of a time when the game was listening.
+func (game *game) untilLost(ctx context.Context, games, known []*process) bool {
+	launchers, loggers := filter(games[0].ancestors(known), isBusy), games[0].loggers(known)
 	// A sleep that also ran during the game keeps a script alive. Any other is a pause between two steps.
 	isRoutine := func(p *process) bool {
 		return p.isIdle() && slices.ContainsFunc(known, func(old *process) bool { return old.parent == p.parent && slices.Equal(old.args, p.args) })
 	}
 	isWorking := func(p *process) bool {
-		isHelper := find(known, p.pid) != nil && find(launchers, p.pid) == nil
-		return !isHelper && !p.isShell() && !p.isRelay() && !p.idlesForever() && !isRoutine(p)
+		isHelper := find(known, p.pid) != nil && find(launchers, p.pid) == nil && find(loggers, p.pid) == nil
+		return !isHelper && !p.isShell() && !p.startsGroup() && !p.idlesForever() && !isRoutine(p)
 	}
-	// The script may work for one grace period after its game, for example to upload a replay.
-	for missing, idle := 0, 0; idle < idleChecks && time.Duration(missing-idleChecks)*watchPause < game.grace; {
+	follows := func(p *process) bool { return isWorking(p) && !p.isIdle() && find(launchers, p.pid) == nil }
+	patience := idleChecks
+	for _, p := range filter(known, (*process).isIdle) {
+		if seconds, _ := strconv.Atoi(strings.TrimSuffix(strings.Join(p.args, ""), "s")); seconds <= maxPollSeconds {
+			patience = max(patience, idleChecks+seconds)
+		}
+	}
+	for missing, idle, worked := 0, 0, 0; idle < patience && time.Duration(missing-patience-worked)*watchPause < game.grace; {
 		if !sleep(ctx, watchPause) {
 			return false
 		}
@@ -65,7 +81,9 @@ func (game *game) watch(ctx context.Context) bool {
 		all := descendants()
 		missing, idle = missing+1, idle+1
 		if games = mainAmong(listenersAmong(all, game.port), all); len(games) > 0 {
-			missing, idle = 0, 0
+			missing, idle, worked = 0, 0, 0
+		} else if worked < workChecks && slices.ContainsFunc(all, follows) {
+			idle, worked = 0, worked+1
 		} else if slices.ContainsFunc(all, isWorking) {
 			idle = 0
 		} else if slices.ContainsFunc(all, (*process).mayPrompt) {

@@ -91,7 +91,12 @@ export const TABLE: readonly Row[] = [
     events: ["SIGHUP", "saved"],
   },
   { name: "a trap that does not wait", script: "trap 'kill $!' TERM\n./game & wait $!" },
-  { name: "a trap that reaches only an inner script", script: FORWARDS.replace("./game", "./inner"), graceSeconds: 8 },
+  {
+    name: "a trap that reaches only an inner script",
+    script: FORWARDS.replace("./game", "./inner"),
+    graceSeconds: 12,
+    restartsSlowly: true,
+  },
   {
     name: "a trap that the game holds up",
     script: "trap 'sleep 0.5; ./note backup; exit' TERM\n. ./library\necho Starting, please wait\n./game",
@@ -101,6 +106,7 @@ export const TABLE: readonly Row[] = [
   { name: "a trap that tail holds up", script: FORWARDS.replace(/wait \$game$/, "tail -f /dev/null | cat") },
   { name: "a trap that also waits for tail", script: "trap 'kill $!; wait' TERM\ntail -f /dev/null &\n./game & wait" },
   { name: "a trap on EXIT", script: "trap './note backup' EXIT\n./inner", shell: "bash", ...thenNotes("backup") },
+  { name: "a trap on EXIT that only cleans up", script: "trap 'rm -f pid' EXIT\n./game & wait", shell: "bash" },
   {
     name: "a trap in a script in the background",
     script: `bash -c "trap './note backup' TERM; ./inner; exit" &\nwait`,
@@ -115,7 +121,8 @@ export const TABLE: readonly Row[] = [
     name: "a trap that reaches only a logger",
     script: FORWARDS.replace("./game", "./game | cat"),
     shell: "bash",
-    graceSeconds: 8,
+    graceSeconds: 12,
+    restartsSlowly: true,
   },
   { name: "a trap in a library", script: ". ./library\nserve", shell: "bash" },
   {
@@ -124,6 +131,7 @@ export const TABLE: readonly Row[] = [
       trap 'kill $game; (sleep 3; ./note backup) & tail --pid=$! -f /dev/null; exit 0' TERM
       ./game & game=$!; wait $game`,
     shell: "bash",
+    restartsSlowly: true,
     ...thenNotes("backup"),
   },
 
@@ -150,7 +158,8 @@ export const TABLE: readonly Row[] = [
   {
     name: "dumb-init and a trap that stops only a helper",
     script: "sleep 600 & other=$!\ntrap 'kill $other; wait' TERM\n./game & wait",
-    graceSeconds: 8,
+    graceSeconds: 12,
+    restartsSlowly: true,
     ...below("dumb-init"),
   },
   {
@@ -221,6 +230,7 @@ export const TABLE: readonly Row[] = [
     name: "stopCommand that a script passes on",
     script: "exec 3> >(./game --console --save-ms=2500)\nread -r line; echo $line >&3",
     shell: "bash",
+    restartsSlowly: true,
     ...BY_COMMAND,
   },
   {
@@ -261,6 +271,19 @@ export const TABLE: readonly Row[] = [
     name: "an upload after the match",
     script: `(while sleep 300; do :; done) >/dev/null 2>&1 &
       "$NODE" -e 'child_process.spawnSync("./game"); setTimeout(() => {}, 7000)'\nsleep 7\n./note uploaded`,
+    action: "finish",
+    events: ["uploaded"],
+  },
+  {
+    name: "a logger that uploads for longer than the grace period",
+    script: `./game | "$NODE" -e 'process.stdin.resume().on("end", () => setTimeout(() => {}, 10000))'\n./note uploaded`,
+    graceSeconds: 3,
+    action: "finish",
+    events: ["uploaded"],
+  },
+  {
+    name: "a script that polls for the game's exit",
+    script: "./game &\nwhile kill -0 $!; do sleep 10; done\n./note uploaded",
     action: "finish",
     events: ["uploaded"],
   },

@@ -66,12 +66,18 @@ export function cannotRunTrap(shell: Member, child: Member): boolean {
   if (child.parent !== shell.pid || !uses(shell, "trap")) return false;
   const without = shell.script?.replace(/&&|>&|&>|<</g, "") ?? "";
   // A script that is itself in the background passes that on to every command.
-  if (isInBackground(child)) return !without.includes("&") && !loadsCode(shell);
+  if (isInBackground(child)) return !without.includes("&") && !uses(shell, "coproc") && !loadsCode(shell);
   // A background command reads /dev/null, unless the script redirects its input or uses job control.
   const keepsInput =
     hasInput(child) && child.input === shell.input && child.group === shell.group && !without.includes("<");
   return !uses(shell, "wait") || (keepsInput && !loadsCode(shell));
 }
+
+/** Its trap may ask the game to save, and so needs it alive. */
+const usesConsole = ({ script = "" }: Member): boolean =>
+  ["rcon ", "rcon-cli", "telnet ", " nc ", "send-keys", " stuff "].some((word) => script.includes(word));
+
+export const hasLoop = (shell: Member): boolean => uses(shell, "while") || uses(shell, "until");
 
 const loadsCode = (shell: Member): boolean => uses(shell, ".") || uses(shell, "source");
 
@@ -96,6 +102,7 @@ export const runsExitTrapEarly = (shell: Member, child: Member): boolean =>
   cannotRunTrap(shell, child) &&
   !mayTrap(shell, "TERM", "15") &&
   !mayKillAny(shell) &&
+  !usesConsole(shell) &&
   !(uses(shell, "while") && uses(shell, "sleep"));
 
 /** Whether a script can be waiting for the Enter key. */
@@ -111,9 +118,17 @@ export function loggersOf({ output, parent }: Member, all: readonly Member[]): M
 /** Below an init that signals the whole group, a script that sends no signal itself relies on that. */
 export const sendsNoSignal = (member: Member): boolean => member.script?.includes("kill") === false;
 
+/** A trap on EXIT that sends no signal, as for a PID file, does not stop the game. */
+export const onlyCleansUp = (shell: Member): boolean =>
+  sendsNoSignal(shell) &&
+  !usesConsole(shell) &&
+  mayTrap(shell, "EXIT", "0") &&
+  !mayTrap(shell, "TERM", "15") &&
+  !mayTrap(shell, "INT", "2");
+
 /** Whether a script can signal a game without having its process ID. */
 export const mayKillAny = ({ script = "" }: Member): boolean =>
-  /kill 0|%1|%%|pkill|killall|pidof|pgrep|jobs|-\$\$/.test(script);
+  /kill 0| %1| %%|pkill|killall|pidof|pgrep|jobs|-\$\$/.test(script);
 
 /** Whether a script knows no process of a pipeline but the last. */
 export const killsOnlyLast = (shell: Member): boolean => Boolean(shell.script?.includes("$!")) && !mayKillAny(shell);

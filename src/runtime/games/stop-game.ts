@@ -19,6 +19,7 @@ import {
   dependsOnLaunchers,
   handles,
   handlesAnyStop,
+  hasLoop,
   idlesForever,
   isDumbInit,
   isIdle,
@@ -31,6 +32,7 @@ import {
   mainAmong,
   mayKillAny,
   mayPrompt,
+  onlyCleansUp,
   runsExitTrapEarly,
   sendsNoSignal,
   signalsGroup,
@@ -181,7 +183,12 @@ class Round {
       if (isLeftToFinish(launcher)) this.#spared.push(launcher);
       else if (traps.includes(launcher)) await this.#entrust(launcher, childOf(launcher), game, init);
       // Its exit would start the trap before the game has saved.
-      else if (path.slice(0, at).some((each) => traps.includes(each) && !isGone(each))) deferred.push(launcher);
+      else if (
+        !sparesLaunchers &&
+        !hasLoop(launcher) &&
+        path.slice(0, at).some((each) => traps.includes(each) && !isGone(each))
+      )
+        deferred.push(launcher);
       // This keeps a loop from starting the game again.
       else if (!sparesLaunchers) this.#ask(launcher, launcher.catches("SIGTERM") ? signal : "SIGTERM");
       if (isGone(game)) break;
@@ -215,9 +222,10 @@ class Round {
     // Below such an init, a script may be waiting for a game that it has not asked.
     if (!init || launcher === init) await pollUntil(() => isOver() || loggers.some(isGone), clock);
     let mayHaveAsked = isShell(launcher)
-      ? !isHeldUp || mayKillAny(launcher)
+      ? !(isHeldUp || onlyCleansUp(launcher)) || mayKillAny(launcher)
       : launcher === init || (await this.#hasActed(launcher, game));
-    mayHaveAsked ||= launcher.parent === init?.pid && isDumbInit(init) && isGone(launcher);
+    mayHaveAsked ||=
+      launcher.parent === init?.pid && launcher.group === game.group && isDumbInit(init) && isGone(launcher);
     // Nothing shows whether the game has had a signal. If it is saving, a second one could end that.
     if (mayHaveAsked && !(await pollUntil(() => isGone(game), clock, doubtEndsAt - clock.monotonic())))
       log(

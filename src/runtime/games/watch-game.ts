@@ -2,7 +2,7 @@
 import type { Clock } from "../clock.ts";
 import type { ProcessIdentity } from "../proc-files.ts";
 import { isGone, isShell, listenersAmong, type Member, membersOf, type ProcessTree } from "./process-tree.ts";
-import { ancestorsOf, idlesForever, isIdle, isRelay, mainAmong, mayPrompt } from "./roles.ts";
+import { ancestorsOf, idlesForever, isIdle, loggersOf, mainAmong, mayPrompt, startsGroup } from "./roles.ts";
 
 export const GAME_LOST = "the game has exited, but the command that started it is still running";
 /** The game's own code is known only to its parent. */
@@ -14,11 +14,16 @@ export const GAME_LOST_GRACE_MS = 10_000;
 const POLL_MS = 1000;
 /** For how many checks in a row a script must have done nothing. It may be about to exit, or to start the game again. */
 const IDLE_CHECKS = 5;
+/** A loop that sleeps no longer than this may be polling for the game's exit. */
+const MAX_POLL_SECONDS = 60;
+/** For how many checks in all a program that follows the game, such as an upload, does not use up the grace period. */
+const WORK_CHECKS = 600;
 
 /** The processes at a time when the game was listening. */
 export interface Sighting {
   readonly games: readonly ProcessIdentity[];
-  /** Those that have not started the game, and so do nothing about its exit. */
+  readonly launchers?: readonly number[];
+  /** Those that neither started the game nor read its output, and so do nothing about its exit. */
   readonly helpers: readonly number[];
   /** A sleep that also ran during the game keeps a script alive. Any other is a pause between two steps. */
   readonly routines?: readonly string[];
@@ -27,7 +32,7 @@ export interface Sighting {
 export interface WatchOptions {
   readonly tree: ProcessTree;
   readonly port: number;
-  /** How long a script may work after its game, for example to upload a replay. */
+  /** How long a launcher may work after its game. */
   readonly graceMs: number;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -35,7 +40,7 @@ export interface WatchOptions {
   readonly write: (text: string) => void;
 }
 
-const routineOf = ({ parent, args }: Member): string => [parent, ...args].join(" ");
+const routineOf = ({ parent, args }: Member): string => [parent, ...args].join(" ").trim();
 
 /** Undefined if there is nothing to watch: the game is the first process, or none is seen to listen. */
 export async function sightGame({ tree, port }: Pick<WatchOptions, "tree" | "port">): Promise<Sighting | undefined> {
@@ -45,32 +50,38 @@ export async function sightGame({ tree, port }: Pick<WatchOptions, "tree" | "por
   const games = mainAmong(await listenersAmong(all, port), all);
   if (games.length === 0) return undefined;
   const launchers = games.flatMap((each) => ancestorsOf(each, all)).filter((each) => !isIdle(each));
+  const loggers = games.flatMap((each) => loggersOf(each, all));
   return {
+    launchers: launchers.map(({ pid }) => pid),
     games: games.map(({ pid, startTime }) => ({ pid, startTime })),
-    helpers: all.flatMap((each) => (launchers.includes(each) ? [] : each.pid)),
+    helpers: all.flatMap((each) => (launchers.includes(each) || loggers.includes(each) ? [] : each.pid)),
     routines: all.filter(isIdle).map(routineOf),
   };
 }
 
 /** Follows the process and not its socket, which a game may close when it is full. Rejects when the signal aborts. */
 export async function untilGameIsLost(
-  { games, helpers, routines = [] }: Sighting,
+  { games, launchers = [], helpers, routines = [] }: Sighting,
   options: WatchOptions,
 ): Promise<void> {
   const { tree, port, graceMs, clock, signal, write } = options;
   const staysAlive = (each: Member): boolean =>
     idlesForever(each) || (isIdle(each) && routines.includes(routineOf(each)));
-  let [missing, idle] = [0, 0];
-  while (idle < IDLE_CHECKS && (missing - IDLE_CHECKS) * POLL_MS < graceMs) {
+  const periods = routines.map((each) => Number(/^\d+ (\d+)s?$/.exec(each)?.[1]));
+  const patience = IDLE_CHECKS + Math.max(0, ...periods.filter((each) => each <= MAX_POLL_SECONDS));
+  let [missing, idle, worked] = [0, 0, 0];
+  while (idle < patience && (missing - patience) * POLL_MS < graceMs) {
     await clock.sleep(POLL_MS, signal);
     if (!games.every(isGone)) continue;
     const all = await membersOf(tree);
     games = mainAmong(await listenersAmong(all, port), all);
-    const isWorking = all.some(
-      (each) => !(helpers.includes(each.pid) || isShell(each) || isRelay(each) || staysAlive(each)),
+    const working = all.filter(
+      (each) => !(helpers.includes(each.pid) || isShell(each) || startsGroup(each) || staysAlive(each)),
     );
-    missing = games.length > 0 ? 0 : missing + 1;
-    idle = games.length > 0 || isWorking ? 0 : idle + 1;
+    if (games.length > 0) [missing, worked] = [0, 0];
+    else if (worked < WORK_CHECKS && working.some((each) => !isIdle(each) && !launchers.includes(each.pid))) worked++;
+    else missing++;
+    idle = games.length > 0 || working.length > 0 ? 0 : idle + 1;
     if (idle > 0 && all.some(mayPrompt)) write("\n");
   }
   signal.throwIfAborted();
