@@ -46,6 +46,8 @@ export function makeSharedFolder(link: string, group: number | undefined): strin
 export async function removeSharedFolder(link: string): Promise<void> {
   const folder = targetOf(link);
   if (folder) await rm(folder, { recursive: true, force: true });
+  // A dangling link would fail tools that copy the data folder.
+  await rm(link, { force: true });
 }
 
 /** The inode number keeps a copy of the state folder from claiming the folders of the original. */

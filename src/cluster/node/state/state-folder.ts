@@ -210,7 +210,7 @@ export class StateFolder implements PodStore {
     for (const name of await readdir(this.#pods)) {
       if (!uids.has(uidOf(name))) continue;
       if (name.endsWith(SHARED_LINK)) await removeSharedFolder(join(this.#pods, name));
-      await rm(join(this.#pods, name), { recursive: true, force: true });
+      else await rm(join(this.#pods, name), { recursive: true, force: true });
     }
   }
 
