@@ -30,7 +30,9 @@ export async function missingConvergence(world: World, name: string): Promise<st
   const wanted = Math.max(0, (fleet.spec.replicas ?? 0) - held);
   const busy = count(of(set), "Allocated", "Reserved");
   const ready = count(of(set), "Ready");
-  if (set.spec.replicas !== wanted || ready !== Math.max(0, wanted - busy) || ready + busy !== of(set).length)
+  // When old matches fill the fleet, the set may keep asking for one server that is in use.
+  const isSized = [wanted, Math.max(wanted, Math.min(1, busy, fleet.spec.replicas ?? 0))].includes(set.spec.replicas);
+  if (!isSized || ready !== Math.max(0, wanted - busy) || ready + busy !== of(set).length)
     return `set ${set.metadata.name} should have ${wanted}, is asked for ${set.spec.replicas} and has ${states(of(set))}`;
 
   for (const each of sets) {

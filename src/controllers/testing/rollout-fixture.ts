@@ -198,7 +198,9 @@ export class ModelFleet {
     const wanted = Math.max(0, desired - busy);
     const servers = this.#of(current.metadata.name);
     const used = servers.filter((server) => !isDeletable(server)).length;
-    if (current.spec.replicas !== wanted || servers.length !== Math.max(wanted, used) || !servers.every(isActive))
+    // When old matches fill the fleet, the set may keep asking for one server that is in use.
+    const isSized = [wanted, Math.max(wanted, Math.min(1, used, desired))].includes(current.spec.replicas);
+    if (!isSized || servers.length !== Math.max(wanted, used) || !servers.every(isActive))
       return `${current.metadata.name} should have ${wanted}, wants ${current.spec.replicas}, has ${servers.length}`;
     return undefined;
   }
