@@ -1,6 +1,6 @@
 /** Stadion's Kubernetes client on a real API server: lists, watches, writes, events and leases. */
 import { randomUUID } from "node:crypto";
-import { expect, inject, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
@@ -18,10 +18,11 @@ import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
+import { kubeconfigs } from "./agreement/agree.ts";
 import { gameServer } from "./agreement/objects.ts";
 
 async function connect(): Promise<{ client: Client; namespace: string }> {
-  const transport = httpsTransport(await kubeconfigAccess(inject("kubernetesKubeconfig"), { clock }));
+  const transport = httpsTransport(await kubeconfigAccess(kubeconfigs().kubernetes, { clock }));
   onTestFinished(() => transport.close());
   const client = createClient(transport);
   const namespace = `client-${randomUUID().slice(0, 8)}`;

@@ -1,7 +1,7 @@
 /** The dashboard on a real Kubernetes API server, as an administrator and as a user with a namespaced, read-only role. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, inject, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { createClient } from "#kube/api-client.ts";
@@ -21,13 +21,14 @@ import {
   storedServer,
 } from "#tests/process-harness/dashboard.ts";
 import { bundle } from "../../tools/build/bundle.ts";
+import { kubeconfigs } from "./agreement/agree.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const namespace = "dashboard";
 
 test.skipIf(!hasChromium)("the dashboard acts with the user's own permissions", { timeout: 180_000 }, async () => {
   await bundle(ROOT, join(ROOT, "dist"));
-  const kubeconfig = inject("kubernetesKubeconfig");
+  const kubeconfig = kubeconfigs().kubernetes;
   const transport = httpsTransport(await kubeconfigAccess(kubeconfig, { clock }));
   onTestFinished(() => transport.close());
   const client = createClient(transport);

@@ -6,12 +6,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
-import { expect, inject, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { KeyAndCertificate } from "#net/tls/self-signed.ts";
 import { createAuthority } from "#net/tls/tls-authority.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { Program } from "#tests/process-harness/program.ts";
+import { kubeconfigs } from "./agreement/agree.ts";
 
 const BIN = join(import.meta.dirname, "../../src/bin/extensions.ts");
 const authority = await createAuthority({ commonName: "ca", clock });
@@ -27,7 +28,7 @@ async function start(...flags: readonly string[]) {
   install(await issue("first"));
   const files = [`--cert-file=${join(folder, "server.crt")}`, `--key-file=${join(folder, "server.key")}`];
   const ports = ["--listen-address=127.0.0.1", "--http-port=0", "--webhook-port=0"];
-  const kubeconfig = `--kubeconfig=${inject("kubernetesKubeconfig")}`;
+  const kubeconfig = `--kubeconfig=${kubeconfigs().kubernetes}`;
   const program = new Program(process.execPath, [BIN, ...files, ...ports, kubeconfig, ...flags]);
   onTestFinished(() => program[Symbol.asyncDispose]());
   await program.prints(/"httpPort":\d+/);
@@ -89,7 +90,7 @@ test("on shutdown it fails readiness, keeps serving while traffic drains, and ex
 });
 
 test("fails to start without a certificate, and names the missing file", async () => {
-  const kubeconfig = `--kubeconfig=${inject("kubernetesKubeconfig")}`;
+  const kubeconfig = `--kubeconfig=${kubeconfigs().kubernetes}`;
   const program = new Program(process.execPath, [
     BIN,
     "--cert-file=/no/such.crt",

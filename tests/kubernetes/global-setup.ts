@@ -1,9 +1,10 @@
-/** Starts both API servers once for all test files, and removes their processes and files afterwards. */
+/** Starts both API servers once for each worker, and removes their processes and files afterwards. */
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestProject } from "vitest/node";
 import packageJson from "../../package.json" with { type: "json" };
+import type { Kubeconfigs } from "./agreement/agree.ts";
 import { ApiServer } from "./agreement/api-server.ts";
 import { startControlPlane } from "./rig/control-plane.ts";
 import { startEmbedded } from "./rig/embedded.ts";
@@ -15,17 +16,22 @@ export default async function setUp(project: TestProject): Promise<() => Promise
   const tearDown = async (): Promise<void> => {
     for (const end of ends.splice(0).reverse()) await end();
   };
-  try {
-    const kubernetes = await startControlPlane(folder);
+  const start = async (home: string): Promise<Kubeconfigs> => {
+    const kubernetes = await startControlPlane(home);
     ends.push(() => kubernetes.stop());
     const server = new ApiServer("Kubernetes", kubernetes.kubeconfig);
     ends.push(() => server.close());
-    const extensions = await installExtensions(server, folder);
+    const extensions = await installExtensions(server, home);
     ends.push(() => extensions.program.stop());
-    const embedded = await startEmbedded(folder, packageJson.version);
+    const embedded = await startEmbedded(home, packageJson.version);
     ends.push(() => embedded.stop());
-    project.provide("kubernetesKubeconfig", kubernetes.kubeconfig);
-    project.provide("embeddedKubeconfig", embedded.kubeconfig);
+    return { kubernetes: kubernetes.kubeconfig, embedded: embedded.kubeconfig };
+  };
+  try {
+    const kubeconfigs: Kubeconfigs[] = [];
+    for (let worker = 1; worker <= project.config.maxWorkers; worker++)
+      kubeconfigs.push(await start(join(folder, `${worker}`)));
+    project.provide("kubeconfigs", kubeconfigs);
   } catch (error) {
     await tearDown();
     throw error;

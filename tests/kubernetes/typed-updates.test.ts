@@ -1,5 +1,5 @@
 /** Updates through Agones' types, on a real API server. */
-import { afterAll, expect, inject } from "vitest";
+import { afterAll, expect } from "vitest";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import { annotated, throughGoTypes } from "#extensions/testing/agones-types.ts";
@@ -7,11 +7,11 @@ import { testTypedUpdates } from "#extensions/testing/typed-update-suite.ts";
 import { kubeconfigAccess } from "#kube/config/kubeconfig.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
-import { agree, inNamespaceOfBoth } from "./agreement/agree.ts";
+import { agree, inNamespaceOfBoth, kubeconfigs } from "./agreement/agree.ts";
 import { AGONES, fleet } from "./agreement/objects.ts";
 
 const { namespace } = await inNamespaceOfBoth();
-const transport = httpsTransport(await kubeconfigAccess(inject("kubernetesKubeconfig"), { clock }));
+const transport = httpsTransport(await kubeconfigAccess(kubeconfigs().kubernetes, { clock }));
 afterAll(() => transport.close());
 
 testTypedUpdates({ transport, namespace });

@@ -11,6 +11,9 @@ export const common = {
   hookTimeout: 120_000,
 };
 
+/** The smoke tests mostly wait. Some of the others load the machine, so those run alone. */
+const withoutPods = { ...common, fileParallelism: true, maxWorkers: process.env.STADION_SMOKE ? 2 : 1 };
+
 /** Run through `run.ts`, which installs the binaries and starts the cluster for the `pods` project. */
 export default defineConfig({
   test: {
@@ -18,18 +21,19 @@ export default defineConfig({
     projects: [
       {
         test: {
-          ...common,
+          ...withoutPods,
           name: "api",
           include: ["tests/kubernetes/**/*.test.ts"],
           exclude: [...slow, "tests/kubernetes/{chart,neighbours,pods}/**"],
           globalSetup: ["tests/kubernetes/global-setup.ts"],
         },
       },
-      { test: { ...common, name: "chart", include: ["tests/kubernetes/chart/*.test.ts"] } },
+      { test: { ...withoutPods, name: "chart", include: ["tests/kubernetes/chart/*.test.ts"] } },
       {
         test: {
           ...common,
           name: "pods",
+          sequence: { groupOrder: 1 },
           include: ["tests/kubernetes/pods/*.test.ts"],
           testTimeout: 600_000,
           hookTimeout: 600_000,

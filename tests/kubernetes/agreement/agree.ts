@@ -7,12 +7,20 @@ import { ApiServer } from "./api-server.ts";
 import { differences } from "./differences.ts";
 import { type Note, Session } from "./session.ts";
 
+export interface Kubeconfigs {
+  readonly kubernetes: string;
+  readonly embedded: string;
+}
+
 declare module "vitest" {
   interface ProvidedContext {
-    readonly kubernetesKubeconfig: string;
-    readonly embeddedKubeconfig: string;
+    readonly kubeconfigs: readonly Kubeconfigs[];
   }
 }
+
+/** This worker's API servers. No other test file uses them at the same time. */
+export const kubeconfigs = (): Kubeconfigs =>
+  inject("kubeconfigs")[Number(process.env.VITEST_POOL_ID) - 1] as Kubeconfigs;
 
 export type Scenario = (session: Session) => Promise<void>;
 
@@ -23,11 +31,11 @@ export type Both = readonly [kubernetes: ApiServer, embedded: ApiServer];
 let servers: Both | undefined;
 let scenarios = 0;
 
-/** The default installation, which all test files share. */
+/** The default installation, which a worker's test files share. */
 function shared(): Both {
   servers ??= [
-    new ApiServer("Kubernetes", inject("kubernetesKubeconfig")),
-    new ApiServer("embedded", inject("embeddedKubeconfig")),
+    new ApiServer("Kubernetes", kubeconfigs().kubernetes),
+    new ApiServer("embedded", kubeconfigs().embedded),
   ];
   return servers;
 }
