@@ -179,6 +179,16 @@ describe("pending counter updates", () => {
     expect(status()?.counters?.rooms).toEqual({ count: 10n, capacity: 100n });
   });
 
+  it("keep an allocation's increment if the game has only repeated the count", async () => {
+    const { api, begin, clock, status } = start(0n, 4n);
+    void begin("updateCounter", update({ count: 0n }));
+    await begin("getCounter", { name: "rooms" });
+    const counters = { rooms: { count: 4n, capacity: 4n } };
+    api.write(api.stored && { ...api.stored, status: { state: "Allocated", counters } });
+    await clock.advance(5000);
+    expect(status()?.counters).toEqual(counters);
+  });
+
   it("cause no patch or event when they cancel out", async () => {
     const { api, begin, clock, events } = start();
     void begin("updateCounter", update({ countDiff: 2n }));

@@ -56,7 +56,8 @@ export function decideCounter(
       type: "counter",
       key: name,
       diff: countDiff,
-      ...(count !== undefined && { count }),
+      // Games often repeat their count after Ready(). Written later, it would undo the first allocation's increment.
+      ...(count !== undefined && count !== (counter.count ?? 0n) && { count }),
       ...(capacity !== undefined && { capacity, ceiling: capacity }),
     },
   };
