@@ -1,6 +1,6 @@
 /** Supplies GameServers to sessions from one watch, shared by all servers on the machine. */
 
-import { findContainer, podSpecOf } from "#api/agones/gameserver/containers.ts";
+import { podSpecOf, portContainers } from "#api/agones/gameserver/containers.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { objectKey } from "#api/meta/object.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
@@ -24,13 +24,15 @@ export interface GameServerSource {
 
 const NO_TEMPLATE: GameServer["spec"]["template"] = { spec: { containers: [] } };
 
-/** The Pod template is often the largest part of a GameServer. Only the game's probes matter here, for its health rules. */
+/** The Pod template is often the largest part of a GameServer. The health rules need only its running containers' names and probes. */
 function trimTemplate(spec: GameServer["spec"]): GameServer["spec"]["template"] {
-  const name = spec.container ?? "";
-  const { livenessProbe, startupProbe } = findContainer(podSpecOf(spec).containers, name) ?? {};
-  return livenessProbe || startupProbe
-    ? { spec: { containers: [{ name, livenessProbe, startupProbe }] } }
-    : NO_TEMPLATE;
+  const containers = portContainers(podSpecOf(spec)).map(({ name, livenessProbe, startupProbe }) => ({
+    name,
+    livenessProbe,
+    startupProbe,
+  }));
+  const matters = containers.length > 1 || containers.some((each) => each.livenessProbe || each.startupProbe);
+  return matters ? { spec: { containers } } : NO_TEMPLATE;
 }
 
 /** An informer transform that saves memory by keeping only the fields that the SDK server and node need. */

@@ -1,11 +1,13 @@
 /** When a game process must send health pings. Every run has the rules that the kubelet's probes give a container's first process. */
-import { podSpecOf } from "#api/agones/gameserver/containers.ts";
+import { podSpecOf, portContainers } from "#api/agones/gameserver/containers.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 
 /** Times count from the start of the process. */
 export interface HealthRules {
   /** False if the game's own liveness probe takes their place. */
   readonly needsPings: boolean;
+  /** One of them may ping for the game. */
+  readonly hasOtherContainers: boolean;
   readonly delayMs: number;
   /** The delay for a game that uses all the time that its startup probe allows. */
   readonly startupMs: number;
@@ -22,6 +24,7 @@ export function healthRulesOf(spec: GameServerSpec): HealthRules {
     : 0;
   return {
     needsPings: !liveness || liveness.httpGet?.path === "/gshealthz",
+    hasOtherContainers: portContainers(podSpecOf(spec)).length > 1,
     // The kubelet's first probe can come up to one period late.
     delayMs: timerMs(initialDelaySeconds + periodSeconds),
     startupMs: timerMs(Math.max(initialDelaySeconds, allowance) + periodSeconds),

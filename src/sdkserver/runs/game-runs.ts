@@ -60,7 +60,7 @@ export class GameRuns {
   #isStopped = false;
   #hasWarned = false;
   /** A restart or a new run may have closed another container's health stream, which Agones' SDKs do not reopen. */
-  #hasCutPings = false;
+  #hasCutPings: boolean;
   /** Two at once would bind the same ports. */
   readonly #reconnects = new Semaphore(1);
   #healthTimers: (() => void)[] = [];
@@ -69,6 +69,7 @@ export class GameRuns {
 
   constructor(options: RunsOptions) {
     this.#options = options;
+    this.#hasCutPings = options.resumed;
     this.#upSince = options.clock.monotonic();
     this.#stored = new RecoveringGameServer({
       ...options,
@@ -209,11 +210,11 @@ export class GameRuns {
   /** Stands in for the kubelet's first probe, which comes only once for each container. */
   #startHealth({ spec }: GameServer): void {
     const { clock } = this.#options;
-    const { needsPings, delayMs, startupMs } = healthRulesOf(spec);
+    const { needsPings, hasOtherContainers, delayMs, startupMs } = healthRulesOf(spec);
     this.#cancelHealthTimers();
     this.#healthTimers = [
       // Otherwise the session would take the last run's mark for a restart, and wait for a first ping.
-      clock.after(startupMs, () => this.#hasCutPings || this.#session.expectPings()),
+      clock.after(startupMs, () => (hasOtherContainers && this.#hasCutPings) || this.#session.expectPings()),
       clock.after(delayMs, () => needsPings && this.#session.probe()),
     ];
   }
@@ -247,7 +248,6 @@ export class GameRuns {
     this.#cancelHealthTimers();
     await this.#session.stop(0);
     if (this.#session.hasPinged) this.#hasCutPings = await this.#hasOtherPinger();
-    else this.#hasCutPings ||= this.#options.resumed;
     const next = { id: kept.id, serial: this.#session.lastSerial, changes: [], run, launched: this.#launched };
     this.#view = new RunView(this.#options, this.#stored, run);
     this.#session = this.#open(next, false);

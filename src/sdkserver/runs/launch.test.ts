@@ -7,6 +7,7 @@ import { restartsSlowly } from "#rules/gameserver/reuse.ts";
 import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
 import { isLoaded, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
+import { trimGameServer } from "../game-server-source.ts";
 import { ReusingServer } from "../testing/runs-fixture.ts";
 
 /** The first order that is neither `wait` nor `hold`, if one comes within a few holds. */
@@ -269,4 +270,20 @@ test.each([0, 1, 2, 3, 4, 5, 6])("a second start passes its test despite a resta
   expect(await orderFor(server, { run: 0 })).toBe("hold");
   expect([server.stored.status?.state, restartsSlowly(server.stored)]).toEqual(["RequestReady", false]);
   expect(server.boundaries).toEqual(["RunExited 1"]);
+});
+
+test.each([
+  [["game"], "Unhealthy"],
+  [["game", "pinger"], "Allocated"],
+])("after a restart of an idle SDK server, a silent match with the containers %j is %s", async (names, state) => {
+  const server = open();
+  const template = { spec: { containers: names.map((name) => ({ name })) } };
+  server.api.create(trimGameServer({ ...server.stored, spec: { ...server.stored.spec, container: "game", template } }));
+  await orderFor(server);
+  server.crash();
+  server.allocate();
+  await orderFor(server);
+  await server.ready();
+  await probeFor(server, 120);
+  expect(server.stored.status?.state).toBe(state);
 });
