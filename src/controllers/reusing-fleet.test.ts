@@ -171,3 +171,16 @@ test.each([
   await traffic.idle(2000);
   expect((await world.servers()).map(whyLastRun)).toEqual([why]);
 });
+
+const EXEC = { exec: { command: ["true"] } };
+
+test.each([
+  [{ livenessProbe: EXEC }, undefined],
+  [{ lifecycle: { preStop: EXEC } }, undefined],
+  [{ livenessProbe: EXEC, lifecycle: { preStop: EXEC } }, "it is to be replaced (PreStopHook)"],
+])("whether a server is reused if its game has %j", async (game, why) => {
+  const containers = template.spec.template.spec?.containers.map((each) => ({ ...each, ...game })) ?? [];
+  const spec = { ...template.spec, template: { spec: { containers } } };
+  const { world } = await fixed(1, { spec: { template: { ...template, spec } } });
+  expect((await world.servers()).map((each) => [each.status?.state, whyLastRun(each)])).toEqual([["Ready", why]]);
+});

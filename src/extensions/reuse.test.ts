@@ -85,6 +85,11 @@ test("without sidecar containers a Fleet cannot start to reuse, but one that alr
   expect(fleets.updateErrors(fleet, fleet)).toEqual([]);
 });
 
+test("warns about a deadline for the whole Pod", () => {
+  const warnings = admission("Fleet").warnings?.(owner(spec({ pod: { activeDeadlineSeconds: 3600n } })));
+  expect(warnings).toContainEqual(expect.stringContaining("spec.template.spec.template.spec.activeDeadlineSeconds"));
+});
+
 test("warns about the game's liveness probe, hooks and TMPDIR, and about other containers, but not again for each server", () => {
   const exec = { exec: { command: ["true"] } };
   const env = [{ name: "TMPDIR", value: "/data" }];

@@ -1,3 +1,4 @@
+import { findContainer, podSpecOf } from "#api/agones/gameserver/containers.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Pod } from "#api/core/pod.ts";
@@ -8,7 +9,7 @@ import { type Controller, createController, type Outcome } from "#kube/runtime/c
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { classifyEnding, hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { isLaunching, isTestServer, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
-import { runOf, SLOW_RESTART, whyLastRun } from "#rules/gameserver/reuse.ts";
+import { mayStopUnseen, runOf, SLOW_RESTART, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { isInMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import { LaunchBlame } from "../fleet/launch-blame.ts";
@@ -42,6 +43,7 @@ function waitOf(server: GameServer): Wait | undefined {
 /** Why no run may follow in this Pod. The runner learns of a deletion only after the `preStop` hook, which a restart would cut short. */
 function whyUnfit({ spec }: GameServer, pod: Pod | undefined): string | undefined {
   if (pod?.metadata.deletionTimestamp) return "PodStopping";
+  if (mayStopUnseen(findContainer(podSpecOf(spec).containers, spec.container ?? ""))) return "PreStopHook";
   const others = pod?.status?.containerStatuses?.filter(({ name }) => name !== spec.container);
   const hasFailed = pod?.spec.restartPolicy === "Never" && others?.some(({ state }) => state?.terminated?.exitCode);
   return hasFailed ? "ContainerFailed" : undefined;

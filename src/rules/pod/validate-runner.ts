@@ -6,6 +6,7 @@ import { requiresWindows } from "#api/core/node-affinity.ts";
 import type { PodSpec } from "#api/core/pod.ts";
 import { child, type FieldError, forbidden, index, invalid, required } from "#api/meta/field.ts";
 import { launchesOnAllocation, needsRunner } from "../gameserver/launch.ts";
+import { mayStopUnseen } from "../gameserver/reuse.ts";
 import { RUNNER_FOLDER, RUNNER_NAME } from "./runner.ts";
 import { type Located, launchErrors, launchWarnings } from "./validate-launch.ts";
 
@@ -104,10 +105,12 @@ export function runnerWarnings(spec: GameServerSpec | undefined, path: string): 
       "startupProbe: with launch, it runs before any game does, and can end the Pod",
     hasGaps &&
       lifecycle?.postStart &&
-      `lifecycle.postStart: with ${feature}, it runs when the Pod starts, and not before each match`,
+      `lifecycle.postStart: with ${feature}, it runs when the Pod starts, and not before each match. Its background processes end with the first game`,
     spec.reuse &&
       lifecycle?.preStop &&
-      "lifecycle.preStop: with reuse, it runs when the Pod ends, and not after each match",
+      (mayStopUnseen(game.container)
+        ? "lifecycle.preStop: together with livenessProbe, it turns reuse off, because a match could start in a container that is stopping"
+        : "lifecycle.preStop: with reuse, it runs when the Pod ends, and not after each match"),
     spec.reuse &&
       temporary >= 0 &&
       `env[${temporary}]: with reuse, a TMPDIR of your own is not emptied after each match`,
@@ -115,13 +118,13 @@ export function runnerWarnings(spec: GameServerSpec | undefined, path: string): 
   return [
     ...warnings.flatMap((warning) => (warning ? [child(game.path, warning)] : [])),
     ...launchWarnings(spec, game),
-    ...sdkWarnings(spec, path, game),
+    ...podWarnings(spec, path, game),
   ];
 }
 
-/** Warns about SDK calls that would come at the wrong time, or never. */
-function sdkWarnings(spec: GameServerSpec, path: string, game: Located): string[] {
-  const { containers, initContainers = [] } = podSpecOf(spec);
+/** Warns about the rest of the Pod, and about SDK calls that would never come. */
+function podWarnings(spec: GameServerSpec, path: string, game: Located): string[] {
+  const { containers, initContainers = [], activeDeadlineSeconds } = podSpecOf(spec);
   const others = [...containers, ...initContainers.filter(({ restartPolicy }) => restartPolicy === "Always")]
     .map(({ name }) => name)
     .filter((name) => name !== game.container.name);
@@ -129,6 +132,9 @@ function sdkWarnings(spec: GameServerSpec, path: string, game: Located): string[
     spec.reuse &&
       others.length > 0 &&
       `reuse: only the game restarts, so other containers (${others.join(", ")}) must not call Ready() or Shutdown(). A late call can end the next match`,
+    spec.reuse &&
+      activeDeadlineSeconds &&
+      "template.spec.activeDeadlineSeconds: with reuse, it covers all the Pod's matches, and cuts the last one. Use lifetime.maxAllocatedSeconds",
     spec.launch?.readyOnPort &&
       Object.keys(spec.lists ?? {}).length > 0 &&
       "lists: a game without an SDK cannot confirm held seats, so they expire. Add values without holdSeconds",
