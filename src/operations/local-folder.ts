@@ -1,12 +1,12 @@
 /** Maps a Fleet's image to the folder that its manifest names, so that the local cluster needs no `images add`. */
 import { realpathSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { basename, dirname, resolve } from "node:path";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { podSpecOf } from "#api/agones/gameserver/containers.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { StatusError } from "#api/meta/status.ts";
-import { LOCAL_FOLDER_ANNOTATION, mappedCommand } from "#api/stadion/image-map.ts";
+import { type ImageCommand, LOCAL_FOLDER_ANNOTATION, mappedCommand } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import { isProgramPath, programFile } from "#runtime/program-path.ts";
@@ -40,9 +40,19 @@ export async function mapLocalFolder(
   if (!preview) return undefined;
   const { spec } = (preview.object as unknown as Fleet).spec.template;
   const { containers } = podSpecOf(spec);
-  const { image = "", command = [] } = containers.find(({ name }) => name === spec.container) ?? containers[0] ?? {};
+  const {
+    image = "",
+    command = [],
+    args = [],
+  } = containers.find(({ name }) => name === spec.container) ?? containers[0] ?? {};
   const mapped = mappedCommand(await loadImages(client), image);
-  if (mapped && !mapped.fromManifest) return undefined;
+  if (mapped && !mapped.fromManifest) {
+    if (overrides([...command, ...args], mapped) && command.length > 0)
+      warned(
+        `Fleet "${manifest.metadata.name}" runs its container's command, and not ${mapped.command.join(" ")}, which ${image} is mapped to`,
+      );
+    return undefined;
+  }
   const cwd = resolve(folderOf(manifest), folder);
   const problem = problemOf(cwd, command[0]);
   if (problem) {
@@ -56,6 +66,13 @@ export async function mapLocalFolder(
       [image]: { command: command.slice(0, 1), cwd, fromManifest: true },
     }));
   return image;
+}
+
+/** Whether the container's command can run here, and starts something other than the mapping does. */
+function overrides(own: readonly string[], { command, cwd = "." }: ImageCommand): boolean {
+  const isSame = (word: string, other = ""): boolean => resolve(cwd, word) === resolve(cwd, other);
+  const differs = command.some((word, at) => !isSame(word, own[at]) && !(at === 0 && basename(word) === own[0]));
+  return differs && !problemOf(cwd, own[0]);
 }
 
 /** The current folder, unless the manifest was read from a regular file. */

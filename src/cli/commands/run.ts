@@ -233,7 +233,7 @@ async function existingFleet(client: Client, namespace: string, name: string): P
   if (!images.every((image) => isRunImage(image, name)))
     throw new StadionError(
       "Refused",
-      `fleet ${name} already exists and runs ${images.join(", ")}: choose another --name, or release the build with "images add" and its manifest`,
+      `fleet ${name} already exists and runs ${images.join(", ")}: choose another --name, or change the image and command in its manifest`,
     );
   return fleet;
 }

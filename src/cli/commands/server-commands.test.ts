@@ -328,7 +328,7 @@ describe("run", () => {
     expect(await run("run --timeout 0 --name duels -- sh")).toEqual({
       code: 1,
       out: "",
-      err: 'error: fleet duels already exists and runs game:1: choose another --name, or release the build with "images add" and its manifest',
+      err: "error: fleet duels already exists and runs game:1: choose another --name, or change the image and command in its manifest",
     });
     expect(Object.keys(await loadImages(client)).join()).not.toContain("duels");
   });

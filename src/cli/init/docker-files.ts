@@ -22,7 +22,7 @@ export const dockerfile = (base: string): string => `FROM ${base}
 # The game runs as "nobody", and can write to its own folder. Its command is in the manifest.
 COPY --chown=65534:0 --chmod=775 . /game
 WORKDIR /game
-ENV HOME=/game
+ENV HOME=/game SHELL=/bin/sh
 USER 65534:65534
 `;
 

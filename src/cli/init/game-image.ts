@@ -32,7 +32,7 @@ const BASES: ReadonlyMap<string, string> = new Map([
   ["python", "docker.io/library/python:3-slim"],
   ["ruby", "docker.io/library/ruby:3-slim"],
   ["java", "docker.io/library/eclipse-temurin:25-jre"],
-  ["dotnet", "mcr.microsoft.com/dotnet/runtime:10.0"],
+  ["dotnet", "mcr.microsoft.com/dotnet/aspnet:10.0"],
 ]);
 /** Every one of those images has these. */
 const SHELLS = ["sh", "bash", "dash"];

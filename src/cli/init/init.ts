@@ -91,7 +91,7 @@ ${firstMatch(stadionAt(dataDir), options)}
 On Kubernetes:
   docker build --platform linux/${planned.architecture}${recipe === "Dockerfile" ? "" : ` -f ${recipe}`} -t ${image} .
   docker push ${image}
-${firstMatch(remote, options, true)}`);
+${firstMatch(remote, options)}`);
   printNotes();
   if (copied) terminal.err(`Note: ${ignore} repeats the rules of ${copied}. Remove any that exclude the game's files.`);
 }
@@ -118,13 +118,13 @@ function optionNotes(command: readonly string[], options: InitOptions): string[]
   ].filter((note) => typeof note === "string");
 }
 
-/** Pulling an image can take longer than an allocation may wait. */
-function firstMatch(stadion: string, options: InitOptions, pullsImage = false): string {
+/** Until the rollout is complete, an allocation may get an older build, or time out during an image pull. */
+function firstMatch(stadion: string, options: InitOptions): string {
   const { name, namespace = "default", filename, parameter } = options;
   const fleet = name + namespaceFlag(namespace);
   const commands = [
     `apply -f ${shellWord(filename)}`,
-    ...(pullsImage ? [`rollout status ${fleet}`] : []),
+    `rollout status ${fleet}`,
     `allocate ${fleet} ${parameter ? "--wait 20s --load 30s" : "--wait 30s"}`,
   ];
   return commands.map((command) => `  ${stadion} ${command}`).join("\n");

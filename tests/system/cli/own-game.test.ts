@@ -98,6 +98,16 @@ test("a mapping replaces an interpreter and a script that only the image has", {
   expect(await cluster.servers("in-image", 1)).toHaveLength(1);
 });
 
+test("apply warns if the manifest's command overrides a mapping to another build", { tags: "slow" }, async () => {
+  const manifest = await cluster.stadion("init mapped --image mapped:2 -f - -- node server.mjs", { cwd });
+  const warningsWith = async (script: string) => {
+    await cluster.stadion(`images add mapped:2 -- node ${script}`, { cwd });
+    return (await cluster.tryStadion("apply --dry-run -f -", { cwd, input: manifest })).err;
+  };
+  expect(await warningsWith("./server.mjs")).toBe("");
+  expect(await warningsWith("next/server.mjs")).toContain("next/server.mjs");
+});
+
 test("the Teeworlds example applies without a warning", { tags: "slow" }, async () => {
   await cluster.stadion(["images", "add", "teeworlds", "--", process.execPath, join(ROOT, "dist/wrap.mjs")]);
   const file = join(ROOT, "examples/teeworlds/fleet.yaml");
