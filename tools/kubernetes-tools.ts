@@ -5,8 +5,9 @@ import { existsSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
 
+export const DEFAULT_KUBERNETES_VERSION = "1.34.3";
 /** Each version has its own folder in the cache. */
-export const KUBERNETES_VERSION: string = process.env.STADION_KUBERNETES_VERSION || "1.34.3";
+export const KUBERNETES_VERSION: string = process.env.STADION_KUBERNETES_VERSION || DEFAULT_KUBERNETES_VERSION;
 if (!/^1\.\d+\.\d+$/.test(KUBERNETES_VERSION))
   throw new Error(`STADION_KUBERNETES_VERSION must be a version such as 1.31.4, not "${KUBERNETES_VERSION}"`);
 

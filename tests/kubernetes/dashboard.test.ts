@@ -20,14 +20,12 @@ import {
   shows,
   storedServer,
 } from "#tests/process-harness/dashboard.ts";
-import { bundle } from "../../tools/build/bundle.ts";
 import { kubeconfigs } from "./agreement/agree.ts";
 
-const ROOT = join(import.meta.dirname, "..", "..");
+const _ROOT = join(import.meta.dirname, "..", "..");
 const namespace = "dashboard";
 
 test.skipIf(!hasChromium)("the dashboard acts with the user's own permissions", { timeout: 180_000 }, async () => {
-  await bundle(ROOT, join(ROOT, "dist"));
   const kubeconfig = kubeconfigs().kubernetes;
   const transport = httpsTransport(await kubeconfigAccess(kubeconfig, { clock }));
   onTestFinished(() => transport.close());

@@ -1,5 +1,5 @@
 /** Which objects have field tracking, with the chart on a real API server. */
-import { beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -13,9 +13,6 @@ import { inFolder, ROOT } from "../../benchmarks/cluster.ts";
 import { Installation } from "../../benchmarks/kubernetes/installation.ts";
 import { FLEET_NAME, GAME } from "../../benchmarks/kubernetes/objects.ts";
 import { SimulatedNodes } from "../../benchmarks/kubernetes/simulated-nodes.ts";
-import { bundle } from "../../tools/build/bundle.ts";
-
-beforeAll(() => bundle(ROOT, `${ROOT}/dist`));
 
 const withFleet = (settings: readonly string[], run: (chart: Installation, nodes: SimulatedNodes) => Promise<void>) =>
   inFolder(async (folder) => {

@@ -1,9 +1,11 @@
-/** Starts both API servers once for each worker, and removes their processes and files afterwards. */
+/** Builds the bundles, starts both API servers once for each worker, and removes their processes and files afterwards. */
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestProject } from "vitest/node";
 import packageJson from "../../package.json" with { type: "json" };
+import { bundle } from "../../tools/build/bundle.ts";
+import { isBundled } from "../../tools/bundled.mjs";
 import type { Kubeconfigs } from "./agreement/agree.ts";
 import { ApiServer } from "./agreement/api-server.ts";
 import { startControlPlane } from "./rig/control-plane.ts";
@@ -11,6 +13,8 @@ import { startEmbedded } from "./rig/embedded.ts";
 import { installExtensions } from "./rig/extensions.ts";
 
 export default async function setUp(project: TestProject): Promise<() => Promise<void>> {
+  const root = join(import.meta.dirname, "..", "..");
+  if (!isBundled()) await bundle(root, join(root, "dist"));
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "stadion-kubernetes-")));
   const ends: (() => unknown)[] = [() => rmSync(folder, { recursive: true, force: true })];
   const tearDown = async (): Promise<void> => {

@@ -10,13 +10,11 @@ import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { postAllocation } from "#tests/process-harness/allocator-clients.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { ALLOCATIONS_PATH, Installation } from "../../benchmarks/kubernetes/installation.ts";
-import { bundle } from "../../tools/build/bundle.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 const selectors = [{ matchLabels: { "agones.dev/fleet": "arena" } }];
 
 test("the requests of all replicas add up, and outlast a replica that is killed", { timeout: 300_000 }, async () => {
-  await bundle(ROOT, join(ROOT, "dist"));
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "stadion-status-")));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   await using installation = await Installation.open(ROOT, folder, ["agones.extensions.replicas=1"]);

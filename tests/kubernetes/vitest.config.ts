@@ -12,7 +12,12 @@ export const common = {
 };
 
 /** The smoke tests mostly wait. Some of the others load the machine, so those run alone. */
-const withoutPods = { ...common, fileParallelism: true, maxWorkers: process.env.STADION_SMOKE ? 2 : 1 };
+const withoutPods = {
+  ...common,
+  env: { NODE_COMPILE_CACHE: `${root}/node_modules/.cache/compile` },
+  fileParallelism: true,
+  maxWorkers: process.env.STADION_SMOKE ? 2 : 1,
+};
 
 /** Run through `run.ts`, which installs the binaries and starts the cluster for the `pods` project. */
 export default defineConfig({

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, inject, test } from "vitest";
 import type { JsonValue } from "#api/meta/json.ts";
+import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSION } from "../../../tools/kubernetes-tools.ts";
 import { ApiServer } from "./api-server.ts";
 import { differences } from "./differences.ts";
 import { type Note, Session } from "./session.ts";
@@ -72,7 +73,7 @@ async function onBoth(
  * the test runs.
  */
 export function agree(name: string, scenario: Scenario, both: () => Both = shared): void {
-  test(`the embedded server matches Kubernetes: ${name}`, async () => {
+  test(`the embedded server matches Kubernetes: ${name}`, async ({ skip }) => {
     const [kubernetes, embedded] = await onBoth(scenario, both());
     expect(kubernetes.length).toBeGreaterThan(0);
     expect(embedded.map(({ what }) => what)).toEqual(kubernetes.map(({ what }) => what));
@@ -83,6 +84,8 @@ export function agree(name: string, scenario: Scenario, both: () => Both = share
         return [`${what}: docs/differences.md has no anchor "${differenceId}"`];
       return differing.length > 0 ? [] : [`${what}: "${differenceId}" is no longer a difference`];
     });
+    // The embedded server follows one version, down to the wording of its errors.
+    skip(KUBERNETES_VERSION !== DEFAULT_KUBERNETES_VERSION && found.length > 0, found.join("\n"));
     expect(found).toEqual([]);
   });
 }

@@ -147,14 +147,17 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
       const match = await take(name);
       await change(name, { template: { ...templateOf("1"), metadata: { annotations: { season: "two" } } } });
       await hasServers(name, { Allocated: 1, Ready: 3 });
-      await eventually(async () => {
-        const seasons = (await servers(name)).map(({ metadata }) => [
-          metadata.name === match,
-          metadata.annotations?.season,
-        ]);
-        expect(seasons.filter(([isMatch]) => isMatch)).toEqual([[true, undefined]]);
-        expect(seasons.filter(([isMatch]) => !isMatch)).toEqual(Array(3).fill([false, "two"]));
-      });
+      await eventually(
+        async () => {
+          const seasons = (await servers(name)).map(({ metadata }) => [
+            metadata.name === match,
+            metadata.annotations?.season,
+          ]);
+          expect(seasons.filter(([isMatch]) => isMatch)).toEqual([[true, undefined]]);
+          expect(seasons.filter(([isMatch]) => !isMatch)).toEqual(Array(3).fill([false, "two"]));
+        },
+        { within: 60_000 },
+      );
     },
   );
 

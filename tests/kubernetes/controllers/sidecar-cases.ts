@@ -1,21 +1,18 @@
 /** The SDK sidecar, with the published client. */
 import { get } from "node:http";
 import { join } from "node:path";
-import { beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { isNotFound } from "#api/meta/status.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { SdkServerProgram } from "#tests/process-harness/sdk-server.ts";
-import { bundle } from "../../../tools/build/bundle.ts";
 import { type RigCluster, SILENT_IMAGE } from "../rig/cluster.ts";
 
-const ROOT = join(import.meta.dirname, "..", "..", "..");
+const _ROOT = join(import.meta.dirname, "..", "..", "..");
 
 /** Tests on a cluster that runs with a controller. */
 export function sidecarCases(cluster: () => RigCluster): void {
-  beforeAll(() => bundle(ROOT, join(ROOT, "dist")));
-
   /** A server whose Pod is running and whose game has made no call yet. */
   const scheduled = async (name: string, more: Partial<GameServer["spec"]> = {}): Promise<void> => {
     await cluster().client.create(GAMESERVERS, {

@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 import { eventually } from "#tests/process-harness/eventually.ts";
-import { bundle } from "../../../tools/build/bundle.ts";
 import { census, serversOf } from "../controllers/objects.ts";
 import { Account } from "./account.ts";
 import { allocate, type Queuing, type Setup, Shortage } from "./shortage.ts";
@@ -16,7 +15,6 @@ const SERVERS = 5;
 
 /** Installs the chart on an API server that runs until the end of the test file. */
 export async function openShortage(setup: Setup = {}): Promise<Shortage> {
-  await bundle(ROOT, join(ROOT, "dist"));
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "stadion-shortage-")));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
   const shortage = await Shortage.open(ROOT, folder, setup);
