@@ -105,14 +105,15 @@ func (r *response) toError(endpoint string) *Error {
 	e.Kind = errorKind(r.status, r.body.Code, e.Message)
 	for _, info := range r.body.Details {
 		if info.Domain == "stadion.dev" {
+			if info.Reason == "KEY_REUSED" {
+				e.Message = keyReusedMessage
+			}
 			e.Kind, e.Message = cmp.Or(kindByReason[info.Reason], e.Kind), cmp.Or(info.Metadata.Message, e.Message)
 			e.Reason, e.Cluster, e.parameters = info.Reason, info.Metadata.Cluster, info.Metadata.Parameters
 			break
 		}
 	}
-	if e.Reason == "KEY_REUSED" {
-		e.Message = keyReusedMessage
-	} else if e.Cluster != "" && r.body.Message == noServerMessage {
+	if e.Cluster != "" && r.body.Message == noServerMessage {
 		// The cluster that the key is pinned to has responded, and has no server for it.
 		e.Kind, e.Reason = ErrNoServer, "NO_SERVER"
 	}

@@ -35,10 +35,11 @@ internal sealed record Plan
             each with { Ms = each.Ms is >= 0 and < UnreachableMs ? Math.Round(Math.Abs(each.Ms.Value), MidpointRounding.AwayFromZero) : UnreachableMs });
         var tried = (request.Selectors is { Count: > 0 } given ? given : [new Selector()]).SelectMany<Selector, Selector>(each =>
             request.Backfill && each.GameServerState != GameServerState.Allocated ? [each with { GameServerState = GameServerState.Allocated }, each] : [each]);
+        static string? StateOf(Selector selector) => selector.GameServerState?.Name?.ToUpperInvariant();
         var selectors = tried.Select(each => Json.Object(
-            ("matchLabels", Json.ToNode(With(each.GameServerState == GameServerState.Allocated ? KeepingNames(each.MatchLabels) : each.MatchLabels, FleetLabel, fleet))),
+            ("matchLabels", Json.ToNode(With(StateOf(each) == "ALLOCATED" ? KeepingNames(each.MatchLabels) : each.MatchLabels, FleetLabel, fleet))),
             ("matchExpressions", Json.ToNode(each.MatchExpressions)),
-            ("gameServerState", each.GameServerState?.Name?.ToUpperInvariant()),
+            ("gameServerState", StateOf(each)),
             ("counters", Json.ToNode(each.Counters)),
             ("lists", Json.ToNode(each.Lists))));
         IsMultiCluster = request.MultiCluster || policies is not null || request.Latencies?.Count > 0;

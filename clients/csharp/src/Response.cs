@@ -29,15 +29,14 @@ internal sealed class Response(int status, TimeSpan? retryAfter, string? feature
         var message = Body?.Message ?? (status == 200 && Body is not null ? NoServer : $"unexpected response: HTTP {status}");
         // The cluster that the key is pinned to has responded, and has no server for it.
         if (cluster is not null && message == NoServer) reason = "NO_SERVER";
-        var shown = redact(info?.Metadata?.GetValueOrDefault("message") ?? message);
+        var shown = redact(info?.Metadata?.GetValueOrDefault("message") ?? (reason == "KEY_REUSED" ? KeyReused : message));
         AllocatorException error = reason switch
         {
             "NO_SERVER" or "WORLD_FULL" or "WORLD_UNAVAILABLE" or "WORLD_NOT_FOUND" or "LOAD_TIMEOUT" => new NoServerException(shown),
             "OVERLOADED" or "CONTENTION" => new OverloadedException(shown),
             "UNAVAILABLE" => new UnavailableException(shown),
             "INVALID_REQUEST" or "UNKNOWN_NAMESPACE" or "UNKNOWN_FLEET" or "UNKNOWN_REGION" or "WORLD_IN_OTHER_FLEET" or "BAD_POLICY"
-                or "KEYS_UNAVAILABLE" or "SERVER_SHARED" => new InvalidRequestException(shown),
-            "KEY_REUSED" => new InvalidRequestException(KeyReused),
+                or "KEY_REUSED" or "KEYS_UNAVAILABLE" or "SERVER_SHARED" => new InvalidRequestException(shown),
             "OUTCOME_UNKNOWN" => new OutcomeUnknownException(shown),
             "SERVER_ENDED" => new ServerEndedException(shown),
             "MATCH_NOT_FOUND" => new MatchNotFoundException(shown),

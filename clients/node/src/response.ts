@@ -90,7 +90,7 @@ export function toError({ status, retryAfter, body }: Response, endpoint: string
   // The cluster that the key is pinned to has responded, and has no server for it.
   if (details.cluster && message === NO_SERVER) return new NoServerError(message, { ...details, reason: "NO_SERVER" });
   const kind = BY_REASON.get(reason) ?? errorClass(status, body?.code, message);
-  return new kind(reason === "KEY_REUSED" ? KEY_REUSED : (metadata?.message ?? message), details);
+  return new kind(metadata?.message ?? (reason === "KEY_REUSED" ? KEY_REUSED : message), details);
 }
 
 /** Agones and proxies give no reason. */

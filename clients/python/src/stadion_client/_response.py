@@ -56,7 +56,7 @@ class Response:
             reason = "NO_SERVER"
         kind = BY_REASON.get(reason) or _error_class(self.status, body.get("code"), message)
         return kind(
-            KEY_REUSED if reason == "KEY_REUSED" else metadata.get("message", message),
+            metadata.get("message", KEY_REUSED if reason == "KEY_REUSED" else message),
             endpoint,
             reason=reason,
             cluster=metadata.get("cluster", ""),
