@@ -6,6 +6,7 @@
  *     code=NAME     only joins it
  *     region=NAME   chooses the region
  *     ticket=VALUE  replaces `size` for players who return, once for each
+ *     from=SERVER   names the lobby that they return to
  *     lost=SERVER   avoids a server that no longer responds
  */
 import { randomUUID } from "node:crypto";
@@ -13,13 +14,16 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import {
   type AllocateRequest,
+  type Allocation,
   AllocatorClient,
   AllocatorError,
   InvalidRequestError,
+  NoServerError,
   type Selector,
+  UnavailableError,
 } from "../../clients/node/src/index.ts";
 
-type Query = Partial<Record<"world" | "code" | "region" | "ticket" | "lost", string>>;
+type Query = Partial<Record<"world" | "code" | "region" | "ticket" | "from" | "lost", string>>;
 
 const { ALLOCATOR_URL = "http://127.0.0.1:8743", ALLOCATOR_TOKEN, ALLOCATOR_CA_FILE } = process.env;
 const { PORT = "8002", HOLD_SECONDS = "60", MULTI_CLUSTER } = process.env;
@@ -32,23 +36,35 @@ const stadion = new AllocatorClient({
 const RUNNING: Selector = { gameServerState: "Allocated" };
 const NEW: Selector = { gameServerState: "Ready" };
 
-function destination({ world, code, ticket }: Query): AllocateRequest {
+function destination({ world, code }: Query): AllocateRequest {
   if (code !== undefined) return { world: code, selectors: [RUNNING] };
   if (world !== undefined) return { world, waitSeconds: 5 };
-  // The player's own lobby, another that is running, or a new one. Named worlds do not match.
-  const own = ticket ? [{ ...RUNNING, lists: { players: { containsValue: ticket } } }] : [];
-  return { selectors: [...own, RUNNING, NEW], waitSeconds: 5 };
+  // A lobby that is running, or a new one. Named worlds do not match.
+  return { selectors: [RUNNING, NEW], waitSeconds: 5 };
+}
+
+/** This is a call of its own, because with a fallback the first region to be asked could seat the player. */
+async function rejoin(request: AllocateRequest, { world, code, ticket, from }: Query): Promise<Allocation | undefined> {
+  if (!ticket || (world ?? code) !== undefined) return undefined;
+  // After a failover or a freeze, a second server can list the ticket.
+  const matchLabels = from ? { "agones.dev/sdk-name": from } : undefined;
+  const selectors = [{ ...RUNNING, matchLabels, lists: { players: { containsValue: ticket } } }];
+  return stadion.allocate({ ...request, selectors }).catch((error: unknown) => {
+    if (error instanceof NoServerError || error instanceof UnavailableError) return undefined;
+    throw error;
+  });
 }
 
 async function join(tickets: readonly string[], query: Query): Promise<object> {
-  const { name, region, address, port } = await stadion.allocate({
+  const request = {
     fleet: "lobby",
-    ...destination(query),
     multiCluster: MULTI_CLUSTER === "true",
     region: query.region,
     replaces: query.lost,
     seats: { players: tickets, holdSeconds: Number(HOLD_SECONDS) },
-  });
+  };
+  const { name, region, address, port } =
+    (await rejoin(request, query)) ?? (await stadion.allocate({ ...request, ...destination(query) }));
   // The rest of the result has the other players' tickets.
   return { name, region, address, port, tickets };
 }

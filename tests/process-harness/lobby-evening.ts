@@ -30,7 +30,7 @@ const MAX_TRIES = 20;
 /** Reasons for which a party asks again. */
 const SHORTAGES = ["NO_SERVER", "WORLD_FULL", "WORLD_UNAVAILABLE"];
 
-type Query = Partial<Record<"world" | "code" | "region" | "lost", string>>;
+type Query = Partial<Record<"world" | "code" | "region" | "from" | "lost", string>>;
 type Response = Partial<Grant> & { readonly reason?: string; readonly error?: string };
 
 interface Evening {
@@ -118,14 +118,13 @@ class Party {
     const [visits, server, world] = [this.#visits, this.#server, this.#world];
     if (!server) return;
     const { players, count } = this.#evening;
-    const query = world ? { world, region: server.region } : {};
+    const query = world ? { world, region: server.region } : { from: server.name };
     if (when === "after a drop") {
       this.#leave();
       await this.#pause(this.#pick([0, 100, 500]));
       if (await this.#enter(query)) count(`returned ${when}`);
       return;
     }
-    if (!world) await this.#untilOnlyOn(server);
     const response = await this.#ask(query);
     if (response.name !== server.name) {
       if (!this.#isLost) this.#fault(`did not get its seats on ${server.name}`, response);
@@ -138,17 +137,6 @@ class Party {
     });
     if (await this.#arrive(response as Grant, world)) count(`returned ${when}`);
     await noticed;
-  }
-
-  /** A ticket names two lobbies until the one that the party has just left has written the deletion. */
-  async #untilOnlyOn({ name, tickets }: Grant): Promise<void> {
-    const listsParty = ({ metadata, status }: GameServer): boolean =>
-      metadata.name !== name &&
-      status?.state === "Allocated" &&
-      (status.lists?.players?.values ?? []).some((value) => tickets.includes(value));
-    await eventually(async () => expect((await this.#evening.regions.servers()).filter(listsParty)).toEqual([]), {
-      within: 2000 * HOLD_SECONDS,
-    });
   }
 
   async #loseServer(): Promise<void> {

@@ -4,7 +4,7 @@ import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { matchKeyOf } from "#rules/match/names.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { blind, serverOf } from "#tests/controller-harness/allocation.ts";
-import { JOIN, openMatches } from "#tests/controller-harness/matches.ts";
+import { JOIN, lobbyServer, openMatches } from "#tests/controller-harness/matches.ts";
 
 const match = { matchId: "m" };
 const FROM_CLIENT = { hint: { id: matchKeyOf("default", "arena", "m"), next: undefined, followsOverload: false } };
@@ -98,4 +98,15 @@ test("a confirmation that 0.3.0 forwards reaches the replacement", async () => {
   const selectors = [{ matchLabels: { "stadion.dev/forwarded-confirmation": "1" } }];
   const idempotencyKey = matchKeyOf("default", "arena", "m");
   expect(await allocate({ ...match, selectors, idempotencyKey, confirm: true })).toMatchObject({ gameServerName });
+});
+
+test("a player is not found on the server that their match has left", async () => {
+  const { allocate, world } = await openMatches(lobbyServer("a"), lobbyServer("b"));
+  const request = { ...match, lists: { players: { addValues: ["ben"] } } };
+  const frozen = await allocate(request);
+  const { gameServerName } = await allocate({ ...request, excludeServers: [frozen.gameServerName] });
+  await world.settle();
+  const selectors = [{ gameServerState: "Allocated" as const, lists: { players: { containsValue: "ben" } } }];
+  await expect(allocate({ selectors, excludeServers: [gameServerName] })).rejects.toThrow("NO_SERVER");
+  expect(await allocate({ selectors })).toMatchObject({ gameServerName });
 });

@@ -28,6 +28,8 @@ export type Send = (allocation: GameServerAllocation, visit: Visit) => Promise<O
 
 export interface Cluster {
   readonly status: HealthStatus;
+  /** It is down, and is not expected to respond to a lookup either. */
+  readonly isDark: boolean;
   standing(): Standing;
   /** Call it as soon as a request has chosen the cluster, so that a recovering one gets one request at a time. */
   choose(): Send;

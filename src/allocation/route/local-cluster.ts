@@ -35,6 +35,10 @@ export class LocalCluster implements Cluster {
     return this.#health.standing;
   }
 
+  get isDark(): boolean {
+    return this.standing() === "down";
+  }
+
   choose(): Send {
     this.#health.choose();
     return (allocation, visit) =>

@@ -111,7 +111,7 @@ export class MultiClusterRequest {
     const selectors = spec.multiClusterSetting?.enabled && this.#all.length > 1 ? searchOf(spec) : [];
     if (selectors.length === 0) return false;
     const reachable = this.#all.filter(
-      ({ policy, cluster }) => cluster.standing() !== "down" && !(this.#call.dryRun && endpointsOf(policy).length > 0),
+      ({ policy, cluster }) => !cluster.isDark && !(this.#call.dryRun && endpointsOf(policy).length > 0),
     );
     const named = { ...this.#allocation, spec: { ...spec, selectors } };
     const home = await findMatch(named, reachable, { ...this.#call, deadline: this.#deadline }, this.#context.local);

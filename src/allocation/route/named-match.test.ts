@@ -108,6 +108,25 @@ test.each(["hanging", "failing", "silent"] as const)("a %s cluster fails no new 
   }
 });
 
+async function openWithFarDown() {
+  const clusters = await open();
+  clusters.far.behavior = "hanging";
+  for (const idempotencyKey of names(3)) await clusters.send({ ...inRegion("far"), idempotencyKey });
+  return clusters;
+}
+
+test("a player is found in a cluster that has lost other responses", async () => {
+  const { send, far } = await openWithFarDown();
+  far.behavior = "working";
+  expect(await send({ selectors: withValue("players", "ana") })).toMatchObject({ outcome: "far" });
+});
+
+test("a cluster that is down and silent does not delay every search", async () => {
+  const { send } = await openWithFarDown();
+  await send(orNew({ match: "m1" }));
+  expect((await send(orNew({ match: "m2" }))).ms).toBeLessThan(500);
+});
+
 test("a world stays in the one cluster that its request selects", async () => {
   const { send, far } = await open();
   expect(await send({ exclusiveKey: "guild", ...inRegion("far") })).toMatchObject({ outcome: "far" });

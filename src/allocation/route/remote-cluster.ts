@@ -73,7 +73,6 @@ export class RemoteCluster implements Cluster {
     return "down";
   }
 
-  /** It is down, and is not expected to respond to a lookup either. */
   get isDark(): boolean {
     const isPaused = this.#nextLookupAt !== undefined && this.#options.clock.monotonic() < this.#nextLookupAt;
     return this.standing() === "down" && (isPaused || this.#routes.every(({ health }) => health.failsProbes));
@@ -110,7 +109,7 @@ export class RemoteCluster implements Cluster {
         .connect(deadline.remainingMs, signal)
         .then(() => endpoint.allocate(request, deadline.remainingMs, signal, true))
         .catch(outcomeOfError);
-    const outcome = await ask();
+    const outcome = await this.observeLookup(deadline.remainingMs, ask);
     if (outcome.type === "allocated") return true;
     // A missed match would start again elsewhere.
     const mayPass = outcome.type === "unknown" || outcome.failure.code === "Unavailable";

@@ -9,6 +9,7 @@ import { labelSelectorMatcher } from "#api/meta/label-selector.ts";
 import { CHECK_LABEL } from "#api/stadion/check.ts";
 import { markOf } from "../match/marks.ts";
 import { MATCH_LABEL } from "../match/names.ts";
+import { readMatch } from "../match/read.ts";
 
 type Test = (gameServer: GameServer) => boolean;
 
@@ -47,9 +48,16 @@ export function selectorMatcher(selector: GameServerSelector, gates: FeatureGate
     }
     for (const [name, wanted] of Object.entries(selector.lists ?? {})) {
       tests.push(({ status }) => listMatches(own(status?.lists, name), wanted));
+      if (wanted.containsValue) tests.push((server) => !hasLostItsPlayers(server));
     }
   }
   return (gameServer) => tests.every((test) => test(gameServer));
+}
+
+/** A frozen server still lists the players who have replaced it. After a join, others may still be playing there. */
+function hasLostItsPlayers(server: GameServer): boolean {
+  const { id, wasJoined } = readMatch(server);
+  return !wasJoined && markOf(server, id).replaced;
 }
 
 function playersTest({ minAvailable, maxAvailable }: NonNullable<GameServerSelector["players"]>): Test {
