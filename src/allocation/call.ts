@@ -62,6 +62,8 @@ export interface Call extends Timing {
   readonly followsMatch?: boolean;
   /** Recorded on a server that the request takes for its match ID. */
   readonly nonce?: string | undefined;
+  /** For a replacement: the generation that its server will be marked with. */
+  readonly generation?: number;
   /** Where the match's current server is. Without a policy, that is the request's own namespace. */
   readonly home?: { readonly policy?: GameServerAllocationPolicy } | undefined;
 }

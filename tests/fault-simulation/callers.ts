@@ -155,6 +155,7 @@ export class Callers {
       )
       .then((outcome) => {
         stay?.();
+        request.lastFinishedAt = timeline.now;
         this.unfinished.delete(call);
         for (const { server } of request.allocations)
           server.note(`${allocator.process.name} finishes ${request.id}: ${left.signal.aborted ? "Left" : outcome}`);
@@ -186,6 +187,7 @@ export class Callers {
     const allocation = request.allocations.findLast((each) => each.server.name === name);
     const server = allocation?.server ?? records.server(name);
     if (status?.replayed) records.count("replays");
+    if (allocation) allocation.returnedAt = call.sentAt;
     if (!allocation) records.violation("a response names the server that was allocated", detail, server);
     else if ((allocation.reclaimedAt ?? Number.POSITIVE_INFINITY) < call.sentAt)
       records.violation("a key repeated after its claim timed out gets a new server", detail, server);

@@ -156,8 +156,11 @@ export const steady: Scenario = {
     timeline.repeat(500, () => {
       for (const { allocation, stored } of records.servers.values()) {
         if (!allocation?.request.claimTimeoutMs || allocation.confirmedAt !== undefined || !stored) continue;
+        const { committedAt, request } = allocation;
+        // A repeat restarts the claim, but at most doubles it.
+        const addedMs = Math.min(request.claimTimeoutMs, Math.max(0, (request.lastFinishedAt ?? 0) - committedAt));
         // The check, the sidecar's paced reply and the shutdown take three writes.
-        const limit = allocation.committedAt + allocation.request.claimTimeoutMs + settings.skewMs + 1500;
+        const limit = committedAt + addedMs + request.claimTimeoutMs + settings.skewMs + 1500;
         const isStuck = simulation.games.get(allocation.server.name)?.sidecar.link.droppedUntil;
         if (timeline.now > limit && !isStuck)
           records.violation("an unconfirmed claim times out promptly", allocation.request.id, allocation.server);
@@ -165,6 +168,13 @@ export const steady: Scenario = {
     });
     await runLoad(simulation, [[10_000, killAllocator]]);
     await checkRecovery(simulation);
+    for (const { id, allocations, claimTimeoutMs } of records.requests.values())
+      for (const { committedAt, returnedAt = 0, reclaimedAt, server } of allocations) {
+        const restartedAt = Math.min(returnedAt, committedAt + claimTimeoutMs);
+        // A renewal that would add less than a tenth is skipped.
+        if (reclaimedAt && reclaimedAt < restartedAt + 0.9 * claimTimeoutMs - 2 * settings.skewMs - 100)
+          records.violation("a repeat restarts the claim", id, server);
+      }
   },
 };
 

@@ -14,6 +14,8 @@ export interface RequestRecord {
   readonly multiCluster: boolean;
   readonly claimTimeoutMs: number;
   readonly firstSentAt: number;
+  /** When an allocator last finished one of its calls. */
+  lastFinishedAt?: number;
   /** The delay that its last refusal asked for. */
   retryAfterMs?: number;
   /** Its calls, apart from those that an allocator has reported as refused. Without any, it must have no server. */
@@ -39,6 +41,8 @@ export interface Allocation {
   /** The game or the caller has tried to confirm it. */
   isConfirming?: true;
   confirmedAt?: number;
+  /** When the last call that returned it was sent. */
+  returnedAt?: number;
   reclaimedAt?: number;
   endedAt?: number;
   /** The revision at which the server gave up the request's world. Infinite until then, and absent without a world. */

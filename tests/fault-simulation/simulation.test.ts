@@ -15,7 +15,7 @@ const unserved = (totals: Record<string, number>) =>
 test("with failed requests and killed allocators, allocations, keys, counters and claims stay exact", {
   tags: "slow",
 }, async () => {
-  const totals = await run("steady", 3);
+  const totals = await run("steady", 20);
   expect(totals.allocations).toBeGreaterThan(200);
   expect(totals["API failures"]).toBeGreaterThan(50);
   expect(totals.replays).toBeGreaterThan(30);

@@ -53,7 +53,12 @@ const CASES: Readonly<Record<Reason, readonly Case[]>> = {
     ["The request is malformed, or has a mistake in strict mode.", statusFailure("BadRequest", "")],
     ["The path or method is wrong, or the body is too large."],
   ],
-  KEY_REUSED: [["The key belongs to a different request, or holds an excluded server.", statusFailure("Conflict", "")]],
+  KEY_REUSED: [
+    [
+      "The key belongs to a different request, holds an excluded server, or lost its seats to others.",
+      statusFailure("Conflict", ""),
+    ],
+  ],
   KEYS_UNAVAILABLE: [["The cluster cannot store idempotency keys.", failure("Unknown", "")]],
   SERVER_ENDED: [["The match ended, or its claim timed out.", notConfirmed("SERVER_ENDED", "").failure]],
   UNKNOWN_KEY: [["A confirmation's key allocated nothing, or has expired.", notConfirmed("UNKNOWN_KEY", "").failure]],

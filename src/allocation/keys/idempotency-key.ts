@@ -13,21 +13,25 @@ import { isDeepStrictEqual } from "node:util";
 import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
-import { isConflict, statusError } from "#api/meta/status.ts";
+import { isConflict, isNotFound } from "#api/meta/status.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { markOf } from "#rules/match/marks.ts";
 import { keyTag, matchIdIn } from "#rules/match/names.ts";
 import { isSameMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
+import type { Deadline } from "#runtime/deadline.ts";
+import { Refusal, statusFailure } from "../failure.ts";
 import type { Ticket } from "../write/ticket.ts";
 import { attemptId } from "../write/write-marks.ts";
 import type { Key } from "./key-record.ts";
-import { KeyRecord } from "./key-record.ts";
+import { KeyRecord, StaleRecord } from "./key-record.ts";
 import { renewSeats } from "./renew-seats.ts";
 import type { KeyedContext } from "./with-keys.ts";
 
 /** How often a server is read while the controller checks its overdue claim: for about a second. */
 const READS_DURING_CLAIM_CHECK = 10;
+/** How long a repeat retries an update that only gives it more time. */
+const RENEWAL_MS = 1000;
 const MAX_RECENT_KEYS = 10_000;
 
 export class IdempotencyKey implements Key {
@@ -40,6 +44,7 @@ export class IdempotencyKey implements Key {
   readonly #keyId: string;
   #claimChecks = 0;
   #sawEnd = false;
+  #renewUntil: Deadline | undefined;
 
   constructor(context: KeyedContext, ticket: Ticket) {
     this.#context = context;
@@ -76,7 +81,7 @@ export class IdempotencyKey implements Key {
     server: GameServer | undefined,
     replayed: boolean,
   ): Promise<AllocationResult | undefined> {
-    const { spec, call } = this.#ticket;
+    const { spec } = this.#ticket;
     const goesOn = isSameMatch(result, server) && !markOf(server, matchIdIn(spec.metadata)).replaced;
     const replay = { state: "Allocated", gameServer: result, replayed, ended: replayed && !goesOn } as const;
     if (!goesOn || spec.excludeServers?.includes(server.metadata.name ?? "")) return replay;
@@ -85,22 +90,41 @@ export class IdempotencyKey implements Key {
       if (!spec.loadSeconds) await this.#record.updateServer(transition(server, { type: "CancelLoadLimit" }));
       return replay;
     }
-    const renewed = this.#record.isOfSeatingCall ? renewSeats(spec, result, server, this.#context.clock.now()) : server;
-    if (renewed === server) return replay;
-    if (!renewed) {
-      // The party needs another server. A match must not get one, and a counter must not change twice.
-      if (!call.followsMatch && (spec.exclusiveKey || Object.keys(spec.counters ?? {}).length === 0)) return undefined;
-      throw statusError(
-        "Conflict",
-        `spec.lists: the seats on ${server.metadata.name} have expired, and others have taken them`,
-      );
-    }
-    const { status } = await this.#record.updateServer(renewed).catch((error: Error) => {
-      // Seats that are still held are better than no response.
-      if (isConflict(error.cause) || !isDeepStrictEqual(renewed.status?.lists, server.status?.lists)) throw error;
-      return server;
+    const now = this.#context.clock.now();
+    const seated = this.#awaitsParty(server) ? renewSeats(spec, result, server, now) : server;
+    if (!seated) return this.#withoutSeats(server);
+    const renewed = transition(seated, { type: "RenewClaim", seconds: spec.claimTimeoutSeconds ?? 0, now });
+    if (renewed !== server) await this.#renew(server, renewed);
+    return seated === server ? replay : { ...replay, gameServer: { ...result, status: seated.status } };
+  }
+
+  /** False if the party may have come and gone. Its arrival confirms a claim, and a replacement raises the generation. */
+  #awaitsParty(server: GameServer): boolean {
+    const { spec, call } = this.#ticket;
+    return (
+      this.#record.isOfSeatingCall ||
+      readMatch(server).pendingClaim !== undefined ||
+      markOf(server, matchIdIn(spec.metadata)).generation < (call.generation ?? 0)
+    );
+  }
+
+  /** The party needs another server. A match must not get one, and a counter must not change twice. */
+  #withoutSeats({ metadata }: GameServer): undefined {
+    const { spec, call } = this.#ticket;
+    if (!call.followsMatch && (spec.exclusiveKey || Object.keys(spec.counters ?? {}).length === 0)) return;
+    const message = `spec.lists: the seats on ${metadata.name} have expired, and others have taken them`;
+    throw new Refusal({ ...statusFailure("Conflict", message), info: { reason: "KEY_REUSED", metadata: { message } } });
+  }
+
+  async #renew(server: GameServer, renewed: GameServer): Promise<void> {
+    const { deadline } = this.#ticket.call;
+    this.#renewUntil ??= deadline.atMost(Math.min(RENEWAL_MS, deadline.remainingMs / 2));
+    await this.#record.updateServer(renewed).catch((error: Error) => {
+      const hasChanged = isConflict(error.cause) || isNotFound(error.cause);
+      const canRetry = error instanceof StaleRecord && !this.#renewUntil?.hasPassed;
+      // A claim and seats with less time left are better than no response.
+      if (hasChanged || canRetry || !isDeepStrictEqual(renewed.status?.lists, server.status?.lists)) throw error;
     });
-    return { ...replay, gameServer: { ...result, status } };
   }
 
   async record(server: GameServer): Promise<string> {

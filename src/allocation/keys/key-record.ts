@@ -14,7 +14,7 @@ import {
   RECLAIMED_ANNOTATION,
   SOURCE_PIN,
 } from "#api/allocation/coordination.ts";
-import { KEY_RETENTION_MS, MAX_KEYS } from "#api/allocation/limits.ts";
+import { CLAIM_MARGIN_MS, KEY_RETENTION_MS, MAX_KEYS } from "#api/allocation/limits.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { isDns1123Label } from "#api/meta/names.ts";
 import { quoted } from "#api/meta/quote.ts";
@@ -41,7 +41,6 @@ export interface KeyContext {
   readonly limitsOf: (namespace: string) => Readonly<Record<"own" | "forwarded" | "pins", TokenBucket>>;
 }
 
-const CLAIM_MARGIN_MS = 120_000;
 /** How long another request's attempt is left to finish before it is cancelled. */
 const ATTEMPT_MS = 250;
 const KEY_RATE = { burst: MAX_KEYS, refillMs: KEY_RETENTION_MS / MAX_KEYS };

@@ -1,6 +1,8 @@
 /** A call gets seats that its players can use, however long its first response was lost. */
 import { expect, test } from "vitest";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { notFound, statusError } from "#api/meta/status.ts";
+import { CLAIMED_ANNOTATION } from "#rules/match/keys.ts";
 import { matchKeyOf } from "#rules/match/names.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { names } from "#tests/controller-harness/allocation.ts";
@@ -25,7 +27,9 @@ async function open(fields: GameServerAllocationSpec = KEYED, call: object = cal
     name,
     clock,
     get: () => world.get(name),
+    faults: other.faults,
     retry: (from = call) => other.allocate(request, from),
+    confirm: () => edit(name, {}, { [CLAIMED_ANNOTATION]: "true" }),
     leaveOnly: (values: string[], expired: number) => edit(name, ...withoutHolds(values, expired)),
   };
 }
@@ -64,8 +68,9 @@ test.each([
   ["it is a later call", MATCH, matchCall("1"), matchCall("2"), [], 2],
   ["a client of 0.4.0 may have made a later call", MATCH, matchCall(), matchCall(), [], 2],
   ["it names no call", KEYED, {}, {}, [], 2],
-])("a repeat changes nothing if %s", async (_, fields, first, second, values, expired) => {
-  const { get, retry, leaveOnly, clock } = await open(fields, first);
+])("a repeat changes nothing in a confirmed match if %s", async (_, fields, first, second, values, expired) => {
+  const { get, retry, leaveOnly, confirm, clock } = await open(fields, first);
+  await confirm();
   await clock.advance(32_000);
   await leaveOnly(values, expired);
   const before = await get();
@@ -91,9 +96,46 @@ test("a party whose places were taken gets another lobby, once", async () => {
 test.each([
   ["WORLD_FULL", { ...KEYED, exclusiveKey: "hall" }, callOf("k")],
   ["KEY_REUSED", KEYED, callOf("k")],
-  ["KEY_REUSED", MATCH, matchCall("1")],
+  ["KEY_REUSED", { ...MATCH, counters: {} }, matchCall("1")],
 ])("a party that cannot go elsewhere gets %s", async (reason, fields, call) => {
   const { retry, leaveOnly } = await open(fields, call);
   await leaveOnly(names(7), 2);
   await expect(retry()).rejects.toThrow(reason);
+});
+
+test("a later call gets seats while the claim shows that nobody has arrived", async () => {
+  const { get, retry, leaveOnly } = await open(MATCH, matchCall("1"));
+  await leaveOnly([], 2);
+  await retry(matchCall("2"));
+  expect(readMatch(await get()).holds).toMatchObject([{ values: ["ana", "ben"] }]);
+});
+
+test("a server that is deleted during the renewal has ended", async () => {
+  const { name, retry, faults, clock } = await open();
+  let isGone = false;
+  await clock.advance(22_000);
+  faults.plan = ({ verb }) => {
+    isGone ||= verb === "update";
+    return isGone ? { type: "refuse", error: notFound("agones.dev", "gameservers", name) } : undefined;
+  };
+  expect(await retry()).toMatchObject({ ended: true });
+});
+
+test.each(["TooManyRequests", "InternalError"] as const)("a renewal is retried after one %s", async (reason) => {
+  const { get, retry, faults, clock } = await open();
+  const { holds } = readMatch(await get());
+  await clock.advance(22_000);
+  const once = [{ type: "refuse" as const, error: statusError(reason, "") }];
+  faults.plan = ({ verb }) => (verb === "update" ? once.pop() : undefined);
+  await retry();
+  expect(readMatch(await get()).holds[0]?.id).not.toBe(holds[0]?.id);
+});
+
+test("while updates fail, a retry succeeds only if its seats are still held", async () => {
+  const { name, retry, leaveOnly, faults, clock } = await open();
+  await clock.advance(22_000);
+  faults.plan = ({ verb }) => (verb === "update" ? { type: "refuse" } : undefined);
+  expect(await retry()).toMatchObject({ gameServerName: name });
+  await leaveOnly([], 2);
+  await expect(retry()).rejects.toThrow("OUTCOME_UNKNOWN");
 });

@@ -118,7 +118,7 @@ class MatchAllocation {
     }
     const status = outcome.response.status as GameServerAllocationStatus;
     const { gameServerName, ended, replayed, metadata } = status;
-    const mark = { key: key === chain.first ? "" : key, generation: 2 * lost.length };
+    const mark = { key: key === chain.first ? "" : key, generation: this.#generation };
     if (ended || (replayed && lost.includes(gameServerName))) {
       if (!ended) await servers.mark(status, { key: mark.key, replaced: true });
       this.#passed.push({ gameServerName, key: mark.key });
@@ -183,8 +183,12 @@ class MatchAllocation {
     const { request, call, next, servers } = this.#context;
     const replaced = request.spec?.confirm ? [] : servers.all.filter(({ state }) => state === "Replaced");
     const keyed = { ...request, spec: { ...request.spec, idempotencyKey } };
-    const nonce = call.caller.hint?.nonce;
-    return next(excluding(keyed, replaced), { ...call, followsMatch: true, nonce, home: current?.place });
+    const following = { followsMatch: true, nonce: call.caller.hint?.nonce, generation: this.#generation };
+    return next(excluding(keyed, replaced), { ...call, ...following, home: current?.place });
+  }
+
+  get #generation(): number {
+    return 2 * this.#context.lost.length;
   }
 
   /** Resolves with false if the API servers have already been asked. */
@@ -214,7 +218,7 @@ class MatchAllocation {
     if (call.caller.hint?.id === chain.first || request.spec?.loadSeconds) return undefined;
     if (lost.length === 0) return this.#givenKey;
     return servers.all
-      .filter(({ state, generation }) => state === "Ended" && generation >= 2 * lost.length)
+      .filter(({ state, generation }) => state === "Ended" && generation >= this.#generation)
       .filter(({ gameServerName }) => !lost.includes(gameServerName))
       .map((replacement) => chain.keyOf(replacement))
       .find((key) => [chain.first, key].includes(this.#givenKey));

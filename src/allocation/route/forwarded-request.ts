@@ -22,12 +22,14 @@ const FORWARDED_LABEL = "stadion.dev/forwarded";
 
 /** Beside it, for a call with `followsMatch`. Its value is the call's nonce, or empty. */
 const FOLLOWS_MATCH_LABEL = "stadion.dev/follows-match";
+const GENERATION_LABEL = "stadion.dev/forwarded-generation";
 
-type Following = Pick<Call, "followsMatch" | "nonce">;
+type Following = Pick<Call, "followsMatch" | "nonce" | "generation">;
 
 export function followingOf({ multiClusterSetting }: GameServerAllocationSpec): Following {
-  const value = multiClusterSetting?.policySelector?.matchLabels?.[FOLLOWS_MATCH_LABEL];
-  return value === undefined ? {} : { followsMatch: true, nonce: value.slice(0, 32) };
+  const labels = multiClusterSetting?.policySelector?.matchLabels;
+  const [value, generation] = [labels?.[FOLLOWS_MATCH_LABEL], Number(labels?.[GENERATION_LABEL]) || 0];
+  return value === undefined ? {} : { followsMatch: true, nonce: value.slice(0, 32), generation };
 }
 
 /** Such a request follows no pin, because two clusters can each pin one key to the other. Earlier releases mark only confirmations. */
@@ -49,7 +51,7 @@ export function forwardedRequest(
   namespace: string,
   ageMs = 0,
   pinId?: string,
-  { followsMatch, nonce = "", caller }: Following & Partial<Pick<Call, "caller">> = {},
+  { followsMatch, nonce = "", generation, caller }: Following & Partial<Pick<Call, "caller">> = {},
 ): AllocationRequest {
   const { spec = {} } = allocation;
   const callId = seatingCallOf(spec, caller?.hint);
@@ -59,6 +61,7 @@ export function forwardedRequest(
       ...(pinId && { [SOURCE_PIN]: pinId }),
       ...(callId && { [CALL_ID]: callId }),
       ...(followsMatch && { [FOLLOWS_MATCH_LABEL]: nonce }),
+      ...(generation && { [GENERATION_LABEL]: String(generation) }),
     },
   };
   const messageWith = (selectors: GameServerAllocationSpec["selectors"]): AllocationRequest =>

@@ -66,6 +66,20 @@ test("an unconfirmed server is shut down at its deadline", async () => {
   expect(reasons()).toEqual(["Allocated", "ClaimTimeout"]);
 });
 
+test.each([
+  [[8000], 10_000],
+  [[4000, 4000, 4000, 4000], 4000],
+])("repeats after %j ms leave the claim %i ms", async (pauses, leftMs) => {
+  const keyed = requestOf({ ...request.spec, idempotencyKey: "k" });
+  const { engine, stateAfter } = await allocated(0, keyed);
+  for (const ms of pauses) {
+    expect(await stateAfter(ms)).toBe("Allocated");
+    await engine.allocate("default", keyed);
+  }
+  expect(await stateAfter(leftMs - 1)).toBe("Allocated");
+  expect(await stateAfter(1)).toBe("Shutdown");
+});
+
 test("a confirmed claim keeps the server Allocated, and its next allocation needs a new confirmation", async () => {
   const { world, engine, annotate, stateAfter } = await allocated();
   await annotate(CLAIMED_ANNOTATION);

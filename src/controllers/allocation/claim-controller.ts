@@ -89,16 +89,20 @@ class ClaimReconciler {
     if (this.#claims.size === 0) this.#lastResponse = now;
     const known = this.#claims.get(objectKey(server));
     if (known?.window === claim.window) known.server = server;
+    else if (known?.start === claim.start) this.#track(server, claim, known.dueAt + claim.deadline - known.deadline);
     else {
       // A claim that is seen late, for example after a restart, may have been through an outage.
       const grace = now - claim.start > MAX_SILENCE_MS ? OUTAGE_GRACE_MS : 0;
       // The allocator's clock may differ, so a claim that was seen to begin gets its full length from now.
       const dueAt = isChange ? now + (claim.deadline - claim.start) : claim.deadline;
-      // One attempt is enough, because silence does not end the server.
-      const check = new SdkCheck(this.#options.clock, 1);
-      this.#claims.set(objectKey(server), { ...claim, server, check, dueAt: Math.max(dueAt, now + grace) });
+      this.#track(server, claim, Math.max(dueAt, now + grace));
     }
     return true;
+  }
+
+  #track(server: GameServer, claim: PendingClaim, dueAt: number): void {
+    // One attempt is enough, because silence does not end the server.
+    this.#claims.set(objectKey(server), { ...claim, server, dueAt, check: new SdkCheck(this.#options.clock, 1) });
   }
 
   forget(server: GameServer): void {
@@ -143,7 +147,7 @@ class ClaimReconciler {
         stored,
         "Warning",
         "ClaimTimeout",
-        `The match was not confirmed within ${(deadline - start) / 1000}s; shutting down`,
+        `The match was not confirmed within ${Math.round((deadline - start) / 1000)}s; shutting down`,
       );
   }
 

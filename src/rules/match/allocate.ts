@@ -8,6 +8,7 @@ import {
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { keyRecordName } from "#api/allocation/coordination.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { CLAIM_MARGIN_MS } from "#api/allocation/limits.ts";
 import { annotate, type Changes, type Entries, edit, endScope, pick, withoutMatchIds } from "./edit.ts";
 import {
   CLAIM_KEY_ANNOTATION,
@@ -30,6 +31,9 @@ import { replacedRecord } from "./reset.ts";
 import { allocationIdOf } from "./write-ids.ts";
 
 type Request = GameServerAllocationSpec;
+
+/** An earlier check would make a claim look as if it had timed out. */
+const NO_SDK_CHECK: Changes = { [SDK_CHECK_ANNOTATION]: undefined, [SDK_REPLY_ANNOTATION]: undefined };
 
 const isAllocated = ({ status }: GameServer): boolean => status?.state === "Allocated";
 const timestamp = (ms: number): string => new Date(ms).toISOString();
@@ -61,9 +65,7 @@ export function allocate(server: GameServer, request: Request, now: number, nonc
       [WORLD_ANNOTATION]: world,
       ...(hosted.length > 0 && { [HOSTED_ANNOTATION]: [uid, stamp, ...hosted].join() }),
       ...load(base, request, uid, stamp),
-      // An earlier check would make this claim look as if it had timed out.
-      [SDK_CHECK_ANNOTATION]: undefined,
-      [SDK_REPLY_ANNOTATION]: undefined,
+      ...NO_SDK_CHECK,
     },
   });
 }
@@ -123,6 +125,19 @@ function claim({ claimTimeoutSeconds, idempotencyKey }: Request, now: number): C
     [CLAIM_WINDOW_ANNOTATION]: `${timestamp(now)}/${timestamp(now + claimTimeoutSeconds * 1000)}`,
     ...(idempotencyKey && { [CLAIM_KEY_ANNOTATION]: keyRecordName("server", idempotencyKey) }),
   };
+}
+
+/** The extension is limited, so that a caller who polls cannot keep an unused server. A small one is not worth a write. */
+export function renewClaim(server: GameServer, seconds: number, now: number): GameServer {
+  const pending = readMatch(server).pendingClaim;
+  if (!pending) return server;
+  const maxAddedMs = Math.min(seconds * 1000, CLAIM_MARGIN_MS);
+  const deadline = Math.min(now, pending.start + maxAddedMs) + seconds * 1000;
+  if (deadline - Math.max(now, pending.deadline) <= maxAddedMs / 10) return server;
+  return annotate(server, {
+    [CLAIM_WINDOW_ANNOTATION]: `${timestamp(pending.start)}/${timestamp(deadline)}`,
+    ...NO_SDK_CHECK,
+  });
 }
 
 const parameters = ({ spec }: GameServer, { parameters: given }: Request): Changes =>

@@ -13,7 +13,7 @@ import { ENDED_BY_ANNOTATION, endedBy } from "#api/endings/end-reason.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
 import { launchesOnAllocation } from "../gameserver/launch.ts";
 import { runOf, whyNotReused } from "../gameserver/reuse.ts";
-import { allocate, allocateByGame } from "./allocate.ts";
+import { allocate, allocateByGame, renewClaim } from "./allocate.ts";
 import { annotate, type Entries, edit, endScope, pick } from "./edit.ts";
 import {
   ABANDONED_LABEL,
@@ -55,6 +55,8 @@ export type MatchEvent = Readonly<
   /** Says whether the caller left without its response. */
   | { type: "SetAbandoned"; abandoned: boolean }
   | { type: "Confirm" }
+  /** A repeat gets the server, so a pending claim of `seconds` starts again. */
+  | { type: "RenewClaim"; seconds: number; now: number }
   /** An allocator ranks the server among those of a match ID. */
   | { type: "Mark"; matchId: string; mark: MarkChange }
   /** A caller that does not wait for the load gets the address. */
@@ -110,6 +112,8 @@ export function transition(server: GameServer, event: MatchEvent): GameServer {
       return edit(server, { labels: { [ABANDONED_LABEL]: event.abandoned ? "true" : undefined } });
     case "Confirm":
       return setMetadata(server, {}, { [CLAIMED_ANNOTATION]: "true" });
+    case "RenewClaim":
+      return renewClaim(server, event.seconds, event.now);
     case "Mark":
       return withMark(server, event.matchId, event.mark);
     case "CancelLoadLimit":

@@ -4,6 +4,7 @@ import { expect } from "vitest";
 import { refusal, type ServeMatches } from "#allocation/matches/service.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { readMatch } from "#rules/match/read.ts";
+import { names } from "#tests/controller-harness/allocation.ts";
 import { editServer, withoutHolds } from "#tests/controller-harness/matches.ts";
 import { arenaServer, Cluster, latencies, MTLS, POLL } from "../clusters.ts";
 import type { Request } from "../driver.ts";
@@ -202,6 +203,34 @@ export const CURRENT_SERVER: Scenarios = {
       await (await open({ url: endpoint.url })).allocate({ ...name, region: "us", seats: { players: ["ana"] } });
       expect(readMatch(await us.get("us-1")).holds).toMatchObject([{ values: ["ana"] }]);
     }
+  },
+
+  async "a retry whose places were taken says so"(open) {
+    const { hub, us } = await regions();
+    const endpoint = await hub.endpoint();
+    const capacity = Number((await us.get("us-1")).status?.lists?.players?.capacity);
+    endpoint.faults.push("lost");
+    endpoint.beforeLoss = () => editServer(us.api.client, "us-1", ...withoutHolds(names(capacity), 1));
+    const call = (await open({ url: endpoint.url })).allocate({ ...match, region: "us", seats: { players: ["ana"] } });
+    await expect(call).rejects.toMatchObject({ reason: "KEY_REUSED", message: expect.stringContaining("seats") });
+  },
+
+  async "a replacement that gets a leaked server holds its seats again, once"(open) {
+    const { us, url } = await regions();
+    const [client, request] = [await open({ url }), { ...match, region: "us", seats: { players: ["ana"] } }];
+    await client.allocate(request);
+    for (const holds of [[{ values: ["ana"] }], []]) {
+      await editServer(us.api.client, "us-1", ...withoutHolds([], 1));
+      await client.allocate({ ...request, replaces: "crashed" });
+      expect(readMatch(await us.get("us-1")).holds).toMatchObject(holds);
+    }
+  },
+
+  async "a missing match ID selects no match, however the state is spelled"(open) {
+    const client = await open({ url: await (await Cluster.open("a")).serve() });
+    await client.allocate(match);
+    const selectors = [{ gameServerState: "ALLOCATED", matchLabels: { match: null } }] as never;
+    await expect(client.allocate({ selectors })).rejects.toMatchObject({ kind: "NoServer" });
   },
 
   async "a cluster whose lookup fails still serves a call that the first refuses"(open) {
