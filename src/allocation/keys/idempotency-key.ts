@@ -13,7 +13,6 @@ import { isDeepStrictEqual } from "node:util";
 import { SDK_CHECK_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { KEY_RETENTION_MS } from "#api/allocation/limits.ts";
-import { isConflict, isNotFound } from "#api/meta/status.ts";
 import type { AllocationResult } from "#rules/allocation/response.ts";
 import { markOf } from "#rules/match/marks.ts";
 import { keyTag, matchIdIn } from "#rules/match/names.ts";
@@ -25,12 +24,12 @@ import type { Ticket } from "../write/ticket.ts";
 import { attemptId } from "../write/write-marks.ts";
 import type { Key } from "./key-record.ts";
 import { KeyRecord, StaleRecord } from "./key-record.ts";
-import { renewSeats } from "./renew-seats.ts";
+import { hasPartyArrived, renewSeats } from "./renew-seats.ts";
 import type { KeyedContext } from "./with-keys.ts";
 
 /** How often a server is read while the controller checks its overdue claim: for about a second. */
 const READS_DURING_CLAIM_CHECK = 10;
-/** How long a repeat retries an update that only gives it more time. */
+/** How long a repeat waits for an update that only gives it more time. */
 const RENEWAL_MS = 1000;
 const MAX_RECENT_KEYS = 10_000;
 
@@ -104,7 +103,7 @@ export class IdempotencyKey implements Key {
     return (
       this.#record.isOfSeatingCall ||
       readMatch(server).pendingClaim !== undefined ||
-      markOf(server, matchIdIn(spec.metadata)).generation < (call.generation ?? 0)
+      (markOf(server, matchIdIn(spec.metadata)).generation < (call.generation ?? 0) && !hasPartyArrived(spec, server))
     );
   }
 
@@ -117,13 +116,14 @@ export class IdempotencyKey implements Key {
   }
 
   async #renew(server: GameServer, renewed: GameServer): Promise<void> {
+    const update = (): Promise<GameServer> => this.#record.updateServer(renewed);
+    if (!isDeepStrictEqual(renewed.status?.lists, server.status?.lists)) return void (await update());
+    // A claim and seats with less time left are better than no response.
     const { deadline } = this.#ticket.call;
     this.#renewUntil ??= deadline.atMost(Math.min(RENEWAL_MS, deadline.remainingMs / 2));
-    await this.#record.updateServer(renewed).catch((error: Error) => {
-      const hasChanged = isConflict(error.cause) || isNotFound(error.cause);
-      const canRetry = error instanceof StaleRecord && !this.#renewUntil?.hasPassed;
-      // A claim and seats with less time left are better than no response.
-      if (hasChanged || canRetry || !isDeepStrictEqual(renewed.status?.lists, server.status?.lists)) throw error;
+    if (this.#renewUntil.hasPassed) return;
+    await this.#renewUntil.run(undefined, update).catch((error: unknown) => {
+      if (error instanceof StaleRecord) throw error;
     });
   }
 

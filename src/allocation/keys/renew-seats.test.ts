@@ -28,7 +28,7 @@ async function open(fields: GameServerAllocationSpec = KEYED, call: object = cal
     clock,
     get: () => world.get(name),
     faults: other.faults,
-    retry: (from = call) => other.allocate(request, from),
+    retry: (from = call, more = {}) => other.allocate({ ...request, ...more }, from),
     confirm: () => edit(name, {}, { [CLAIMED_ANNOTATION]: "true" }),
     leaveOnly: (values: string[], expired: number) => edit(name, ...withoutHolds(values, expired)),
   };
@@ -138,4 +138,21 @@ test("while updates fail, a retry succeeds only if its seats are still held", as
   expect(await retry()).toMatchObject({ gameServerName: name });
   await leaveOnly([], 2);
   await expect(retry()).rejects.toThrow("OUTCOME_UNKNOWN");
+});
+
+test.each([{ type: "delay", until: new Promise(() => {}) }, { type: "conflict" }] as const)(
+  "a retry whose seats are still held succeeds despite an endless $type",
+  async (fault) => {
+    const { name, retry, faults, clock } = await open();
+    await clock.advance(22_000);
+    faults.plan = ({ verb }) => (verb === "update" ? fault : undefined);
+    expect(await retry()).toMatchObject({ gameServerName: name });
+  },
+);
+
+test("a late replacement gets the running match, although a no-show's seat has been filled", async () => {
+  const { name, retry, leaveOnly, confirm } = await open({ ...MATCH, counters: {} }, matchCall("1"));
+  await confirm();
+  await leaveOnly(["ana", ...names(7)], 1);
+  expect(await retry(matchCall("2"), { excludeServers: ["crashed"] })).toMatchObject({ gameServerName: name });
 });

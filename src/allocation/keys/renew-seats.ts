@@ -25,6 +25,15 @@ export function seatingCallOf(spec: GameServerAllocationSpec, hint: CallHint | u
   return forwarded ?? hint?.nonce ?? (id && hash("sha256", id).slice(0, 32));
 }
 
+/** True if the game has confirmed one of the request's seats, and still lists that player. */
+export const hasPartyArrived = (spec: GameServerAllocationSpec, server: GameServer): boolean =>
+  Object.entries(spec.lists ?? {}).some(([name, { addValues, holdSeconds }]) => {
+    const confirmed = new Set(server.status?.lists?.[name]?.values).difference(
+      new Set(heldValues(readMatch(server).holds, name)),
+    );
+    return holdSeconds && addValues?.some((value) => confirmed.has(value));
+  });
+
 /**
  * Holds the request's seats again on `server`, a later version of the allocation's `result`. Players who have arrived
  * are skipped. Returns `server` itself if nothing needs to change, and undefined if others have taken the places.

@@ -33,7 +33,7 @@ export const DEFAULT_MAX_API_WAITS = 50;
 export const DEFAULT_MAX_WRITES = 10;
 /** The minimum time for which an idempotency key is remembered. */
 export const KEY_RETENTION_MS = 600_000;
-/** A key outlasts its claim timeout by at least this much, so repeats extend a claim by no more. */
+/** A key outlasts its claim timeout by at least this much. Repeats may extend the claim by half of it. */
 export const CLAIM_MARGIN_MS = 120_000;
 /** New idempotency keys that one process accepts for a namespace in a burst, and on average within the retention time. */
 export const MAX_KEYS = 100_000;

@@ -131,7 +131,7 @@ function claim({ claimTimeoutSeconds, idempotencyKey }: Request, now: number): C
 export function renewClaim(server: GameServer, seconds: number, now: number): GameServer {
   const pending = readMatch(server).pendingClaim;
   if (!pending) return server;
-  const maxAddedMs = Math.min(seconds * 1000, CLAIM_MARGIN_MS);
+  const maxAddedMs = Math.min(seconds * 1000, CLAIM_MARGIN_MS / 2);
   const deadline = Math.min(now, pending.start + maxAddedMs) + seconds * 1000;
   if (deadline - Math.max(now, pending.deadline) <= maxAddedMs / 10) return server;
   return annotate(server, {
