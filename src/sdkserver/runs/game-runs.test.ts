@@ -258,7 +258,11 @@ test.each([
 ])("silent later runs, after a health stream of %s", async (_, closesAfterMs, restarts, state) => {
   const server = await inMatch();
   const template = { spec: { containers: [{ name: "game" }, { name: "pinger" }] } };
-  server.api.create(trimGameServer({ ...server.stored, spec: { ...server.stored.spec, container: "game", template } }));
+  // Without a restart, even a container that a webhook has injected is noticed.
+  if (restarts)
+    server.api.create(
+      trimGameServer({ ...server.stored, spec: { ...server.stored.spec, container: "game", template } }),
+    );
   await server.until(server.runs.session.shutdown());
   await server.pass();
   async function* pings() {

@@ -59,8 +59,8 @@ export class GameRuns {
   #preparing: Promise<void> | undefined;
   #isStopped = false;
   #hasWarned = false;
-  /** A restart or a new run may have closed another container's health stream, which Agones' SDKs do not reopen. */
-  #hasCutPings: boolean;
+  /** A new run has closed another container's health stream, which Agones' SDKs do not reopen. Undefined until a run has pinged. */
+  #hasCutPings: boolean | undefined;
   /** Two at once would bind the same ports. */
   readonly #reconnects = new Semaphore(1);
   #healthTimers: (() => void)[] = [];
@@ -69,7 +69,6 @@ export class GameRuns {
 
   constructor(options: RunsOptions) {
     this.#options = options;
-    this.#hasCutPings = options.resumed;
     this.#upSince = options.clock.monotonic();
     this.#stored = new RecoveringGameServer({
       ...options,
@@ -211,10 +210,11 @@ export class GameRuns {
   #startHealth({ spec }: GameServer): void {
     const { clock } = this.#options;
     const { needsPings, hasOtherContainers, delayMs, startupMs } = healthRulesOf(spec);
+    const mayBeSilent = this.#hasCutPings ?? (this.#options.resumed && hasOtherContainers);
     this.#cancelHealthTimers();
     this.#healthTimers = [
       // Otherwise the session would take the last run's mark for a restart, and wait for a first ping.
-      clock.after(startupMs, () => (hasOtherContainers && this.#hasCutPings) || this.#session.expectPings()),
+      clock.after(startupMs, () => mayBeSilent || this.#session.expectPings()),
       clock.after(delayMs, () => needsPings && this.#session.probe()),
     ];
   }
