@@ -135,7 +135,11 @@ export class Link {
     this.transport = retryingTransport(
       {
         exchange: (request) => pool.run(() => this.#exchange(request), request.signal),
-        watch: (request) => this.#watch(request),
+        watch: (request) => {
+          // A list reaches the cache only after the check for a restore. The watch that follows shows that it has.
+          this.#noteDelivery(request, request.query?.resourceVersion);
+          return this.#watch(request);
+        },
         text: () => Promise.reject(new Error("text streams are not simulated")),
         close: async () => {},
       },
@@ -144,15 +148,11 @@ export class Link {
   }
 
   async #exchange(request: TransportRequest): ReturnType<Transport["exchange"]> {
-    const response = await this.#send(request, (server) => server.exchange({ ...request, signal: undefined }));
-    if (request.method === "GET") this.#noteDelivery(request, response as unknown as KubeObject);
-    return response;
+    return await this.#send(request, (server) => server.exchange({ ...request, signal: undefined }));
   }
 
-  #noteDelivery({ path, query }: TransportRequest, listOrObject: KubeObject): void {
-    // A list by label fills no cache.
-    if (path.endsWith("/gameservers") && !query?.labelSelector)
-      this.deliveredRevision = Number(listOrObject.metadata.resourceVersion);
+  #noteDelivery({ path, query }: TransportRequest, resourceVersion: unknown): void {
+    if (path.endsWith("/gameservers") && !query?.labelSelector) this.deliveredRevision = Number(resourceVersion);
   }
 
   /** Aborting or timing out stops the wait for the response. The server still executes the request. */
@@ -261,7 +261,7 @@ export class Link {
         deliver(() => {
           const last = batch.at(-1);
           if (stream.emit("batch", batch) && last && last.type !== "ERROR")
-            this.#noteDelivery(request, last.object as unknown as KubeObject);
+            this.#noteDelivery(request, (last.object as unknown as KubeObject).metadata.resourceVersion);
         });
       }
       deliver(() => stream.emit("end"));
