@@ -1,6 +1,5 @@
 /** The dashboard on a real Kubernetes API server, as an administrator and as a user with a namespaced, read-only role. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -22,7 +21,6 @@ import {
 } from "#tests/process-harness/dashboard.ts";
 import { kubeconfigs } from "./agreement/agree.ts";
 
-const _ROOT = join(import.meta.dirname, "..", "..");
 const namespace = "dashboard";
 
 test.skipIf(!hasChromium)("the dashboard acts with the user's own permissions", { timeout: 180_000 }, async () => {

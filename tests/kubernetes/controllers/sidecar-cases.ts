@@ -1,6 +1,5 @@
 /** The SDK sidecar, with the published client. */
 import { get } from "node:http";
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
@@ -8,8 +7,6 @@ import { isNotFound } from "#api/meta/status.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { SdkServerProgram } from "#tests/process-harness/sdk-server.ts";
 import { type RigCluster, SILENT_IMAGE } from "../rig/cluster.ts";
-
-const _ROOT = join(import.meta.dirname, "..", "..", "..");
 
 /** Tests on a cluster that runs with a controller. */
 export function sidecarCases(cluster: () => RigCluster): void {
