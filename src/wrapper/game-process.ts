@@ -22,14 +22,13 @@ import {
 import { nameOf } from "#runtime/proc-files.ts";
 import type { ProcessFamily } from "#runtime/socket-owner.ts";
 import type { WrapperOptions } from "./options.ts";
-import { openPipes } from "./pipes.ts";
+import { copyInput, openPipes } from "./pipes.ts";
 
 const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"] as const;
 /** How long to wait for output after the exit. A background process may keep the pipes open indefinitely. */
 const OUTPUT_TIMEOUT_MS = 1_000;
 /** More than a pipe and its stream hold. Beyond this, output after the exit comes from a background process. */
 const MAX_REMAINING_BYTES = 2 * 1024 * 1024;
-const NEWLINE = 0x0a;
 
 export interface GameExit {
   /** 128 + n for signal n, as in a shell and in a container's status. */
@@ -47,7 +46,6 @@ export class GameProcess {
   /** The game's standard output and error, if they are needed for `readyOnLog`. */
   readonly output: readonly Readable[];
   readonly family: ProcessFamily;
-  readonly #child: ChildProcess;
   readonly #game: ChildGame;
   readonly #options: WrapperOptions;
   readonly #log: Log;
@@ -57,7 +55,6 @@ export class GameProcess {
   #stopSignals: NodeJS.Signals[] | undefined;
   #isLost = false;
   #wasWarned = false;
-  #isInputMidLine = false;
 
   /** Rejects with the system error if the program cannot start. */
   static async start([file = "", ...args]: readonly string[], options: WrapperOptions, log: Log): Promise<GameProcess> {
@@ -90,8 +87,7 @@ export class GameProcess {
 
   private constructor(child: ChildProcess, streams: Streams, id: string, options: WrapperOptions, log: Log) {
     const { stdin, stdout, stderr } = streams;
-    this.#child = child;
-    this.#write = (text) => stdin?.write(`${this.#isInputMidLine ? "\n" : ""}${text}`);
+    this.#write = options.stopCommand && stdin ? copyInput(stdin, child) : (text) => stdin?.write(text);
     this.#game = new ChildGame(child, {
       marker: ["STADION_WRAP_ID", id],
       port: typeof options.readyOnPort === "number" ? options.readyOnPort : Number(process.env.PORT),
@@ -116,7 +112,6 @@ export class GameProcess {
     if (hasOwnGroup(options)) killGroupWithWrapper(child, this.exited);
     this.output = [...copyOutput(stdout, process.stdout), ...copyOutput(stderr, process.stderr)];
     this.#closed = Promise.allSettled(this.output.map((pipe) => once(pipe, "close")));
-    if (options.stopCommand && stdin) this.#copyInput(stdin);
     for (const name of SIGNALS) process.on(name, () => this.#handle(name));
   }
 
@@ -191,14 +186,6 @@ export class GameProcess {
     // The command is not logged, because it may contain a password.
     this.#log(`stopping the game with ${stopSignal ?? "its stop command"}`);
     this.#game.stop({ signal: stopSignal, command: stopCommand });
-  }
-
-  #copyInput(to: Writable): void {
-    process.stdin.on("error", () => {}).pipe(to, { end: false });
-    process.stdin.on("data", (chunk: Buffer) => {
-      this.#isInputMidLine = chunk.at(-1) !== NEWLINE;
-    });
-    this.#child.once("exit", () => process.stdin.destroy());
   }
 
   #exit(status: number | null, signal: NodeJS.Signals | null): GameExit {

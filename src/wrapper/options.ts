@@ -32,9 +32,11 @@ function parsePattern(text: string): RegExp {
 }
 
 /** Accepts `SIGINT`, `INT` and `int`. */
+export const signalName = (text: string): string => `SIG${text.toUpperCase().replace(/^SIG/, "")}`;
+
 function parseSignal(text: string): NodeJS.Signals {
   if (process.platform === "win32") throw new InvalidArgumentError("Windows has no signals.");
-  const name = `SIG${text.toUpperCase().replace(/^SIG/, "")}`;
+  const name = signalName(text);
   if (!Object.hasOwn(constants.signals, name) || name === "SIGKILL" || name === "SIGSTOP")
     throw new InvalidArgumentError("It must name a signal that a game can handle, such as SIGINT or SIGUSR1.");
   return name as NodeJS.Signals;

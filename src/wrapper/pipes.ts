@@ -2,10 +2,13 @@
  * Real pipes for the game's standard streams. Node.js would use sockets, which Linux does not let a process open as
  * /dev/stdout or /dev/stdin, so a game started with `-logFile /dev/stdout` would fail or log nothing.
  */
-import { execFileSync } from "node:child_process";
+import { type ChildProcess, execFileSync } from "node:child_process";
 import { constants, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Writable } from "node:stream";
+
+const NEWLINE = 0x0a;
 
 /** File descriptors. */
 export interface Pipe {
@@ -31,4 +34,16 @@ export function openPipes(count: number): Pipe[] {
   } finally {
     if (folder) rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** Copies the standard input to the game while it runs. Returns a function that writes further text, starting on a new line. */
+export function copyInput(to: Writable, game: ChildProcess): (text: string) => void {
+  let isMidLine = false;
+  process.stdin.on("error", () => {}).pipe(to, { end: false });
+  process.stdin.on("data", (chunk: Buffer) => {
+    isMidLine = chunk.at(-1) !== NEWLINE;
+  });
+  // A game that cannot start has no "exit" event.
+  for (const event of ["exit", "close"]) game.once(event, () => process.stdin.destroy());
+  return (text) => to.write(`${isMidLine ? "\n" : ""}${text}`);
 }

@@ -12,10 +12,11 @@ import { ProgramEnded } from "#operations/errors.ts";
 import { loadImages } from "#operations/images.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import type { StopRequest } from "#runtime/games/stop-game.ts";
 import { aborted } from "#runtime/runnable.ts";
 import { type ParameterValues, programName } from "../game-options.ts";
 import type { Session } from "../session.ts";
-import { developmentLaunch, readyPorts, reportForGame, startingValues } from "./fleet-launch.ts";
+import { developmentLaunch, readyPorts, reportForGame, startingValues, stopRequest } from "./fleet-launch.ts";
 import { runGame } from "./game-process.ts";
 import { nodeAddress, numberedPorts } from "./placement.ts";
 import { allFree, connectionLeft, portsLeft } from "./port-watch.ts";
@@ -45,6 +46,7 @@ interface Setting {
   readonly manifest: GameServer;
   /** For a game without an SDK. */
   readonly readyOn: readonly GameServerPort[];
+  readonly stop: StopRequest;
 }
 
 /** Runs the game as a GameServer until it exits. Without a command, creates one GameServer after another until Ctrl-C. */
@@ -69,12 +71,14 @@ export async function dev(
     { program: installation.sdkServer, dataDir, featureGates, allowedHosts: options.sdkAllowedHosts, env },
     sdkPorts,
   );
+  const images = await loadImages(client);
   const setting: Setting = {
     session,
     client,
     sdk,
     ...(resolved && { command: resolved }),
-    readyOn: readyPorts(fleet, await loadImages(client), ports, command),
+    readyOn: readyPorts(fleet, images, ports, command),
+    stop: stopRequest(fleet, images, command),
     parameters: startingValues(launch, options.parameter),
     variables: {
       ...options.parameter,
@@ -148,6 +152,7 @@ async function runServer(setting: Setting): Promise<number> {
         ...args.map((arg) => expandVariables(escapeDollars(arg), env as Readonly<Record<string, string>>)),
       ],
       env,
+      stop: setting.stop,
       isTerminal: process.stdin.isTTY === true,
       divertSignals,
       over: lifecycle.going,

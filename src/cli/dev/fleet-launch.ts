@@ -1,4 +1,6 @@
 /** Does for a development server what the runner or the wrapper does for its fleet's servers. */
+import { constants } from "node:os";
+import { parseArgs } from "node:util";
 import { RE2JS } from "re2js";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { podSpecOf } from "#api/agones/gameserver/containers.ts";
@@ -10,7 +12,9 @@ import type { ServerLifecycle } from "#local/development/server-lifecycle.ts";
 import { StadionError } from "#operations/errors.ts";
 import { parameterErrors } from "#rules/allocation/parameters.ts";
 import { launchesOnAllocation, parametersOf } from "#rules/gameserver/launch.ts";
+import type { StopRequest } from "#runtime/games/stop-game.ts";
 import { waitForPort } from "#runtime/wait-for-port.ts";
+import { signalName } from "#wrapper/options.ts";
 import { launchWith, type ParameterValues } from "../game-options.ts";
 
 /**
@@ -41,6 +45,31 @@ export function startingValues(launch: Launch | undefined, given: ParameterValue
 const isWrapped = (command: readonly string[]): boolean =>
   command.some((word) => /^--ready-on-(log|port)(=|$)/.test(word));
 
+const wrapperCommand = (fleet: Fleet, images: ImageMap): string[] | undefined =>
+  podSpecOf(fleet.spec.template.spec)
+    .containers.map(({ image = "", command = [], args = [] }) => [
+      ...(isWrapped(command) ? [] : (mappedCommand(images, image)?.command ?? [])),
+      ...command,
+      ...args,
+    ])
+    .find(isWrapped);
+
+/** How the fleet stops its games. Empty if `command` has a wrapper of its own. */
+export function stopRequest(fleet: Fleet | undefined, images: ImageMap, command: readonly string[]): StopRequest {
+  if (!fleet || isWrapped(command)) return {};
+  const words = wrapperCommand(fleet, images) ?? [];
+  // An init before the wrapper has a `--` of its own.
+  const args = words.slice(words.findIndex((word) => /^--(ready-on|stop)-/.test(word)));
+  const options = { "stop-signal": { type: "string" }, "stop-command": { type: "string", multiple: true } } as const;
+  const { values } = parseArgs({ args, options, strict: false });
+  const { launch } = fleet.spec.template.spec;
+  const signal = signalName(String(values["stop-signal"] ?? launch?.stopSignal ?? "SIGTERM")) as NodeJS.Signals;
+  return {
+    ...(process.platform !== "win32" && signal in constants.signals && { signal }),
+    command: values["stop-command"]?.map(String) ?? launch?.stopCommand,
+  };
+}
+
 /** The ports that show that a game without an SDK is ready. Empty if `command` calls Ready itself. */
 export function readyPorts(
   fleet: Fleet | undefined,
@@ -52,13 +81,8 @@ export function readyPorts(
   const { spec } = fleet.spec.template;
   const name = spec.launch?.readyOnPort;
   if (name) return ports.filter((port) => [name, `${name}-tcp`, `${name}-udp`].includes(port.name ?? ""));
-  const words = podSpecOf(spec).containers.flatMap(({ image = "", command = [], args = [] }) => [
-    ...(mappedCommand(images, image)?.command ?? []),
-    ...command,
-    ...args,
-  ]);
   // The game writes to the terminal, so its port also stands in for a line of its log.
-  return isWrapped(words) ? ports.filter((port) => isOfGame(fleet, port)).slice(0, 1) : [];
+  return wrapperCommand(fleet, images) ? ports.filter((port) => isOfGame(fleet, port)).slice(0, 1) : [];
 }
 
 /** Reports that the game is ready once it listens on `ports`, and that its match has loaded. */

@@ -2,16 +2,22 @@
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { closeSync } from "node:fs";
+import { Socket } from "node:net";
 import { StadionError } from "#operations/errors.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { ChildGame } from "#runtime/games/child-game.ts";
+import type { StopRequest } from "#runtime/games/stop-game.ts";
 import { exitCodeOf } from "#runtime/processes.ts";
 import { missingInterpreter } from "#runtime/program-path.ts";
+import { copyInput, openPipes } from "#wrapper/pipes.ts";
 
 export interface GameProcessOptions {
   /** An absolute path, and arguments. */
   readonly command: readonly string[];
   readonly env: NodeJS.ProcessEnv;
+  /** Default SIGTERM. */
+  readonly stop?: StopRequest;
   /** A terminal sends Ctrl-C to the game itself. */
   readonly isTerminal: boolean;
   readonly divertSignals: (handler: (signal: NodeJS.Signals) => void) => () => void;
@@ -31,27 +37,37 @@ const SAME_PRESS_MS = 100;
 
 /** Resolves with the exit code, or 128 + n for signal n. Rejects with `StadionError` if the game cannot start. */
 export async function runGame(options: GameProcessOptions): Promise<number> {
-  const { command, env, isTerminal, divertSignals, over, report, clock } = options;
+  const { command, env, stop = {}, isTerminal, divertSignals, over, report, clock } = options;
   const [file = "", ...args] = command;
   const id = randomUUID();
-  const child = spawn(file, args, { stdio: "inherit", env: { ...env, STADION_DEV_ID: id } });
+  // Only a stop command takes the terminal's input away from the game.
+  const hasConsole = Boolean(stop.command?.length);
+  const [pipe] = openPipes(Number(hasConsole));
+  const child = spawn(file, args, {
+    stdio: [pipe?.read ?? (hasConsole ? "pipe" : "inherit"), "inherit", "inherit"],
+    env: { ...env, STADION_DEV_ID: id },
+  });
+  if (pipe) closeSync(pipe.read);
+  const input = pipe ? new Socket({ fd: pipe.write, readable: false }) : child.stdin;
+  input?.on("error", () => {});
   const game = new ChildGame(child, {
     marker: ["STADION_DEV_ID", id],
     port: Number(env.PORT),
     clock: systemClock,
     log: report,
+    ...(input && { write: copyInput(input, child) }),
   });
   let wasStopped = false;
   void over.then(() => {
     if (child.exitCode !== null || child.signalCode !== null) return;
     report("its GameServer is gone: stopping the game");
     wasStopped = true;
-    game.stop({});
+    game.stop(stop);
   });
   const presses: number[] = [];
   const restoreSignals = divertSignals((signal) => {
     if (signal !== "SIGINT") {
-      game.stop({});
+      game.stop(stop);
       return;
     }
     const now = clock.monotonic();
@@ -72,6 +88,7 @@ export async function runGame(options: GameProcessOptions): Promise<number> {
     const why = (await missingInterpreter(file)) ?? `${file} cannot be started: ${(cause as Error).message}`;
     throw new StadionError("Usage", why, { cause });
   } finally {
+    input?.destroy();
     restoreSignals();
   }
 }
