@@ -4,6 +4,7 @@ package main
 
 import (
 	"os"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,9 +71,16 @@ func (p *process) signalsGroup() bool {
 	return p.isInit() && (p.hasInitFlag("g", "-g") || p.hasVariable("TINI_KILL_PROCESS_GROUP="))
 }
 
-// isRelay is true for a program that only runs a command, and exits when that does.
+// isNodeLauncher is true for the programs that signal only the shell that they have started, and fail if that dies.
+func (p *process) isNodeLauncher() bool {
+	return p.name == "node" && len(p.args) > 0 && hasPrefix(path.Base(p.args[0])+".", "yarn.", "nodemon.")
+}
+
+// isRelay is true for a program that only runs a command.
 // npm passes a signal only to the shell that it has started.
-func (p *process) isRelay() bool { return p.startsGroup() || hasPrefix(p.name, "npm ") }
+func (p *process) isRelay() bool {
+	return p.startsGroup() || hasPrefix(p.name, "npm ") || p.isNodeLauncher()
+}
 
 // startsGroup is true for the relays that take their command out of the process group.
 func (p *process) startsGroup() bool {
@@ -145,10 +153,9 @@ func (p *process) cannotRunTrap(child *process) bool {
 // usesConsole is true for a script whose trap may ask the game to save, and so needs it alive.
 func (p *process) usesConsole() bool {
 	words := []string{"rcon ", "rcon-cli", "telnet ", " nc ", "send-keys", " stuff "}
-	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(p.script, word) })
+	script := strings.NewReplacer(" -rcon", "", " --rcon", "", " +rcon", "", "nc -z", "", "nc -vz", "").Replace(p.script)
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(script, word) })
 }
-
-func (p *process) hasLoop() bool { return p.uses("while") || p.uses("until") }
 
 func (p *process) loadsCode() bool { return p.uses(".") || p.uses("source") }
 
@@ -188,14 +195,36 @@ func (p *process) loggers(all []*process) []*process {
 // sendsNoSignal is true for a script that relies on an init to signal the whole group.
 func (p *process) sendsNoSignal() bool { return p.script != "" && !strings.Contains(p.script, "kill") }
 
-// onlyCleansUp is true for a trap on EXIT that sends no signal, as for a PID file.
+// exitCommands returns the commands of each trap on EXIT, or of the function that it names.
+func (p *process) exitCommands() (commands []string) {
+	for line := range strings.Lines(strings.ReplaceAll(p.script+"\n", " 0\n", " EXIT\n")) {
+		_, rest, _ := strings.Cut(line, "trap ")
+		body, _, isOnExit := strings.Cut(strings.NewReplacer("'", "", `"`, "").Replace(rest), " EXIT")
+		if !isOnExit {
+			continue
+		}
+		if _, function, isFunction := strings.Cut(strings.ReplaceAll(p.script, " ()", "()"), body+"()"); isFunction {
+			body = function
+		}
+		body, _, _ = strings.Cut(strings.ReplaceAll(body, "\n}", " }"), " }")
+		body = strings.NewReplacer(">/dev/null", "", "> /dev/null", "", ">&1", "", ">&2", "").Replace(body)
+		commands = append(commands, strings.FieldsFunc(body, func(c rune) bool { return strings.ContainsRune("\n;&|", c) })...)
+	}
+	return commands
+}
+
+// onlyCleansUp is true for a trap on EXIT that only removes files, such as a PID file.
 func (p *process) onlyCleansUp() bool {
-	return p.sendsNoSignal() && !p.usesConsole() && p.mayTrap("EXIT", "0") && !p.mayTrap("TERM", "15") && !p.mayTrap("INT", "2")
+	commands := p.exitCommands()
+	mayStop := func(command string) bool {
+		return strings.Contains(command, ">") || !hasPrefix(strings.TrimLeft(command, " \t{")+" ", " ", "rm ", "rmdir ", "echo ", "exit ")
+	}
+	return len(commands) > 0 && !slices.ContainsFunc(commands, mayStop) && !p.mayTrap("TERM", "15") && !p.mayTrap("INT", "2")
 }
 
 // mayKillAny is true if a script can signal a game without having its process ID.
 func (p *process) mayKillAny() bool {
-	ways := []string{"kill 0", " %1", " %%", "pkill", "killall", "pidof", "pgrep", "jobs", "-$$"}
+	ways := []string{"kill 0", " %1", " %%", `"%1"`, "pkill", "killall", "pidof", "pgrep", "jobs", "-$$"}
 	return slices.ContainsFunc(ways, func(way string) bool { return strings.Contains(p.script, way) })
 }
 
@@ -225,10 +254,10 @@ func (p *process) ancestors(all []*process) []*process {
 }
 
 // dependsOnLaunchers is true if the game would get a signal when its launcher ends: from dumb-init, or because its terminal
-// or its output closes.
+// or its output closes. Yarn would fail.
 func (p *process) dependsOnLaunchers(all []*process) bool {
 	return slices.ContainsFunc(all, func(each *process) bool { return each.pid == p.terminalOwner || each.isDumbInit() }) ||
-		slices.ContainsFunc(p.ancestors(all), func(each *process) bool { return each.reads(p.output) })
+		slices.ContainsFunc(p.ancestors(all), func(each *process) bool { return each.reads(p.output) || each.isNodeLauncher() })
 }
 
 func (p *process) newestChild(all []*process) (child *process) {
@@ -240,8 +269,26 @@ func (p *process) newestChild(all []*process) (child *process) {
 	return child
 }
 
+// withoutWineserver allows for wineserver, which holds the sockets of Windows programs, some of them alone.
+// A signal makes it kill those programs.
+func withoutWineserver(candidates, all []*process) []*process {
+	others := filter(candidates, func(each *process) bool { return !hasPrefix(each.name, "wineserver") })
+	if len(others) > 0 || len(candidates) == 0 {
+		return others
+	}
+	programs := filter(all, func(each *process) bool {
+		name := strings.ToLower(each.name)
+		return strings.HasSuffix(name, ".exe") && !hasPrefix(name, `c:\windows\`)
+	})
+	if len(programs) > 0 {
+		return programs
+	}
+	return candidates
+}
+
 // mainAmong leaves out the scripts that have started another candidate, and then whatever a candidate has started.
 func mainAmong(candidates, all []*process) []*process {
+	candidates = withoutWineserver(candidates, all)
 	var above []*process
 	for _, each := range candidates {
 		above = append(above, each.ancestors(all)...)

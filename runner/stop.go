@@ -149,18 +149,17 @@ func (r *round) deliver(game *process) {
 	if r.isCertain {
 		r.holdOutput(game)
 	}
-	isTrapDue := false
-	for _, launcher := range launchers {
+	hasTrap := func(each *process) bool { return each == init || !each.isPassive(r.signal) }
+	for at, launcher := range launchers {
 		switch {
 		case isLeftToFinish(launcher):
 			r.mutex.Lock()
-			r.spared, isTrapDue = append(r.spared, launcher), true
+			r.spared = append(r.spared, launcher)
 			r.mutex.Unlock()
-		case launcher == init || !launcher.isPassive(r.signal):
+		case hasTrap(launcher):
 			r.entrust(launcher, childOf(launcher), game, init)
-			isTrapDue = isTrapDue || !launcher.isGone()
 		case sparesLaunchers:
-		case isTrapDue && !launcher.hasLoop():
+		case !areGone(filter(launchers[:at], hasTrap)):
 			// Its exit would start the trap before the game has saved.
 			defer r.ask(launcher, syscall.SIGTERM)
 		case launcher.catches(syscall.SIGTERM):
@@ -193,7 +192,7 @@ func (r *round) entrust(launcher, child, game, init *process) {
 		}
 		for isWaiting := isHeldUp; isWaiting && !hasReacted(); isWaiting = !r.until(isOver, reactionTime) {
 			// What does not listen may be the script's work after its game, such as an upload.
-			if port := r.run.gamePort(); port == 0 || len(listenersAmong([]*process{game}, port)) > 0 {
+			if port := r.run.gamePort(); port == 0 || slices.Contains(withoutWineserver(listenersAmong(r.all, port), r.all), game) {
 				return
 			}
 		}

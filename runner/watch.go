@@ -6,6 +6,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/url"
 	"os"
 	"runtime/debug"
@@ -55,7 +56,13 @@ func (game *game) watch(ctx context.Context) bool {
 
 // untilLost takes the processes of a time when the game was listening.
 func (game *game) untilLost(ctx context.Context, games, known []*process) bool {
-	launchers, loggers := filter(games[0].ancestors(known), isBusy), games[0].loggers(known)
+	var launchers, loggers []*process
+	aliveAt := 0
+	for _, each := range games {
+		launchers = append(launchers, filter(each.ancestors(known), isBusy)...)
+		loggers = append(loggers, each.loggers(known)...)
+		aliveAt = max(aliveAt, each.startTime+1)
+	}
 	// A sleep that also ran during the game keeps a script alive. Any other is a pause between two steps.
 	isRoutine := func(p *process) bool {
 		return p.isIdle() && slices.ContainsFunc(known, func(old *process) bool { return old.parent == p.parent && slices.Equal(old.args, p.args) })
@@ -64,18 +71,26 @@ func (game *game) untilLost(ctx context.Context, games, known []*process) bool {
 		isHelper := find(known, p.pid) != nil && find(launchers, p.pid) == nil && find(loggers, p.pid) == nil
 		return !isHelper && !p.isShell() && !p.startsGroup() && !p.idlesForever() && !isRoutine(p)
 	}
-	follows := func(p *process) bool { return isWorking(p) && !p.isIdle() && find(launchers, p.pid) == nil }
+	follows := func(p *process) bool {
+		return isWorking(p) && !p.isIdle() && (p.startTime >= aliveAt || find(loggers, p.pid) != nil)
+	}
 	patience := idleChecks
 	for _, p := range filter(known, (*process).isIdle) {
-		if seconds, _ := strconv.Atoi(strings.TrimSuffix(strings.Join(p.args, ""), "s")); seconds <= maxPollSeconds {
-			patience = max(patience, idleChecks+seconds)
+		text := strings.Join(p.args, "")
+		seconds, _ := strconv.ParseFloat(strings.TrimRight(text, "sm"), 64)
+		if strings.HasSuffix(text, "m") {
+			seconds *= 60
+		}
+		if seconds <= maxPollSeconds {
+			patience = max(patience, idleChecks+int(math.Ceil(seconds)))
 		}
 	}
 	for missing, idle, worked := 0, 0, 0; idle < patience && time.Duration(missing-patience-worked)*watchPause < game.grace; {
 		if !sleep(ctx, watchPause) {
 			return false
 		}
-		if !areGone(games) {
+		if now := uptime(); !areGone(games) {
+			aliveAt = max(aliveAt, now)
 			continue
 		}
 		all := descendants()
@@ -91,6 +106,14 @@ func (game *game) untilLost(ctx context.Context, games, known []*process) bool {
 		}
 	}
 	return true
+}
+
+// uptime is in hundredths of a second, like the start time of a process.
+func uptime() int {
+	text, _ := os.ReadFile("/proc/uptime")
+	seconds, _, _ := strings.Cut(string(text), " ")
+	ticks, _ := strconv.Atoi(strings.Replace(seconds, ".", "", 1))
+	return ticks
 }
 
 func encode(entries []string) string {

@@ -7,6 +7,7 @@ import { listeningSockets } from "../listening-ports.ts";
 import { commandLineOf, isAlive, type ProcessIdentity, readStat } from "../proc-files.ts";
 import { isRunning } from "../processes.ts";
 import { holdsAny } from "../socket-owner.ts";
+import { withoutSharedWine } from "./wine.ts";
 
 export interface Member extends ProcessIdentity {
   readonly parent: number;
@@ -51,7 +52,7 @@ export async function membersOf(tree: ProcessTree, known: readonly Member[] = []
   const pids = new Set([tree.first() ?? [], others, known.flatMap((each) => (isGone(each) ? [] : each.pid))].flat());
   // Iteration also visits the members that it adds.
   for (const pid of pids) for (const child of childrenOf(pid)) pids.add(child);
-  return [...pids]
+  return (await withoutSharedWine([...pids]))
     .flatMap((pid) => attempt(() => (HAS_PROC ? readMember(pid) : guessMember(pid))) ?? [])
     .sort((a, b) => Number(a.startTime) - Number(b.startTime) || a.pid - b.pid);
 }

@@ -2,6 +2,7 @@
 import { STOP_SIGNALS, type StopSignal } from "#api/core/supervision.ts";
 import { readStat } from "../proc-files.ts";
 import { hasVariable, isShell, type Member, reads } from "./process-tree.ts";
+import { isWindowsProgram, isWineserver } from "./wine.ts";
 
 const INIT = /^(?:tini.*|dumb-init.*|docker-init|catatonit)$/;
 /** These kill or hang up on their command soon after a signal, or send it twice. */
@@ -30,8 +31,13 @@ export const signalsGroup = (member: Member): boolean =>
 /** These relays take their command out of the process group. */
 export const startsGroup = (member: Member): boolean => isInit(member) || IMPATIENT.test(member.name);
 
-/** It only runs a command, and exits when that does. npm passes a signal only to the shell that it has started. */
-export const isRelay = (member: Member): boolean => startsGroup(member) || member.name.startsWith("npm ");
+/** These signal only the shell that they have started, and fail if that dies. */
+const isNodeLauncher = ({ name, args: [file = ""] }: Member): boolean =>
+  name === "node" && /(?:^|\/)(?:yarn|nodemon)(?:\.[^/]*)?$/.test(file);
+
+/** It only runs a command. npm passes a signal only to the shell that it has started. */
+export const isRelay = (member: Member): boolean =>
+  startsGroup(member) || member.name.startsWith("npm ") || isNodeLauncher(member);
 
 /** Scripts use these to stay alive. */
 export const isIdle = ({ name }: Member): boolean => name === "tail" || name === "sleep";
@@ -75,9 +81,7 @@ export function cannotRunTrap(shell: Member, child: Member): boolean {
 
 /** Its trap may ask the game to save, and so needs it alive. */
 const usesConsole = ({ script = "" }: Member): boolean =>
-  ["rcon ", "rcon-cli", "telnet ", " nc ", "send-keys", " stuff "].some((word) => script.includes(word));
-
-export const hasLoop = (shell: Member): boolean => uses(shell, "while") || uses(shell, "until");
+  /rcon |rcon-cli|telnet | nc |send-keys| stuff /.test(script.replace(/ (?:--?|\+)rcon|nc -v?z/g, ""));
 
 const loadsCode = (shell: Member): boolean => uses(shell, ".") || uses(shell, "source");
 
@@ -118,17 +122,29 @@ export function loggersOf({ output, parent }: Member, all: readonly Member[]): M
 /** Below an init that signals the whole group, a script that sends no signal itself relies on that. */
 export const sendsNoSignal = (member: Member): boolean => member.script?.includes("kill") === false;
 
-/** A trap on EXIT that sends no signal, as for a PID file, does not stop the game. */
-export const onlyCleansUp = (shell: Member): boolean =>
-  sendsNoSignal(shell) &&
-  !usesConsole(shell) &&
-  mayTrap(shell, "EXIT", "0") &&
-  !mayTrap(shell, "TERM", "15") &&
-  !mayTrap(shell, "INT", "2");
+/** The commands of each trap on EXIT, or of the function that it names. */
+const exitCommands = ({ script = "" }: Member): string[] =>
+  [...script.matchAll(/trap (.*?) (?:EXIT|0$)/gm)].flatMap(([, quoted = ""]) => {
+    const action = quoted.replace(/['"]/g, "");
+    const [, body = action] = script.replaceAll(" ()", "()").split(`${action}()`);
+    return body
+      .replace(/[ \n]\}.*/s, "")
+      .replace(/> ?\/dev\/null|>&[12]/g, "")
+      .split(/[\n;&|]/);
+  });
+
+/** A trap on EXIT that only removes files, such as a PID file, does not stop the game. */
+export function onlyCleansUp(shell: Member): boolean {
+  const commands = exitCommands(shell);
+  const isHarmless = (command: string): boolean => /^[ \t{]*(?:(?:rm|rmdir|echo|exit)(?: [^>]*)?)?$/.test(command);
+  return (
+    commands.length > 0 && commands.every(isHarmless) && !mayTrap(shell, "TERM", "15") && !mayTrap(shell, "INT", "2")
+  );
+}
 
 /** Whether a script can signal a game without having its process ID. */
 export const mayKillAny = ({ script = "" }: Member): boolean =>
-  /kill 0| %1| %%|pkill|killall|pidof|pgrep|jobs|-\$\$/.test(script);
+  /kill 0| %1| %%|"%1"|pkill|killall|pidof|pgrep|jobs|-\$\$/.test(script);
 
 /** Whether a script knows no process of a pipeline but the last. */
 export const killsOnlyLast = (shell: Member): boolean => Boolean(shell.script?.includes("$!")) && !mayKillAny(shell);
@@ -156,16 +172,25 @@ export function ancestorsOf(member: Member, all: readonly Member[]): Member[] {
   return parent ? [...ancestorsOf(parent, all), parent] : [];
 }
 
-/** When its launcher ends, the game would get a signal: from dumb-init, or because its terminal or its output closes. */
+/** When its launcher ends, the game would get a signal: from dumb-init, or because its terminal or its output closes. Yarn would fail. */
 export const dependsOnLaunchers = (game: Member, all: readonly Member[]): boolean =>
   all.some((each) => each.pid === game.terminalOwner || isDumbInit(each)) ||
-  ancestorsOf(game, all).some((each) => reads(each, game.output));
+  ancestorsOf(game, all).some((each) => reads(each, game.output) || isNodeLauncher(each));
 
 const newestChild = (member: Member, all: readonly Member[]): Member | undefined =>
   all.filter(({ parent }) => parent === member.pid).at(-1);
 
+/** wineserver holds the sockets of Windows programs, some of them alone. A signal makes it kill those programs. */
+export function withoutWineserver(candidates: readonly Member[], all: readonly Member[]): readonly Member[] {
+  const others = candidates.filter(({ name }) => !isWineserver(name));
+  if (others.length > 0 || candidates.length === 0) return others;
+  const programs = all.filter(({ name }) => isWindowsProgram(name));
+  return programs.length > 0 ? programs : candidates;
+}
+
 /** Leaves out the scripts that have started another candidate, and then whatever a candidate has started. */
-export function mainAmong(candidates: readonly Member[], all: readonly Member[]): Member[] {
+export function mainAmong(found: readonly Member[], all: readonly Member[]): Member[] {
+  const candidates = withoutWineserver(found, all);
   const above = new Set(candidates.flatMap((each) => ancestorsOf(each, all)));
   const programs = candidates.filter((each) => !(above.has(each) && (isShell(each) || isRelay(each))));
   return programs.filter((each) => !ancestorsOf(each, all).some((other) => programs.includes(other)));

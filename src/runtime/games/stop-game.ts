@@ -19,7 +19,6 @@ import {
   dependsOnLaunchers,
   handles,
   handlesAnyStop,
-  hasLoop,
   idlesForever,
   isDumbInit,
   isIdle,
@@ -37,6 +36,7 @@ import {
   sendsNoSignal,
   signalsGroup,
   startsGroup,
+  withoutWineserver,
 } from "./roles.ts";
 
 export interface StopRequest {
@@ -183,11 +183,7 @@ class Round {
       if (isLeftToFinish(launcher)) this.#spared.push(launcher);
       else if (traps.includes(launcher)) await this.#entrust(launcher, childOf(launcher), game, init);
       // Its exit would start the trap before the game has saved.
-      else if (
-        !sparesLaunchers &&
-        !hasLoop(launcher) &&
-        path.slice(0, at).some((each) => traps.includes(each) && !isGone(each))
-      )
+      else if (!sparesLaunchers && path.slice(0, at).some((each) => traps.includes(each) && !isGone(each)))
         deferred.push(launcher);
       // This keeps a loop from starting the game again.
       else if (!sparesLaunchers) this.#ask(launcher, launcher.catches("SIGTERM") ? signal : "SIGTERM");
@@ -213,7 +209,7 @@ class Round {
       const hasReacted = (): boolean => childrenOf(launcher.pid).some((pid) => !all.some((each) => each.pid === pid));
       while (isHeldUp && !isOver() && !hasReacted()) {
         // What does not listen may be the script's work after its game, such as an upload.
-        if (!port || (await listenersAmong([game], port)).length > 0) return;
+        if (!port || withoutWineserver(await listenersAmong(all, port), all).includes(game)) return;
         await pollUntil(isOver, clock, REACTION_MS);
       }
     }

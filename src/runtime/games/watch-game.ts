@@ -1,4 +1,5 @@
 /** Notices that a game has exited below a script that lives on. `runner/watch.go` has the same rules. */
+import { uptime } from "node:os";
 import type { Clock } from "../clock.ts";
 import type { ProcessIdentity } from "../proc-files.ts";
 import { isGone, isShell, listenersAmong, type Member, membersOf, type ProcessTree } from "./process-tree.ts";
@@ -18,11 +19,13 @@ const IDLE_CHECKS = 5;
 const MAX_POLL_SECONDS = 60;
 /** For how many checks in all a program that follows the game, such as an upload, does not use up the grace period. */
 const WORK_CHECKS = 600;
+/** The unit of a process's start time. */
+const TICKS_PER_SECOND = 100;
 
 /** The processes at a time when the game was listening. */
 export interface Sighting {
   readonly games: readonly ProcessIdentity[];
-  readonly launchers?: readonly number[];
+  readonly loggers?: readonly number[];
   /** Those that neither started the game nor read its output, and so do nothing about its exit. */
   readonly helpers: readonly number[];
   /** A sleep that also ran during the game keeps a script alive. Any other is a pause between two steps. */
@@ -52,7 +55,7 @@ export async function sightGame({ tree, port }: Pick<WatchOptions, "tree" | "por
   const launchers = games.flatMap((each) => ancestorsOf(each, all)).filter((each) => !isIdle(each));
   const loggers = games.flatMap((each) => loggersOf(each, all));
   return {
-    launchers: launchers.map(({ pid }) => pid),
+    loggers: loggers.map(({ pid }) => pid),
     games: games.map(({ pid, startTime }) => ({ pid, startTime })),
     helpers: all.flatMap((each) => (launchers.includes(each) || loggers.includes(each) ? [] : each.pid)),
     routines: all.filter(isIdle).map(routineOf),
@@ -61,25 +64,32 @@ export async function sightGame({ tree, port }: Pick<WatchOptions, "tree" | "por
 
 /** Follows the process and not its socket, which a game may close when it is full. Rejects when the signal aborts. */
 export async function untilGameIsLost(
-  { games, launchers = [], helpers, routines = [] }: Sighting,
+  { games, loggers = [], helpers, routines = [] }: Sighting,
   options: WatchOptions,
 ): Promise<void> {
   const { tree, port, graceMs, clock, signal, write } = options;
   const staysAlive = (each: Member): boolean =>
     idlesForever(each) || (isIdle(each) && routines.includes(routineOf(each)));
-  const periods = routines.map((each) => Number(/^\d+ (\d+)s?$/.exec(each)?.[1]));
+  const periods = routines.map((each) => Number(/^\d+ ([\d.]+)[sm]?$/.exec(each)?.[1]) * (each.endsWith("m") ? 60 : 1));
   const patience = IDLE_CHECKS + Math.max(0, ...periods.filter((each) => each <= MAX_POLL_SECONDS));
   let [missing, idle, worked] = [0, 0, 0];
+  let aliveAt = Math.max(...games.map(({ startTime }) => Number(startTime) + 1));
+  const follows = (each: Member): boolean =>
+    !isIdle(each) && (Number(each.startTime) >= aliveAt || loggers.includes(each.pid));
   while (idle < patience && (missing - patience) * POLL_MS < graceMs) {
     await clock.sleep(POLL_MS, signal);
-    if (!games.every(isGone)) continue;
+    const now = Math.floor(uptime() * TICKS_PER_SECOND);
+    if (!games.every(isGone)) {
+      aliveAt = Math.max(aliveAt, now);
+      continue;
+    }
     const all = await membersOf(tree);
     games = mainAmong(await listenersAmong(all, port), all);
     const working = all.filter(
       (each) => !(helpers.includes(each.pid) || isShell(each) || startsGroup(each) || staysAlive(each)),
     );
     if (games.length > 0) [missing, worked] = [0, 0];
-    else if (worked < WORK_CHECKS && working.some((each) => !isIdle(each) && !launchers.includes(each.pid))) worked++;
+    else if (worked < WORK_CHECKS && working.some(follows)) worked++;
     else missing++;
     idle = games.length > 0 || working.length > 0 ? 0 : idle + 1;
     if (idle > 0 && all.some(mayPrompt)) write("\n");

@@ -9,6 +9,7 @@
  */
 import { basename, dirname, join } from "node:path";
 import type { Clock } from "#runtime/clock.ts";
+import { withoutSharedWine } from "#runtime/games/wine.ts";
 import {
   commandLineOf,
   isAlive,
@@ -61,6 +62,11 @@ export interface LinuxProcessHostOptions {
 
 export function createLinuxProcessHost(options: LinuxProcessHostOptions): ProcessHost {
   return new LinuxProcessHost(options);
+}
+
+async function killLeftovers(pids: readonly number[]): Promise<void> {
+  // Reading /proc fails while the agent has no descriptors left.
+  for (const pid of await withoutSharedWine(pids).catch(() => pids)) sendSignal(pid, "SIGKILL");
 }
 
 class LinuxProcessHost implements ProcessHost {
@@ -141,7 +147,7 @@ class LinuxProcessHost implements ProcessHost {
       // Until it calls exec, the keeper's child has the same command line, but it leads no group.
       if (keeper?.group === pid) found.set(value, this.#adopt(value, { pid, startTime: keeper.startTime }));
     }
-    for (const { pid, value } of members) if (!found.has(value) && !isHooksFile(value)) sendSignal(pid, "SIGKILL");
+    await killLeftovers(members.flatMap(({ pid, value }) => (found.has(value) || isHooksFile(value) ? [] : pid)));
     return found;
   }
 
@@ -198,8 +204,7 @@ class LinuxProcessHost implements ProcessHost {
   async killStrays(runFile: string): Promise<void> {
     const runs = [...this.#toSweep.add(runFile)];
     this.#toSweep.clear();
-    for (const pid of (await Promise.all(runs.map((each) => this.#processesOf(each)))).flat())
-      sendSignal(pid, "SIGKILL");
+    await killLeftovers((await Promise.all(runs.map((each) => this.#processesOf(each)))).flat());
   }
 
   /** One scan serves all runs that were asked for before it began. */
