@@ -1,7 +1,7 @@
 /** The game of the table. It notes what happens to it in the file `events`. Like many games, it quits unsaved if it is asked twice. */
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { createSocket } from "node:dgram";
-import { appendFileSync, openSync, writeSync } from "node:fs";
+import { appendFileSync, openSync, readdirSync, statSync, writeSync } from "node:fs";
 import { parseArgs } from "node:util";
 
 const { values: flags } = parseArgs({ strict: false });
@@ -42,11 +42,33 @@ if (flags.terminal) openSync("/dev/tty", "r");
 if (flags.child) spawn(flags.child, { stdio: "ignore" });
 setInterval(() => {}, 60_000);
 
+/** Wine's daemon holds a copy of each socket, and the only one of a TCP listener. A signal makes it kill the game. */
+function startWineserver() {
+  process.title = `${import.meta.dirname}/game.exe`;
+  const program = `process.title = "${import.meta.dirname}/wineserver64";
+    for (const name of ["SIGINT", "SIGTERM"])
+      process.on(name, () => { try { process.kill(${process.pid}, "SIGKILL") } finally { process.exit() } });
+    dgram.createSocket("udp4").bind({ fd: 3 }).on("message", function (_, to) { this.send("ok", to.port, to.address) });
+    fs.closeSync(1)`;
+  const isSocket = (fd) => statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false })?.isSocket();
+  const stdio = ["ignore", "pipe", "ignore", Math.max(...readdirSync("/proc/self/fd").filter(isSocket))];
+  // This returns when the daemon closes its output.
+  spawnSync("setsid", ["--fork", process.execPath, "-e", program], { stdio });
+  if (flags.wine === "tcp") socket.close();
+}
+
+function crash() {
+  if (!flags.linger) process.exit(3);
+  appendFileSync("ending", "");
+  setTimeout(process.exit, 6000, 3);
+}
+
 const listen = () => createSocket("udp4").bind(Number(PORT), GAME_HOST);
 const socket = listen();
+if (flags.wine) socket.on("listening", startWineserver);
 if (flags.announce) socket.on("listening", () => console.log("listening"));
 const actions = {
-  crash: () => process.exit(3),
+  crash,
   finish: () => process.exit(0),
   close: () => socket.close(() => flags.reopen && setTimeout(listen, 11_000)),
 };

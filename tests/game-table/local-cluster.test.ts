@@ -2,7 +2,7 @@
  * What a game with reuse finds on the local cluster, beside the table.
  * @module-tag slow
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { askUdp } from "#tests/process-harness/ask.ts";
@@ -10,7 +10,7 @@ import { useCluster } from "#tests/process-harness/cluster.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { IMAGE } from "#tests/process-harness/manifests.ts";
 import { onPath } from "#tests/process-harness/on-path.ts";
-import { isAlive } from "#tests/process-harness/processes.ts";
+import { isAlive, killAll, processesOf } from "#tests/process-harness/processes.ts";
 import { playDebianGames } from "./debian-games.ts";
 import { allocate, applyFleet, stadionOn } from "./in-cluster.ts";
 import { type Game, writeFiles } from "./run-table.ts";
@@ -25,7 +25,7 @@ async function start(cleanup: AsyncDisposableStack, script: string, more: Partia
   const folder = writeFiles({ script }, cleanup);
   const game = { name: "", script, folder, command: [join(folder, "start")], graceSeconds: 30, ...more };
   const fleet = await applyFleet(options, game, cleanup);
-  return { fleet, events: () => readFileSync(join(folder, "events"), "utf8") };
+  return { fleet, folder, events: () => readFileSync(join(folder, "events"), "utf8") };
 }
 
 playDebianGames(options);
@@ -66,6 +66,38 @@ test.runIf(onPath("tmux"))("the end of a match leaves another server's game in t
   await allocate(options, first.fleet, "b");
   expect([first.events(), second.events()]).toEqual(["SIGTERM\nsaved\n", ""]);
   await eventually(() => askUdp(second.address, "hello"));
+});
+
+test("a wineserver outlives its run only if another game has the same prefix", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const play = async (prefix: string, game: string) => {
+    const { fleet, folder } = await start(cleanup, `export WINEPREFIX=${cluster.home}/${prefix}\n${game}`);
+    await eventually(async () => askUdp((await allocate(options, fleet, "a")).address, "hello"));
+    return { fleet, folder };
+  };
+  await play("shared", 'exec "$NODE" --title=other.exe game.mjs');
+  for (const prefix of ["shared", "own"]) {
+    // Its wineserver keeps the socket, which the real one would close.
+    const { fleet, folder } = await play(prefix, "[ -s events ] && ./note next && exec sleep 600\n./game --wine");
+    const daemons = processesOf(folder).filter(({ command }) => command[0]?.endsWith("wineserver64"));
+    cleanup.defer(() => killAll(daemons));
+    await stadionOn(options, `match end a --fleet ${fleet}`);
+    await eventually(() => expect(readFileSync(join(folder, "events"), "utf8")).toMatch(/^SIGTERM\nsaved\nnext\n/));
+    expect(daemons.map(({ pid }) => isAlive(pid))).toEqual([prefix === "shared"]);
+  }
+});
+
+test("each server has its own folder for the sessions of screen", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const programs = writeFiles({ script: 'mkdir -m 700 "$SCREENDIR" && ./note created' }, cleanup);
+  renameSync(join(programs, "start"), join(programs, "screen"));
+  const variables = Object.entries({ ...env, PATH: `${programs}:/usr/bin:/bin` });
+  const container = { env: variables.map(([name, value]) => ({ name, value })) };
+  for (const match of ["a", "b"]) {
+    const { fleet, events } = await start(cleanup, "screen\n./game", { container });
+    await allocate(options, fleet, match);
+    expect(events()).toBe("created\n");
+  }
 });
 
 test("a script that would lose its save in a Pod without the runner causes a warning", async () => {

@@ -31,8 +31,10 @@ export type Supervisor = (game: Game, cleanup: AsyncDisposableStack) => Promise<
 /** Longer than a supervisor needs to notice a dead game. */
 const CLOSED_MS = 8000;
 
+/** The wrapper stands for all users of `src/runtime/games`, unless `ALL_GAMES` is set. */
 export function runTable(name: SupervisorName, start: Supervisor): void {
-  for (const row of TABLE.filter((each) => !whyNotFor(name, each)))
+  const runsAll = process.env.ALL_GAMES || ["runner", "Pod", "wrapper"].includes(name);
+  for (const row of TABLE.filter((each) => (runsAll || each.everywhere) && !whyNotFor(name, each)))
     test.skipIf(!canRun(row)).concurrent(row.name, async ({ expect }) => {
       const { init = [], graceSeconds = 1200, action, events = ["SIGTERM", "saved"], end = "Clean" } = row;
       await using cleanup = new AsyncDisposableStack();

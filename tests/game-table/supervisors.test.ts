@@ -141,9 +141,34 @@ describe("the wrapper", () => {
 });
 
 describe("stadion dev", () => {
+  /** Resolves with the flags that make `dev` use the fleet. */
+  async function emptyFleet(name: string, launch: Game["launch"], args: string[] = []): Promise<string[]> {
+    const template = { spec: { containers: [{ name: "game", image: IMAGE, command: ["game"], args }] } };
+    const ports = [{ name: "game", portPolicy: "Passthrough" }];
+    const spec = { replicas: 0, template: { spec: { launch, ports, template } } };
+    const input = JSON.stringify({ apiVersion: "agones.dev/v1", kind: "Fleet", metadata: { name }, spec });
+    await cluster.stadion("apply -f -", { input });
+    return ["--fleet", name];
+  }
+
+  test.runIf(process.platform === "linux")("passes on typed lines, and then a wrapper's stop command", async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const cwd = writeFiles({ script: "./game --console" }, cleanup);
+    cleanup.defer(() => killAll(processesOf(cwd)));
+    const wrapper = ["--ready-on-port", "--stop-command=say bye", "--stop-command", "quit", "--", "--stop-command=no"];
+    const dev = ["dev", "--name=typed", ...(await emptyFleet("typed", undefined, wrapper)), "--", "./start"];
+    const options = { cwd, env: { NODE }, input: "say hello\n" };
+    await using program = new Program(process.execPath, [STADION, "--data-dir", cluster.dataDir, ...dev], options);
+    await program.prints(/say hello/);
+    await cluster.stadion("delete gs typed");
+    expect(await program.ended).toMatchObject({ code: 0, out: "say hello\nsay bye\nquit\nsaved\n" });
+  });
+
   runTable("dev", async (game, cleanup) => {
+    const name = basename(game.folder).toLowerCase();
+    const fleet = game.launch ? await emptyFleet(name, game.launch) : [];
     const port = await freePort();
-    const dev = ["dev", "--name", basename(game.folder).toLowerCase(), "--port", `${port}`, "--"];
+    const dev = ["dev", "--name", name, ...fleet, "--port", `${port}`, "--"];
     const started = startProgram(game, cleanup, [process.execPath, STADION, "--data-dir", cluster.dataDir, ...dev], {});
     await started.program.prints(/waiting for your game/);
     return { ...started, address: local(port) };

@@ -10,6 +10,8 @@ export interface Row {
   readonly name: string;
   /** The file `./start`. It can use the programs in `FILES`. */
   readonly script: string;
+  /** The row depends on code that the TypeScript supervisors do not share, so each of them runs it by default. */
+  readonly everywhere?: true;
   /** Default `sh`. */
   readonly shell?: "sh" | "bash";
   /** What precedes `./start` in the container's command. */
@@ -39,10 +41,9 @@ export function whyNotFor(supervisor: SupervisorName, row: Row): string | undefi
   const isOneOf = (...names: SupervisorName[]): boolean => names.includes(supervisor);
   if (row.containerSignal && isOneOf("local cluster", "portable host", "dev")) return "it reads no image";
   if (row.hasTerminal && isOneOf("local cluster", "portable host")) return "its games outlive any terminal";
-  if (row.launch && supervisor === "dev") return "it has no stop settings";
-  if (row.end === "Killed" && isOneOf("wrapper", "dev")) return "the grace period is its caller's";
-  if (row.action === "crash" && supervisor === "dev") return "a debugger outlives its game";
+  if (row.end && row.graceSeconds && isOneOf("wrapper", "dev")) return "the grace period is its caller's";
   const needsWatch = row.action === "crash" || (row.action === "finish" && row.launch);
+  if (needsWatch && supervisor === "dev") return "a debugger outlives its game";
   if (needsWatch && supervisor === "portable host") return "only Linux shows who holds a port";
   return undefined;
 }
@@ -54,6 +55,9 @@ export const FILES: Readonly<Record<string, string>> = {
   inner: './game "$@"\nexit $?',
   library: "serve() { trap 'kill $!; wait; exit' TERM; ./game --save-ms=2000 & wait; }",
   held: "trap exit TERM\n./game",
+  options: "while getopts v flag; do :; done\n./game --save-ms=1500",
+  loop: "while :; do ./game --save-ms=1500; sleep 10; done",
+  stop: "kill -HUP `cat pid$PPID`",
   // Like a display server or a database.
   helper: "trap './note helper stopped; exit' TERM\nsleep 600 & wait",
 };
@@ -67,7 +71,7 @@ const AS_NOBODY = "setpriv --reuid=65534 --regid=65534 --clear-groups";
 
 export const TABLE: readonly Row[] = [
   { name: "a script with exec", script: "exec ./game" },
-  { name: "a script without exec", script: "./inner", shell: "bash" },
+  { name: "a script without exec", everywhere: true, script: "./inner", shell: "bash" },
   {
     name: "a slow save below a trap",
     script: FORWARDS.replace("./game", "./game --save-ms=7000"),
@@ -79,6 +83,7 @@ export const TABLE: readonly Row[] = [
   { name: "a script that ignores the signal", script: "trap '' TERM\n./game\n./note backup", ...thenNotes("backup") },
   {
     name: "a launcher that is no shell",
+    everywhere: true,
     script: `exec "$NODE" -e 'child_process.spawnSync("./inner", { stdio: "inherit" })'`,
   },
   { name: "a pipe to a logger", script: "./game | tee log | cat" },
@@ -90,9 +95,10 @@ export const TABLE: readonly Row[] = [
     script: FORWARDS.replace("kill", "kill -HUP"),
     events: ["SIGHUP", "saved"],
   },
-  { name: "a trap that does not wait", script: "trap 'kill $!' TERM\n./game & wait $!" },
+  { name: "a trap that does not wait", everywhere: true, script: "trap 'kill $!' TERM\n./game & wait $!" },
   {
     name: "a trap that reaches only an inner script",
+    everywhere: true,
     script: FORWARDS.replace("./game", "./inner"),
     graceSeconds: 12,
     restartsSlowly: true,
@@ -107,6 +113,36 @@ export const TABLE: readonly Row[] = [
   { name: "a trap that also waits for tail", script: "trap 'kill $!; wait' TERM\ntail -f /dev/null &\n./game & wait" },
   { name: "a trap on EXIT", script: "trap './note backup' EXIT\n./inner", shell: "bash", ...thenNotes("backup") },
   { name: "a trap on EXIT that only cleans up", script: "trap 'rm -f pid' EXIT\n./game & wait", shell: "bash" },
+  {
+    name: "a function on EXIT that only cleans up",
+    script: 'cleanup() {\n  echo Bye\n  rm "pid" 2>/dev/null\n}\ntrap cleanup EXIT\n./game & wait',
+    shell: "bash",
+  },
+  {
+    name: "a trap on EXIT that runs a stop script",
+    script: "trap './stop; rm pid$$' EXIT\n./game --save-ms=1500 & echo $! >pid$$; wait",
+    shell: "bash",
+    events: ["SIGHUP", "saved"],
+  },
+  {
+    name: "a trap on EXIT that writes to the console",
+    script: "trap 'echo quit >in$$' EXIT\nmkfifo in$$\n./game --console --save-ms=1500 <>in$$ & wait",
+    shell: "bash",
+    events: ["quit", "saved"],
+  },
+  {
+    name: "a trap on EXIT, and words that only resemble a console",
+    script: "trap './note backup' EXIT\nfalse && nc -z localhost 1\n./game -rcon on",
+    shell: "bash",
+    ...thenNotes("backup"),
+  },
+  { name: "a trap above a loop over options", script: "trap './note backup' TERM\n./options", ...thenNotes("backup") },
+  { name: "a trap above a restart loop", script: "trap './note backup' TERM\n./loop", ...thenNotes("backup") },
+  {
+    name: "a trap that signals a quoted job",
+    script: `trap 'kill "%1"; exit' TERM\n./game --save-ms=1500 &\nwhile :; do sleep 0.1; done`,
+    shell: "bash",
+  },
   {
     name: "a trap in a script in the background",
     script: `bash -c "trap './note backup' TERM; ./inner; exit" &\nwait`,
@@ -178,7 +214,7 @@ export const TABLE: readonly Row[] = [
 
   { name: "a game in the background", script: "./game &\ntail -f /dev/null" },
   { name: "a game below tail", script: "./game &\nexec tail -f /dev/null" },
-  { name: "a daemon", script: "(setsid ./game &)\nsleep 600" },
+  { name: "a daemon", everywhere: true, script: "(setsid ./game &)\nsleep 600" },
   {
     name: "a daemon that a trap stops",
     script: "trap 'kill -HUP `cat pid$$`' TERM\n(setsid ./game & echo $! >pid$$)\ntail -f /dev/null & wait",
@@ -186,20 +222,42 @@ export const TABLE: readonly Row[] = [
   },
   { name: "a leftover tail", script: "tail -f /dev/null &\nexec ./game" },
   { name: "a leftover that ignores the signal", script: "(trap '' TERM; sleep 600) &\nexec ./game" },
-  { name: "a leftover that carries on", script: "(trap : TERM; while :; do sleep 1; done) &\nexec ./game" },
+  {
+    name: "a leftover that carries on",
+    everywhere: true,
+    script: "(trap : TERM; while :; do sleep 1; done) &\nexec ./game",
+  },
   {
     name: "a second game with a slow save",
     script: "PORT=0 ./game --save-ms=5000 &\nsleep 1\nexec ./game",
     restartsSlowly: true,
     events: ["SIGTERM", "saved", "SIGTERM", "saved"],
   },
-  { name: "a helper that the save needs", script: "./helper &\n./game", ...thenNotes("helper stopped") },
+  {
+    name: "a helper that the save needs",
+    everywhere: true,
+    script: "./helper &\n./game",
+    ...thenNotes("helper stopped"),
+  },
   { name: "a helper that a trap leaves", script: `./helper &\n${FORWARDS}`, ...thenNotes("helper stopped") },
   { name: "a helper that the game leaves", script: "exec ./game --child=./helper", ...thenNotes("helper stopped") },
 
-  { name: "a change of user", script: `exec ${AS_NOBODY} ./inner`, changesUser: true },
+  { name: "Wine and a logger", script: "WINEPREFIX=$PWD ./game --wine | cat", ...BY_SIGINT },
+  {
+    name: "Wine with a socket that only wineserver has",
+    script: "trap exit INT TERM\nWINEPREFIX=$PWD ./game --wine=tcp | cat",
+    ...BY_SIGINT,
+  },
+  {
+    name: "a launcher like Yarn 1",
+    script: `echo 'const shell = require("child_process").spawn("./game; exit", { shell: true, stdio: "inherit" });
+      shell.on("exit", (code) => process.exit(code ?? 1));
+      process.on("SIGTERM", () => shell.kill())' >yarn.cjs\nexec "$NODE" yarn.cjs start`,
+  },
+
+  { name: "a change of user", everywhere: true, script: `exec ${AS_NOBODY} ./inner`, changesUser: true },
   { name: "su", script: "exec su nobody -s /bin/sh -c 'exec ./game --save-ms=3000'", changesUser: true, needs: ["su"] },
-  { name: "a terminal", script: "./game --terminal", hasTerminal: true, needs: ["script"] },
+  { name: "a terminal", everywhere: true, script: "./game --terminal", hasTerminal: true, needs: ["script"] },
   { name: "a terminal of the script's own", script: "script -qec './inner --terminal' /dev/null", needs: ["script"] },
 
   {
@@ -213,9 +271,16 @@ export const TABLE: readonly Row[] = [
       process.on("SIGINT", () => shell.kill("SIGINT"))'`,
     ...BY_SIGINT,
   },
-  { name: "stopSignal in a restart loop of bash", script: "while :; do ./game; done", shell: "bash", ...BY_SIGINT },
+  {
+    name: "stopSignal in a restart loop of bash",
+    everywhere: true,
+    script: "while :; do ./game; done",
+    shell: "bash",
+    ...BY_SIGINT,
+  },
   {
     name: "stopCommand of two lines, and then a prompt",
+    everywhere: true,
     script: "./game --console\nread -r key\n./note backup",
     launch: { stopCommand: ["say bye", "quit"] },
     events: ["say bye", "quit", "saved", "backup"],
@@ -249,7 +314,14 @@ export const TABLE: readonly Row[] = [
   { name: "STOPSIGNAL SIGINT and stopCommand", script: "./game --console", containerSignal: "SIGINT", ...BY_COMMAND },
   { name: "STOPSIGNAL SIGQUIT and stopSignal", script: "./game", containerSignal: "SIGQUIT", ...BY_SIGINT },
 
-  { name: "a save that hangs", script: "./game --hang", graceSeconds: 3, events: ["SIGTERM"], end: "Killed" },
+  {
+    name: "a save that hangs",
+    everywhere: true,
+    script: "./game --hang",
+    graceSeconds: 3,
+    events: ["SIGTERM"],
+    end: "Killed",
+  },
   {
     name: "a crash below a loop",
     script: "./helper &\n./game &\nwhile sleep 600; do :; done",
@@ -257,7 +329,16 @@ export const TABLE: readonly Row[] = [
     events: ["helper stopped"],
     end: "Crashed",
   },
-  { name: "a crash below a script", script: "./inner", action: "crash", events: [], end: "Crashed" },
+  {
+    name: "a crash beside a helper that started late",
+    everywhere: true,
+    script: `./game --linger &\nuntil rm ending 2>/dev/null; do sleep 0.3; done\n"$NODE" -e 'setInterval(() => {}, 1000)'`,
+    graceSeconds: 3,
+    action: "crash",
+    events: [],
+    end: "Crashed",
+  },
+  { name: "a crash below a script", everywhere: true, script: "./inner", action: "crash", events: [], end: "Crashed" },
   { name: "a crash below tail", script: "./game &\ntail -f /dev/null", action: "crash", events: [], end: "Crashed" },
   {
     name: "a crash of another user's game below tail",
@@ -283,12 +364,13 @@ export const TABLE: readonly Row[] = [
   },
   {
     name: "a script that polls for the game's exit",
-    script: "./game &\nwhile kill -0 $!; do sleep 10; done\n./note uploaded",
+    script: "./game &\nwhile kill -0 $!; do sleep 0.17m; done\n./note uploaded",
     action: "finish",
     events: ["uploaded"],
   },
   {
     name: "a prompt after the match",
+    everywhere: true,
     script: "./game --console\nread -r key",
     ...BY_COMMAND,
     action: "finish",

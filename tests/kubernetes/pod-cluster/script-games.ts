@@ -7,7 +7,7 @@ import { buildImages, executableFiles } from "../../../tools/images/images.ts";
 import type { Sandbox } from "./sandbox.ts";
 import { loadImages } from "./start.ts";
 
-const TOOLS = "sh bash cat tee tail sleep rm mkdir setsid setpriv su script tini dumb-init".split(" ");
+const TOOLS = "sh bash cat tee tail sleep rm mkdir mkfifo setsid setpriv su script tini dumb-init".split(" ");
 const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP"];
 /** What `su` needs. */
 const USERS = {
