@@ -179,14 +179,21 @@ describe("pending counter updates", () => {
     expect(status()?.counters?.rooms).toEqual({ count: 10n, capacity: 100n });
   });
 
-  it("keep an allocation's increment if the game has only repeated the count", async () => {
-    const { api, begin, clock, status } = start(0n, 4n);
-    void begin("updateCounter", update({ count: 0n }));
+  it("keep an allocation's changes if the game has only repeated its values", async () => {
+    const { api, begin, clock, status } = startCounts({
+      counters: { rooms: { count: 0n, capacity: 8n } },
+      lists: { players: { capacity: 8n, values: [] } },
+    });
+    void begin("updateCounter", update({ count: 0n, capacity: 8n }));
+    void begin("updateList", { list: { name: "players", capacity: 8n }, updateMask: { paths: ["capacity"] } });
     await begin("getCounter", { name: "rooms" });
-    const counters = { rooms: { count: 4n, capacity: 4n } };
-    api.write(api.stored && { ...api.stored, status: { state: "Allocated", counters } });
+    const changed = {
+      counters: { rooms: { count: 4n, capacity: 4n } },
+      lists: { players: { capacity: 2n, values: [] } },
+    };
+    api.write(api.stored && { ...api.stored, status: { state: "Allocated", ...changed } });
     await clock.advance(5000);
-    expect(status()?.counters).toEqual(counters);
+    expect(status()).toMatchObject(changed);
   });
 
   it("cause no patch or event when they cancel out", async () => {

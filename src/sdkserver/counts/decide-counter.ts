@@ -56,9 +56,9 @@ export function decideCounter(
       type: "counter",
       key: name,
       diff: countDiff,
-      // Games often repeat their count after Ready(). Written later, it would undo the first allocation's increment.
+      // Games often repeat their values after Ready(). Written later, those would undo the first allocation's changes.
       ...(count !== undefined && count !== (counter.count ?? 0n) && { count }),
-      ...(capacity !== undefined && { capacity, ceiling: capacity }),
+      ...(capacity !== undefined && capacity !== counter.capacity && { capacity, ceiling: capacity }),
     },
   };
 }

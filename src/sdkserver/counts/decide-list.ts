@@ -146,7 +146,7 @@ export function decideList(
       key: list.name,
       ...values,
       ...cancellation(gameServer, list.name, values.remove),
-      ...(capacity !== undefined && { capacity }),
+      ...(capacity !== undefined && capacity !== present.capacity && { capacity }),
     },
   };
 }
