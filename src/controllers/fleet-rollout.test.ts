@@ -9,6 +9,7 @@ import { statusError } from "#api/meta/status.ts";
 import { conditionOfFleet, inState, settled, update, versionOf, withFleet } from "#tests/controller-harness/arena.ts";
 import { fleetOf, templateOf } from "#tests/controller-harness/changes.ts";
 import type { World } from "#tests/controller-harness/world.ts";
+import { MIN_PROBATION_MS } from "./fleet/decide-health.ts";
 
 const allocate = async (world: World, count: number): Promise<void> => {
   for (let each = 0; each < count; each++) expect((await world.allocate("arena")).state).toBe("Allocated");
@@ -230,7 +231,7 @@ describe("either strategy", () => {
       await allocate(world, 2);
       await update(world, "2");
       await settled(world);
-      await world.pass(1000);
+      await world.pass(MIN_PROBATION_MS + 1000);
       const found = (await world.servers()).filter(({ metadata }) => metadata.labels?.colour === "green");
       expect(found).toHaveLength(marked);
       expect(found.map(({ metadata }) => metadata.annotations?.action)).toEqual(found.map(() => "recycle"));

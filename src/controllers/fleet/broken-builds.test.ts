@@ -230,13 +230,18 @@ describe.each(["Counter", "List"] as const)("a %s autoscaler", (type) => {
     [type.toLowerCase()]: { key: "tables", bufferSize, maxCapacity: 80n },
   });
 
-  test("does not count the slots of a draining server", async () => {
+  test("does not count the slots of a draining server, even after an undo", async () => {
     const { world, traffic } = await autoscaled(policy(4), { spec, matchMs: 600_000 });
     await traffic.request();
     await traffic.release("good2");
-    await traffic.idle(20_000, 1000);
-    const closing = (await world.servers()).filter(({ metadata }) => metadata.labels?.closing);
-    expect([closing.length, await traffic.ready()]).toEqual([1, ["good2"]]);
+    const closing = async () => (await world.servers()).filter(({ metadata }) => metadata.labels?.closing).length;
+    await traffic.idle(5000, 1000);
+    expect(await closing(), "the new build may still fail its probation").toBe(0);
+    await traffic.idle(15_000, 1000);
+    expect([await closing(), await traffic.ready()]).toEqual([1, ["good2"]]);
+    await traffic.release("good");
+    await traffic.idle(90_000, 1000);
+    expect([await closing(), await traffic.ready()]).toEqual([1, ["good"]]);
   });
 
   test("counts the slots in use on Ready servers during a blocked rollout", async () => {

@@ -33,7 +33,18 @@ function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, oldRunning: 
   const young = replicaCounts(current).ready - health.available;
   const { replacing, isDraining } = health;
   const mature = { fleet: withoutReady(fleet, young), current: current && withoutReady(current, young) };
-  return roll({ ...mature, old, fix, replacing, isDraining }, sizing.keepsOne);
+  const sizes = roll({ ...mature, old, fix, replacing, isDraining }, sizing.keepsOne);
+  return health.probationPassed ? sizes : withoutOverflow(sizes, plan.fallback);
+}
+
+/** The overflow marks tell matches to finish, and cannot be taken back if the new build fails. */
+function withoutOverflow(sizes: Sizes, stable: GameServerSet | undefined): Sizes {
+  const target = stable?.spec.allocationOverflow ? sizes.old.get(stable) : undefined;
+  if (!stable || target === undefined) return sizes;
+  const { spec, busy } = replicaCounts(stable);
+  const old = new Map(sizes.old).set(stable, Math.max(target, busy));
+  if (busy >= spec) old.delete(stable);
+  return { ...sizes, old };
 }
 
 function withoutReady<T extends Fleet | GameServerSet>(object: T, count: number): T {

@@ -3,7 +3,7 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
-import { controllerOf } from "#api/meta/object.ts";
+import { controllerOf, isControlledBy } from "#api/meta/object.ts";
 import { deletionOrder } from "#rules/fleet/deletion-order.ts";
 import { hasTemplateOf } from "../fleet/decide-revision.ts";
 import { replicaCounts } from "../fleet/decide-shrink.ts";
@@ -63,7 +63,7 @@ export function decideCapacity(
 
   const replicas = BigInt(fleet.status?.replicas ?? 0);
   const leaving = () => leavingFills(kind, key, view);
-  const avoided = new Set(avoidedServers(view));
+  const avoided = new Set([...avoidedServers(view), ...markedServers(view)]);
   const goal = { fresh, buffer: buffer + awaited, min, max };
   const size =
     outdated.length > 0 || avoided.size > 0
@@ -91,6 +91,12 @@ function resized(situation: Situation): Size {
 const outdatedSets = ({ fleet, sets = [] }: FleetView): readonly GameServerSet[] =>
   sets.filter((set) => set.spec.replicas + replicaCounts(set).replicas > 0 && !hasTemplateOf(fleet, set));
 
+/** Their games were asked to finish. The marks stay when a release is undone, or the fleet grows again. */
+const markedServers = ({ sets = [], servers }: FleetView): readonly GameServer[] =>
+  sets
+    .filter(({ spec }) => spec.allocationOverflow)
+    .flatMap((set) => servers().filter((each) => isControlledBy(each, set) && isMarked(each, set)));
+
 interface Draining extends Pick<Situation, "fresh" | "buffer"> {
   readonly outdated: readonly GameServerSet[];
   readonly avoided: ReadonlySet<GameServer>;
@@ -115,7 +121,7 @@ function inUse(
     const isOccupied = isReady && count > 0n && capacity - count < room;
     if (isDeletable(server) && !isOccupied && !stranded.has(server)) continue;
     const set = outdated.find(({ metadata }) => metadata.uid === controllerOf(server)?.uid);
-    const isSurplus = set && (set.spec.replicas < replicaCounts(set).busy || isMarked(server, set));
+    const isSurplus = set && set.spec.replicas < replicaCounts(set).busy;
     totals.replicas++;
     totals.count += isSurplus || avoided.has(server) ? capacity : count;
     totals.capacity += capacity;

@@ -265,7 +265,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
       for (let each = 0; each < 2; each++) await take(name);
       expect(await marked(name)).toBe(0);
       await change(name, fleetChange);
-      await eventually(async () => expect(await marked(name)).toBe(2));
+      await eventually(async () => expect(await marked(name)).toBe(2), { within: 60_000 });
     }
   });
 });
