@@ -15,6 +15,7 @@ import { askForState, changeObject, fleetOf, templateOf, versionOf } from "#test
 import { cordon } from "#tests/controller-harness/node-changes.ts";
 import { autoscaled, fixed } from "#tests/controller-harness/release-fleets.ts";
 import { Traffic } from "#tests/controller-harness/traffic.ts";
+import type { World } from "#tests/controller-harness/world.ts";
 import { withState } from "./gameserver/decide-step.ts";
 
 const template = { spec: { ...templateOf("good").spec, reuse: { maxMatches: 100 } } };
@@ -151,11 +152,7 @@ test("servers are still reused when callers choose a map that takes longer to lo
   expect(runs.filter((run) => run === 1).length).toBeLessThanOrEqual(2);
 });
 
-test.each([
-  [0, undefined],
-  [1, "it is to be replaced (ContainerFailed)"],
-])("whether a server is reused after another container has exited with %i", async (exitCode, why) => {
-  const { world, traffic } = await fixed(1, { spec: { template } });
+async function endOtherContainers(world: World, exitCode: number) {
   for (const pod of await world.all(PODS)) {
     const other = {
       name: "uploader",
@@ -168,6 +165,24 @@ test.each([
     const containerStatuses = [...(pod.status?.containerStatuses ?? []), other];
     await world.api.client.updateStatus(PODS, { ...pod, status: { ...pod.status, containerStatuses } });
   }
+}
+
+test("a server whose other container fails after the reset is replaced without waiting for a match", async () => {
+  const { world, traffic } = await fixed(1, { spec: { template }, matchMs: 2000 });
+  await traffic.request();
+  await traffic.idle(10_000, 1000);
+  expect((await world.servers()).map(runOf)).toEqual([2]);
+  await endOtherContainers(world, 1);
+  await traffic.idle(20_000, 1000);
+  expect((await world.servers()).map(runOf)).toEqual([1]);
+});
+
+test.each([
+  [0, undefined],
+  [1, "it is to be replaced (ContainerFailed)"],
+])("whether a server is reused after another container has exited with %i", async (exitCode, why) => {
+  const { world, traffic } = await fixed(1, { spec: { template } });
+  await endOtherContainers(world, exitCode);
   await traffic.idle(2000);
   expect((await world.servers()).map(whyLastRun)).toEqual([why]);
 });
@@ -176,8 +191,7 @@ const EXEC = { exec: { command: ["true"] } };
 
 test.each([
   [{ livenessProbe: EXEC }, undefined],
-  [{ lifecycle: { preStop: EXEC } }, undefined],
-  [{ livenessProbe: EXEC, lifecycle: { preStop: EXEC } }, "it is to be replaced (PreStopHook)"],
+  [{ lifecycle: { preStop: EXEC } }, "it is to be replaced (PreStopHook)"],
 ])("whether a server is reused if its game has %j", async (game, why) => {
   const containers = template.spec.template.spec?.containers.map((each) => ({ ...each, ...game })) ?? [];
   const spec = { ...template.spec, template: { spec: { containers } } };

@@ -9,7 +9,7 @@ import { type Controller, createController, type Outcome } from "#kube/runtime/c
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { classifyEnding, hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { isLaunching, isTestServer, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
-import { mayStopUnseen, runOf, SLOW_RESTART, whyLastRun } from "#rules/gameserver/reuse.ts";
+import { runOf, SLOW_RESTART, whyLastRun } from "#rules/gameserver/reuse.ts";
 import { isInMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import { LaunchBlame } from "../fleet/launch-blame.ts";
@@ -40,10 +40,11 @@ function waitOf(server: GameServer): Wait | undefined {
   return launchesOnAllocation(server.spec) && readMatch(server).isLoading ? "load" : undefined;
 }
 
-/** Why no run may follow in this Pod. The runner learns of a deletion only after the `preStop` hook, which a restart would cut short. */
+/** Why no run may follow in this Pod. */
 function whyUnfit({ spec }: GameServer, pod: Pod | undefined): string | undefined {
   if (pod?.metadata.deletionTimestamp) return "PodStopping";
-  if (mayStopUnseen(findContainer(podSpecOf(spec).containers, spec.container ?? ""))) return "PreStopHook";
+  // The hook may save each match. While it runs after a failed probe or an eviction, nothing shows that the container is stopping.
+  if (findContainer(podSpecOf(spec).containers, spec.container ?? "")?.lifecycle?.preStop) return "PreStopHook";
   const others = pod?.status?.containerStatuses?.filter(({ name }) => name !== spec.container);
   const hasFailed = pod?.spec.restartPolicy === "Never" && others?.some(({ state }) => state?.terminated?.exitCode);
   return hasFailed ? "ContainerFailed" : undefined;
@@ -95,7 +96,12 @@ class ReuseReconciler {
     if (!server?.spec.reuse || hasEnded(server)) return;
     const reason =
       !whyLastRun(server) && !isTestServer(server) && whyUnfit(server, surroundingsOf(informers, server).pod);
-    if (reason) return void (await client.update(GAMESERVERS, transition(server, { type: "MarkLastRun", reason })));
+    if (reason) {
+      // The reset closes other containers' streams, so one can fail just after it.
+      const isBetweenMatches = reason === "ContainerFailed" && runOf(server) > 1 && !isInMatch(server);
+      const type = isBetweenMatches ? "MarkForReplacement" : "MarkLastRun";
+      return void (await client.update(GAMESERVERS, transition(server, { type, reason })));
+    }
     await this.#markDuringPause(server);
     if (!waiting || waiting.run === 1 || waiting !== this.#waiting.get(key)) return;
     const limitMs = Math.max(this.#historyOf(server).limitMs(waiting.wait), waiting.isTimed ? 0 : DEFAULT_LIMIT_MS);

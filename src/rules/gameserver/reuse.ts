@@ -2,7 +2,7 @@
 import { END_REASON_ANNOTATION, REPLACE_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
-import { type Container, DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
+import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
 import { LAST_RUN_ANNOTATION, RUN_ANNOTATION, RUN_START_ANNOTATION } from "../match/keys.ts";
 import { readMatch } from "../match/read.ts";
 import { hasUnseenAllocation } from "../match/write-ids.ts";
@@ -47,10 +47,6 @@ export const restartsSlowly = ({ metadata }: Pick<GameServer, "metadata">): bool
 /** True if the server ended between two runs, so that an exit may be that of its last match's process. */
 export const endedBetweenRuns = (server: GameServer): boolean =>
   hasFailedToStop(server) || server.metadata.annotations?.[END_REASON_ANNOTATION] === SLOW_RESTART;
-
-/** After a failed probe, the kubelet runs the hook and then stops the container. Nothing shows that meanwhile, so a new match would be cut. */
-export const mayStopUnseen = (game: Container | undefined): boolean =>
-  Boolean(game?.livenessProbe && game.lifecycle?.preStop);
 
 /** Why the current run is the server's last, however it ends. Undefined if another may follow. */
 export function whyLastRun(server: GameServer): string | undefined {

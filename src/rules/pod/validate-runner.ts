@@ -6,7 +6,6 @@ import { requiresWindows } from "#api/core/node-affinity.ts";
 import type { PodSpec } from "#api/core/pod.ts";
 import { child, type FieldError, forbidden, index, invalid, required } from "#api/meta/field.ts";
 import { launchesOnAllocation, needsRunner } from "../gameserver/launch.ts";
-import { mayStopUnseen } from "../gameserver/reuse.ts";
 import { RUNNER_FOLDER, RUNNER_NAME } from "./runner.ts";
 import { type Located, launchErrors, launchWarnings } from "./validate-launch.ts";
 
@@ -108,9 +107,7 @@ export function runnerWarnings(spec: GameServerSpec | undefined, path: string): 
       `lifecycle.postStart: with ${feature}, it runs when the Pod starts, and not before each match. Its background processes end with the first game`,
     spec.reuse &&
       lifecycle?.preStop &&
-      (mayStopUnseen(game.container)
-        ? "lifecycle.preStop: together with livenessProbe, it turns reuse off, because a match could start in a container that is stopping"
-        : "lifecycle.preStop: with reuse, it runs when the Pod ends, and not after each match"),
+      "lifecycle.preStop: it turns reuse off, because it runs only when a Pod ends. To reuse Pods, do its work in a trap on TERM",
     spec.reuse &&
       temporary >= 0 &&
       `env[${temporary}]: with reuse, a TMPDIR of your own is not emptied after each match`,
