@@ -6,7 +6,7 @@ import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { runGame } from "./game-process.ts";
 
 /** A program that records the signals that it gets, and ignores those in `ignored`. */
-async function start(ignored: readonly NodeJS.Signals[], isTerminal = false) {
+async function start(ignored: readonly NodeJS.Signals[], isTerminal = false, stop = {}) {
   const folder = mkdtempSync(join(tmpdir(), "stadion-game-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const [notes, pidFile] = [join(folder, "notes"), join(folder, "pid")];
@@ -23,6 +23,7 @@ async function start(ignored: readonly NodeJS.Signals[], isTerminal = false) {
     command: [process.execPath, "-e", program],
     env: { PATH: process.env.PATH },
     isTerminal,
+    stop,
     divertSignals: (handler) => {
       press = handler;
       return () => {
@@ -45,6 +46,13 @@ test("forwards a signal, returns a shell-style exit code, and removes its signal
   send("SIGINT");
   expect(await ended).toBe(130);
   expect(isDiverted()).toBe(false);
+});
+
+test("a game that does not read its stop command gets SIGTERM", async () => {
+  const { ended, send, clock } = await start([], false, { command: ["quit"] });
+  send("SIGTERM");
+  await clock.advance(30_000);
+  expect(await ended).toBe(143);
 });
 
 test("does not duplicate the terminal's Ctrl-C, but forwards other signals", async () => {

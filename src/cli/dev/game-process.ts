@@ -7,7 +7,7 @@ import { Socket } from "node:net";
 import { StadionError } from "#operations/errors.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
 import { ChildGame } from "#runtime/games/child-game.ts";
-import type { StopRequest } from "#runtime/games/stop-game.ts";
+import { ASSUMED_GRACE_MS, type StopRequest } from "#runtime/games/stop-game.ts";
 import { exitCodeOf } from "#runtime/processes.ts";
 import { missingInterpreter } from "#runtime/program-path.ts";
 import { copyInput, openPipes } from "#wrapper/pipes.ts";
@@ -57,17 +57,22 @@ export async function runGame(options: GameProcessOptions): Promise<number> {
     log: report,
     ...(input && { write: copyInput(input, child) }),
   });
+  let cancelSignal: (() => void) | undefined;
+  const askToStop = (): void => {
+    // A build tool or a debugger may not pass its input on.
+    if (game.stop(stop) && hasConsole) cancelSignal = clock.after(ASSUMED_GRACE_MS, () => game.stop({}));
+  };
   let wasStopped = false;
   void over.then(() => {
     if (child.exitCode !== null || child.signalCode !== null) return;
     report("its GameServer is gone: stopping the game");
     wasStopped = true;
-    game.stop(stop);
+    askToStop();
   });
   const presses: number[] = [];
   const restoreSignals = divertSignals((signal) => {
     if (signal !== "SIGINT") {
-      game.stop(stop);
+      askToStop();
       return;
     }
     const now = clock.monotonic();
@@ -88,6 +93,7 @@ export async function runGame(options: GameProcessOptions): Promise<number> {
     const why = (await missingInterpreter(file)) ?? `${file} cannot be started: ${(cause as Error).message}`;
     throw new StadionError("Usage", why, { cause });
   } finally {
+    cancelSignal?.();
     input?.destroy();
     restoreSignals();
   }

@@ -18,7 +18,7 @@ export class ChildGame implements ProcessTree {
   readonly #options: ChildGameOptions;
   /** Signals that need not mean a stop, and whether the whole process group has had each. */
   readonly #passed = new Map<NodeJS.Signals, boolean>();
-  readonly #stops = new Map<NodeJS.Signals, Promise<void>>();
+  readonly #stops = new Map<NodeJS.Signals | "command", Promise<void>>();
 
   constructor(child: ChildProcess, options: ChildGameOptions) {
     this.#child = child;
@@ -43,10 +43,11 @@ export class ChildGame implements ProcessTree {
   /** Returns false, and does nothing, if the game has already had this request. */
   stop({ signal = "SIGTERM", ...request }: StopRequest, asked?: StopOptions["asked"]): boolean {
     // Another signal is a new request, because a debugger carries on after SIGINT, and a JVM after SIGQUIT.
-    if (this.#stops.has(signal)) return false;
+    const kind = request.command?.length ? "command" : signal;
+    if (this.#stops.has(kind)) return false;
     const { port } = this.#options;
     const stopped = stopGame({ port, signal, ...request }, { ...this.#options, tree: this, asked });
-    this.#stops.set(signal, stopped);
+    this.#stops.set(kind, stopped);
     return true;
   }
 
