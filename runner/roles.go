@@ -203,7 +203,9 @@ func (p *process) exitCommands() (commands []string) {
 		if !isOnExit {
 			continue
 		}
-		if _, function, isFunction := strings.Cut(strings.ReplaceAll(p.script, " ()", "()"), body+"()"); isFunction {
+		text := strings.NewReplacer(" ()", "()", "\nfunction ", "\n").Replace("\n" + p.script)
+		text = strings.Replace(text, "\n"+body+" {", "\n"+body+"()", 1)
+		if _, function, isFunction := strings.Cut(text, "\n"+body+"()"); isFunction {
 			body = function
 		}
 		body, _, _ = strings.Cut(strings.ReplaceAll(body, "\n}", " }"), " }")
@@ -215,11 +217,17 @@ func (p *process) exitCommands() (commands []string) {
 
 // onlyCleansUp is true for a trap on EXIT that only removes files, such as a PID file.
 func (p *process) onlyCleansUp() bool {
-	commands := p.exitCommands()
-	mayStop := func(command string) bool {
-		return strings.Contains(command, ">") || !hasPrefix(strings.TrimLeft(command, " \t{")+" ", " ", "rm ", "rmdir ", "echo ", "exit ")
+	if !p.sendsNoSignal() || p.usesConsole() || p.mayTrap("TERM", "15") || p.mayTrap("INT", "2") {
+		return false
 	}
-	return len(commands) > 0 && !slices.ContainsFunc(commands, mayStop) && !p.mayTrap("TERM", "15") && !p.mayTrap("INT", "2")
+	commands := p.exitCommands()
+	harmless := []string{"-", "[", "[[", "test", "fi", "true", "rm", "/bin/rm", "rmdir", "echo", "exit"}
+	mayStop := func(command string) bool {
+		words := strings.Fields(strings.ReplaceAll(command, "{", " "))
+		name := slices.IndexFunc(words, func(word string) bool { return !slices.Contains(keywords, word) })
+		return strings.Contains(command, ">") || (name >= 0 && !slices.Contains(harmless, words[name]))
+	}
+	return len(commands) > 0 && !slices.ContainsFunc(commands, mayStop)
 }
 
 // mayKillAny is true if a script can signal a game without having its process ID.

@@ -60,7 +60,7 @@ function startWineserver() {
 function crash() {
   if (!flags.linger) process.exit(3);
   appendFileSync("ending", "");
-  setTimeout(process.exit, 6000, 3);
+  setTimeout(process.exit, 10_000, 3);
 }
 
 const listen = () => createSocket("udp4").bind(Number(PORT), GAME_HOST);

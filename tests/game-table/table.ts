@@ -119,6 +119,19 @@ export const TABLE: readonly Row[] = [
     shell: "bash",
   },
   {
+    name: "a function on EXIT that cleans up under a condition",
+    script:
+      "function cleanup {\n  trap - EXIT\n  if [ -f pid ]; then /bin/rm pid; fi\n}\ntrap cleanup EXIT\n./game & wait",
+    shell: "bash",
+  },
+  {
+    name: "a function on EXIT whose name ends like another's",
+    script:
+      "tmp_end() { rm -f x; }\nend() { ./stop; tmp_end; }\ntrap end EXIT\n./game --save-ms=1500 & echo $! >pid$$; wait",
+    shell: "bash",
+    events: ["SIGHUP", "saved"],
+  },
+  {
     name: "a trap on EXIT that runs a stop script",
     script: "trap './stop; rm pid$$' EXIT\n./game --save-ms=1500 & echo $! >pid$$; wait",
     shell: "bash",

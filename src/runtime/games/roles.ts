@@ -126,20 +126,27 @@ export const sendsNoSignal = (member: Member): boolean => member.script?.include
 const exitCommands = ({ script = "" }: Member): string[] =>
   [...script.matchAll(/trap (.*?) (?:EXIT|0$)/gm)].flatMap(([, quoted = ""]) => {
     const action = quoted.replace(/['"]/g, "");
-    const [, body = action] = script.replaceAll(" ()", "()").split(`${action}()`);
+    const text = `\n${script}`
+      .replaceAll(" ()", "()")
+      .replaceAll("\nfunction ", "\n")
+      .replace(`\n${action} {`, `\n${action}()`);
+    const [, body = action] = text.split(`\n${action}()`);
     return body
       .replace(/[ \n]\}.*/s, "")
       .replace(/> ?\/dev\/null|>&[12]/g, "")
       .split(/[\n;&|]/);
   });
 
+const HARMLESS = ["", "-", "[", "[[", "test", "fi", "true", "rm", "/bin/rm", "rmdir", "echo", "exit"];
+
 /** A trap on EXIT that only removes files, such as a PID file, does not stop the game. */
 export function onlyCleansUp(shell: Member): boolean {
+  if (!sendsNoSignal(shell) || usesConsole(shell) || mayTrap(shell, "TERM", "15") || mayTrap(shell, "INT", "2"))
+    return false;
   const commands = exitCommands(shell);
-  const isHarmless = (command: string): boolean => /^[ \t{]*(?:(?:rm|rmdir|echo|exit)(?: [^>]*)?)?$/.test(command);
-  return (
-    commands.length > 0 && commands.every(isHarmless) && !mayTrap(shell, "TERM", "15") && !mayTrap(shell, "INT", "2")
-  );
+  const nameOf = (command: string): string =>
+    command.split(/[\s{]/).find((word) => word && !KEYWORDS.includes(word)) ?? "";
+  return commands.length > 0 && commands.every((each) => !each.includes(">") && HARMLESS.includes(nameOf(each)));
 }
 
 /** Whether a script can signal a game without having its process ID. */
