@@ -2,7 +2,7 @@
  * What a game with reuse finds on the local cluster, beside the table.
  * @module-tag slow
  */
-import { readFileSync, renameSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { askUdp } from "#tests/process-harness/ask.ts";
@@ -84,19 +84,6 @@ test("a wineserver outlives its run only if another game has the same prefix", a
     await stadionOn(options, `match end a --fleet ${fleet}`);
     await eventually(() => expect(readFileSync(join(folder, "events"), "utf8")).toMatch(/^SIGTERM\nsaved\nnext\n/));
     expect(daemons.map(({ pid }) => isAlive(pid))).toEqual([prefix === "shared"]);
-  }
-});
-
-test("each server has its own folder for the sessions of screen", async () => {
-  await using cleanup = new AsyncDisposableStack();
-  const programs = writeFiles({ script: 'mkdir -m 700 "$SCREENDIR" && ./note created' }, cleanup);
-  renameSync(join(programs, "start"), join(programs, "screen"));
-  const variables = Object.entries({ ...env, PATH: `${programs}:/usr/bin:/bin` });
-  const container = { env: variables.map(([name, value]) => ({ name, value })) };
-  for (const match of ["a", "b"]) {
-    const { fleet, events } = await start(cleanup, "screen\n./game", { container });
-    await allocate(options, fleet, match);
-    expect(events()).toBe("created\n");
   }
 });
 

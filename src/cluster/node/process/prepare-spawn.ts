@@ -75,22 +75,21 @@ export async function prepareSpawn(
       );
   });
   const runFile = folder.runFile(uid, container.name, run);
-  const sessions = await sessionVariables(environment, () => folder.makeSessionFolder(uid, podGroup));
+  // Servers would otherwise share one tmux server, which ends with the run that has started it.
+  const tmux = needsTmuxFolder(environment) && (await folder.makeTmuxFolder(uid, podGroup));
   const stdin = container.stdin || container.tty;
-  return { runFile, command, environment: { ...sessions, ...environment }, workingDirectory, user, stdin };
+  return {
+    runFile,
+    command,
+    environment: { ...environment, ...(tmux && { TMUX_TMPDIR: tmux }) },
+    workingDirectory,
+    user,
+    stdin,
+  };
 }
 
-/** Servers would otherwise share the names of sessions, and one tmux server, which ends with the run that has started it. */
-async function sessionVariables(
-  { PATH = "" }: Environment,
-  makeFolder: () => Promise<string | undefined>,
-): Promise<Environment> {
-  const has = (program: string): boolean => PATH.split(delimiter).some((each) => existsSync(resolve(each, program)));
-  const [tmux, screen] = [has("tmux"), has("screen")];
-  const folder = (tmux || screen) && (await makeFolder());
-  // screen creates its folder, which must belong to its user.
-  return folder ? { ...(tmux && { TMUX_TMPDIR: folder }), ...(screen && { SCREENDIR: `${folder}/screen` }) } : {};
-}
+const needsTmuxFolder = ({ TMUX_TMPDIR, PATH = "" }: Environment): boolean =>
+  TMUX_TMPDIR === undefined && PATH.split(delimiter).some((folder) => existsSync(resolve(folder, "tmux")));
 
 function forOtherUser({ USER: _user, TMPDIR: _temporary, ...rest }: Environment, home: string): Environment {
   return { ...rest, HOME: home };

@@ -135,8 +135,8 @@ export class StateFolder implements PodStore {
     return folder;
   }
 
-  /** Creates a folder for a pod's own sessions of tmux and screen. Undefined if no path is short enough. */
-  async makeSessionFolder(uid: string, group?: number): Promise<string | undefined> {
+  /** Creates a folder for the socket of a pod's own tmux server. Undefined if no path is short enough. */
+  async makeTmuxFolder(uid: string, group?: number): Promise<string | undefined> {
     if (!canShareFolders()) return undefined;
     const folder = join(this.#shared(uid, group), "tmux");
     await mkdir(folder, { recursive: true });
