@@ -73,13 +73,13 @@ func (p *process) signalsGroup() bool {
 
 // isNodeLauncher is true for the programs that signal only the shell that they have started, and fail if that dies.
 func (p *process) isNodeLauncher() bool {
-	return p.name == "node" && len(p.args) > 0 && hasPrefix(path.Base(p.args[0])+".", "yarn.", "nodemon.")
+	return p.name == "node" && len(p.args) > 0 && hasPrefix(path.Base(p.args[0])+".", "yarn.", "pnpm.", "nodemon.")
 }
 
-// isRelay is true for a program that only runs a command.
+// isRelay is true for a program that only runs a command, like Wine's start.exe.
 // npm passes a signal only to the shell that it has started.
 func (p *process) isRelay() bool {
-	return p.startsGroup() || hasPrefix(p.name, "npm ") || p.isNodeLauncher()
+	return p.startsGroup() || hasPrefix(p.name, "npm ") || p.name == "start.exe" || p.isNodeLauncher()
 }
 
 // startsGroup is true for the relays that take their command out of the process group.
@@ -147,7 +147,8 @@ func (p *process) cannotRunTrap(child *process) bool {
 	}
 	// A background command reads /dev/null, unless the script redirects its input or uses job control.
 	keepsInput := child.hasInput() && child.input == p.input && child.group == p.group && !strings.Contains(without, "<")
-	return !p.uses("wait") || (keepsInput && !p.loadsCode())
+	polls := strings.Contains(without, "&") && strings.Contains(without, "while kill -0")
+	return (!p.uses("wait") && !polls) || (keepsInput && !p.loadsCode())
 }
 
 // usesConsole is true for a script whose trap may ask the game to save, and so needs it alive.

@@ -262,6 +262,17 @@ export const TABLE: readonly Row[] = [
     ...BY_SIGINT,
   },
   {
+    name: "Wine's start.exe",
+    script: `exec "$NODE" --title=start.exe -e 'process.on("SIGINT", () => {}); child_process.spawn("./game", { stdio: "inherit" })'`,
+    ...BY_SIGINT,
+  },
+  {
+    name: "a trap in a script that polls without a child",
+    script:
+      "trap 'kill $!' TERM\nmkfifo in$$\n./game --save-ms=2500 &\nwhile kill -0 $!; do read -t 0.3 <>in$$; done; exit 0",
+    shell: "bash",
+  },
+  {
     name: "a launcher like Yarn 1",
     script: `echo 'const shell = require("child_process").spawn("./game; exit", { shell: true, stdio: "inherit" });
       shell.on("exit", (code) => process.exit(code ?? 1));

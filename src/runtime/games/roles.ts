@@ -33,11 +33,11 @@ export const startsGroup = (member: Member): boolean => isInit(member) || IMPATI
 
 /** These signal only the shell that they have started, and fail if that dies. */
 const isNodeLauncher = ({ name, args: [file = ""] }: Member): boolean =>
-  name === "node" && /(?:^|\/)(?:yarn|nodemon)(?:\.[^/]*)?$/.test(file);
+  name === "node" && /(?:^|\/)(?:yarn|pnpm|nodemon)(?:\.[^/]*)?$/.test(file);
 
-/** It only runs a command. npm passes a signal only to the shell that it has started. */
+/** It only runs a command, like Wine's start.exe. npm passes a signal only to the shell that it has started. */
 export const isRelay = (member: Member): boolean =>
-  startsGroup(member) || member.name.startsWith("npm ") || isNodeLauncher(member);
+  startsGroup(member) || member.name.startsWith("npm ") || member.name === "start.exe" || isNodeLauncher(member);
 
 /** Scripts use these to stay alive. */
 export const isIdle = ({ name }: Member): boolean => name === "tail" || name === "sleep";
@@ -76,7 +76,8 @@ export function cannotRunTrap(shell: Member, child: Member): boolean {
   // A background command reads /dev/null, unless the script redirects its input or uses job control.
   const keepsInput =
     hasInput(child) && child.input === shell.input && child.group === shell.group && !without.includes("<");
-  return !uses(shell, "wait") || (keepsInput && !loadsCode(shell));
+  const polls = without.includes("&") && without.includes("while kill -0");
+  return !(uses(shell, "wait") || polls) || (keepsInput && !loadsCode(shell));
 }
 
 /** Its trap may ask the game to save, and so needs it alive. */
