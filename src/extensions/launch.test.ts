@@ -59,3 +59,9 @@ test("a reference to an unknown variable gets a warning", () => {
   const warnings = fleets.warnings?.(fleet({}, { args, env: [{ name: "MODE", value: "duel" }] }));
   expect(warnings?.filter((warning) => warning.includes("$("))).toEqual([expect.stringContaining("$(MPA)")]);
 });
+
+test("a reference in a stop command gets a warning", () => {
+  expect(fleets.warnings?.(fleet({ stopCommand: ["save $(MAP)"] }))).toContainEqual(
+    expect.stringContaining("launch.stopCommand"),
+  );
+});

@@ -155,9 +155,16 @@ describe("stadion dev", () => {
     await using cleanup = new AsyncDisposableStack();
     const cwd = writeFiles({ script: "./game --console" }, cleanup);
     cleanup.defer(() => killAll(processesOf(cwd)));
-    const wrapper = ["--ready-on-port", "--stop-command=say bye", "--stop-command", "quit", "--", "--stop-command=no"];
+    const wrapper = [
+      "--ready-on-port",
+      "--stop-command=say $(WORD)",
+      "--stop-command",
+      "quit",
+      "--",
+      "--stop-command=no",
+    ];
     const dev = ["dev", "--name=typed", ...(await emptyFleet("typed", undefined, wrapper)), "--", "./start"];
-    const options = { cwd, env: { NODE }, input: "say hello\n" };
+    const options = { cwd, env: { NODE, WORD: "bye" }, input: "say hello\n" };
     await using program = new Program(process.execPath, [STADION, "--data-dir", cluster.dataDir, ...dev], options);
     await program.prints(/say hello/);
     await cluster.stadion("delete gs typed");

@@ -146,13 +146,12 @@ async function runServer(setting: Setting): Promise<number> {
     }
     const env = { ...process.env, PATH: session.path, ...parameters, ...variables };
     const [file = "", ...args] = command;
+    const expand = (text: string): string =>
+      expandVariables(escapeDollars(text), env as Readonly<Record<string, string>>);
     return await runGame({
-      command: [
-        file,
-        ...args.map((arg) => expandVariables(escapeDollars(arg), env as Readonly<Record<string, string>>)),
-      ],
+      command: [file, ...args.map(expand)],
       env,
-      stop: setting.stop,
+      stop: { ...setting.stop, command: setting.stop.command?.map(expand) },
       isTerminal: process.stdin.isTTY === true,
       divertSignals,
       over: lifecycle.going,

@@ -21,9 +21,10 @@ export const WRAPPER_FILE = "stadion-wrap.mjs";
 
 /** True if `spec.launch` cannot express the flags. A numbered port beside `$(PORT)` is not the players' port. */
 export function needsWrapper(command: readonly string[], options: GameOptions): boolean {
-  const { readyOnLog, readyOnPort, drainSignal, stopSignal = "SIGTERM" } = options;
+  const { readyOnLog, readyOnPort, drainSignal, stopCommand = [], stopSignal = "SIGTERM" } = options;
   const isOtherPort = typeof readyOnPort === "number" && command.some((word) => word.includes("$(PORT)"));
-  return Boolean(readyOnLog ?? drainSignal) || isOtherPort || !Object.hasOwn(STOP_SIGNALS, stopSignal);
+  const hasReference = stopCommand.some((line) => line.includes("$("));
+  return Boolean(readyOnLog ?? drainSignal) || hasReference || isOtherPort || !Object.hasOwn(STOP_SIGNALS, stopSignal);
 }
 
 /** Every game gets `launch`, because on Kubernetes the runner sets PORT, and stops a game below a start script. */

@@ -119,7 +119,7 @@ export function runnerWarnings(spec: GameServerSpec | undefined, path: string): 
   ];
 }
 
-/** Warns about the rest of the Pod, and about SDK calls that would never come. */
+/** Warns about settings outside the game's container. */
 function podWarnings(spec: GameServerSpec, path: string, game: Located): string[] {
   const { containers, initContainers = [], activeDeadlineSeconds } = podSpecOf(spec);
   const others = [...containers, ...initContainers.filter(({ restartPolicy }) => restartPolicy === "Always")]
@@ -132,6 +132,8 @@ function podWarnings(spec: GameServerSpec, path: string, game: Located): string[
     spec.reuse &&
       activeDeadlineSeconds &&
       "template.spec.activeDeadlineSeconds: with reuse, it covers all the Pod's matches, and cuts the last one. Use lifetime.maxAllocatedSeconds",
+    spec.launch?.stopCommand?.some((line) => line.includes("$(")) &&
+      "launch.stopCommand: $(NAME) is not replaced here, so every match gets the same text. Use the wrapper's --stop-command",
     spec.launch?.readyOnPort &&
       Object.keys(spec.lists ?? {}).length > 0 &&
       "lists: a game without an SDK cannot confirm held seats, so they expire. Add values without holdSeconds",

@@ -1,5 +1,5 @@
 /** One command line for a game without an SDK, through `run`, `dev`, `init` and `apply`. */
-import { cpSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ROOT, useCluster } from "#tests/process-harness/cluster.ts";
@@ -79,6 +79,15 @@ test.for([
     expect((await cluster.tryStadion(["dev", "--fleet", name, "--parameter=MOP=a", ...COMMAND])).code).toBe(2);
   },
 );
+
+test("a stop command from init has its match's value", { tags: "slow" }, async () => {
+  const flags = ["--replicas=1", "--filename=saves.yaml", "--ready-on-port", "--stop-command=save $(MAP)"];
+  const script = 'node server.mjs --port $PORT & read -r line; touch "$line"; kill $!';
+  await cluster.stadion(["init", "saves", ...FLAGS.slice(1), ...flags, "--", "sh", "-c", script], { cwd });
+  await cluster.stadion("apply -f saves.yaml", { cwd });
+  await play("saves", " --parameter MAP=dunes");
+  await eventually(() => expect(readdirSync(cwd)).toContain("save dunes"));
+});
 
 test("run returns once a new default is in effect", { tags: "slow" }, async () => {
   await create("run", "changed", "--ready-on-port");
