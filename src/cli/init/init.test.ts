@@ -107,6 +107,12 @@ test("from the sources, init copies the wrapper's bundle", async () => {
   expect(readFileSync("stadion-wrap.mjs", "utf8")).toBe("bundle");
 });
 
+test("init names the settings files that the image will lack", async () => {
+  const { run } = await inGameFolder();
+  writeFileSync(".env.production", "MODE=ranked");
+  expect((await run("init -- ./game")).err).toContain(".env.production");
+});
+
 test("a refusal leaves no file", async () => {
   const { run, folder } = await inGameFolder();
   for (const file of ["Dockerfile", "taken.Dockerfile.dockerignore", "../outside"]) writeFileSync(file, "");

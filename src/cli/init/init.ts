@@ -1,5 +1,5 @@
 /** Writes the files of `stadion init`, and says what to do with them. */
-import { readFile, rm, writeFile } from "node:fs/promises";
+import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
 import { FLEETS } from "#api/agones/resources.ts";
@@ -94,6 +94,9 @@ On Kubernetes:
 ${firstMatch(remote, options)}`);
   printNotes();
   if (copied) terminal.err(`Note: ${ignore} repeats the rules of ${copied}. Remove any that exclude the game's files.`);
+  for (const file of await readdir(folder))
+    if (/^\.env(?:\.|$)/.test(file))
+      terminal.err(`Note: ${file} stays out of the image. Put its values in the manifest's env, or in a Secret.`);
 }
 
 /** In a clone, the CLI may run from the sources, but only the bundle works as a copy. */
