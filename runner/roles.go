@@ -147,7 +147,7 @@ func (p *process) cannotRunTrap(child *process) bool {
 	}
 	// A background command reads /dev/null, unless the script redirects its input or uses job control.
 	keepsInput := child.hasInput() && child.input == p.input && child.group == p.group && !strings.Contains(without, "<")
-	polls := strings.Contains(without, "&") && strings.Contains(without, "while kill -0")
+	polls := strings.Contains(without, "&") && strings.Contains(without[strings.LastIndex(without, "&"):], "while kill -0")
 	return (!p.uses("wait") && !polls) || (keepsInput && !p.loadsCode())
 }
 
@@ -204,9 +204,9 @@ func (p *process) exitCommands() (commands []string) {
 		if !isOnExit {
 			continue
 		}
-		text := strings.NewReplacer(" ()", "()", "\nfunction ", "\n").Replace("\n" + p.script)
-		text = strings.Replace(text, "\n"+body+" {", "\n"+body+"()", 1)
-		if _, function, isFunction := strings.Cut(text, "\n"+body+"()"); isFunction {
+		text := strings.NewReplacer(" ()", "()", "\n", "\n ", "\t", " ", ";", "; ").Replace(" " + p.script)
+		text = strings.Replace(text, " "+body+" {", " "+body+"()", 1)
+		if _, function, isFunction := strings.Cut(text, " "+body+"()"); isFunction {
 			body = function
 		}
 		body, _, _ = strings.Cut(strings.ReplaceAll(body, "\n}", " }"), " }")

@@ -121,7 +121,7 @@ export const TABLE: readonly Row[] = [
   {
     name: "a function on EXIT that cleans up under a condition",
     script:
-      "function cleanup {\n  trap - EXIT\n  if [ -f pid ]; then /bin/rm pid; fi\n}\ntrap cleanup EXIT\n./game & wait",
+      "set -e; function cleanup {\n  trap - EXIT\n  if [ -f pid ]; then /bin/rm pid; fi\n}\ntrap cleanup EXIT\n./game & wait",
     shell: "bash",
   },
   {
@@ -271,6 +271,10 @@ export const TABLE: readonly Row[] = [
     script:
       "trap 'kill $!' TERM\nmkfifo in$$\n./game --save-ms=2500 &\nwhile kill -0 $!; do read -t 0.3 <>in$$; done; exit 0",
     shell: "bash",
+  },
+  {
+    name: "a trap that would poll, above a game in the foreground",
+    script: "trap 'while kill -0 `cat pid`; do sleep 1; done' TERM\ntail -f /dev/null &\n./game </dev/null; exit 0",
   },
   {
     name: "a launcher like Yarn 1",

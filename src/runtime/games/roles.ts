@@ -76,7 +76,7 @@ export function cannotRunTrap(shell: Member, child: Member): boolean {
   // A background command reads /dev/null, unless the script redirects its input or uses job control.
   const keepsInput =
     hasInput(child) && child.input === shell.input && child.group === shell.group && !without.includes("<");
-  const polls = without.includes("&") && without.includes("while kill -0");
+  const polls = without.includes("&") && without.includes("while kill -0", without.lastIndexOf("&"));
   return !(uses(shell, "wait") || polls) || (keepsInput && !loadsCode(shell));
 }
 
@@ -127,11 +127,11 @@ export const sendsNoSignal = (member: Member): boolean => member.script?.include
 const exitCommands = ({ script = "" }: Member): string[] =>
   [...script.matchAll(/trap (.*?) (?:EXIT|0$)/gm)].flatMap(([, quoted = ""]) => {
     const action = quoted.replace(/['"]/g, "");
-    const text = `\n${script}`
+    const text = ` ${script}`
+      .replace(/[\n\t;]/g, "$& ")
       .replaceAll(" ()", "()")
-      .replaceAll("\nfunction ", "\n")
-      .replace(`\n${action} {`, `\n${action}()`);
-    const [, body = action] = text.split(`\n${action}()`);
+      .replace(` ${action} {`, ` ${action}()`);
+    const [, body = action] = text.split(` ${action}()`);
     return body
       .replace(/[ \n]\}.*/s, "")
       .replace(/> ?\/dev\/null|>&[12]/g, "")
