@@ -219,6 +219,22 @@ test("a fleet in a namespace without the SDK's service account reports the rejec
   );
 });
 
+test("a match on an unproved build makes none of a full fleet's matches overflow", async () => {
+  const spec = { allocationOverflow: { labels: { closing: "yes" } }, minReadySeconds: 120 };
+  const { world, traffic } = await fixed(2, { spec, matchMs: 600_000 });
+  for (const step of [
+    () => traffic.request(),
+    () => traffic.request(),
+    () => traffic.release("good2"),
+    () => traffic.request(),
+  ]) {
+    await step();
+    await traffic.idle(5000, 1000);
+  }
+  const servers = (await world.servers()).map(({ status, metadata }) => [status?.state, metadata.labels?.closing]);
+  expect(servers).toEqual(Array(3).fill(["Allocated", undefined]));
+});
+
 describe.each(["Counter", "List"] as const)("a %s autoscaler", (type) => {
   const capacities = { counters: { tables: { capacity: 8n } }, lists: { tables: { capacity: 8n } } };
   const spec = {

@@ -28,22 +28,22 @@ function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, oldRunning: 
   const { current, old, health, sizing } = plan;
   // A scale to zero stops every idle server at once, whatever the mode.
   if (sizing.mode === "Recreate" || !fleet.spec.replicas) return recreate({ fleet, current, old }, oldRunning);
-  if (sizing.mode !== "Roll") return decideCarry({ ...plan, fleet }, sizing);
+  if (sizing.mode !== "Roll") return withoutOverflow(decideCarry({ ...plan, fleet }, sizing), fleet, plan);
   // To a rolling update, a server is still starting until it has been Ready for minReadySeconds.
   const young = replicaCounts(current).ready - health.available;
   const { replacing, isDraining } = health;
   const mature = { fleet: withoutReady(fleet, young), current: current && withoutReady(current, young) };
   const sizes = roll({ ...mature, old, fix, replacing, isDraining }, sizing.keepsOne);
-  return health.probationPassed ? sizes : withoutOverflow(sizes, plan.fallback);
+  return withoutOverflow(sizes, fleet, plan);
 }
 
 /** The overflow marks tell matches to finish, and cannot be taken back if the new build fails. */
-function withoutOverflow(sizes: Sizes, stable: GameServerSet | undefined): Sizes {
-  const target = stable?.spec.allocationOverflow ? sizes.old.get(stable) : undefined;
-  if (!stable || target === undefined) return sizes;
-  const { spec, busy } = replicaCounts(stable);
-  const old = new Map(sizes.old).set(stable, Math.max(target, busy));
-  if (busy >= spec) old.delete(stable);
+function withoutOverflow(sizes: Sizes, fleet: Fleet, { fallback, health }: RolloutPlan): Sizes {
+  if (health.probationPassed || !fallback?.spec.allocationOverflow) return sizes;
+  const { spec, busy } = replicaCounts(fallback);
+  const target = Math.max(sizes.old.get(fallback) ?? spec, Math.min(spec, busy, fleet.spec.replicas ?? 0));
+  const old = new Map(sizes.old).set(fallback, target);
+  if (target === spec) old.delete(fallback);
   return { ...sizes, old };
 }
 
