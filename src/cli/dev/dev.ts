@@ -146,10 +146,9 @@ async function runServer(setting: Setting): Promise<number> {
     }
     const env = { ...process.env, PATH: session.path, ...parameters, ...variables };
     const [file = "", ...args] = command;
-    const expand = (text: string): string =>
-      expandVariables(escapeDollars(text), env as Readonly<Record<string, string>>);
+    const expand = (text: string): string => expandVariables(text, env as Readonly<Record<string, string>>);
     return await runGame({
-      command: [file, ...args.map(expand)],
+      command: [file, ...args.map((arg) => expand(escapeDollars(arg)))],
       env,
       stop: { ...setting.stop, command: setting.stop.command?.map(expand) },
       isTerminal: process.stdin.isTTY === true,

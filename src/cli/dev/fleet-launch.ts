@@ -54,7 +54,7 @@ const wrapperCommand = (fleet: Fleet, images: ImageMap): string[] | undefined =>
     ])
     .find(isWrapped);
 
-/** How the fleet stops its games. Empty if `command` has a wrapper of its own. */
+/** How the fleet stops its games, with the lines still to be expanded. Empty if `command` has a wrapper of its own. */
 export function stopRequest(fleet: Fleet | undefined, images: ImageMap, command: readonly string[]): StopRequest {
   if (!fleet || isWrapped(command)) return {};
   const words = wrapperCommand(fleet, images) ?? [];
@@ -66,7 +66,7 @@ export function stopRequest(fleet: Fleet | undefined, images: ImageMap, command:
   const signal = signalName(String(values["stop-signal"] ?? launch?.stopSignal ?? "SIGTERM")) as NodeJS.Signals;
   return {
     ...(process.platform !== "win32" && signal in constants.signals && { signal }),
-    command: values["stop-command"]?.map(String) ?? launch?.stopCommand,
+    command: values["stop-command"]?.map(String) ?? launch?.stopCommand?.map((line) => line.replaceAll("$", "$$$$")),
   };
 }
 
