@@ -13,6 +13,7 @@ const REASONS = new Map([
   ["Consolidation", "Its node is being emptied"],
   ["MaxAllocatedSeconds", "Its match is near lifetime.maxAllocatedSeconds"],
   ["MaxReadySeconds", "It has been idle for lifetime.maxReadySeconds"],
+  ["ContainerFailed", "Another container of its Pod has failed"],
 ]);
 
 /** Set if the server was told to finish, or is idle and waits for its replacement. */

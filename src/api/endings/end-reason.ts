@@ -41,6 +41,7 @@ export const END_REASONS = {
   ScaledDown: reason("Cancelled", "The server was idle when its set was scaled down"),
   NodeLeaving: reason("Cancelled", "The server was idle and was replaced because its node is leaving"),
   Consolidation: reason("Cancelled", "The server was idle and was replaced to free its node"),
+  ContainerFailed: reason("Cancelled", "Another container failed between two matches"),
   MaxReadySeconds: reason("Cancelled", "The server was idle for lifetime.maxReadySeconds"),
   SlowRestart: reason("Cancelled", "The server was not reused, because its game is slow to restart or fails to"),
   TestPassed: reason("Cancelled", "The server was removed after its test run had passed"),
