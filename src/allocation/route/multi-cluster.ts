@@ -92,7 +92,11 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
     (local: Allocate): Allocate =>
     async (request, call) => {
       const choices = decideClusters(await policiesOf(request, call).catch(() => []), {}, random);
-      const region = choices.find(({ policy }) => leadsHere(policy, request))?.explanation.region;
+      // If all policies have endpoints, the one that leads here is unknown, except for a world, which selects only one.
+      const all = await monitor.policiesIn(request.metadata.namespace ?? "").catch(() => []);
+      const isWorldHome =
+        request.spec?.exclusiveKey && choices.length === 1 && !all.some((policy) => leadsHere(policy, request));
+      const region = choices.find(({ policy }) => isWorldHome || leadsHere(policy, request))?.explanation.region;
       const outcome = await local(request, call);
       if (!region || outcome.type !== "allocated" || !outcome.response.status) return outcome;
       return allocated({ ...outcome.response, status: { ...outcome.response.status, region } });

@@ -47,7 +47,12 @@ export const WORLDS: Scenarios = {
     });
     expect(second.posts, "the other URL would give the same result").toHaveLength(1);
     first.always = "lost";
-    expect(await far.allocate(request("r"))).toMatchObject({ name, endpoint: second.url, replayed: true });
+    expect(await far.allocate(request("r"))).toMatchObject({
+      name,
+      region: "us",
+      endpoint: second.url,
+      replayed: true,
+    });
     expect([await eu.allocated(), await us.allocated()]).toEqual([[], [name]]);
     expect(near.stderr()).not.toMatch(WARNING);
   },
