@@ -48,7 +48,9 @@ async function rejoin(request: AllocateRequest, { world, code, ticket, from }: Q
   if (!ticket || (world ?? code) !== undefined) return undefined;
   // After a failover or a freeze, a second server can list the ticket.
   const matchLabels = from ? { "agones.dev/sdk-name": from } : undefined;
-  const selectors = [{ ...RUNNING, matchLabels, lists: { players: { containsValue: ticket } } }];
+  const selectors: Selector[] = [{ ...RUNNING, matchLabels, lists: { players: { containsValue: ticket } } }];
+  // The game deletes the ticket once it has seen the disconnect.
+  if (from) selectors.push({ ...RUNNING, matchLabels });
   return stadion.allocate({ ...request, selectors }).catch((error: unknown) => {
     if (error instanceof NoServerError || error instanceof UnavailableError) return undefined;
     throw error;

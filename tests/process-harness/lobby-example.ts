@@ -10,6 +10,7 @@ import { Program } from "./program.ts";
 export const LOBBY_EXAMPLE: string = join(import.meta.dirname, "..", "..", "examples", "lobby");
 
 interface Party {
+  readonly name: string;
   readonly address: string;
   readonly port: number;
   readonly tickets: readonly string[];
@@ -70,6 +71,8 @@ export async function playLobbies(cluster: LobbyCluster): Promise<void> {
   const two = await ask("size=2");
   expect(await seatsOf(two), "a party that does not fit gets another lobby").toEqual(two.tickets);
   expect(await seatsOf(three)).toEqual(three.tickets);
+  for (const { name } of [two, three])
+    expect(await ask(`ticket=dropped-${requests}&from=${name}`), "a deleted ticket returns").toMatchObject({ name });
   expect(await ask("world=castle")).toMatchObject({ reason: "WORLD_FULL" });
 
   await cluster.killSdkServer(await serverOf(three));
