@@ -117,6 +117,15 @@ func (c *call) giveUpOn(e *endpoint) {
 	c.open = slices.DeleteFunc(c.open, func(each *endpoint) bool { return each == e })
 }
 
+// isSearch says that the call names a match that any of several clusters may have.
+func (c *call) isSearch() bool { return c.namesMatch && !c.sameCluster && len(c.endpoints) > 1 }
+
+// mayHaveMatch keeps an endpoint in the call. Another cluster's "no server" says nothing about a match that runs in this one.
+func (c *call) mayHaveMatch(e *endpoint) bool {
+	hasTime := c.timeout-c.remaining() < min(longOutage, c.timeout/3)
+	return c.isSearch() && hasTime && !c.errors[e].is(ErrNoServer) && !e.isInLongOutage()
+}
+
 func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 	var queue, down []*endpoint
 	for _, e := range c.open {
@@ -132,7 +141,7 @@ func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 	queue = append(queue, down...)
 	hasResponse := false
 	for i, e := range queue {
-		if isCanceled(ctx) || c.remaining() <= 0 || (hasResponse && slices.Contains(down, e) && e.failedRecently()) {
+		if isCanceled(ctx) || c.remaining() <= 0 || (hasResponse && slices.Contains(down, e) && e.failedRecently() && !c.mayHaveMatch(e)) {
 			continue
 		}
 		c.hasNextCluster = !c.sameCluster && !c.staysAt(e) && i+1 < len(queue) && !queue[i+1].isDown()
@@ -163,7 +172,7 @@ func (c *call) tryEndpoints(ctx context.Context) (*responseBody, *endpoint) {
 	isRefused := slices.ContainsFunc(c.endpoints, func(e *endpoint) bool { return c.errors[e].is(ErrNoServer) })
 	if isRefused && !time.Now().Before(c.waitEnd) {
 		for _, e := range queue {
-			if isUndecided := c.unknown[e] != nil || c.errors[e].is(ErrOverloaded); !isUndecided || c.sameCluster {
+			if isUndecided := c.unknown[e] != nil || c.errors[e].is(ErrOverloaded) || c.mayHaveMatch(e); !isUndecided || c.sameCluster {
 				c.giveUpOn(e)
 			}
 		}
@@ -189,7 +198,7 @@ func (c *call) prepare(ctx context.Context, e *endpoint, isLast bool) *Error {
 	lacks := func(feature string) bool { return !e.has(feature) }
 	// During a load, a silent endpoint looks like one that works.
 	if e.isDown() || c.load > 0 || !e.hasKeys() || slices.ContainsFunc(c.needs, lacks) {
-		if err := e.probe(ctx, c.limit(c.remaining(), isLast)); err != nil {
+		if err := e.probe(ctx, c.limit(c.remaining(), isLast && !c.isSearch())); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,8 @@ const (
 	recent          = 3 * time.Second
 	recheckInterval = time.Second
 	recheckLimit    = 2 * time.Second
+	// A longer outage may have taken the cluster's matches with it.
+	longOutage = 5 * time.Second
 )
 
 // endpoint is one URL of the client: what it supports, and whether it works.
@@ -33,6 +35,7 @@ type endpoint struct {
 	down, isRechecking  bool
 	avoid               time.Duration
 	failedAt, recheckAt time.Time
+	downSince           time.Time
 }
 
 const allocationPath = "/gameserverallocation"
@@ -60,6 +63,12 @@ func (e *endpoint) failedRecently() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.down && time.Since(e.failedAt) < recent
+}
+
+func (e *endpoint) isInLongOutage() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.down && time.Since(e.downSince) >= longOutage
 }
 
 func (e *endpoint) error(kind error, message string) *Error {
@@ -122,6 +131,7 @@ func (e *endpoint) markDown(attemptStarted time.Time) {
 	defer e.mu.Unlock()
 	e.failedAt = time.Now()
 	if !e.down {
+		e.downSince = e.failedAt
 		e.down, e.recheckAt, e.avoid = true, e.failedAt.Add(e.avoid), min(2*e.avoid, maxAvoid)
 	}
 }

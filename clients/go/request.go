@@ -17,6 +17,7 @@ const (
 	fleetLabel  = "agones.dev/fleet"
 	regionLabel = "topology.kubernetes.io/region"
 	matchLabel  = "match"
+	nameLabel   = "agones.dev/sdk-name"
 	// The allocator reads unreachable as a failed ping, and Stadion 0.3.0 accepts no more.
 	unreachable = time.Minute
 )
@@ -39,6 +40,8 @@ type plan struct {
 	wait, load time.Duration
 	// isMatch says that later calls have the same identity.
 	isMatch, isWorld, isMultiCluster, isDryRun bool
+	// namesMatch says that a selector names a running match by its ID, its server or one of its players.
+	namesMatch bool
 	// confirms is set for a confirmation: the name of the server.
 	confirms string
 }
@@ -112,6 +115,11 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 	slices.Sort(lost)
 	p.replaces = slices.DeleteFunc(slices.Compact(lost), func(name string) bool { return name == "" })
 	p.isWorld = r.World != ""
+	p.namesMatch = slices.ContainsFunc(r.selectors(), func(s Selector) bool {
+		_, hasID := s.MatchLabels[matchLabel]
+		_, hasName := s.MatchLabels[nameLabel]
+		return s.State == "ALLOCATED" && (hasID || hasName || s.Lists[cmp.Or(r.Seats, &Seats{}).list()].ContainsValue != "")
+	})
 	if ready := slices.DeleteFunc(r.selectors(), func(s Selector) bool { return s.State == "ALLOCATED" }); len(ready) > 0 && !p.isWorld {
 		p.readySelectors = encode(ready)
 	}

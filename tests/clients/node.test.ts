@@ -1,7 +1,9 @@
 /** The Node.js client's sources. `npm run test:conformance` runs the same scenarios on every package. */
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { freePort } from "#tests/process-harness/free-port.ts";
 import { AllocatorClient, InvalidRequestError, NoServerError } from "../../clients/node/src/index.ts";
+import { RetryBudget } from "../../clients/node/src/retry-budget.ts";
 import { Cluster } from "./clusters.ts";
 import { testClient } from "./scenarios.ts";
 
@@ -31,6 +33,19 @@ test("mistakes that only JavaScript allows are refused before anything is sent",
   const reason = new Error("the party left");
   await expect(client.allocate({ fleet: "arena", signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
   expect(endpoint.connections).toBe(0);
+});
+
+test("a call that names a match does not wait for a cluster in a long outage", async () => {
+  const url = [`http://127.0.0.1:${await freePort()}`, await (await Cluster.open("a")).serve()];
+  const client = new AllocatorClient({ url });
+  onTestFinished(() => client.close());
+  await client.allocate({ fleet: "arena" });
+  const now = performance.now.bind(performance);
+  using _later = vi.spyOn(performance, "now").mockImplementation(() => now() + 5000);
+  using pause = vi.spyOn(RetryBudget.prototype, "pause");
+  const selectors = [{ gameServerState: "Allocated", matchLabels: { match: "m" } }] as const;
+  await expect(client.allocate({ fleet: "arena", selectors })).rejects.toBeInstanceOf(NoServerError);
+  expect(pause).not.toHaveBeenCalled();
 });
 
 test("an undefined label is left out, unless it would name a running match", async () => {

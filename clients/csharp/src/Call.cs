@@ -76,6 +76,14 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     private bool StaysAt(Endpoint endpoint) =>
         endpoint == home.Endpoint && Clock.NowMs < home.StaysUntil && open.Contains(endpoint) && errors.GetValueOrDefault(endpoint) is not NoServerException;
 
+    /// <summary>The call names a match that any of several clusters may have.</summary>
+    private bool IsSearch => plan.NamesMatch && !context.SameCluster && context.Endpoints.Count > 1;
+
+    /// <summary>Another cluster's "no server" says nothing about a match that runs in this one.</summary>
+    private bool MayHaveMatch(Endpoint endpoint) =>
+        IsSearch && context.TimeoutMs - RemainingMs < Math.Min(Endpoint.LongOutageMs, context.TimeoutMs / 3)
+        && errors.GetValueOrDefault(endpoint) is not NoServerException && !endpoint.IsInLongOutage;
+
     /// <summary>After a failover, tells the allocator which of the match's servers the players get.</summary>
     private async Task ReportDeliveryAsync(Body body, Endpoint endpoint)
     {
@@ -107,7 +115,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
         var hasResponse = false;
         foreach (var endpoint in queue)
         {
-            if (RemainingMs <= 0 || (hasResponse && IsAvoided(endpoint) && endpoint.FailedRecently)) continue;
+            if (RemainingMs <= 0 || (hasResponse && IsAvoided(endpoint) && endpoint.FailedRecently && !MayHaveMatch(endpoint))) continue;
             var (started, next) = (Clock.NowMs, queue.ElementAtOrDefault(queue.IndexOf(endpoint) + 1));
             hasNextCluster = !context.SameCluster && !StaysAt(endpoint) && next?.IsDown == false;
             var outcome = await PrepareAsync(endpoint, next is null).ConfigureAwait(false)
@@ -128,7 +136,8 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
             if (waitsHere || StaysAt(endpoint) || (error is NoServerException && context.SameCluster)) break;
         }
         if (errors.Values.Any(each => each is NoServerException) && Clock.NowMs >= waitEnd)
-            open.RemoveAll(each => context.SameCluster || !(unknown.Exists(it => it.Place == each) || errors.GetValueOrDefault(each) is OverloadedException));
+            open.RemoveAll(each => context.SameCluster
+                || !(MayHaveMatch(each) || unknown.Exists(it => it.Place == each) || errors.GetValueOrDefault(each) is OverloadedException));
         return null;
     }
 
@@ -137,7 +146,7 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
     {
         // During a load, a silent endpoint looks like one that works.
         if ((endpoint.IsDown || !endpoint.HasKeys || !plan.Needs.All(endpoint.Has) || plan.LoadMs > 0)
-            && await endpoint.ProbeAsync(LimitMs(RemainingMs, isLast), context.Cancellation).ConfigureAwait(false) is { } error)
+            && await endpoint.ProbeAsync(LimitMs(RemainingMs, isLast && !IsSearch), context.Cancellation).ConfigureAwait(false) is { } error)
             return error;
         var missing = plan.Needs.FirstOrDefault(feature => !endpoint.Has(feature));
         return missing is null ? null : Unsupported(endpoint, missing, "would ignore that part of the request");

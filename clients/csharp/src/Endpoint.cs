@@ -3,6 +3,8 @@ namespace Stadion.Client;
 /// <summary>One URL of the client: what it supports, and whether it works.</summary>
 internal sealed class Endpoint(string url, Credentials credentials) : IDisposable
 {
+    /// <summary>A longer outage may have taken the cluster's matches with it.</summary>
+    public const double LongOutageMs = 5000;
     private const double FirstAvoidMs = 2000;
     private const double MaxAvoidMs = 30_000;
     private const double RecentMs = 3000;
@@ -17,6 +19,7 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
     private volatile bool isDown;
     private double avoidMs = FirstAvoidMs;
     private double failedAt;
+    private double downSince;
     private double recheckAt;
     private bool isRechecking;
 
@@ -29,6 +32,7 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
     public Home.Pause? LookupPause { get; set; }
 
     public bool FailedRecently => isDown && Clock.NowMs - Volatile.Read(ref failedAt) < RecentMs;
+    public bool IsInLongOutage => isDown && Clock.NowMs - Volatile.Read(ref downSince) >= LongOutageMs;
     public bool HasKeys => Has("idempotency-key");
     public bool CanWait => Has("wait");
     public bool CanExclude => Has("exclude");
@@ -86,6 +90,7 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
         {
             failedAt = Clock.NowMs;
             if (isDown) return;
+            downSince = failedAt;
             isDown = true;
             recheckAt = failedAt + avoidMs;
             avoidMs = Math.Min(2 * avoidMs, MaxAvoidMs);

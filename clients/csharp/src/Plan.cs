@@ -12,6 +12,7 @@ internal sealed record Plan
     public const string FleetLabel = "agones.dev/fleet";
     private const string RegionLabel = "topology.kubernetes.io/region";
     private const string MatchLabel = "match";
+    private const string NameLabel = "agones.dev/sdk-name";
     private const string WorldLabel = "stadion.dev/exclusive-key";
     /// <summary>The allocator reads this as a failed ping, and Stadion 0.3.0 accepts no more.</summary>
     private const double UnreachableMs = 60_000;
@@ -70,6 +71,9 @@ internal sealed record Plan
         Identity = IsMatch ? $"{@namespace}\n{fleet}\n{matchId}" : Guid.NewGuid().ToString();
         Key = Digest(Identity);
         (IsWorld, IsDryRun) = (world is not null, request.DryRun);
+        NamesMatch = tried.Any(each => StateOf(each) == "ALLOCATED"
+            && (each.MatchLabels?.Keys.Any(key => key is MatchLabel or NameLabel) == true
+                || each.Lists?.GetValueOrDefault(request.Seats?.List ?? "players")?.ContainsValue?.Length > 0));
         var first = request.Selectors is [var selector, ..] ? selector.MatchLabels : null;
         if (!IsMultiCluster && !IsWorld && (matchId ?? first?.GetValueOrDefault(MatchLabel)) is { } id)
             Lookup = Json.Object(
@@ -113,6 +117,9 @@ internal sealed record Plan
 
     /// <summary>Later calls have the same identity.</summary>
     public bool IsMatch { get; }
+
+    /// <summary>A selector names a running match by its ID, its server or one of its players.</summary>
+    public bool NamesMatch { get; }
 
     /// <summary>Sorted, and without repeats.</summary>
     public IReadOnlyList<string> Replaces { get; init; }

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { CallKey } from "./call-key.ts";
-import type { Endpoint } from "./endpoint.ts";
+import { type Endpoint, LONG_OUTAGE_MS } from "./endpoint.ts";
 import {
   AllocatorError,
   InvalidRequestError,
@@ -138,6 +138,19 @@ export class Call {
     return isHome && this.#open.has(endpoint) && !(this.#errors.get(endpoint) instanceof NoServerError);
   }
 
+  /** The call names a match that any of several clusters may have. */
+  get #isSearch(): boolean {
+    return this.#plan.namesMatch && !this.#context.sameCluster && this.#context.endpoints.length > 1;
+  }
+
+  /** Another cluster's "no server" says nothing about a match that runs in this one. */
+  #mayHaveMatch(endpoint: Endpoint): boolean {
+    const { timeoutMs } = this.#context;
+    const hasTime = timeoutMs - this.#remainingMs < Math.min(LONG_OUTAGE_MS, timeoutMs / 3);
+    const hasRefused = this.#errors.get(endpoint) instanceof NoServerError;
+    return this.#isSearch && hasTime && !hasRefused && !endpoint.isInLongOutage;
+  }
+
   /** After a failover, tells the allocator which of the match's servers the players get. If that fails, a confirmation keeps them all. */
   async #reportDelivery({ body: { gameServerName, metadata }, endpoint }: Result): Promise<void> {
     const { isMatch, confirms, names, replaces } = this.#plan;
@@ -166,7 +179,8 @@ export class Call {
     const queue = [...this.#open].sort((a, b) => Number(isAvoided(a)) - Number(isAvoided(b)));
     let hasResponse = false;
     for (const endpoint of queue) {
-      if (this.#remainingMs <= 0 || (hasResponse && isAvoided(endpoint) && endpoint.failedRecently)) continue;
+      const isSkipped = hasResponse && isAvoided(endpoint) && endpoint.failedRecently && !this.#mayHaveMatch(endpoint);
+      if (this.#remainingMs <= 0 || isSkipped) continue;
       const isLast = endpoint === queue.at(-1);
       const started = performance.now();
       this.#hasNextCluster =
@@ -192,7 +206,7 @@ export class Call {
     if (isRefused && performance.now() >= this.#waitEnd)
       for (const endpoint of queue) {
         const isUndecided = this.#unknown.has(endpoint) || this.#errors.get(endpoint) instanceof OverloadedError;
-        if (!isUndecided || sameCluster) this.#open.delete(endpoint);
+        if (!(isUndecided || this.#mayHaveMatch(endpoint)) || sameCluster) this.#open.delete(endpoint);
       }
     return undefined;
   }
@@ -204,7 +218,7 @@ export class Call {
     // During a load, a silent endpoint looks like one that works.
     if (endpoint.isDown || !endpoint.hasKeys || missing() || this.#plan.loadSeconds > 0) {
       signal?.throwIfAborted();
-      const error = await endpoint.probe(this.#limitMs(this.#remainingMs, isLast), signal);
+      const error = await endpoint.probe(this.#limitMs(this.#remainingMs, isLast && !this.#isSearch), signal);
       signal?.throwIfAborted();
       if (error) return error;
     }

@@ -7,6 +7,8 @@ import { ALLOCATION_PATH, type Exchange, Transport, TransportError } from "./tra
 
 const FIRST_AVOID_MS = 2000;
 const MAX_AVOID_MS = 30_000;
+/** A longer outage may have taken the cluster's matches with it. */
+export const LONG_OUTAGE_MS = 5000;
 const RECENT_MS = 3000;
 const RECHECK_INTERVAL_MS = 1000;
 const RECHECK_LIMIT_MS = 2000;
@@ -25,6 +27,7 @@ export class Endpoint {
   readonly #allocations = new Activity();
   #avoidMs = FIRST_AVOID_MS;
   #failedAt = 0;
+  #downSince = 0;
   #recheckAt = 0;
   #recheck: AbortController | undefined;
 
@@ -52,6 +55,10 @@ export class Endpoint {
 
   get failedRecently(): boolean {
     return this.isDown && performance.now() - this.#failedAt < RECENT_MS;
+  }
+
+  get isInLongOutage(): boolean {
+    return this.isDown && performance.now() - this.#downSince >= LONG_OUTAGE_MS;
   }
 
   async send(exchange: Exchange): Promise<Response | TransportError> {
@@ -102,6 +109,7 @@ export class Endpoint {
     this.#failedAt = performance.now();
     if (this.isDown) return;
     this.isDown = true;
+    this.#downSince = this.#failedAt;
     this.#recheckAt = this.#failedAt + this.#avoidMs;
     this.#avoidMs = Math.min(2 * this.#avoidMs, MAX_AVOID_MS);
   }

@@ -14,6 +14,8 @@ export interface Plan {
   readonly names: { readonly namespace: string; readonly matchId: string; readonly world: string };
   /** The match that the request names, unless the allocator looks for it in other clusters itself. */
   readonly lookup: object | undefined;
+  /** A selector names a running match by its ID, its server or one of its players. */
+  readonly namesMatch: boolean;
   /** Sorted, and without repeats. */
   readonly replaces: readonly string[];
   /** The selectors that cannot match a running server. A world has none, because a join ignores them. */
@@ -37,6 +39,7 @@ const REGION_LABEL = "topology.kubernetes.io/region";
 const UNREACHABLE_MS = 60_000;
 const MATCH = "match";
 const WORLD_LABEL = "stadion.dev/exclusive-key";
+const NAME_LABEL = "agones.dev/sdk-name";
 const LABEL_VALUE = /^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/;
 
 export const digest = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 32);
@@ -136,6 +139,11 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
     key: digest(identity),
     names: { namespace, matchId: matchId ?? "", world: world ?? "" },
     lookup: lookupOf(request, namespace, isMultiCluster),
+    namesMatch: copy.gameServerSelectors.some(
+      ({ gameServerState, matchLabels, lists }) =>
+        gameServerState === "ALLOCATED" &&
+        (MATCH in matchLabels || NAME_LABEL in matchLabels || lists?.[seats?.list ?? "players"]?.containsValue),
+    ),
     replaces,
     readySelectors: world ? [] : copy.gameServerSelectors.filter((each) => each.gameServerState !== "ALLOCATED"),
     needs: Object.entries(uses).flatMap(([feature, isUsed]) => (isUsed ? [feature] : [])),

@@ -21,7 +21,7 @@ import type { ClusterMetrics } from "./cluster-metrics.ts";
 import { decideCandidates, type Standing } from "./decide-clusters.ts";
 import { decideWait, MAX_WAIT_ROUNDS, responseMs } from "./decide-time.ts";
 import { failureReason } from "./failure-reason.ts";
-import { findMatch } from "./find-match.ts";
+import { findMatch, findMatchAfterOutage } from "./find-match.ts";
 
 interface Context {
   /** The steps that allocate in this cluster. */
@@ -92,7 +92,8 @@ export class MultiClusterRequest {
 
   /** Round 0 does not wait, because a server that is free anywhere is better. Later rounds wait in the clusters that were empty. */
   async #tryAll(): Promise<void> {
-    if ((await this.#goToNamedMatch()) || (await this.#round(0, this.#choices))) return;
+    if ((await this.#goToNamedMatch()) || (await this.#round(0, this.#choices)) || (await this.#retryNamedMatch()))
+      return;
     for (let round = 1; round <= MAX_WAIT_ROUNDS && this.#waitMs > 0; round++) {
       const empty = this.#all.filter(hasResponded);
       // A cluster that was skipped may have recovered.
@@ -129,6 +130,20 @@ export class MultiClusterRequest {
     Object.assign(home, { explanation, info: undefined });
     if (!this.#hasLostPin) this.#outcome = undefined;
     return this.#hasLostPin;
+  }
+
+  /** One cluster's "no server" says nothing about a match in another that has just failed. Resolves with true if the request has its result. */
+  async #retryNamedMatch(): Promise<boolean> {
+    const failing = this.#choices.filter(
+      (each) => hasFailed(each) && each.info?.reason === "UNAVAILABLE" && each.cluster.standing() !== "down",
+    );
+    if (failing.length === 0 || this.#hasLostPin || !this.#all.some(hasResponded)) return false;
+    const { spec = {} } = this.#allocation;
+    const selectors = searchOf(spec);
+    if (selectors.length === 0) return false;
+    const named = { ...this.#allocation, spec: { ...spec, selectors } };
+    const home = await findMatchAfterOutage(named, failing, { ...this.#call, deadline: this.#deadline }, this.#context);
+    return home !== undefined && this.#round(0, [home]);
   }
 
   /** Resolves with true if the request has its result. */

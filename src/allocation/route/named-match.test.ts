@@ -84,6 +84,24 @@ test.each([{}, SEAT])(
   },
 );
 
+test.each([
+  ["local", "far"],
+  ["far", "local"],
+])("a player is found after a brief outage, and does not wait in a long one: %s, %s", async (...order) => {
+  const { world, send, endpoint, clock } = await openFakeClusters(order);
+  await world.make(serverOf("idle"));
+  const far = endpoint("far");
+  const request = { selectors: withValue("players", "ana").slice(0, 1) };
+  far.behavior = "refusing";
+  clock.after(700, () => {
+    far.behavior = "working";
+  });
+  expect(await send({ ...request, idempotencyKey: "k" })).toMatchObject({ outcome: "far" });
+  far.behavior = "refusing";
+  await clock.advance(10_000);
+  expect((await send(request)).ms).toBeLessThan(250);
+});
+
 test("a search changes nothing in a cluster that ignores dry runs, and a found match gets no fallback", async () => {
   const { send, far } = await open();
   await send({ ...orNew({ match: "m1" }), ...SEAT, idempotencyKey: "k" });

@@ -3,12 +3,16 @@ import { expect } from "vitest";
 import { names } from "#tests/controller-harness/allocation.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
 import { arenaServer, Cluster, latencies, POLL } from "../clusters.ts";
-import type { Client } from "../driver.ts";
+import type { Client, Request } from "../driver.ts";
 import type { Fault, FaultProxy } from "../fault-proxy.ts";
 import type { Scenarios } from "../scenarios.ts";
 
 const closedPort = async (): Promise<string> => `http://127.0.0.1:${await freePort()}`;
 const BAD_GATEWAY: Fault = { status: 502, body: "<html>Bad Gateway</html>" };
+const UNAVAILABLE: Fault = {
+  status: 503,
+  body: JSON.stringify({ code: 14, message: "down", details: [{ domain: "stadion.dev", reason: "UNAVAILABLE" }] }),
+};
 const overloaded = (headers = {}): Fault => ({
   status: 503,
   headers,
@@ -26,6 +30,33 @@ async function openConnections(client: Client, endpoint: FaultProxy, count: numb
 }
 
 export const FAILURES: Scenarios = {
+  async "a player returns to a match whose cluster failed briefly, and a backfill does not wait for it"(open) {
+    const lists = { players: { capacity: 4n, values: ["ben"] } };
+    const server = arenaServer("home", { state: "Allocated", lists });
+    const labels = { ...server.metadata.labels, match: "m", "agones.dev/sdk-name": "home" };
+    const cluster = await Cluster.open({ ...server, metadata: { ...server.metadata, labels } });
+    // It answers no lookup, which would keep the call there.
+    const home = await cluster.endpoint({ is030: true });
+    const url = [home.url, await (await Cluster.open("other")).serve()];
+    const join = (selector: object): Request => ({
+      selectors: [{ gameServerState: "Allocated", ...selector }],
+      seats: { players: ["ana"] },
+    });
+    const byFriend = { lists: { players: { containsValue: "ben" } } };
+    const byMap = { lists: { maps: { containsValue: "dunes" } } };
+    for (const named of [
+      byFriend,
+      { matchLabels: { match: "m" } },
+      { matchLabels: { "agones.dev/sdk-name": "home" } },
+    ]) {
+      const client = await open({ url, timeoutMs: 60_000 });
+      home.faults.push(UNAVAILABLE, UNAVAILABLE);
+      await expect(client.allocate(join(byMap))).rejects.toMatchObject({ kind: "NoServer" });
+      expect(home.faults).toHaveLength(1);
+      expect(await client.allocate(join(named))).toMatchObject({ name: "home" });
+    }
+  },
+
   async "a lost response is recovered in the same cluster, and takes one server"(open) {
     const [cluster, other] = [await Cluster.open("a", "b", "c", "d"), await (await Cluster.open("far")).endpoint()];
     const endpoint = await cluster.endpoint();

@@ -12,7 +12,7 @@ from typing import Any
 
 from ._budget import MIN_RETRY, RetryBudget
 from ._call_key import CallKey
-from ._endpoint import Endpoint
+from ._endpoint import LONG_OUTAGE, Endpoint
 from ._home import REPLACEMENT, Home
 from ._request import Plan, digest
 from ._transport import PATH, TransportError
@@ -92,6 +92,8 @@ class Call:
         self._home = Home(self._cancel)
         # Tells a server that this call has leaked from one that an earlier call gave to players.
         self._nonce = secrets.token_hex(6)
+        # The call names a match that any of several clusters may have.
+        self._is_search = plan.names_match and not self._same_cluster and len(endpoints) > 1
         self._round = 0
         self._has_next_cluster = self._was_overloaded = False
         self.key = CallKey(plan, trail.key)
@@ -125,6 +127,12 @@ class Call:
     def _stays_at(self, endpoint: Endpoint) -> bool:
         is_home = endpoint is self._home.endpoint and time.monotonic() < self._home.stays_until
         return is_home and endpoint in self._open and not isinstance(self._errors.get(endpoint), NoServerError)
+
+    def _may_have_match(self, endpoint: Endpoint) -> bool:
+        """Another cluster's "no server" says nothing about a match that runs in this one."""
+        has_time = self._timeout - self._remaining < min(LONG_OUTAGE, self._timeout / 3)
+        has_refused = isinstance(self._errors.get(endpoint), NoServerError)
+        return self._is_search and has_time and not has_refused and not endpoint.is_in_long_outage
 
     async def _report_delivery(self, body: Body, endpoint: Endpoint) -> None:
         """After a failover, tells the allocator which of the match's servers the players get."""
@@ -162,7 +170,8 @@ class Call:
         queue = sorted(self._open, key=is_avoided)
         has_response = False
         for endpoint in queue:
-            if self._remaining <= 0 or (has_response and is_avoided(endpoint) and endpoint.failed_recently):
+            is_failing = is_avoided(endpoint) and endpoint.failed_recently
+            if self._remaining <= 0 or (has_response and is_failing and not self._may_have_match(endpoint)):
                 continue
             is_last = endpoint is queue[-1]
             stays = self._same_cluster or self._stays_at(endpoint)
@@ -195,7 +204,7 @@ class Call:
         if is_refused and time.monotonic() >= self._wait_end:
             for endpoint in queue:
                 is_undecided = endpoint in self._unknown or isinstance(self._errors.get(endpoint), OverloadedError)
-                if not is_undecided or self._same_cluster:
+                if not (is_undecided or self._may_have_match(endpoint)) or self._same_cluster:
                     self._give_up_on(endpoint)
         return None
 
@@ -207,7 +216,8 @@ class Call:
 
         # During a load, a silent endpoint looks like one that works.
         is_in_doubt = endpoint.is_down or not endpoint.has_keys or missing() or self._plan.load_seconds
-        if is_in_doubt and (error := await endpoint.probe(self._limit(self._remaining, is_last), self._cancel)):
+        limit = self._limit(self._remaining, is_last and not self._is_search)
+        if is_in_doubt and (error := await endpoint.probe(limit, self._cancel)):
             return error
         if feature := missing():
             return unsupported(endpoint, feature, "would ignore that part of the request")

@@ -17,6 +17,8 @@ MAX_AVOID = 30
 RECENT = 3
 RECHECK_INTERVAL = 1
 RECHECK_LIMIT = 2
+# A longer outage may have taken the cluster's matches with it.
+LONG_OUTAGE = 5
 
 
 class Endpoint:
@@ -32,7 +34,7 @@ class Endpoint:
         self._allocations = Activity()
         self._lock = threading.Lock()
         self._avoid = FIRST_AVOID
-        self._failed_at = self._recheck_at = 0.0
+        self._failed_at = self._down_since = self._recheck_at = 0.0
         # A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.
         self.lookups_silent_since = self.lookups_resume_at = 0.0
         self._is_rechecking = False
@@ -52,6 +54,10 @@ class Endpoint:
     @property
     def failed_recently(self) -> bool:
         return self.is_down and time.monotonic() - self._failed_at < RECENT
+
+    @property
+    def is_in_long_outage(self) -> bool:
+        return self.is_down and time.monotonic() - self._down_since >= LONG_OUTAGE
 
     async def send(
         self, body: bytes | None, path: str, limit: float, cancel: Cancellation | None, call: str = ""
@@ -104,6 +110,7 @@ class Endpoint:
         with self._lock:
             self._failed_at = time.monotonic()
             if not self.is_down:
+                self._down_since = self._failed_at
                 self.is_down, self._recheck_at = True, self._failed_at + self._avoid
                 self._avoid = min(2 * self._avoid, MAX_AVOID)
 

@@ -17,6 +17,7 @@ REGION_LABEL = "topology.kubernetes.io/region"
 UNREACHABLE_MS = 60_000
 MATCH = "match"
 WORLD_LABEL = "stadion.dev/exclusive-key"
+NAME_LABEL = "agones.dev/sdk-name"
 LABEL_VALUE = re.compile(r"[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?", re.ASCII)
 
 
@@ -39,6 +40,8 @@ class Plan:
     load_seconds: int
     is_match: bool
     """Later calls have the same identity."""
+    names_match: bool
+    """A selector names a running match by its ID, its server or one of its players."""
     is_world: bool
     is_multi_cluster: bool
     is_dry_run: bool
@@ -124,6 +127,7 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
         wait_seconds=0 if is_dry_run else request.get("wait_seconds") or 0,
         load_seconds=0 if is_dry_run else request.get("load_seconds") or 0,
         is_match=is_match,
+        names_match=any(_names_match(each, seats) for each in body["gameServerSelectors"]),
         is_world=bool(world),
         is_multi_cluster=is_multi_cluster,
         is_dry_run=is_dry_run,
@@ -181,6 +185,12 @@ def _selectors(request: Request) -> list[Selector]:
         else each
         for each in selectors
     ]
+
+
+def _names_match(selector: Mapping[str, Any], seats: Seats | None) -> bool:
+    player = selector.get("lists", {}).get(seats.list if seats else "players", {}).get("containsValue")
+    labels = selector["matchLabels"]
+    return selector["gameServerState"] == "ALLOCATED" and bool(MATCH in labels or NAME_LABEL in labels or player)
 
 
 def _keeping_names(labels: Mapping[str, str] | None) -> Mapping[str, str]:
