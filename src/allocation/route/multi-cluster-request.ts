@@ -140,7 +140,8 @@ export class MultiClusterRequest {
     if (failing.length === 0 || this.#hasLostPin || !this.#all.some(hasResponded)) return false;
     const { spec = {} } = this.#allocation;
     const selectors = searchOf(spec);
-    if (selectors.length === 0) return false;
+    const awaitsNewServer = this.#waitMs > 0 && spec.selectors?.some((each) => each.gameServerState !== "Allocated");
+    if (selectors.length === 0 || awaitsNewServer) return false;
     const named = { ...this.#allocation, spec: { ...spec, selectors } };
     const home = await findMatchAfterOutage(named, failing, { ...this.#call, deadline: this.#deadline }, this.#context);
     return home !== undefined && this.#round(0, [home]);

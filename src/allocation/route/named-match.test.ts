@@ -102,6 +102,13 @@ test.each([
   expect((await send(request)).ms).toBeLessThan(250);
 });
 
+test("the search in a failed cluster does not use up the wait for a new server", async () => {
+  const { world, send, endpoint, clock } = await openFakeClusters(["local", "far"]);
+  endpoint("far").behavior = "refusing";
+  clock.after(200, () => void world.make(serverOf("idle")));
+  expect(await send({ ...orNew({ match: "m1" }), waitSeconds: 1 })).toMatchObject({ outcome: "local" });
+});
+
 test("a search changes nothing in a cluster that ignores dry runs, and a found match gets no fallback", async () => {
   const { send, far } = await open();
   await send({ ...orNew({ match: "m1" }), ...SEAT, idempotencyKey: "k" });
