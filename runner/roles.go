@@ -207,7 +207,10 @@ func (p *process) exitCommands() (commands []string) {
 		text := strings.NewReplacer(" ()", "()", "\n", "\n ", "\t", " ", ";", "; ").Replace(" " + p.script)
 		text = strings.Replace(text, " "+body+" {", " "+body+"()", 1)
 		if _, function, isFunction := strings.Cut(text, " "+body+"()"); isFunction {
-			body = function
+			// A nested block would hide the rest of the function.
+			if start, _, _ := strings.Cut(function, " }"); !strings.Contains(start, "& {") && !strings.Contains(start, "| {") {
+				body = function
+			}
 		}
 		body, _, _ = strings.Cut(strings.ReplaceAll(body, "\n}", " }"), " }")
 		body = strings.NewReplacer(">/dev/null", "", "> /dev/null", "", ">&1", "", ">&2", "").Replace(body)

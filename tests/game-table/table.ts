@@ -127,7 +127,7 @@ export const TABLE: readonly Row[] = [
   {
     name: "a function on EXIT whose name ends like another's",
     script:
-      "tmp_end() { rm -f x; }\nend() { ./stop; tmp_end; }\ntrap end EXIT\n./game --save-ms=1500 & echo $! >pid$$; wait",
+      "tmp_end() { rm -f x; }\nend() { true && { rm -f y; }; ./stop; tmp_end; }\ntrap end EXIT\n./game --save-ms=1500 & echo $! >pid$$; wait",
     shell: "bash",
     events: ["SIGHUP", "saved"],
   },

@@ -128,10 +128,13 @@ const exitCommands = ({ script = "" }: Member): string[] =>
   [...script.matchAll(/trap (.*?) (?:EXIT|0$)/gm)].flatMap(([, quoted = ""]) => {
     const action = quoted.replace(/['"]/g, "");
     const text = ` ${script}`
-      .replace(/[\n\t;]/g, "$& ")
+      .replaceAll("\t", " ")
+      .replace(/[\n;]/g, "$& ")
       .replaceAll(" ()", "()")
       .replace(` ${action} {`, ` ${action}()`);
-    const [, body = action] = text.split(` ${action}()`);
+    const [, definition = action] = text.split(` ${action}()`);
+    // A nested block would hide the rest of the function.
+    const body = /[&|] \{/.test(definition.split(" }")[0] ?? "") ? action : definition;
     return body
       .replace(/[ \n]\}.*/s, "")
       .replace(/> ?\/dev\/null|>&[12]/g, "")
