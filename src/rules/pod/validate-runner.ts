@@ -1,6 +1,6 @@
 /** What the runner, and so `spec.reuse` and `spec.launch`, need of a Pod template. */
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
-import { podSpecOf } from "#api/agones/gameserver/containers.ts";
+import { podSpecOf, portContainers } from "#api/agones/gameserver/containers.ts";
 import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { requiresWindows } from "#api/core/node-affinity.ts";
 import type { PodSpec } from "#api/core/pod.ts";
@@ -121,8 +121,8 @@ export function runnerWarnings(spec: GameServerSpec | undefined, path: string): 
 
 /** Warns about settings outside the game's container. */
 function podWarnings(spec: GameServerSpec, path: string, game: Located): string[] {
-  const { containers, initContainers = [], activeDeadlineSeconds } = podSpecOf(spec);
-  const others = [...containers, ...initContainers.filter(({ restartPolicy }) => restartPolicy === "Always")]
+  const pod = podSpecOf(spec);
+  const others = portContainers(pod)
     .map(({ name }) => name)
     .filter((name) => name !== game.container.name);
   const warnings = [
@@ -130,7 +130,7 @@ function podWarnings(spec: GameServerSpec, path: string, game: Located): string[
       others.length > 0 &&
       `reuse: only the game restarts, so other containers (${others.join(", ")}) must not call Ready() or Shutdown(). A late call can end the next match`,
     spec.reuse &&
-      activeDeadlineSeconds &&
+      pod.activeDeadlineSeconds &&
       "template.spec.activeDeadlineSeconds: with reuse, it covers all the Pod's matches, and cuts the last one. Use lifetime.maxAllocatedSeconds",
     spec.launch?.stopCommand?.some((line) => line.includes("$(")) &&
       "launch.stopCommand: $(NAME) is not replaced here, so every match gets the same text. Use the wrapper's --stop-command",
