@@ -6,6 +6,7 @@ import { failure, NO_SERVER, overloaded, Refusal } from "#allocation/failure.ts"
 import { allocated, chain, failed, type Outcome, refused } from "#allocation/outcome.ts";
 import { TEST_NAMESPACE } from "#allocation/protocol/test-allocation.ts";
 import { createClusterMetrics } from "#allocation/route/cluster-metrics.ts";
+import { NotServing } from "#allocation/route/endpoint-health.ts";
 import { multiCluster } from "#allocation/route/multi-cluster.ts";
 import type { Endpoint } from "#allocation/route/remote-endpoint.ts";
 import type { GameServerAllocationSpec, GameServerAllocationStatus } from "#api/allocation/gameserverallocation.ts";
@@ -37,6 +38,7 @@ export type Behavior =
   | "invalid"
   | "refusing"
   | "silent"
+  | "not serving"
   | "hanging"
   | "failing"
   | "unwritable";
@@ -59,6 +61,7 @@ export class FakeEndpoint implements Endpoint {
   async probe(): Promise<number> {
     this.probes++;
     await this.connect(1000);
+    if (this.behavior === "not serving") throw new NotServing("it cannot reach its API server");
     return 20;
   }
 

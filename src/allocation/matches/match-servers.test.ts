@@ -40,12 +40,12 @@ test("a match is found after one failed lookup", async () => {
   expect(await find()).toEqual({ found: 1, isSlow: false });
 });
 
-test("a match is found in a cluster whose allocations fail", async () => {
-  const { find } = await open("failing");
+test.for<Behavior>(["failing", "not serving"])("a match is found in a cluster that is %s", async (behavior) => {
+  const { find } = await open(behavior);
   expect(await find()).toEqual({ found: 1, isSlow: false });
 });
 
-test("a cluster that fails its probes delays no allocation", async () => {
+test("a cluster that its probes do not reach delays no allocation", async () => {
   const { find } = await open("silent");
   expect(await find()).toEqual({ found: 0, isSlow: false });
 });

@@ -46,6 +46,9 @@ export interface HealthOptions {
   readonly test?: (timeoutMs: number, signal: AbortSignal) => Promise<Outcome<unknown>>;
 }
 
+/** A probe got a response: the allocator cannot allocate. Its cache can still say which matches it runs. */
+export class NotServing extends Error {}
+
 export class EndpointHealth {
   readonly #options: HealthOptions;
   #state: Exclude<ClusterState, "Misconfigured"> = "Unknown";
@@ -54,6 +57,7 @@ export class EndpointHealth {
   #isProbing = false;
   #isTesting = false;
   #probeFails = false;
+  #isUnreachable = false;
   /** Probes passed while calls failed, so only a real call can show a recovery. */
   #needsTrial = false;
   /** The last call allocated, but late. That is still better than no server. */
@@ -91,8 +95,9 @@ export class EndpointHealth {
     };
   }
 
-  get failsProbes(): boolean {
-    return this.#probeFails;
+  /** The last probe did not reach the allocator. */
+  get isUnreachable(): boolean {
+    return this.#probeFails && this.#isUnreachable;
   }
 
   get standing(): Standing {
@@ -130,6 +135,7 @@ export class EndpointHealth {
       if (this.#advance() === "Recovering" || isRepeated) this.#goDown();
       this.#note(messageOf(error));
       this.#probeFails = true;
+      this.#isUnreachable = !(error instanceof NotServing);
       this.#probeFailedAt = this.#now;
       // The probe explains the failed calls, unless tests have failed while probes passed.
       this.#needsTrial &&= this.#now - this.#testFailedAt < RELATED_MS;

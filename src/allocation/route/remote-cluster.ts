@@ -75,7 +75,7 @@ export class RemoteCluster implements Cluster {
 
   get isDark(): boolean {
     const isPaused = this.#nextLookupAt !== undefined && this.#options.clock.monotonic() < this.#nextLookupAt;
-    return this.standing() === "down" && (isPaused || this.#routes.every(({ health }) => health.failsProbes));
+    return this.standing() === "down" && (isPaused || this.#routes.every(({ health }) => health.isUnreachable));
   }
 
   /** Runs a lookup of a match, and learns whether the cluster responds to them. */

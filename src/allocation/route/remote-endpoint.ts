@@ -17,6 +17,7 @@ import { allocated, type Failed, failed, type Outcome, refused, withReportedInfo
 import { fromErrorInfos } from "../protocol/details.ts";
 import { codeName, INVALID_REQUEST } from "../protocol/rpc-failure.ts";
 import { testAllocation } from "../protocol/test-allocation.ts";
+import { NotServing } from "./endpoint-health.ts";
 import { type Connection, NOT_SENT } from "./remote-connection.ts";
 
 const PROBE_TIMEOUT_MS = 1000;
@@ -102,7 +103,8 @@ export class RemoteEndpoint implements Endpoint {
       // A replica that shuts down says so first. A new connection reaches another.
       if (error !== TIMED_OUT && connection === this.#proven) return this.probe();
       const reason = error === TIMED_OUT ? `no response within ${PROBE_TIMEOUT_MS} ms` : reasonOf(error);
-      throw new Error(`the health check of ${this.address} failed: ${reason}`);
+      const message = `the health check of ${this.address} failed: ${reason}`;
+      throw error instanceof NotServing ? new NotServing(message) : new Error(message);
     }
   }
 
@@ -118,7 +120,7 @@ export class RemoteEndpoint implements Endpoint {
     if (!(status instanceof ConnectError)) {
       this.honorsKeys = service !== "";
       this.#unrouted = undefined;
-      if (status !== Serving.SERVING) throw new Error("it is shutting down, or cannot reach its API server");
+      if (status !== Serving.SERVING) throw new NotServing("it is shutting down, or cannot reach its API server");
     } else if (status.code === Code.NotFound && service) return this.#check(connection, "", signal);
     else if (refusesCredentials(status)) throw new Refusal(classify(status).failure);
     else if (status.code === Code.NotFound || NOT_HANDLED.includes(status.code)) this.honorsKeys = false;

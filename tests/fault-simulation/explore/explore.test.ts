@@ -47,6 +47,12 @@ test.for<Feature[]>([
   expect(results).toEqual(expect.arrayContaining(["Loaded", "Running", "Listed", "Ended", "AlreadyEnded"]));
 });
 
+test.for([11, 21])("a repeat stays with a cluster that lacks its API server (%i)", { tags: "slow" }, async (seed) => {
+  const callers: Feature[] = ["keys", "regions", "repeats", "rejoins", "replaces"];
+  const history = await run(seed, [...callers, "crashes", "slow-load", "api-outages"]);
+  expect(select(history, "called", { call: "repeat" }).some(({ error }) => error)).toBe(true);
+});
+
 test("a seed determines the whole history", { tags: "slow" }, async () => {
   const features: Feature[] = [
     "reuse",
