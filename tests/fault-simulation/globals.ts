@@ -21,9 +21,14 @@ export function virtualizeGlobals(timeline: Timeline, clock: Process): () => voi
   const { any } = AbortSignal;
   const combined: AbortSignal[] = [];
   let uuids = 0;
+  // Both ends differ, because callers shorten a UUID from either.
+  const randomUUID = (): string => {
+    const digits = `${++uuids}`.padStart(8, "0");
+    return `${digits}-0000-4000-8000-0000${digits}`;
+  };
   const restores = [
     replaceMembers(Math, { random: timeline.random }),
-    replaceMembers(crypto, { randomUUID: () => `${`${++uuids}`.padStart(8, "0")}-0000-4000-8000-000000000000` }),
+    replaceMembers(crypto, { randomUUID }),
     replaceMembers(AbortSignal, {
       any: (signals: AbortSignal[]) => {
         combined.push(any(signals));
