@@ -26,8 +26,8 @@ export interface Place {
   readonly sources: readonly string[];
   /** It is still asked, because its cache may outlast its API server, but no call waits long for it. */
   readonly isDown: boolean;
-  /** It is down and does not respond, so allocations do not ask it for their match. */
-  readonly isDark: boolean;
+  /** What an allocation can learn about its match there: everything, only what a frozen cache has, or nothing. */
+  readonly lookups: "all" | "cache" | "none";
   readonly policy?: Policy;
   readonly serve: ServeMatches;
 }
@@ -47,7 +47,7 @@ export function findPlaces(local: ServeMatches, monitor: Policies): FindPlaces {
     region: "",
     sources: [LOCAL_SOURCE],
     isDown: false,
-    isDark: false,
+    lookups: "all",
     serve: local,
   });
   const placeOf = (policy: Policy): Place => {
@@ -61,7 +61,8 @@ export function findPlaces(local: ServeMatches, monitor: Policies): FindPlaces {
     if (!(cluster instanceof RemoteCluster)) return place;
     const sources = endpointsOf(policy).map(withPort);
     const isDown = cluster.standing() === "down";
-    return { ...place, sources, isDown, isDark: cluster.isDark, serve: remoteMatches(name, cluster) };
+    const lookups = cluster.hasOnlyCache ? "cache" : cluster.isDark ? "none" : "all";
+    return { ...place, sources, isDown, lookups, serve: remoteMatches(name, cluster) };
   };
   return async ({ namespace, region }, { caller }) => {
     const policies = monitor.mayHavePolicies(namespace) ? await monitor.policiesIn(namespace) : [];

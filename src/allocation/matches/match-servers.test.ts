@@ -15,18 +15,19 @@ async function open(behavior: Behavior) {
     rpc(MatchService.method.resolveMatch, async (_, { signal }) => {
       if (faults.length > 0) throw new ConnectError("no upstream", faults.shift());
       if (endpoint("far").behavior === "hanging") await clock.sleep(1e9, signal);
-      return { servers: [{ gameServerName: "a", fleet: "arena", state: "Running" }] };
+      return { servers: [{ gameServerName: "a", fleet: "arena", state: "Running", nonce: "first" }] };
     }),
   );
   const far = Object.assign(endpoint("far"), { behavior, transport });
   for (const _ of [1, 2, 3]) await send().then(() => clock.advance(1200));
   const placesOf = findPlaces(() => Promise.reject(), monitor);
-  const request = requestOf({ multiClusterSetting: { enabled: true } });
-  const find = async () => {
+  const find = async ({ nonce = "second", excludeServers = [] as string[] } = {}) => {
+    const request = requestOf({ multiClusterSetting: { enabled: true }, excludeServers });
     const [call, started] = [callFor(request, clock), clock.monotonic()];
     const places = await placesOf({ namespace: "default", region: "" }, call);
     expect(places.at(-1)).toMatchObject({ cluster: "far", isDown: behavior !== "working" });
-    const servers = new MatchServers("m", request, places, call);
+    const caller = { ...call.caller, hint: { id: "m", nonce, next: undefined, followsOverload: false } };
+    const servers = new MatchServers("m", request, places, { ...call, caller });
     const finding = servers.find("default", true).then(() => clock.monotonic() - started);
     await world.settle();
     return { isSlow: (await world.until(finding)) > 100, found: servers.running.length };
@@ -43,6 +44,12 @@ test("a match is found after one failed lookup", async () => {
 test.for<Behavior>(["failing", "not serving"])("a match is found in a cluster that is %s", async (behavior) => {
   const { find } = await open(behavior);
   expect(await find()).toEqual({ found: 1, isSlow: false });
+});
+
+test("a cluster without its API server holds back no replacement, and not the call that took the server", async () => {
+  const { find } = await open("not serving");
+  expect(await find({ excludeServers: ["b"] })).toEqual({ found: 0, isSlow: false });
+  expect(await find({ nonce: "first" })).toEqual({ found: 0, isSlow: false });
 });
 
 test("a cluster that its probes do not reach delays no allocation", async () => {

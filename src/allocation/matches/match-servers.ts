@@ -24,13 +24,15 @@ export class MatchServers {
   readonly #matchId: string;
   readonly #fleets: readonly string[] | undefined;
   readonly #isLocalOnly: boolean;
+  readonly #replaces: boolean;
   readonly #call: Call;
 
   constructor(matchId: string, { spec = {} }: GameServerAllocation, places: readonly Place[], call: Call) {
     this.places = places;
     this.#matchId = matchId;
     this.#fleets = fleetsNamedBy(spec.selectors ?? []);
-    this.#isLocalOnly = !spec.multiClusterSetting?.enabled && !spec.excludeServers?.length;
+    this.#replaces = Boolean(spec.excludeServers?.length);
+    this.#isLocalOnly = !spec.multiClusterSetting?.enabled && !this.#replaces;
     this.#call = call;
   }
 
@@ -52,9 +54,10 @@ export class MatchServers {
   async find(namespace: string, cacheOnly: boolean): Promise<void> {
     const fleet = this.#fleets?.length === 1 ? this.#fleets[0] : "";
     const replies = this.places
-      .filter((place) => (this.#isLocalOnly ? isLocal(place) && place.namespace === namespace : !place.isDark))
+      .filter((place) => (this.#isLocalOnly ? isLocal(place) && place.namespace === namespace : this.#asks(place)))
       .map(async (place) => {
-        const reply = await this.#send(place, "resolveMatch", { fleet, forwarded: { cacheOnly } }, LOOKUP_MS);
+        const forwarded = { cacheOnly: cacheOnly || place.lookups === "cache" };
+        const reply = await this.#send(place, "resolveMatch", { fleet, forwarded }, LOOKUP_MS);
         return (
           reply?.servers.map((server) => ({ ...server, place })) ?? this.all.filter((each) => each.place === place)
         );
@@ -62,7 +65,14 @@ export class MatchServers {
     this.all = (await Promise.all(replies))
       .flat()
       .filter((server) => this.#fleets?.includes(server.fleet) ?? true)
+      // No player has the server that this call took just before an outage, so the call can still fail over.
+      .filter(({ place, nonce }) => !(place.lookups === "cache" && nonce && nonce === this.#call.caller.hint?.nonce))
       .sort(byPrecedence);
+  }
+
+  /** A frozen cache keeps a repeat from splitting its match. It must not hold back players who have lost their server. */
+  #asks({ lookups }: Place): boolean {
+    return lookups === "all" || (lookups === "cache" && !this.#replaces);
   }
 
   async replace(servers: readonly Located[]): Promise<void> {
@@ -88,7 +98,9 @@ export class MatchServers {
     limitMs: number,
   ): Promise<Output<M> | undefined> {
     const call = this.#call;
-    const deadline = call.deadline.atMost(Math.min(limitMs, call.deadline.remainingMs / 4));
+    // A call that has been retrying there must not overlook its match because its time runs short.
+    const share = place.lookups === "cache" && call.caller.hint?.retryMs ? 1 : 1 / 4;
+    const deadline = call.deadline.atMost(Math.min(limitMs, share * call.deadline.remainingMs));
     const named = { namespace: place.namespace, matchId: this.#matchId, forwarded: {}, ...fields };
     const request = create(MatchRequestSchema, named) as Input<M>;
     return deadline

@@ -57,7 +57,7 @@ export class EndpointHealth {
   #isProbing = false;
   #isTesting = false;
   #probeFails = false;
-  #isUnreachable = false;
+  #isNotServing = false;
   /** Probes passed while calls failed, so only a real call can show a recovery. */
   #needsTrial = false;
   /** The last call allocated, but late. That is still better than no server. */
@@ -95,9 +95,12 @@ export class EndpointHealth {
     };
   }
 
-  /** The last probe did not reach the allocator. */
-  get isUnreachable(): boolean {
-    return this.#probeFails && this.#isUnreachable;
+  get failsProbes(): boolean {
+    return this.#probeFails;
+  }
+
+  get isNotServing(): boolean {
+    return this.#probeFails && this.#isNotServing;
   }
 
   get standing(): Standing {
@@ -135,7 +138,7 @@ export class EndpointHealth {
       if (this.#advance() === "Recovering" || isRepeated) this.#goDown();
       this.#note(messageOf(error));
       this.#probeFails = true;
-      this.#isUnreachable = !(error instanceof NotServing);
+      this.#isNotServing = error instanceof NotServing;
       this.#probeFailedAt = this.#now;
       // The probe explains the failed calls, unless tests have failed while probes passed.
       this.#needsTrial &&= this.#now - this.#testFailedAt < RELATED_MS;

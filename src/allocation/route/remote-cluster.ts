@@ -74,8 +74,16 @@ export class RemoteCluster implements Cluster {
   }
 
   get isDark(): boolean {
-    const isPaused = this.#nextLookupAt !== undefined && this.#options.clock.monotonic() < this.#nextLookupAt;
-    return this.standing() === "down" && (isPaused || this.#routes.every(({ health }) => health.isUnreachable));
+    return this.standing() === "down" && (this.#isPaused || this.#routes.every(({ health }) => health.failsProbes));
+  }
+
+  /** It is dark, but an allocator still responds without its API server. */
+  get hasOnlyCache(): boolean {
+    return this.isDark && !this.#isPaused && this.#routes.some(({ health }) => health.isNotServing);
+  }
+
+  get #isPaused(): boolean {
+    return this.#nextLookupAt !== undefined && this.#options.clock.monotonic() < this.#nextLookupAt;
   }
 
   /** Runs a lookup of a match, and learns whether the cluster responds to them. */
@@ -186,10 +194,13 @@ export class RemoteCluster implements Cluster {
     const { endpointsOf, timeouts, clock } = this.#options;
     if (this.#secret && JSON.stringify(secret.data) === JSON.stringify(this.#secret.data)) return;
     const routes = endpointsOf(this.#connection, secret).map((endpoint) => {
-      // A load balancer may lead a new connection to a replica that works.
-      const onDown = (): void => endpoint.disconnect();
+      // A load balancer may lead a new connection to a replica that works. After NOT_SERVING, each probe opens one.
+      const onDown = (): void => {
+        if (!health.isNotServing) endpoint.disconnect();
+      };
       const test = (timeoutMs: number, signal: AbortSignal) => endpoint.allocate(testAllocation(), timeoutMs, signal);
-      return { endpoint, health: new EndpointHealth({ clock, slowMs: slowMsOf(timeouts), onDown, test }) };
+      const health = new EndpointHealth({ clock, slowMs: slowMsOf(timeouts), onDown, test });
+      return { endpoint, health };
     });
     this.#disconnect();
     this.#routes = routes;

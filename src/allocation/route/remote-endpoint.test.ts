@@ -22,6 +22,7 @@ import { eventually } from "#tests/process-harness/eventually.ts";
 import { NO_SERVER } from "../failure.ts";
 import { apiCheck } from "./api-check.ts";
 import { clientContext, expiryOf } from "./client-secret.ts";
+import { NotServing } from "./endpoint-health.ts";
 import { RemoteConnection } from "./remote-connection.ts";
 import { RemoteEndpoint } from "./remote-endpoint.ts";
 
@@ -130,6 +131,20 @@ test("a probe moves to another replica when its own shuts down", async () => {
   draining.abort();
   await endpoint.probe();
   expect(ports).toEqual([]);
+});
+
+test("an allocator that is not serving stays connected for lookups between probes", async () => {
+  const draining = new AbortController();
+  const endpoint = endpointAt(
+    (await openTestService(neverAllocates, { tls: mutualTls, draining: draining.signal })).port,
+  );
+  draining.abort();
+  for (let each = 0; each < 2; each++) {
+    await expect(endpoint.probe()).rejects.toThrow(NotServing);
+    const { transport } = endpoint;
+    await endpoint.connect(1000);
+    expect(endpoint.transport).toBe(transport);
+  }
 });
 
 test("a proxy that does not pass health checks on is not down", async () => {

@@ -63,6 +63,8 @@ export class RemoteEndpoint implements Endpoint {
   #proven: Connection | undefined;
   /** The connection on which health checks get an error although allocations work. */
   #unrouted: Connection | undefined;
+  /** The connection on which the last probe got NOT_SERVING. */
+  #notServing: Connection | undefined;
 
   constructor(endpoint: string, open: (url: URL) => Connection, clock: Clock) {
     this.address = withPort(endpoint);
@@ -89,6 +91,7 @@ export class RemoteEndpoint implements Endpoint {
   }
 
   async probe(): Promise<number> {
+    if (this.#notServing?.isUsable) await this.#reconnect();
     await this.connect(PROBE_CONNECT_MS);
     const connection = this.#connection as Connection;
     const service = connection === this.#proven && !this.honorsKeys ? "" : AllocationService.typeName;
@@ -99,13 +102,24 @@ export class RemoteEndpoint implements Endpoint {
       this.#proven = connection;
       return roundTripMs;
     } catch (error) {
-      connection.retire();
+      if (error instanceof NotServing) this.#notServing = connection;
+      else connection.retire();
       // A replica that shuts down says so first. A new connection reaches another.
       if (error !== TIMED_OUT && connection === this.#proven) return this.probe();
       const reason = error === TIMED_OUT ? `no response within ${PROBE_TIMEOUT_MS} ms` : reasonOf(error);
       const message = `the health check of ${this.address} failed: ${reason}`;
       throw error instanceof NotServing ? new NotServing(message) : new Error(message);
     }
+  }
+
+  /** Keeps the old connection until the new one is ready, because a lookup has no time for a handshake. */
+  async #reconnect(): Promise<void> {
+    const next = this.#open();
+    await Deadline.after(this.#clock, PROBE_CONNECT_MS)
+      .run(undefined, () => next.ready)
+      .catch(() => {});
+    this.#connection?.retire();
+    this.#connection = next;
   }
 
   /** Stadion reports the allocation service's health, which includes its API server. Agones only knows the empty name. */

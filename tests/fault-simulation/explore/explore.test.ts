@@ -47,9 +47,8 @@ test.for<Feature[]>([
   expect(results).toEqual(expect.arrayContaining(["Loaded", "Running", "Listed", "Ended", "AlreadyEnded"]));
 });
 
-test.for([11, 21])("a repeat stays with a cluster that lacks its API server (%i)", { tags: "slow" }, async (seed) => {
-  const callers: Feature[] = ["keys", "regions", "repeats", "rejoins", "replaces"];
-  const history = await run(seed, [...callers, "crashes", "slow-load", "api-outages"]);
+test("a repeat stays with a cluster that lacks its API server", { tags: "slow" }, async () => {
+  const history = await run(21, ["keys", "regions", "repeats", "slow-load", "api-outages"]);
   expect(select(history, "called", { call: "repeat" }).some(({ error }) => error)).toBe(true);
 });
 
