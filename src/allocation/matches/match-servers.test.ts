@@ -21,8 +21,8 @@ async function open(behavior: Behavior) {
   const far = Object.assign(endpoint("far"), { behavior, transport });
   for (const _ of [1, 2, 3]) await send().then(() => clock.advance(1200));
   const placesOf = findPlaces(() => Promise.reject(), monitor);
-  const find = async ({ nonce = "second", excludeServers = [] as string[] } = {}) => {
-    const request = requestOf({ multiClusterSetting: { enabled: true }, excludeServers });
+  const find = async (spec: object = {}, nonce = "second") => {
+    const request = requestOf({ multiClusterSetting: { enabled: true }, ...spec });
     const [call, started] = [callFor(request, clock), clock.monotonic()];
     const places = await placesOf({ namespace: "default", region: "" }, call);
     expect(places.at(-1)).toMatchObject({ cluster: "far", isDown: behavior !== "working" });
@@ -46,10 +46,11 @@ test.for<Behavior>(["failing", "not serving"])("a match is found in a cluster th
   expect(await find()).toEqual({ found: 1, isSlow: false });
 });
 
-test("a cluster without its API server holds back no replacement, and not the call that took the server", async () => {
+test("a cluster without its API server holds back only the repeats of other calls", async () => {
   const { find } = await open("not serving");
   expect(await find({ excludeServers: ["b"] })).toEqual({ found: 0, isSlow: false });
-  expect(await find({ nonce: "first" })).toEqual({ found: 0, isSlow: false });
+  expect(await find({ confirm: true, idempotencyKey: "key" })).toEqual({ found: 0, isSlow: false });
+  expect(await find({}, "first")).toEqual({ found: 0, isSlow: false });
 });
 
 test("a cluster that its probes do not reach delays no allocation", async () => {

@@ -24,15 +24,16 @@ export class MatchServers {
   readonly #matchId: string;
   readonly #fleets: readonly string[] | undefined;
   readonly #isLocalOnly: boolean;
-  readonly #replaces: boolean;
+  /** A frozen cache keeps a repeat from splitting its match. It must not hold back a replacement or a confirmation. */
+  readonly #asksFrozenCaches: boolean;
   readonly #call: Call;
 
   constructor(matchId: string, { spec = {} }: GameServerAllocation, places: readonly Place[], call: Call) {
     this.places = places;
     this.#matchId = matchId;
     this.#fleets = fleetsNamedBy(spec.selectors ?? []);
-    this.#replaces = Boolean(spec.excludeServers?.length);
-    this.#isLocalOnly = !spec.multiClusterSetting?.enabled && !this.#replaces;
+    this.#asksFrozenCaches = !spec.excludeServers?.length && !spec.confirm;
+    this.#isLocalOnly = !spec.multiClusterSetting?.enabled && !spec.excludeServers?.length;
     this.#call = call;
   }
 
@@ -65,22 +66,23 @@ export class MatchServers {
     this.all = (await Promise.all(replies))
       .flat()
       .filter((server) => this.#fleets?.includes(server.fleet) ?? true)
-      // No player has the server that this call took just before an outage, so the call can still fail over.
+      // The call that took a server just before the outage can still fail over.
       .filter(({ place, nonce }) => !(place.lookups === "cache" && nonce && nonce === this.#call.caller.hint?.nonce))
       .sort(byPrecedence);
   }
 
-  /** A frozen cache keeps a repeat from splitting its match. It must not hold back players who have lost their server. */
   #asks({ lookups }: Place): boolean {
-    return lookups === "all" || (lookups === "cache" && !this.#replaces);
+    return lookups === "all" || (lookups === "cache" && this.#asksFrozenCaches);
   }
 
   async replace(servers: readonly Located[]): Promise<void> {
     this.all = this.all.map((each) => (servers.includes(each) ? { ...each, state: "Replaced" } : each));
     await Promise.all(
-      servers.map(({ place, gameServerName, matchUid }) =>
-        this.#send(place, "markMatch", { gameServerName, matchUid, replaced: true }, MARK_MS),
-      ),
+      servers
+        .filter(({ place }) => place.lookups !== "cache")
+        .map(({ place, gameServerName, matchUid }) =>
+          this.#send(place, "markMatch", { gameServerName, matchUid, replaced: true }, MARK_MS),
+        ),
     );
   }
 
@@ -99,7 +101,7 @@ export class MatchServers {
   ): Promise<Output<M> | undefined> {
     const call = this.#call;
     // A call that has been retrying there must not overlook its match because its time runs short.
-    const share = place.lookups === "cache" && call.caller.hint?.retryMs ? 1 : 1 / 4;
+    const share = method === "resolveMatch" && place.lookups === "cache" && call.caller.hint?.retryMs ? 1 : 1 / 4;
     const deadline = call.deadline.atMost(Math.min(limitMs, share * call.deadline.remainingMs));
     const named = { namespace: place.namespace, matchId: this.#matchId, forwarded: {}, ...fields };
     const request = create(MatchRequestSchema, named) as Input<M>;

@@ -74,16 +74,14 @@ export class RemoteCluster implements Cluster {
   }
 
   get isDark(): boolean {
-    return this.standing() === "down" && (this.#isPaused || this.#routes.every(({ health }) => health.failsProbes));
+    const isPaused = this.#nextLookupAt !== undefined && this.#options.clock.monotonic() < this.#nextLookupAt;
+    return this.standing() === "down" && (isPaused || this.#routes.every(({ health }) => health.failsProbes));
   }
 
   /** It is dark, but an allocator still responds without its API server. */
   get hasOnlyCache(): boolean {
-    return this.isDark && !this.#isPaused && this.#routes.some(({ health }) => health.isNotServing);
-  }
-
-  get #isPaused(): boolean {
-    return this.#nextLookupAt !== undefined && this.#options.clock.monotonic() < this.#nextLookupAt;
+    const all = this.#routes.map(({ health }) => health);
+    return this.isDark && all.every((each) => each.failsProbes) && all.some((each) => each.isNotServing);
   }
 
   /** Runs a lookup of a match, and learns whether the cluster responds to them. */
@@ -129,7 +127,8 @@ export class RemoteCluster implements Cluster {
     const reading = this.#readSecret(this.#routes.length > 0 ? SECRET_AGE_MS.idle : SECRET_AGE_MS.inUse);
     if (this.#routes.length === 0) await reading;
     if (this.#problem) throw new Error(this.#problem.lastError?.message);
-    return this.#bestFirst().map(({ endpoint }) => endpoint);
+    const routes = this.hasOnlyCache ? this.#routes.filter(({ health }) => health.isNotServing) : this.#bestFirst();
+    return routes.map(({ endpoint }) => endpoint);
   }
 
   probe(): void {

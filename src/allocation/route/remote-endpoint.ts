@@ -91,7 +91,7 @@ export class RemoteEndpoint implements Endpoint {
   }
 
   async probe(): Promise<number> {
-    if (this.#notServing?.isUsable) await this.#reconnect();
+    if (this.#notServing?.isUsable) await this.#replace(this.#notServing);
     await this.connect(PROBE_CONNECT_MS);
     const connection = this.#connection as Connection;
     const service = connection === this.#proven && !this.honorsKeys ? "" : AllocationService.typeName;
@@ -113,12 +113,13 @@ export class RemoteEndpoint implements Endpoint {
   }
 
   /** Keeps the old connection until the new one is ready, because a lookup has no time for a handshake. */
-  async #reconnect(): Promise<void> {
+  async #replace(old: Connection): Promise<void> {
     const next = this.#open();
     await Deadline.after(this.#clock, PROBE_CONNECT_MS)
       .run(undefined, () => next.ready)
       .catch(() => {});
-    this.#connection?.retire();
+    if (!old.isUsable) return next.retire();
+    old.retire();
     this.#connection = next;
   }
 
