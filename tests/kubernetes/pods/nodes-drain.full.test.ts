@@ -41,6 +41,8 @@ async function startLongMatch(node: string): Promise<Match> {
   await cluster.apply(spreadFleet("long", 1, { pod: { nodeSelector: { "kubernetes.io/hostname": node } } }));
   const match = await startMatchOn(cluster, "long", node);
   await cluster.kubectl("scale", "fleet/long", "--replicas=0");
+  // Kubernetes applies no disruption budget to a Pending Pod, and this game is Ready before the kubelet reports it.
+  await cluster.kubectl("wait", `pod/${match.gameServerName}`, "--for=jsonpath={.status.phase}=Running");
   await send(match, "WATCH");
   return match;
 }
