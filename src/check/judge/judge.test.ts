@@ -72,7 +72,7 @@ const CASES: Record<Rule, { readonly wrong: Observation[]; readonly excuses?: Ob
   },
   "no request is refused while a server is Ready": {
     wrong: [{ ...called, call: "replace", reason: "NO_SERVER" }],
-    excuses: [outage, { ...became, server: "b", match: "other" }],
+    excuses: [outage, { ...became, server: "b", match: "other" }, { ...crash, server: "b" }],
   },
   "a valid request is not called invalid": { wrong: [{ ...called, error: "InvalidRequestError" }] },
   "a world has one game at a time": {

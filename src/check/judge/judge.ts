@@ -136,7 +136,7 @@ function overlooksServer({ call, match, region, reason, since, at }: EntryOf<"ca
   return facts.servers.some((server) => {
     const last = facts.stateAt(server, at);
     const isAllowed = (region ?? last?.region) === last?.region && !tried.includes(server);
-    return last?.state === "Ready" && last.at < since - LAG_MS && isAllowed;
+    return last?.state === "Ready" && last.at < since - LAG_MS && isAllowed && !facts.hasFailed(server, at, at);
   });
 }
 

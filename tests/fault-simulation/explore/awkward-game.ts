@@ -197,12 +197,12 @@ export class AwkwardGame implements GameProcess {
   }
 
   #begin(hasClaim: boolean): void {
-    const { has, timeline } = this.#context;
+    const { has, timeline, hasSettled } = this.#context;
     this.#hasBegun = true;
     // A game that calls Ready() again is still shown the caller's annotations of earlier matches.
     if (!hasClaim || this.#round > 1 || has("backfill")) this.#awaitPlayers();
     // A rejoin without `loadSeconds` makes Stadion keep a server that has not loaded.
-    if (has("failed-loads") && timeline.chance(0.15)) this.freeze(has("seats") && has("rejoins"));
+    if (has("failed-loads") && !hasSettled && timeline.chance(0.15)) this.freeze(has("seats") && has("rejoins"));
     else if (has("load-seconds") && !has("launch"))
       this.process.after(timeline.between(100, 1000), () => this.#announceMap());
   }

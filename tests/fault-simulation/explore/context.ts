@@ -17,6 +17,8 @@ export class Context {
   readonly history: Entry[];
   /** The fraction of the backends' requests to each region that go wrong. */
   readonly requestLoss = new Map<string, number>();
+  /** The fleets have had their time to recover, and no further fault occurs. */
+  hasSettled = false;
   readonly #seed: number;
   readonly #features: readonly Feature[];
 

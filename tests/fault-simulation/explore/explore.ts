@@ -98,6 +98,7 @@ async function play(context: Context, { rounds = 1, buffer }: Load): Promise<voi
   await partiesLeave();
   await context.waitUntil(RECOVERY_MS, () => verdict().length === 0, 2000);
   for (const operator of operators) record(operator.inspect());
+  context.hasSettled = true;
   for (let party = 0; party < FINAL_PARTIES; party++) home.supervise("a party", backends.serveParty(true));
   await partiesLeave();
 }

@@ -136,12 +136,13 @@ async function loseNode(context: Context): Promise<void> {
   await context.timeline.sleep(dice.between(0.1, 0.9) * TRAFFIC_MS);
   const node = dice.pick(cluster.stored<Pod>("/pods"))?.spec.nodeName || "node-0";
   await cluster.client.delete(NODES, "", node);
-  for (const {
-    metadata: { name = "" },
-    spec,
-  } of cluster.stored<Pod>("/pods")) {
-    if (spec.nodeName !== node) continue;
-    context.record({ type: "fault", fault: `${node} is lost`, server: name });
+  const pods = cluster.stored<Pod>("/pods").filter(({ spec }) => spec.nodeName === node);
+  const names = pods.map(({ metadata }) => metadata.name ?? "");
+  const recordLoss = (server: string): void => context.record({ type: "fault", fault: `${node} is lost`, server });
+  // Allocators avoid all of them at once. A game may still start before its Pod is removed, and is then lost too.
+  names.forEach(recordLoss);
+  for (const name of names) {
+    recordLoss(name);
     cluster.games.get(name)?.exit();
     await tried(cluster.client.delete(PODS, "default", name, { gracePeriodSeconds: 0 }));
   }
