@@ -21,7 +21,7 @@ export interface ApiListenersOptions {
 export interface ApiListeners {
   serve(handler: ApiHandler): void;
   /** Resolves once the port is bound. Rejects with the system's error, such as `EADDRINUSE`. */
-  readonly bound: Promise<unknown>;
+  readonly bound: Promise<BoundSocket>;
   /** The address clients use, once it is open. Rejects with the system's error of a listener. */
   readonly address: Promise<string>;
   /** Waiting requests get ServiceUnavailable. */
@@ -46,8 +46,13 @@ export function openListeners(options: ApiListenersOptions): ApiListeners {
   const socket = listeners.listenSocket(join(dataDir, "api.sock"));
   const bound = bindPort(options);
   const tls = bound.then(() => apiCertificate(dataDir, [HOST], clock));
+  const listenOn = async (port: BoundSocket): Promise<number> =>
+    listeners.listenTcp({ host: HOST, port, tls: await tls });
   // A failure before listening exits the process, which releases the bound port.
-  const port = Promise.all([bound, tls]).then(([own, tls]) => listeners.listenTcp({ host: HOST, port: own, tls }));
+  const port = bound.then(listenOn).catch((error: NodeJS.ErrnoException) =>
+    // Linux lets a second cluster bind the same port until one of them listens.
+    error.code === "EADDRINUSE" ? bindPort(options).then(listenOn) : Promise.reject(error),
+  );
   const address = Promise.all([port, socket]).then(([opened]) => `https://${HOST}:${opened}`);
   for (const each of [token, bound, tls, address]) each.catch(() => {});
   return {

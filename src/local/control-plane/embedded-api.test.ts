@@ -105,3 +105,12 @@ test("waiting requests get a response if the API stops before it is ready", asyn
   expect(response.headers.connection).toBe("close");
   expect(JSON.parse(await text(response))).toMatchObject({ kind: "Status", message: "the API server is stopping" });
 });
+
+test("moves to another port if a second cluster listens on the chosen one first", async () => {
+  const listeners = openListeners({ dataDir: dataFolder(), apiPort: 0, clock, log });
+  const { port } = (await listeners.bound).address() as AddressInfo;
+  await using other = createServer().listen(port, "127.0.0.1");
+  await once(other, "listening");
+  const address = await listeners.address.finally(listeners.close);
+  expect(new URL(address).port).not.toBe(`${port}`);
+});
