@@ -17,7 +17,7 @@ import { WORLDS } from "./scenarios/worlds.ts";
 
 export type Scenarios = Readonly<Record<string, (open: (options: ClientOptions) => Promise<Client>) => Promise<void>>>;
 
-/** The slow scenarios outlast a timer in the client. They get `slowTags`. */
+/** The slow scenarios outlast a timer in the client, or fail over between clusters. They get `slowTags`. */
 export function testClient(build: () => Promise<Command>, slowTags: readonly string[] = []): void {
   let driver: Driver;
   beforeAll(async () => {
@@ -35,13 +35,17 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     ...MATCH_CALLS,
     ...LOADS,
     ...REPLACEMENTS,
-    ...CURRENT_SERVER,
     ...WORLDS,
     ...FAILURES,
     ...CREDENTIALS,
     ...CALLS,
   };
   for (const [name, scenario] of Object.entries(fast)) test(name, () => scenario(open));
-  for (const [name, scenario] of Object.entries({ ...SLOW_REQUESTS, ...SLOW_LOADS, ...SLOW_FAILURES }))
+  for (const [name, scenario] of Object.entries({
+    ...SLOW_REQUESTS,
+    ...SLOW_LOADS,
+    ...SLOW_FAILURES,
+    ...CURRENT_SERVER,
+  }))
     test(name, { tags: [...slowTags] }, () => scenario(open));
 }
