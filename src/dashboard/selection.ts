@@ -5,7 +5,7 @@ import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocat
 import type { EligibilityOf } from "#operations/eligibility.ts";
 import { clausesFor, joinClauses, type SelectorTrace, traceSelectors } from "#rules/allocation/explain.ts";
 import { byWorldClaim, joinRefusal, worldNotFound, worldRequest } from "#rules/allocation/join-world.ts";
-import { nameTest, type Peers } from "#rules/allocation/named-match.ts";
+import { nameTests, type Peers } from "#rules/allocation/named-match.ts";
 import { findByPrecedence } from "#rules/allocation/precedence.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { readMatch } from "#rules/match/read.ts";
@@ -38,7 +38,7 @@ export function explainSelection(
   const trace = (chosen?: Eligibility): SelectorTrace[] =>
     traceSelectors(clausesFor(spec, { gates, peers, eligibilityOf, chosen }), servers);
   const unranked = trace();
-  const ranked = selectors.map((selector, position) => ({ position, namesMatch: nameTest(selector, spec) }));
+  const ranked = selectors.map((selector, position) => ({ position, ...nameTests(selector, spec) }));
   const found = findByPrecedence(ranked, peers, ({ position }, eligibility) =>
     unranked[position]?.matched.some((server) => eligibilityOf(server) === eligibility)
       ? { used: position, eligibility }
@@ -54,8 +54,10 @@ function peersAmong(servers: readonly GameServer[], eligibilityOf: EligibilityOf
   const ready = inState("Ready");
   const running = [...ready, ...inState("Allocated")];
   const idle = ready.filter((server) => eligibilityOf(server) === ELIGIBILITY.normal);
+  const terminating = servers.filter((server) => eligibilityOf(server) === ELIGIBILITY.nodeTerminating);
   return {
     withLabel: (key, value) => running.values().filter(({ metadata }) => metadata.labels?.[key] === value),
     idle: () => idle,
+    terminating: () => terminating.values(),
   };
 }

@@ -21,6 +21,7 @@ import { child, type FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
 import { moveWarnings } from "#rules/fleet/moving-servers.ts";
+import { cordonGraceWarnings } from "#rules/gameserver/cordon-grace.ts";
 import { misplacedSdkAnnotation, nodeSdkErrors, nodeSdkWarnings } from "#rules/pod/node-sdk.ts";
 import { runnerErrors, runnerWarnings } from "#rules/pod/validate-runner.ts";
 import { type Clock, systemClock } from "#runtime/clock.ts";
@@ -135,7 +136,11 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
       updateErrors: fleetErrors,
       warnings: (object) => {
         const fleet = object as unknown as Fleet;
-        return [...gameServerWarnings(fleet.spec.template.spec, "spec.template.spec"), ...moveWarnings(fleet)];
+        return [
+          ...gameServerWarnings(fleet.spec.template.spec, "spec.template.spec"),
+          ...moveWarnings(fleet),
+          ...cordonGraceWarnings(fleet),
+        ];
       },
     },
   };

@@ -20,8 +20,8 @@ export function observedEligibility(nodes: readonly Node[], sets: readonly GameS
   const byKey = new Map(sets.map((set) => [objectKey(set), set]));
   const nodeOf = (server: GameServer): NodeAvailability => {
     const warning = drainWarning(server, "node");
-    if (warning?.reason === "NodeTerminating") return "Unavailable";
     const node = byNode.get(server.status?.nodeName) ?? "Available";
+    if (warning?.reason === "NodeTerminating" && node !== "Unavailable") return "Terminating";
     const isMarked = warning || server.metadata.annotations?.[REPLACE_ANNOTATION] === "NodeLeaving";
     return node === "Available" && isMarked ? "Leaving" : node;
   };

@@ -2,7 +2,8 @@ import { GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isNewerVersion } from "#api/meta/object-order.ts";
-import type { Eligibility } from "#rules/gameserver/eligibility.ts";
+import type { Peers } from "#rules/allocation/named-match.ts";
+import { ELIGIBILITY, type Eligibility, REACHABLE } from "#rules/gameserver/eligibility.ts";
 import type { CandidateIndex } from "./candidate-index.ts";
 import { ListedValues } from "./listed-values.ts";
 import { deleteFrom } from "./selector-watches.ts";
@@ -37,6 +38,8 @@ export class AllocationCache {
   readonly hosts = new WorldHosts<Entry>();
   readonly #entries = new Map<string | undefined, Entry>();
   readonly #byNode = new Map<string, Set<Entry>>();
+  /** The matches on terminating nodes, also while they are being written. */
+  readonly #terminating = new Set<Entry>();
   /** Built for the first request that holds seats. */
   #listed: ListedValues | undefined;
 
@@ -58,6 +61,20 @@ export class AllocationCache {
 
   entryOf({ metadata }: GameServer): Entry | undefined {
     return this.#entries.get(metadata.uid);
+  }
+
+  peersIn(namespace: string): Peers {
+    const { index } = this;
+    return {
+      withLabel: (key, value) =>
+        index.withLabel(namespace, key, value).filter((server) => index.eligibilityOf(server).rank !== "Never"),
+      idle: () => index.oneReadyOfEachFleet(namespace),
+      terminating: () =>
+        this.#terminating
+          .values()
+          .map(({ projected, server }) => projected ?? server)
+          .filter(({ metadata }) => metadata.namespace === namespace),
+    };
   }
 
   serversIn(namespace: string): GameServer[] {
@@ -114,7 +131,9 @@ export class AllocationCache {
     const available = !projected || projected.metadata.annotations?.[MERGE_ANNOTATION] === "true";
     const eligibility = this.eligibilityOf(server);
     const exists = this.entryOf(server) === entry;
-    const isCandidate = available && eligibility.rank !== "Never" && exists;
+    const isCandidate = available && REACHABLE.includes(eligibility) && exists;
+    if (exists && eligibility === ELIGIBILITY.nodeTerminating) this.#terminating.add(entry);
+    else this.#terminating.delete(entry);
     this.hosts.update(entry, exists ? (projected ?? server) : undefined);
     this.#listed?.update(server.metadata.uid, exists ? (projected ?? server) : undefined);
     entry.indexed = isCandidate ? (projected ?? server) : undefined;

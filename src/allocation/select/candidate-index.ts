@@ -1,16 +1,16 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerSelector } from "#api/allocation/gameserverallocation.ts";
-import type { NameTest } from "#rules/allocation/named-match.ts";
+import type { NameTests } from "#rules/allocation/named-match.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
-import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
+import { ALLOCATABLE, ELIGIBILITY, type Eligibility, REACHABLE } from "#rules/gameserver/eligibility.ts";
 import { Bucket, type Query } from "./bucket.ts";
 import type { RankingContext } from "./ranking.ts";
 import { deleteFrom, MAX_FEW, SelectorWatches } from "./selector-watches.ts";
 
 const STATES = ["Ready", "Allocated"] as const;
 
-export interface CompiledSelector extends Query {
+export interface CompiledSelector extends Query, NameTests {
   /** From `scopeName`. */
   readonly scope: string;
   readonly state: (typeof STATES)[number];
@@ -18,7 +18,6 @@ export interface CompiledSelector extends Query {
   /** From `labelTerms`. */
   readonly labels: readonly string[];
   readonly source: GameServerSelector;
-  readonly namesMatch: NameTest;
 }
 
 export const scopeName = (namespace: string | undefined, state: CompiledSelector["state"]): string =>
@@ -48,7 +47,7 @@ export class CandidateIndex {
     this.context = context;
   }
 
-  /** `eligibility` must be one of `ALLOCATABLE`. */
+  /** `eligibility` must be one of `REACHABLE`. */
   add(server: GameServer, eligibility: Eligibility = ELIGIBILITY.normal): void {
     const scope = scopeOf(server);
     if (!scope) return;
@@ -119,7 +118,7 @@ export class CandidateIndex {
     const key = watchKey(selector);
     this.#watches.watch(key, this.#rarestLabel(selector) ?? selector.scope, selector.matches, listener);
     if (!track || this.#watches.matchesOf(key)) return;
-    const buckets = ALLOCATABLE.values().flatMap((eligibility) => this.buckets(selector, eligibility));
+    const buckets = REACHABLE.values().flatMap((eligibility) => this.buckets(selector, eligibility));
     this.#watches.track(key, this.few(selector) ?? buckets.flatMap(({ all }) => all));
   }
 
@@ -146,7 +145,7 @@ export class CandidateIndex {
 const watchKey = ({ scope, selectorKey }: CompiledSelector): string => scope + selectorKey;
 
 /** Last resorts have buckets of their own, so that a normal search never visits them. */
-const bucketsKey = (scope: string, { reason }: Eligibility): string => scope + reason;
+const bucketsKey = (scope: string, eligibility: Eligibility): string => scope + REACHABLE.indexOf(eligibility);
 
 function scopeOf({ metadata, status }: GameServer): string | undefined {
   const state = status?.state;

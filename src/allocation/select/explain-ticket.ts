@@ -5,7 +5,7 @@ import type { Clause } from "#rules/allocation/selectors.ts";
 import { fleetOf } from "#rules/fleet/children.ts";
 import { fits, type Ticket } from "../write/ticket.ts";
 import type { AllocationCache } from "./allocation-cache.ts";
-import { peersIn, type Selected } from "./precedence.ts";
+import type { Selected } from "./precedence.ts";
 import type { Matcher } from "./ranking.ts";
 
 interface ExplainContext {
@@ -25,7 +25,7 @@ export function explainTicket(
   const servers = cache.serversIn(namespace);
   const host = world && cache.hosts.of(world.id);
   if (host) return explainSelectors([joinClauses(world.key, host.server, !!selected)], servers);
-  const { eligibilityOf, index } = cache;
+  const { eligibilityOf } = cache;
   const chosen = selected && eligibilityOf(selected.server);
   const extra: Clause[] = [
     { clause: "process is running", matches: isLiving },
@@ -37,7 +37,7 @@ export function explainTicket(
       clause: `canary weight chose the ${turn.isCanary ? "new" : "stable"} version`,
       matches: (server) => fleetOf(server) !== turn.fleet || turn.matches(server),
     });
-  const peers = peersIn(index, namespace);
+  const peers = cache.peersIn(namespace);
   const context = { gates, maxListItems, peers, eligibilityOf, chosen, extra };
   const explanation = explainSelectors(clausesFor(spec, context), servers);
   if (!selected || chosen?.rank !== "LastResort") return explanation;

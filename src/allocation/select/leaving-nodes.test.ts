@@ -81,7 +81,7 @@ test("a new engine avoids an interrupted node from its first allocation, even if
 test("a later selector on a healthy node wins over free slots on a leaving node", async () => {
   const merging = { "stadion.dev/merge-allocations": "true" };
   const { client, allocateMany } = await open([sharedServer("shared", 2n, merging), on("node-2", serverOf("b"))]);
-  await cordon(client, "node-1");
+  await taint(client, "node-1", "karpenter.sh/disrupted");
   const selectors = [...(roomRequest().spec?.selectors ?? []), { gameServerState: "Ready" }];
   expect(await allocateMany(4, roomRequest({ selectors }))).toEqual(["b", "shared", "shared", "UnAllocated"]);
 });

@@ -1,24 +1,30 @@
 /** Which server a request gets when versions, nodes and lifetime warnings disagree. */
 import { describe, expect, test, vi } from "vitest";
-import { ALLOCATION_WEIGHT_LABEL, FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import { ALLOCATION_WEIGHT_LABEL, FLEET_LABEL, GAMESERVERSET_LABEL, WORLD_LABEL } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { GameServerAllocationSpec, GameServerSelector } from "#api/allocation/gameserverallocation.ts";
+import { NODES } from "#api/core/resources.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
 import { explanationLines } from "#rules/allocation/explain.ts";
+import { withCordonGrace } from "#rules/gameserver/cordon-grace.ts";
 import { retired, withDrainWarning } from "#rules/gameserver/drain.ts";
+import { DEFAULT_NODE_TAINTS, MAINTENANCE_TAINT } from "#rules/gameserver/leaving-node.ts";
+import { withWorld } from "#rules/match/testing/world-fixture.ts";
 import { nameOf, names, openAllocationWorld, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
-import { cordon, setReady } from "#tests/controller-harness/node-changes.ts";
+import { cordon, SPOT_TAINT, setReady, taint } from "#tests/controller-harness/node-changes.ts";
 import { Nodes } from "#tests/controller-harness/nodes.ts";
 import { MERGE_ANNOTATION } from "./allocation-cache.ts";
 import { CandidateIndex } from "./candidate-index.ts";
 
+const NODE_NAMES = ["healthy", "cordoned", "leaving", "not-ready", "terminating"] as const;
+
 interface Traits {
   readonly set?: "stable" | "new";
-  readonly node?: "healthy" | "cordoned" | "not-ready";
+  readonly node?: (typeof NODE_NAMES)[number];
   readonly rooms?: bigint;
   readonly labels?: Readonly<Record<string, string>>;
   readonly merges?: boolean;
@@ -77,8 +83,10 @@ const JOIN_OR_START = orReady(
 async function open(weight: number, servers: GameServer[], wrapClient?: (client: Client) => Client) {
   const world = await openAllocationWorld();
   const { client } = world.api;
-  for (const node of ["healthy", "cordoned", "not-ready"]) await new Nodes(client).add(node);
+  for (const node of NODE_NAMES) await new Nodes(client).add(node);
   await cordon(client, "cordoned");
+  await taint(client, "leaving", "karpenter.sh/disrupted");
+  await taint(client, "terminating", SPOT_TAINT);
   await setReady(client, "not-ready", "False");
   await world.make(...servers);
   let sets: InformerHandler<GameServerSet> = {};
@@ -106,18 +114,19 @@ test.each(["Packed", "Distributed"] as const)("%s uses every last resort, from b
     shared("rejected-shared", { set: "new", rooms: 1n }),
     ready("rejected", { set: "new", rooms: 1n }),
     shared("not-ready", { node: "not-ready", rooms: 1n }),
-    ready("cordoned", { node: "cordoned", rooms: 1n }),
+    ready("leaving", { node: "leaving", rooms: 1n }),
     ready("normal", { rooms: 1n }),
   ]);
   expect((await inTurn(7, { ...ROOM, scheduling })).join(" ")).toBe(
-    "normal cordoned not-ready rejected-shared rejected expiring UnAllocated",
+    "normal leaving not-ready rejected-shared rejected expiring UnAllocated",
   );
 });
 
 describe.each<[string, (traits: Traits) => GameServer]>([
   ["is of a rejected version", (traits) => shared("last", { ...traits, set: "new" })],
   ["is about to expire", (traits) => expiring(shared("last", traits))],
-  ["is on a cordoned node", (traits) => shared("last", { ...traits, node: "cordoned" })],
+  ["is on a leaving node", (traits) => shared("last", { ...traits, node: "leaving" })],
+  ["has used up its grace period", (traits) => withCordonGrace(shared("last", { ...traits, node: "cordoned" }), 0, 0)],
 ])("a running server that %s", (_, lastResort) => {
   const labels = { match: "m1", open: "true", phase: "lobby" };
 
@@ -164,6 +173,105 @@ describe.each<[string, (traits: Traits) => GameServer]>([
   });
 });
 
+describe("a lobby on a cordoned node", () => {
+  test.each([false, true])("fills after other lobbies, and before a new one (merged writes: %s)", async (merges) => {
+    const { allocate } = await open(0, [
+      shared("cordoned", { node: "cordoned", rooms: 3n, merges }),
+      shared("normal", { rooms: 2n, merges }),
+      ready("new", { merges }),
+    ]);
+    const given = await Promise.all(names(6).map(() => allocate(ROOM)));
+    expect(given).toEqual(["normal", "normal", "cordoned", "cordoned", "cordoned", "new"]);
+  });
+
+  test("is still passed over if its version is rejected, or its node is NotReady", async () => {
+    const { world, client, allocate } = await open(0, [
+      shared("rejected", { node: "cordoned", set: "new" }),
+      shared("not-ready", { node: "not-ready" }),
+      ready("new"),
+    ]);
+    await cordon(client, "not-ready");
+    await world.settle();
+    expect(await allocate(ROOM)).toBe("new");
+  });
+});
+
+describe("a match on a terminating node", () => {
+  const match = (traits?: Traits): GameServer =>
+    shared("match", { node: "terminating", labels: { match: "m1", room: "k7" }, ...traits });
+  const RETURN = orReady({ lists: { players: { containsValue: "on-match" } } });
+  const BY_NAME = [RETURN, JOIN_OR_START, orReady({ matchLabels: { room: "k7" } })];
+  const DUST = { lists: { maps: { containsValue: "dust" } } };
+  const DUEL = { matchLabels: { game: "duel" } };
+
+  test.each(DEFAULT_NODE_TAINTS.termination)("is reached only by name after $key", async ({ key }) => {
+    const { world, client, allocate, preview } = await open(0, [match(), ready("new")]);
+    await taint(client, "terminating", key);
+    await world.settle();
+    for (const spec of BY_NAME) expect(await allocate(spec)).toBe("match");
+    for (const spec of [ROOM, orReady(DUST), orReady(DUEL), { ...RETURN, excludeServers: ["match"] }])
+      expect(nameOf(await preview(spec)), stringifyJson(spec)).toBe("new");
+  });
+
+  test.each([false, true])("takes only the returning players of a burst (merged writes: %s)", async (merges) => {
+    const { allocate } = await open(0, [match({ merges }), ready("idle", { node: "terminating" })]);
+    const given = await Promise.all([...BY_NAME, ROOM, { ...RETURN, idempotencyKey: "k" }].map(allocate));
+    expect(given).toEqual(["match", "match", "match", "UnAllocated", "match"]);
+  });
+
+  test("is not named by a map or a mode when no other node is left", async () => {
+    const { world, allocate } = await open(0, [match()]);
+    for (const selector of [DUST, DUEL])
+      expect(await allocate({ selectors: [{ ...selector, gameServerState: "Allocated" }, selector] })).toBe(
+        "UnAllocated",
+      );
+    const other = shared("other", { node: "terminating" });
+    const lists = { maps: { capacity: 9n, values: ["snow"] } };
+    await world.make({ ...other, spec: { ...other.spec, lists }, status: { ...other.status, lists } });
+    await world.settle();
+    for (const selector of [DUEL, { lists: { maps: { containsValue: "snow" } } }])
+      expect(await allocate(orReady(selector))).toBe("UnAllocated");
+  });
+
+  test("is passed over once the match has another server", async () => {
+    const { allocate } = await open(0, [
+      match(),
+      shared("moved", { node: "leaving", labels: { match: "m1", room: "k7" } }),
+      ready("new"),
+    ]);
+    for (const spec of BY_NAME.slice(1)) expect(await allocate(spec)).toBe("moved");
+  });
+
+  test("serves a waiting friend when it has room again", async () => {
+    const { world, client, allocate } = await open(0, [match({ rooms: 0n })]);
+    const selector = { ...RETURN.selectors?.[0], counters: { rooms: { minAvailable: 1n } } };
+    const served = vi.fn();
+    void allocate(orReady(selector, { waitSeconds: 30 })).then(served);
+    await world.clock.advance(1000);
+    await client.update(GAMESERVERS, { ...(await world.get("match")), status: match().status });
+    await world.clock.advance(1000);
+    expect(served).toHaveBeenCalledWith("match");
+  });
+
+  test.each([MAINTENANCE_TAINT, "node.kubernetes.io/unreachable"])("stays closed with the taint %s", async (key) => {
+    const { world, client, preview } = await open(0, [match()]);
+    const taints = [SPOT_TAINT, key].map((key) => ({ key, effect: "NoExecute" }));
+    await client.patch(NODES, "", "terminating", { type: "merge", patch: { spec: { taints } } });
+    await world.settle();
+    for (const spec of BY_NAME) expect(nameOf(await preview(spec))).toBe("UnAllocated");
+  });
+
+  test("neither opens a world nor takes players into one", async () => {
+    const { world, client, allocate } = await open(0, [match()]);
+    const castle = { ...RETURN, exclusiveKey: "castle" };
+    expect(await allocate(castle)).toBe("UnAllocated");
+    await client.update(GAMESERVERS, withWorld(await world.get("match"), "castle"));
+    await world.settle();
+    for (const spec of [castle, orReady({ matchLabels: { [WORLD_LABEL]: "castle" } })])
+      expect(await allocate(spec)).toBe("UnAllocated");
+  });
+});
+
 test("an abort takes effect at once, reindexes only that version's servers, and can be withdrawn", async () => {
   const { sets, inTurn } = await open(100, [shared("canary", { set: "new" }), shared("a"), ready("b")]);
   using added = vi.spyOn(CandidateIndex.prototype, "add");
@@ -204,9 +312,15 @@ describe("a canary with weight 20", () => {
     ["only it has a running server", [shared("canary", { set: "new" }), ready("stable")]],
     ["only the stable version has one", [ready("canary", { set: "new" }), shared("stable")]],
     [
+      "the stable version is on a leaving node",
+      [ready("canary", { set: "new" }), ready("stable", { node: "leaving" })],
+    ],
+    [
       "the stable version is on a cordoned node",
       [ready("canary", { set: "new" }), ready("stable", { node: "cordoned" })],
     ],
+    ["it has a lobby on a cordoned node", [shared("canary", { set: "new", node: "cordoned" }), ready("stable")]],
+    ["the stable version has a lobby there", [ready("canary", { set: "new" }), shared("stable", { node: "cordoned" })]],
   ])("gets a fifth of the rooms if %s, also in a burst", async (_, servers) => {
     const { inTurn, allocate } = await open(20, servers);
     const burst = await Promise.all(names(25).map(() => allocate(ROOM)));

@@ -1,11 +1,12 @@
 /** Applies the order of selectors and eligibility to the index, and then a canary's weight. */
 
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { mayOpenWorld, type Peers } from "#rules/allocation/named-match.ts";
-import { type Find, findByPrecedence, findFirst } from "#rules/allocation/precedence.ts";
-import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
+import { mayOpenWorld } from "#rules/allocation/named-match.ts";
+import { type Find, findByPrecedence, findByTier } from "#rules/allocation/precedence.ts";
+import { ELIGIBILITY, type Eligibility, LEAVING } from "#rules/gameserver/eligibility.ts";
 import type { Ticket } from "../write/ticket.ts";
-import type { CandidateIndex, CompiledSelector } from "./candidate-index.ts";
+import type { AllocationCache } from "./allocation-cache.ts";
+import type { CompiledSelector } from "./candidate-index.ts";
 import { narrowed, type Turn, type VersionWeights } from "./version-weights.ts";
 
 export interface Selected {
@@ -16,19 +17,21 @@ export interface Selected {
   readonly turn?: Turn;
 }
 
-export const peersIn = (index: CandidateIndex, namespace: string): Peers => ({
-  withLabel: (key, value) => index.withLabel(namespace, key, value),
-  idle: () => index.oneReadyOfEachFleet(namespace),
-});
+/** Whether the server's eligibility lets the request have it. */
+export function mayReach({ namespace, selectors }: Ticket, server: GameServer, cache: AllocationCache): boolean {
+  const eligibility = cache.eligibilityOf(server);
+  if (eligibility !== ELIGIBILITY.nodeTerminating) return eligibility.rank !== "Never";
+  return selectors.some((each) => each.matches(server) && each.namesTerminatingMatch(cache.peersIn(namespace)));
+}
 
 export function selectServer(
   ticket: Ticket,
-  index: CandidateIndex,
+  cache: AllocationCache,
   weights: VersionWeights,
   find: Find<CompiledSelector, Selected>,
 ): Selected | undefined {
   const { namespace, selectors: all, world, spec } = ticket;
-  const peers = peersIn(index, namespace);
+  const peers = cache.peersIn(namespace);
   const selectors = world ? all.filter(({ source }) => mayOpenWorld(source, spec, peers)) : all;
   return findByPrecedence(selectors, peers, find, ({ server }, selector, eligibility) => {
     const turn = weights.otherTurn(ticket, server);
@@ -49,11 +52,14 @@ function findForTurn(
   const ofFleet = selectors.filter(({ fleet = turn.fleet }) => fleet === turn.fleet);
   const end = ofFleet.findIndex(({ state }) => state === "Ready") + 1 || ofFleet.length;
   // The weight limits how many players try an unproven version. That is worth delaying a drain for, but reaching it is not.
-  const mayDelayDrain = eligibility === ELIGIBILITY.normal && !turn.isCanary;
-  const selected = findFirst(
+  const mayDelayDrain = LEAVING.includes(eligibility) || (eligibility === ELIGIBILITY.normal && !turn.isCanary);
+  const allowed = mayDelayDrain ? [ELIGIBILITY.normal, ...LEAVING] : [eligibility];
+  // A lobby in its grace period fills whatever its version.
+  const isAllowed = ({ state }: CompiledSelector, each: Eligibility): boolean =>
+    allowed.includes(each) || (state === "Allocated" && each === ELIGIBILITY.nodeCordoned);
+  const selected = findByTier(
     ofFleet.slice(0, end).map((selector) => narrowed(selector, turn)),
-    mayDelayDrain ? [eligibility, ELIGIBILITY.nodeLeaving] : [eligibility],
-    find,
+    (selector, each) => (isAllowed(selector, each) ? find(selector, each) : undefined),
   );
   return selected && { ...selected, turn };
 }

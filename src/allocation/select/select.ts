@@ -5,7 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
 import { stringifyJson } from "#api/meta/json.ts";
 import { needMatcher, seatsNeeded } from "#rules/allocation/hold-seats.ts";
-import { nameTest, type Peers } from "#rules/allocation/named-match.ts";
+import { nameTests, type Peers } from "#rules/allocation/named-match.ts";
 import { hasParameters, impliedDefaults, parametersMatcher } from "#rules/allocation/parameters.ts";
 import { avoidsWorlds, isKeptForCheck, selectorMatcher } from "#rules/allocation/selectors.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
@@ -67,7 +67,7 @@ export function compileSelectors(
       state,
       labels: labelTerms(scope, selector.matchLabels),
       source: selector,
-      namesMatch: nameTest(selector, spec),
+      ...nameTests(selector, spec),
       fleet: selector.matchLabels?.[FLEET_LABEL],
       matches: [hasSeats, isAllowed, parametersMatcher(spec, selector, peers)].reduce<Matcher>(both, matches),
       selectorKey: keyOf(selector) + requestKey + impliedDefaults(spec, selector, peers),

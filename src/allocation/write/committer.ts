@@ -5,6 +5,7 @@ import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { applyAllocation } from "#rules/allocation/apply.ts";
 import { notUpdated, Refusal } from "../failure.ts";
 import type { AllocationCache, Entry } from "../select/allocation-cache.ts";
+import { mayReach } from "../select/precedence.ts";
 import { retryDelayMs, type WriteContext, type WriteOutcome, writeServer } from "./guarded-write.ts";
 import { isWanted, matchesTicket, type Ticket } from "./ticket.ts";
 import { liveAttempts, withMarks } from "./write-marks.ts";
@@ -41,14 +42,14 @@ export class Committer {
     const base = entry.server;
     const eligibility = cache.eligibilityOf(base);
     const attempts = await prepare(tickets, base);
-    const isOutdated =
-      entry.server !== base || eligibility.rank === "Never" || cache.eligibilityOf(base) !== eligibility;
+    const isOutdated = entry.server !== base || cache.eligibilityOf(base) !== eligibility;
     const retry: Ticket[] = [];
     const steps: Step[] = [];
     for (const ticket of tickets) {
       if (!attempts.has(ticket)) continue;
       const server = steps.at(-1)?.gameServer ?? base;
-      if (!isWanted(ticket) || isOutdated || !matchesTicket(ticket, server)) retry.push(ticket);
+      if (!isWanted(ticket) || isOutdated || !matchesTicket(ticket, server) || !mayReach(ticket, base, cache))
+        retry.push(ticket);
       else
         steps.push({
           ticket,

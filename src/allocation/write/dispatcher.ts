@@ -15,7 +15,7 @@ import { notUpdated, Refusal } from "../failure.ts";
 import type { Entry } from "../select/allocation-cache.ts";
 import type { CompiledSelector } from "../select/candidate-index.ts";
 import { explainTicket } from "../select/explain-ticket.ts";
-import { type Selected, selectServer } from "../select/precedence.ts";
+import { mayReach, type Selected, selectServer } from "../select/precedence.ts";
 import type { Matcher } from "../select/ranking.ts";
 import { select } from "../select/select.ts";
 import type { TieBreaker } from "../select/tie-breaker.ts";
@@ -228,7 +228,7 @@ export class Dispatcher {
       ticket.world.opens = !host;
       if (host) return this.#join(ticket, ticket.world, host);
     }
-    return selectServer(ticket, cache.index, weights, (selector, eligibility) => {
+    return selectServer(ticket, cache, weights, (selector, eligibility) => {
       const available = this.#available(ticket, selector, eligibility);
       const server = available ?? this.#busyMatch(ticket, selector, eligibility);
       return server && { server, busy: !available };
@@ -290,10 +290,7 @@ export class Dispatcher {
     if (host && this.#busy.has(host) && readMatch(host.server).world === undefined) return true;
     return this.#busy
       .keys()
-      .some(
-        ({ server }) =>
-          matchesTicket(ticket, server) && fits(ticket, server) && cache.eligibilityOf(server).rank !== "Never",
-      );
+      .some(({ server }) => matchesTicket(ticket, server) && fits(ticket, server) && mayReach(ticket, server, cache));
   }
 
   #assign(ticket: Ticket, entry: Entry, server: GameServer): void {

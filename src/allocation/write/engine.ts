@@ -31,7 +31,6 @@ import { DemandPublisher } from "../report/demand-publisher.ts";
 import { RefusalPublisher } from "../report/refusal-publisher.ts";
 import { AllocationCache } from "../select/allocation-cache.ts";
 import { CandidateIndex } from "../select/candidate-index.ts";
-import { peersIn } from "../select/precedence.ts";
 import { compileSelectors } from "../select/select.ts";
 import { TieBreaker } from "../select/tie-breaker.ts";
 import { VersionWeights } from "../select/version-weights.ts";
@@ -244,7 +243,7 @@ export class AllocationEngine {
     const key = spec.exclusiveKey;
     const retryUntil = Deadline.after(clock, Math.max(RETRY_MS, call.waitUntil.remainingMs + RETRY_AFTER_WAIT_MS));
     const { cache } = this.#context;
-    const peers = peersIn(cache.index, namespace);
+    const peers = cache.peersIn(namespace);
     const selectors = compileSelectors(namespace, spec, gates, maxListItems, (each) => cache.serversWith(each), peers);
     return {
       sequence: this.#sequence++,

@@ -12,7 +12,7 @@ import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
 import { isUnschedulable } from "../gameserver/decide-step.ts";
 import { BY_NODE, type ControllerInformers } from "../informers.ts";
-import { isMovable } from "./movable.ts";
+import { isMovable } from "../server-owners.ts";
 import { type Occupied, Room } from "./room.ts";
 
 export interface ConsolidatorOptions {

@@ -1,5 +1,5 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { isBeingDeleted, isDeletable, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Node } from "#api/core/node.ts";
 import { type KubeObject, objectKey } from "#api/meta/object.ts";
@@ -7,16 +7,17 @@ import type { Client } from "#kube/client.ts";
 import { type Controller, createController } from "#kube/runtime/controller.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
 import { allowsMoves, type MoveReason } from "#rules/fleet/moving-servers.ts";
-import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
+import { cordonGraceMs, cordonGraceStart, withCordonGrace } from "#rules/gameserver/cordon-grace.ts";
+import { isOnlyCordoned, type NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
-import { BY_NODE, BY_OWNER, type ControllerInformers } from "../informers.ts";
+import { BY_NODE, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
+import { isMovable, serversOf, topOwnerOf } from "../server-owners.ts";
 import type { Consolidator } from "./consolidator.ts";
 import { decideDrain } from "./decide-drain.ts";
 import { LeavingNodes } from "./leaving-nodes.ts";
-import { isMovable } from "./movable.ts";
 
 export interface DrainOptions {
   readonly client: Pick<Client, "update">;
@@ -31,7 +32,7 @@ export interface DrainOptions {
 
 /**
  * Warns the servers in use on leaving nodes, and marks the idle ones for the set controller to replace. Undoes both when a node
- * returns. Makes no request while no node is leaving.
+ * returns. Also times the grace period of matches on cordoned nodes. Makes no request while no node is leaving.
  */
 export function createDrainController(options: DrainOptions): Controller {
   const { client, informers, consolidator, clock, log } = options;
@@ -43,11 +44,21 @@ export function createDrainController(options: DrainOptions): Controller {
     if (leaving.shouldMove(server)) return isMovable(server, informers) ? "NodeLeaving" : undefined;
     return consolidator?.isMoving(server) ? "Consolidation" : undefined;
   };
-  const decide = (server: GameServer): GameServer => {
+  const graceMsOf = (server: GameServer): number | undefined =>
+    server.status?.state === "Allocated" && isOnlyCordoned(leaving.departureOf(server.status.nodeName ?? ""))
+      ? cordonGraceMs(topOwnerOf(server, informers))
+      : undefined;
+  /** Undefined unless the server's grace period is running, and has an end. */
+  const graceLeftMs = (server: GameServer, now: number): number | undefined => {
+    const leftMs = (cordonGraceStart(server) ?? now) + (graceMsOf(server) ?? Infinity) - now;
+    return leftMs > 0 && leftMs < Infinity ? leftMs : undefined;
+  };
+  const decide = (server: GameServer, now: number): GameServer => {
     const node = server.status?.nodeName ?? "";
     // A deleted node has not returned, so its servers keep their annotations.
     if (!nodes.lister.get(node)) return server;
-    return decideDrain({ server, departure: leaving.departureOf(node), move: moveOf(server) });
+    const wanted = decideDrain({ server, departure: leaving.departureOf(node), move: moveOf(server) });
+    return isBeingDeleted(server) || isTerminal(server) ? wanted : withCordonGrace(wanted, graceMsOf(server), now);
   };
 
   const controller = createController({
@@ -57,14 +68,19 @@ export function createDrainController(options: DrainOptions): Controller {
     limiter: defaultLimiter(clock),
     reconcile: async (key) => {
       const server = own.get(key);
-      const wanted = server && decide(server);
-      if (wanted && wanted !== server) own.wrote(await client.update(GAMESERVERS, wanted));
+      if (!server) return;
+      const now = clock.now();
+      const wanted = decide(server, now);
+      if (wanted !== server) own.wrote(await client.update(GAMESERVERS, wanted));
+      const requeueAfterMs = graceLeftMs(wanted, now);
+      return requeueAfterMs ? { requeueAfterMs } : undefined;
     },
   });
 
   const consider = (cached: GameServer): void => {
     const server = own.newest(cached);
-    if (decide(server) !== server) controller.enqueue(objectKey(server));
+    const now = clock.now();
+    if (decide(server, now) !== server || graceLeftMs(server, now)) controller.enqueue(objectKey(server));
   };
   const considerNode = (name: string): void => {
     const servers = gameServers.lister.byIndex(BY_NODE, name);
@@ -80,10 +96,9 @@ export function createDrainController(options: DrainOptions): Controller {
     considerNode(name);
   };
   const observeOwner = (owner: KubeObject, old?: KubeObject): void => {
-    if (leaving.isEmpty || (old && allowsMoves(owner) === allowsMoves(old))) return;
-    const setsOfFleet = informers.gameServerSets.lister.byIndex(BY_OWNER, owner.metadata.uid ?? "");
-    for (const { metadata } of [owner, ...setsOfFleet])
-      for (const server of gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "")) consider(server);
+    if (leaving.isEmpty) return;
+    if (old && allowsMoves(owner) === allowsMoves(old) && cordonGraceMs(owner) === cordonGraceMs(old)) return;
+    for (const server of serversOf(owner, informers)) consider(server);
   };
 
   nodes.addHandler({ add: observeNode, update: observeNode, delete: (node) => void leaving.forget(node) });

@@ -6,7 +6,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { NodeServerCounts } from "#rules/fleet/deletion-order.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
-import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
+import { ELIGIBILITY, type Eligibility, LEAVING } from "#rules/gameserver/eligibility.ts";
 import { readMatch } from "#rules/match/read.ts";
 
 export interface FleetView {
@@ -46,7 +46,7 @@ export function strandedServers(view: FleetView): readonly GameServer[] {
   return avoidedServers(view).filter((server) => {
     if (server.status?.state !== "Ready" || server.metadata.annotations?.[REPLACE_ANNOTATION]) return false;
     const eligibility = eligibilityOf?.(server);
-    const wouldMove = eligibility === ELIGIBILITY.nodeLeaving || eligibility === ELIGIBILITY.nodeUnavailable;
+    const wouldMove = LEAVING.some((each) => each === eligibility) || eligibility === ELIGIBILITY.nodeUnavailable;
     return wouldMove ? !allowsMoves(fleet) : eligibility === ELIGIBILITY.nodeNotReady;
   });
 }

@@ -1,5 +1,6 @@
 import { isDeletable, isInSet } from "#api/agones/gameserver/predicates.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
+import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { isUnreachable } from "#rules/gameserver/leaving-node.ts";
 import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from "./decide-pod-health.ts";
 
@@ -9,9 +10,10 @@ import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from 
  *
  * An idle server of a set is given up at once, since the set replaces it. Any other may still have players, because the
  * node may only be cut off from the API server. It is kept until its Pod has been deleted and the grace period is over.
+ * A fleet that has opted out of moves may have players on its idle servers, so those are kept too while the Node exists.
  */
 export function decideNodeLoss(snapshot: PodSnapshot): PodVerdict {
-  const { gameServer, node } = snapshot;
+  const { gameServer, node, owner } = snapshot;
   if (node && !isUnreachable(node)) return undefined;
   const pod = ownPod(snapshot);
   const nodeName = pod?.spec.nodeName;
@@ -20,7 +22,8 @@ export function decideNodeLoss(snapshot: PodSnapshot): PodVerdict {
   if (!node && gameServer.status?.nodeName !== nodeName) return undefined;
   const lost = endedBy(gameServer, "Unhealthy", "NodeLost");
   const verdict = unhealthy(lost, `Node ${nodeName} ${node ? "is unreachable" : "was deleted"}`);
-  if (isDeletable(gameServer) && isInSet(gameServer)) return verdict;
+  const isKept = node && owner && !allowsMoves(owner);
+  if (isDeletable(gameServer) && isInSet(gameServer) && !isKept) return verdict;
   // The deletion timestamp is the end of the grace period.
   const { deletionTimestamp } = pod.metadata;
   return deletionTimestamp ? { ...verdict, notBefore: Date.parse(deletionTimestamp) } : undefined;

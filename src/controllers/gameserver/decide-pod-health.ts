@@ -9,7 +9,7 @@ import {
 } from "#api/agones/gameserver/predicates.ts";
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
-import { isControlledBy } from "#api/meta/object.ts";
+import { isControlledBy, type KubeObject } from "#api/meta/object.ts";
 import { type Note, withState } from "./decide-step.ts";
 
 /** The GameServer update that its Pod's state requires, or `undefined` for none. */
@@ -27,6 +27,8 @@ export interface PodSnapshot {
   /** The Pod with the server's name, regardless of its owner. */
   readonly pod: Pod | undefined;
   readonly node: Node | undefined;
+  /** The server's Fleet, or its set if that has none. Only for decisions that need it. */
+  readonly owner?: KubeObject | undefined;
 }
 
 export const unhealthy = (gameServer: GameServer, message: string): ServerUpdate => ({

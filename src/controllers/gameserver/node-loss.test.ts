@@ -1,9 +1,13 @@
 /** GameServers on a node that stops reporting or is deleted. No kubelet updates or removes their Pods. */
-import { expect, test } from "vitest";
-import { NODES } from "#api/core/resources.ts";
+import { describe, expect, test } from "vitest";
+import { FLEETS } from "#api/agones/resources.ts";
+import { NODES, PODS } from "#api/core/resources.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
+import { inState, withFleet } from "#tests/controller-harness/arena.ts";
+import { fleetOf } from "#tests/controller-harness/changes.ts";
 import { GameServerRig } from "#tests/controller-harness/gameserver-rig.ts";
 import { withoutWatchOf } from "#tests/controller-harness/late-cache.ts";
+import { restore, taint } from "#tests/controller-harness/node-changes.ts";
 
 const set = { apiVersion: "agones.dev/v1", kind: "GameServerSet", name: "arena", uid: "set", controller: true };
 const inSet = (name = "duel") => ({ name, ownerReferences: [set] });
@@ -128,3 +132,50 @@ test.for(LOSSES)(
     expect(await rig.state("match")).toBe("Unhealthy");
   },
 );
+
+describe("a fleet that has opted out of moves", () => {
+  /** The fleet's two servers are on node-1, which has been unreachable for a minute. */
+  async function partitioned() {
+    const world = await withFleet(fleetOf("arena", 2));
+    const { client } = world.api;
+    const setMoves = (value: string) =>
+      client.patch(FLEETS, "default", "arena", {
+        type: "merge",
+        patch: { metadata: { annotations: { "stadion.dev/move-idle-servers": value } } },
+      });
+    await setMoves("false");
+    await world.nodes.add("node-2");
+    const names = (await world.servers()).map(({ metadata }) => metadata.name ?? "");
+    // The node's kubelet neither reports on its Pods nor removes them.
+    const pods = world.nodes.pods.bind(world.nodes);
+    world.nodes.pods = async () => (await pods()).filter(({ spec }) => spec.nodeName !== "node-1");
+    await taint(client, "node-1", UNREACHABLE.key, { effect: "NoExecute" });
+    await world.pass(60_000, 10_000);
+    const ready = async () => inState(await world.servers(), "Ready");
+    return { world, client, names, setMoves, ready };
+  }
+
+  test("keeps its idle servers through a partition and a restart of the controller", async () => {
+    const { world, client, names, ready } = await partitioned();
+    await world.stopControllers();
+    world.startControllers();
+    await world.pass(10_000, 2000);
+    await restore(client, "node-1");
+    await world.pass(10_000, 2000);
+    expect((await ready()).map(({ metadata }) => metadata.name)).toEqual(names);
+  });
+
+  test.each<[string, (state: Awaited<ReturnType<typeof partitioned>>) => Promise<unknown>]>([
+    [
+      "their Pods are evicted",
+      ({ client, names }) => Promise.all(names.map((name) => client.delete(PODS, "default", name))),
+    ],
+    ["the Node is deleted", ({ client }) => client.delete(NODES, "", "node-1")],
+    ["it allows moves again", ({ setMoves }) => setMoves("true")],
+  ])("replaces them as soon as %s", async (_, change) => {
+    const state = await partitioned();
+    await change(state);
+    await state.world.pass(20_000, 1000);
+    expect((await state.ready()).map(({ status }) => status?.nodeName)).toEqual(["node-2", "node-2"]);
+  });
+});

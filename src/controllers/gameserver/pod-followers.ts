@@ -8,17 +8,19 @@ import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { PODS } from "#api/core/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
-import { controllerOf, objectKey, splitKey } from "#api/meta/object.ts";
+import { controllerOf, type KubeObject, objectKey, splitKey } from "#api/meta/object.ts";
 import type { Client, Reader } from "#kube/client.ts";
 import { type Controller, createController, ExpectedRetry } from "#kube/runtime/controller.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { defaultLimiter } from "#kube/runtime/rate-limiter.ts";
+import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { isUnreachable } from "#rules/gameserver/leaving-node.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
 import { BY_NODE, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
+import { serversOf, topOwnerOf } from "../server-owners.ts";
 import { decideHealth, decideSucceeded } from "./decide-health.ts";
 import { decideNodeLoss } from "./decide-node-health.ts";
 import { decideMigration, decideMissingPod, type PodSnapshot, type PodVerdict } from "./decide-pod-health.ts";
@@ -46,6 +48,8 @@ interface Follower {
   readonly onlyWithSidecarContainers?: boolean;
   /** Confirm a missing Pod with the API, because the cache may be stale. */
   readonly asksBeforeAbsence?: boolean;
+  /** The decision depends on whether the server's fleet has opted out of moves. */
+  readonly readsOwner?: boolean;
   /** Selects the node updates that matter. With it, nodes that are added or deleted are followed too. */
   readonly nodeChanged?: (node: Node, old: Node) => boolean;
 }
@@ -69,6 +73,7 @@ const FOLLOWERS: readonly Follower[] = [
     name: "stadion.dev.NodeLossController",
     component: "node-loss-controller",
     decide: decideNodeLoss,
+    readsOwner: true,
     nodeChanged: (node, old) => isUnreachable(node) && !isUnreachable(old),
   },
   {
@@ -104,7 +109,7 @@ export function createPodFollowers(options: PodFollowerOptions): readonly Contro
 }
 
 function createFollower(
-  { name, component, decide, asksBeforeAbsence, nodeChanged }: Follower,
+  { name, component, decide, asksBeforeAbsence, readsOwner, nodeChanged }: Follower,
   options: PodFollowerOptions,
   own: OwnWrites<GameServer>,
 ): Controller {
@@ -119,7 +124,7 @@ function createFollower(
   const snapshot = (gameServer: GameServer): PodSnapshot => {
     const pod = informers.pods.lister.get(objectKey(gameServer));
     const node = pod?.spec.nodeName ? informers.nodes.lister.get(pod.spec.nodeName) : undefined;
-    return { gameServer, pod, node };
+    return { gameServer, pod, node, owner: readsOwner ? topOwnerOf(gameServer, informers) : undefined };
   };
 
   const controller = createController({
@@ -159,6 +164,12 @@ function createFollower(
   };
   informers.pods.addHandler({ add: considerOwner, update: considerOwner, delete: considerOwner });
   informers.gameServers.addHandler({ add: consider, update: consider });
+  if (readsOwner) {
+    const update = (owner: KubeObject, old: KubeObject): void => {
+      if (allowsMoves(owner) && !allowsMoves(old)) for (const server of serversOf(owner, informers)) consider(server);
+    };
+    for (const owners of [informers.fleets, informers.gameServerSets]) owners.addHandler({ update });
+  }
   if (nodeChanged) {
     const considerServersOn = ({ metadata }: Node): void => {
       for (const pod of informers.pods.lister.byIndex(BY_NODE, metadata.name ?? "")) considerOwner(pod);

@@ -8,11 +8,11 @@ import type {
   SelectorExplanation,
 } from "#api/allocation/gameserverallocation.ts";
 import { MAX_EXPLAIN_TESTS } from "#api/allocation/limits.ts";
-import { ALLOCATABLE, ELIGIBILITY, type Eligibility } from "../gameserver/eligibility.ts";
+import { ALLOCATABLE, ELIGIBILITY, type Eligibility, LEAVING, REACHABLE } from "../gameserver/eligibility.ts";
 import { readMatch } from "../match/read.ts";
 import { canOpen } from "./decide-world.ts";
 import { seatClauses } from "./hold-seats.ts";
-import { mayOpenWorld, type Peers } from "./named-match.ts";
+import { mayOpenWorld, nameTests, type Peers } from "./named-match.ts";
 import { parametersMatcher } from "./parameters.ts";
 import { avoidsWorlds, type Clause, isKeptForCheck, selectorMatcher } from "./selectors.ts";
 
@@ -42,12 +42,11 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
   const ofRequest: Clause[] = [
     ...seatClauses(spec, maxListItems),
     ...when(excluded.size > 0, "is not in excludeServers", ({ metadata }) => !excluded.has(metadata.name ?? "")),
-    ...eligibilityClauses(eligibilityOf, chosen),
-    ...when(!!spec.exclusiveKey, "has room, and hosts no other world", (server) => canOpen(spec, server)),
   ];
   return (spec.selectors ?? []).values().map((selector) => {
     const takesParameters = parametersMatcher(spec, selector, peers);
     const isUnusable = !!spec.exclusiveKey && !mayOpenWorld(selector, spec, peers);
+    const reachable = nameTests(selector, spec).namesTerminatingMatch(peers) ? REACHABLE : ALLOCATABLE;
     return {
       own: splitSelector(selector, gates).map(([clause, part]) => ({ clause, matches: selectorMatcher(part, gates) })),
       implied: [
@@ -55,6 +54,8 @@ export function clausesFor(spec: GameServerAllocationSpec, context: ClauseContex
         ...when(avoidsWorlds(selector), "hosts no named world", (server) => !readMatch(server).world),
         ...(takesParameters ? [{ clause: "takes the parameters", matches: takesParameters }] : []),
         ...ofRequest,
+        ...eligibilityClauses(eligibilityOf, reachable, chosen),
+        ...when(!!spec.exclusiveKey, "has room, and hosts no other world", (server) => canOpen(spec, server)),
         ...when(isUnusable, "has no match, or one that the request names", () => false),
         ...extra,
       ],
@@ -75,25 +76,26 @@ const when = (applies: boolean, clause: string, matches: Clause["matches"]): Cla
   applies ? [{ clause, matches }] : [];
 
 /** The condition that each eligibility fails, from worst to best. */
-const CONDITIONS: readonly (readonly [Eligibility, string])[] = [
-  [ELIGIBILITY.deleting, "not being deleted"],
-  [ELIGIBILITY.nodeUnavailable, "node is in service"],
-  [ELIGIBILITY.expiring, "lifetime is not ending"],
-  [ELIGIBILITY.rejected, "version is not rejected"],
-  [ELIGIBILITY.nodeNotReady, "node is Ready"],
-  [ELIGIBILITY.nodeLeaving, "node is not leaving"],
+const CONDITIONS: readonly (readonly [readonly Eligibility[], string])[] = [
+  [[ELIGIBILITY.deleting], "not being deleted"],
+  [[ELIGIBILITY.nodeUnavailable, ELIGIBILITY.nodeTerminating], "node is in service"],
+  [[ELIGIBILITY.expiring], "lifetime is not ending"],
+  [[ELIGIBILITY.rejected], "version is not rejected"],
+  [[ELIGIBILITY.nodeNotReady], "node is Ready"],
+  [LEAVING, "node is not leaving"],
 ];
 
-/** Removes the servers that are never allocated, and the last resorts that are worse than the server that was `chosen`. */
+/** Removes the servers that the selector cannot reach, and those that are worse than the server that was `chosen`. */
 function eligibilityClauses(
   eligibilityOf: (server: GameServer) => Eligibility,
+  reachable: readonly Eligibility[],
   chosen: Eligibility | undefined,
 ): Clause[] {
-  const accepted = chosen ? ALLOCATABLE.slice(0, ALLOCATABLE.indexOf(chosen) + 1) : ALLOCATABLE;
-  return CONDITIONS.filter(([eligibility]) => !accepted.includes(eligibility)).map(([eligibility, clause]) => ({
-    clause,
-    matches: (server) => eligibilityOf(server) !== eligibility,
-  }));
+  const accepted = chosen ? reachable.slice(0, REACHABLE.indexOf(chosen) + 1) : reachable;
+  return CONDITIONS.flatMap(([failing, clause]) => {
+    const removed = failing.filter((each) => !accepted.includes(each));
+    return when(removed.length > 0, clause, (server) => !removed.includes(eligibilityOf(server)));
+  });
 }
 
 export interface SelectorTrace {

@@ -18,15 +18,23 @@ export interface Peers {
   withLabel(key: string, value: string): IteratorObject<GameServer>;
   /** Ready servers, which show what a server has before any match. One of each fleet is enough. */
   idle(): readonly GameServer[];
+  /** The matches on terminating nodes, which `withLabel` leaves out. */
+  terminating(): IteratorObject<GameServer>;
 }
 
-/** Tells whether a selector names one running match. */
-export type NameTest = (peers: Peers) => boolean;
+export interface NameTests {
+  /** Whether the selector names one running match. */
+  readonly namesMatch: (peers: Peers) => boolean;
+  /** Whether it names one on a terminating node. This is stricter, because a mistake would start a match that is soon cut off. */
+  readonly namesTerminatingMatch: (peers: Peers) => boolean;
+}
 
-/** The conditions of a selector that could name a match, each as a key and a value. */
+type Name = readonly [key: string, value: string];
+
+/** The conditions of a selector that could name a match. */
 interface Names {
-  readonly members: readonly (readonly [string, string])[];
-  readonly labels: readonly (readonly [string, string])[];
+  readonly members: readonly Name[];
+  readonly labels: readonly Name[];
 }
 
 const asksForRoom = ({ counters, lists, players }: GameServerSelector): boolean =>
@@ -56,12 +64,39 @@ function namesIn(selector: GameServerSelector, spec: GameServerAllocationSpec): 
 }
 
 /** Within a cluster, a selector names a match by a list value that idle servers lack, such as a player, or by a label that no other server has. */
-export function nameTest(selector: GameServerSelector, spec: GameServerAllocationSpec): NameTest {
+export function nameTests(selector: GameServerSelector, spec: GameServerAllocationSpec): NameTests {
   const { members, labels } = namesIn(selector, spec);
-  return (peers) =>
-    members.some(
-      ([key, value]) => !peers.idle().some(({ status }) => own(status?.lists, key)?.values?.includes(value)),
-    ) || labels.some(([key, value]) => peers.withLabel(key, value).drop(1).next().done);
+  return {
+    namesMatch: (peers) =>
+      members.some((member) => !isOnIdleServer(member, peers)) ||
+      labels.some(([key, value]) => peers.withLabel(key, value).drop(1).next().done),
+    namesTerminatingMatch: (peers) =>
+      !spec.exclusiveKey &&
+      (members.some((member) => isTerminatingMember(member, spec, peers)) ||
+        labels.some((label) => isTerminatingLabel(label, spec, peers))),
+  };
+}
+
+const hasMember = (from: Pick<NonNullable<GameServer["status"]>, "lists"> | undefined, [list, value]: Name): boolean =>
+  own(from?.lists, list)?.values?.includes(value) ?? false;
+
+const isOnIdleServer = (member: Name, peers: Peers): boolean =>
+  peers.idle().some(({ status }) => hasMember(status, member));
+
+/** No idle server may be left to compare with. The template and the request then show which values a new server has. */
+function isTerminatingMember(member: Name, spec: GameServerAllocationSpec, peers: Peers): boolean {
+  const [list, value] = member;
+  return (
+    peers.terminating().some((server) => hasMember(server.status, member) && !hasMember(server.spec, member)) &&
+    !isOnIdleServer(member, peers) &&
+    !readySelectors(spec).some(({ lists }) => own(lists, list)?.containsValue === value)
+  );
+}
+
+function isTerminatingLabel([key, value]: Name, spec: GameServerAllocationSpec, peers: Peers): boolean {
+  const [server, other] = peers.terminating().filter(({ metadata }) => own(metadata.labels, key) === value);
+  if (!server) return false;
+  return key === MATCH_LABEL || (!other && !selectsReadyBy(spec, key) && !!peers.withLabel(key, value).next().done);
 }
 
 /**

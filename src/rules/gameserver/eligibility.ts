@@ -2,6 +2,8 @@
 import { ALLOCATION_WEIGHT_LABEL } from "#api/agones/constants.ts";
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { readMatch } from "../match/read.ts";
+import { hasCordonGraceEnded } from "./cordon-grace.ts";
 import { drainWarning, isWithdrawn } from "./drain.ts";
 import type { NodeAvailability } from "./leaving-node.ts";
 
@@ -16,16 +18,25 @@ export interface Eligibility {
 /** From best to worst. Compare the values by identity. */
 export const ELIGIBILITY = {
   normal: { rank: "Normal", reason: "" },
+  /** Unlike the other last resorts, it is not passed over for a later selector. */
+  nodeCordoned: { rank: "LastResort", reason: "node is leaving" },
   nodeLeaving: { rank: "LastResort", reason: "node is leaving" },
   nodeNotReady: { rank: "LastResort", reason: "node is NotReady" },
   rejected: { rank: "LastResort", reason: "version is rejected" },
   expiring: { rank: "LastResort", reason: "lifetime is ending" },
+  /** A running match, which a request can still reach by naming it. */
+  nodeTerminating: { rank: "Never", reason: "node is out of service" },
   nodeUnavailable: { rank: "Never", reason: "node is out of service" },
   deleting: { rank: "Never", reason: "being deleted" },
 } as const satisfies Record<string, Eligibility>;
 
 /** In the order in which allocation tries them. */
 export const ALLOCATABLE: readonly Eligibility[] = Object.values(ELIGIBILITY).filter(({ rank }) => rank !== "Never");
+
+/** The same for a request that names its match. */
+export const REACHABLE: readonly Eligibility[] = [...ALLOCATABLE, ELIGIBILITY.nodeTerminating];
+
+export const LEAVING: readonly Eligibility[] = [ELIGIBILITY.nodeCordoned, ELIGIBILITY.nodeLeaving];
 
 /**
  * The worst entry of `ELIGIBILITY` that applies.
@@ -36,10 +47,15 @@ export const ALLOCATABLE: readonly Eligibility[] = Object.values(ELIGIBILITY).fi
 export function eligibilityOf(server: GameServer, node: NodeAvailability, set: GameServerSet | undefined): Eligibility {
   if (isWithdrawn(server)) return ELIGIBILITY.deleting;
   if (node === "Unavailable") return ELIGIBILITY.nodeUnavailable;
+  if (node === "Terminating") {
+    const isJoinable = server.status?.state === "Allocated" && !readMatch(server).world;
+    return isJoinable ? ELIGIBILITY.nodeTerminating : ELIGIBILITY.nodeUnavailable;
+  }
   if (drainWarning(server, "lifetime")) return ELIGIBILITY.expiring;
   if (allocationWeight(set) === 0) return ELIGIBILITY.rejected;
   if (node === "NotReady") return ELIGIBILITY.nodeNotReady;
-  return node === "Leaving" ? ELIGIBILITY.nodeLeaving : ELIGIBILITY.normal;
+  if (node === "Available") return ELIGIBILITY.normal;
+  return node === "Cordoned" && !hasCordonGraceEnded(server) ? ELIGIBILITY.nodeCordoned : ELIGIBILITY.nodeLeaving;
 }
 
 /** The set's percentage of its fleet's allocations, if it has one. */

@@ -13,17 +13,17 @@ test.each([
   ["a node without conditions", node(), undefined, "Available"],
   ["a Ready node", ready("True"), undefined, "Available"],
   ["a scale-down candidate", tainted({ key: "DeletionCandidateOfClusterAutoscaler" }), undefined, "Available"],
-  ["a cordoned node", node({ spec: { unschedulable: true } }), "cordoned", "Leaving"],
+  ["a cordoned node", node({ spec: { unschedulable: true } }), "cordoned", "Cordoned"],
   ["a deleted node", node({ metadata: { deletionTimestamp: "2030-05-01T12:00:00Z" } }), "being deleted", "Leaving"],
   ["a disrupted node", tainted({ key: "karpenter.sh/disrupted" }), "taint karpenter.sh/disrupted", "Leaving"],
   [
     "a disrupted node with a spot interruption taint",
     tainted({ key: "karpenter.sh/disrupted" }, { key: SPOT }),
     `taint ${SPOT}`,
-    "Unavailable",
+    "Terminating",
   ],
   ["a NotReady node", ready("False", "PLEG is not healthy"), undefined, "NotReady"],
-  ["a node that is shutting down", ready("False", "node is shutting down"), "shutting down", "Unavailable"],
+  ["a node that is shutting down", ready("False", "node is shutting down"), "shutting down", "Terminating"],
   ["a node that misses heartbeats", ready("Unknown"), undefined, "NotReady"],
   [
     "an unreachable node",
@@ -36,7 +36,7 @@ test.each([
     "a reclaimed AKS spot node",
     tainted({ key: "remediator.kubernetes.azure.com/unschedulable" }),
     "taint remediator.kubernetes.azure.com/unschedulable",
-    "Unavailable",
+    "Terminating",
   ],
 ])("classifies %s as $3, with the departure cause $2", (_, given, cause, availability) => {
   expect(nodeDeparture(given)?.cause).toBe(cause);

@@ -44,6 +44,11 @@ export interface Departure {
   readonly deadline?: number;
 }
 
+const CORDON: Departure = { cause: "cordoned", terminating: false };
+
+/** True if the node is cordoned, and nothing announces its removal. */
+export const isOnlyCordoned = (departure: Departure | undefined): boolean => departure?.cause === CORDON.cause;
+
 /**
  * Why the node is leaving, or undefined if it is not. The most urgent cause is reported.
  *
@@ -63,7 +68,7 @@ export function nodeDeparture(
   const listed = present.find(({ key }) => taints.leaving.includes(key));
   if (listed) return { cause: `taint ${listed.key}`, terminating: false };
   if (node.metadata.deletionTimestamp) return { cause: "being deleted", terminating: false };
-  return node.spec?.unschedulable ? { cause: "cordoned", terminating: false } : undefined;
+  return node.spec?.unschedulable ? CORDON : undefined;
 }
 
 function terminationBy(taint: Taint, { termination }: NodeTaints, seenAt?: number): Departure | undefined {
@@ -78,7 +83,7 @@ function terminationBy(taint: Taint, { termination }: NodeTaints, seenAt?: numbe
 }
 
 /** What this means for a node's servers is decided in `gameserver/eligibility.ts`. */
-export type NodeAvailability = "Available" | "Leaving" | "NotReady" | "Unavailable";
+export type NodeAvailability = "Available" | "Cordoned" | "Leaving" | "NotReady" | "Terminating" | "Unavailable";
 
 /**
  * True if Kubernetes has lost contact with the node and will evict its Pods. It withholds this taint when most nodes stop
@@ -98,8 +103,10 @@ export const isUnreachable = ({ spec }: Node): boolean =>
  */
 export function nodeAvailability(node: Node, taints: NodeTaints = DEFAULT_NODE_TAINTS): NodeAvailability {
   const departure = nodeDeparture(node, taints);
-  if (departure?.terminating || isUnreachable(node)) return "Unavailable";
+  if (isUnreachable(node) || node.spec?.taints?.some(({ key }) => key === MAINTENANCE_TAINT)) return "Unavailable";
+  if (departure?.terminating) return "Terminating";
   if ((readyCondition(node)?.status ?? "True") !== "True") return "NotReady";
+  if (isOnlyCordoned(departure)) return "Cordoned";
   return departure ? "Leaving" : "Available";
 }
 

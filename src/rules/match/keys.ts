@@ -45,6 +45,9 @@ export const MATCH_START_ANNOTATION = "stadion.dev/match-start";
 /** `TIME/LAST_ALLOCATED`. It is set when a server becomes Ready after a match, or with `maxReadySeconds`. */
 export const READY_SINCE_ANNOTATION = "stadion.dev/ready-since";
 
+/** `TIME[/ended]`: when the controller first saw the match on a cordoned node, and whether its grace period is over. */
+export const CORDON_GRACE_ANNOTATION = "stadion.dev/cordon-grace";
+
 /** `MATCH_UID,LAST_ALLOCATED,SECONDS`, or only `MATCH_UID` without a limit. */
 export const LOAD_ANNOTATION = "stadion.dev/load-timeout";
 /** With the value `true`, the match is playable. A game sets it by calling `SetAnnotation("loaded", "true")`. */
@@ -145,6 +148,7 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [POSTPONED_STATE_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   // It is set after the reset, and so remains until the next process is Ready.
   [ENDED_BY_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "inherited" },
+  [CORDON_GRACE_ANNOTATION]: { lasts: "match", setBy: "other", hidden: "always" },
   [CLAIMED_ANNOTATION]: { lasts: "match", setBy: "game" },
 
   // A game written for Agones may set it once, for its own purposes. A request that waits for a load removes it.

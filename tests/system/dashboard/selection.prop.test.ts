@@ -11,11 +11,11 @@ import { retired } from "#rules/gameserver/drain.ts";
 import { withWorld } from "#rules/match/testing/world-fixture.ts";
 import { openAllocationWorld, removeServer, requestOf, serverOf } from "#tests/controller-harness/allocation.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
-import { cordon, setReady } from "#tests/controller-harness/node-changes.ts";
+import { cordon, SPOT_TAINT, setReady, taint } from "#tests/controller-harness/node-changes.ts";
 import { Nodes } from "#tests/controller-harness/nodes.ts";
 
 const FLEET = "agones.dev/fleet";
-const NODE_NAMES = ["healthy", "cordoned", "not-ready"];
+const NODE_NAMES = ["healthy", "cordoned", "not-ready", "leaving", "terminating", "terminating"];
 const often = <T>(usual: T, ...others: T[]): fc.Arbitrary<T> => fc.constantFrom(usual, usual, ...others);
 
 const traits = fc.record({
@@ -65,8 +65,10 @@ const spec: fc.Arbitrary<GameServerAllocationSpec> = fc.record({
 test("the dashboard and the engine agree on whether a request gets a server, on which, and on why", async () => {
   const world = await openAllocationWorld();
   const { client } = world.api;
-  for (const node of NODE_NAMES) await new Nodes(client).add(node);
+  for (const node of new Set(NODE_NAMES)) await new Nodes(client).add(node);
   await cordon(client, "cordoned");
+  await taint(client, "leaving", "karpenter.sh/disrupted");
+  await taint(client, "terminating", SPOT_TAINT);
   await setReady(client, "not-ready", "False");
   const eligibilityOf = observedEligibility((await client.list(NODES)).items, []);
   const engine = await world.engine();
@@ -100,5 +102,5 @@ test("the dashboard and the engine agree on whether a request gets a server, on 
   };
   const specs = fc.array(spec, { minLength: 40, maxLength: 40 });
   await fc.assert(fc.asyncProperty(fc.array(traits, { minLength: 1, maxLength: 7 }), specs, agree), { numRuns: 20 });
-  expect([...seen].sort()).toEqual(["LastResort", "Normal", "no server", "refused world"]);
+  expect([...seen].sort()).toEqual(["LastResort", "Never", "Normal", "no server", "refused world"]);
 });
