@@ -158,17 +158,17 @@ describe("a set", () => {
     [
       "Failed",
       "StartsFail",
-      /^container game exited with code 1; servers are failing before becoming Ready; (retrying one server every \d+ s|retrying with increasing back-off)$/,
+      /^container game exited with code 1; servers are failing before becoming Ready; (retrying every \d+ s|retrying with increasing back-off)$/,
     ],
     [
       "Succeeded",
       "StartsFail",
-      /^container game exited with code 0 before calling Ready: a game must call Ready and keep running; servers are failing before becoming Ready; (retrying one server every \d+ s|retrying with increasing back-off)$/,
+      /^container game exited with code 0 before calling Ready: a game must call Ready and keep running; servers are failing before becoming Ready; (retrying every \d+ s|retrying with increasing back-off)$/,
     ],
     [
       "FailedWhenReady",
       "FailsAfterReady",
-      /^container game exited with code 1; servers are failing shortly after becoming Ready; (retrying one server every \d+ s|retrying with increasing back-off)$/,
+      /^container game exited with code 1; servers are failing shortly after becoming Ready; (retrying every \d+ s|retrying with increasing back-off)$/,
     ],
   ] as const)(
     "whose games end at once (%s) backs off with reason %s, and records one BackOff event",
@@ -181,13 +181,13 @@ describe("a set", () => {
       expect(condition).toMatchObject({ status: "True", reason, message: expect.stringMatching(pattern) });
       expect(eventsWithReason(world, "BackOff")).toHaveLength(1);
       // The condition shows the current delay. Events omit it, because they are not updated.
-      expect(condition?.message).toMatch(/retrying one server every \d+ s$/);
+      expect(condition?.message).toMatch(/retrying every \d+ s$/);
       for (const { message } of [...eventsWithReason(world, "BackOff"), ...eventsWithReason(world, "Stalled")]) {
         expect(message).toMatch(pattern);
         expect(message).toMatch(/retrying with increasing back-off$/);
       }
-      // Two at first, two after a second, then one after pauses that double: 2 s, 4 s ... 64 s.
-      expect(eventsWithReason(world, "SuccessfulCreate").length).toBeLessThanOrEqual(2 + 2 + 6);
+      // A few at first, then one every four seconds, because players need this fleet.
+      expect(eventsWithReason(world, "SuccessfulCreate").length).toBeLessThanOrEqual(4 + 120 / 4);
       world.nodes.gamesEnd = undefined;
       await settled(world);
       await world.pass(15_000, 500);

@@ -11,7 +11,7 @@ import { createDrainController } from "#controllers/drain/controller.ts";
 import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
-import { createFleetAutoscalerController, hasAutoscaler } from "#controllers/fleetautoscaler/controller.ts";
+import { autoscalingOf, createFleetAutoscalerController } from "#controllers/fleetautoscaler/controller.ts";
 import type { ResolveService } from "#controllers/fleetautoscaler/policy-server.ts";
 import { openReviewers } from "#controllers/fleetautoscaler/policy-state.ts";
 import { createGameServerControllers } from "#controllers/gameserver/controller.ts";
@@ -127,7 +127,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       ...shared,
       taints,
       recorder: fleetRecorder,
-      isAutoscaled: (key) => hasAutoscaler(autoscalers, key),
+      autoscalingOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now()),
     }),
     createDrainController({ ...shared, taints, consolidator }),
     createHistoryController({ ...shared, recorder: fleetRecorder }),

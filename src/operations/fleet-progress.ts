@@ -27,8 +27,7 @@ const WARNINGS_MS = 2_000;
 const SLOW_MS = 15_000;
 /** A game that has not called Ready after this long may lack SDK integration. */
 const SILENT_MS = 5_000;
-/** The set's delay starts at 1 s and doubles with each failed attempt, so this is the delay after the fourth in a row. */
-const GIVE_UP_DELAY_SECONDS = 8;
+const GIVE_UP_ATTEMPTS = 4;
 /** The state of a server whose process runs and has not called Ready. */
 const SILENT = "Scheduled";
 const MUST_SPEAK = [
@@ -182,6 +181,7 @@ interface StartFailure {
   readonly cause: string;
   /** Between attempts. */
   readonly delaySeconds: number;
+  readonly attempts: number;
 }
 
 /** Of the fleet's current template. */
@@ -190,12 +190,15 @@ function startFailureOf(fleet: Fleet, sets: readonly GameServerSet[]): StartFail
     ({ spec, metadata }) => !metadata.deletionTimestamp && semanticEqual(spec.template, fleet.spec.template),
   );
   const problem = startProblemWith(current, "StartsFail", "FailsAfterReady");
-  return problem && { cause: describeCause(problem), delaySeconds: problem.retrySeconds ?? 0 };
+  if (!problem) return undefined;
+  // Controllers up to 0.5 report only the delay, which starts at 1 s and doubles with each attempt.
+  const { retrySeconds = 0, failedAttempts = Math.log2(retrySeconds) + 1 } = problem;
+  return { cause: describeCause(problem), delaySeconds: retrySeconds, attempts: failedAttempts };
 }
 
 /** `atStart` is the failure from before the wait. Its cause may have been fixed since, so one more attempt must fail. */
 const keepsFailing = (now: StartFailure, atStart: StartFailure | undefined): boolean =>
-  now.delaySeconds >= GIVE_UP_DELAY_SECONDS && now.delaySeconds > (atStart?.delaySeconds ?? 0);
+  now.attempts >= GIVE_UP_ATTEMPTS && now.attempts > (atStart?.attempts ?? 0);
 
 function earlierFailure({ cause, delaySeconds }: StartFailure, { dataDir, fleet, namespace }: WaitOptions): string {
   const restart = `${stadionAt(dataDir)} rollout restart ${fleet}${namespaceFlag(namespace)}`;

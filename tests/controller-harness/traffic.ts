@@ -68,6 +68,8 @@ export class Traffic {
   onReused = (_server: GameServer): void => {};
   /** The next server to start never calls Ready, until `hung` is cleared. */
   hangsNext = false;
+  /** Makes a server behave like another build, as in an outage of the game's backend or on a bad node. */
+  behavesAs = (_server: GameServer): Build | undefined => undefined;
   /** UIDs. */
   readonly hung = new Set<string | undefined>();
   readonly #world: World;
@@ -189,7 +191,7 @@ export class Traffic {
     const { uid } = server.metadata;
     const state = isTestServer(server) && server.status?.state === "RequestReady" ? "Ready" : server.status?.state;
     if (state !== "Scheduled" && state !== "Ready" && state !== "Allocated") return;
-    const is = (build: Build): boolean => versionOf(server).startsWith(build);
+    const is = (build: Build): boolean => (this.behavesAs(server) ?? versionOf(server)).startsWith(build);
     const now = clock.now();
     const times = this.#times.getOrInsert(uid, { scheduled: now });
     if (state === "Scheduled") {

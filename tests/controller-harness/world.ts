@@ -15,7 +15,7 @@ import { createDrainController } from "#controllers/drain/controller.ts";
 import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
-import { createFleetAutoscalerController, hasAutoscaler } from "#controllers/fleetautoscaler/controller.ts";
+import { autoscalingOf, createFleetAutoscalerController } from "#controllers/fleetautoscaler/controller.ts";
 import { openReviewers } from "#controllers/fleetautoscaler/policy-state.ts";
 import { createGameServerControllers } from "#controllers/gameserver/controller.ts";
 import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
@@ -117,7 +117,7 @@ export class World {
       ...createGameServerControllers({ ...shared, ports, pod: { ...pod, vacatedNode: () => consolidator?.node } }),
       ...createPodFollowers({ ...shared, recorderFor: () => recorder }),
       createGameServerSetController({ ...shared, nodeCounts, ports, ...(creationMetrics && { creationMetrics }) }),
-      createFleetController({ ...shared, isAutoscaled: (key) => hasAutoscaler(autoscalers, key) }),
+      createFleetController({ ...shared, autoscalingOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now()) }),
       createHistoryController(shared),
       createFleetAutoscalerController({
         ...shared,

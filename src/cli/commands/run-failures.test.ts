@@ -7,8 +7,11 @@ import { waitForFleet } from "#operations/fleet-progress.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { gameServer, gameServerSpec, openCommandLine } from "#tests/cli-harness/command-line.ts";
 
-/** `delays` is the set's back-off in seconds at each 2 s check. After the last, the server is Ready. */
-async function waitThrough(delays: readonly number[], { failFast = true, timeoutMs = 60_000, isCurrent = true } = {}) {
+/** `delays` is the set's back-off in seconds at each 2 s check, or its failed attempts with `counts`. After the last, the server is Ready. */
+async function waitThrough(
+  delays: readonly number[],
+  { failFast = true, timeoutMs = 60_000, isCurrent = true, counts = false } = {},
+) {
   const clock = new FakeClock();
   const started = clock.monotonic();
   const template = { spec: gameServerSpec };
@@ -16,7 +19,8 @@ async function waitThrough(delays: readonly number[], { failFast = true, timeout
     const delay = delays[Math.floor((clock.monotonic() - started) / 2000)];
     if (type === GAMESERVERS)
       return { items: delay === undefined ? [{ metadata: {}, status: { state: "Ready" } }] : [] };
-    const startProblems = [{ reason: "StartsFail", detail: "no map", retrySeconds: delay }];
+    const pace = counts ? { retrySeconds: 4, failedAttempts: delay } : { retrySeconds: delay };
+    const startProblems = [{ reason: "StartsFail", detail: "no map", ...pace }];
     const set = { metadata: {}, spec: { template: isCurrent ? template : {} }, status: { startProblems } };
     return { items: type === GAMESERVERSETS && delay ? [set] : [] };
   };
@@ -42,6 +46,8 @@ test.each([
   ["three failed starts", [0, 2, 4, 4, 4], {}, /^Ready/],
   ["failures before the wait", [64, 64, 64], {}, /^Ready/],
   ["failures before the wait, and one more", [64, 64, 128], {}, /keeps failing/],
+  ["four counted failures", [0, 2, 3, 4], { counts: true }, /keeps failing/],
+  ["counted failures before the wait", [9, 9, 9], { counts: true }, /^Ready/],
   ["failures of an older version", [0, 8, 16], { isCurrent: false }, /^Ready/],
   ["failures with failFast off", [0, 8, 16], { failFast: false }, /^Ready/],
   ["failures until the timeout", [0, 2, 4], { timeoutMs: 4000 }, /^TimedOut: .* after 4 s; no map; [^;]*Ready$/],

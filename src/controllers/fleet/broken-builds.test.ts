@@ -52,6 +52,16 @@ describe("a build that never becomes Ready", () => {
     expect(await conditionOfFleet(world, "RolloutBlocked")).toMatchObject(blocked);
   });
 
+  test.each(["hangs", "exits"])("and %s, as it would beside a locked world, suggests Recreate once", async (build) => {
+    const { traffic } = await fixed(1);
+    await traffic.release(build);
+    await traffic.idle(200_000, 10_000);
+    expect([await traffic.ready(), (await traffic.rollout()).message?.match(/Recreate/g)]).toEqual([
+      ["good"],
+      ["Recreate"],
+    ]);
+  });
+
   test("is Blocked, with no stable revision, as a fleet's first version", async () => {
     const world = await withFleet(undefined);
     const traffic = new Traffic(world);

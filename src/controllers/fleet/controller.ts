@@ -26,13 +26,20 @@ import { MatchTally } from "./match-tally.ts";
 import { RolloutObserver } from "./rollout-observer.ts";
 import { type SetRequestOptions, SetRequests } from "./set-requests.ts";
 
+export interface Autoscaling {
+  /** One of them has `spec.behavior`. */
+  readonly hasBehavior: boolean;
+  /** The maximum of the policy that applies now: infinite if it states none, and 0 if no policy applies. */
+  readonly maxReplicas: () => number;
+}
+
 export interface FleetOptions extends SetRequestOptions {
   readonly log: Logger;
   readonly metrics?: WorkQueueMetrics;
   readonly workers: number;
   readonly taints?: NodeTaints | undefined;
-  /** Whether a FleetAutoscaler targets the fleet with this key. Such a fleet keeps its last working set at zero replicas. */
-  readonly isAutoscaled?: (fleetKey: string) => boolean;
+  /** Describes the autoscalers of a fleet; undefined if it has none. */
+  readonly autoscalingOf?: (fleet: Fleet) => Autoscaling | undefined;
 }
 
 /** Rolls out each Fleet's template across its GameServerSets and updates its status. */
@@ -87,10 +94,11 @@ export function createFleetController(options: FleetOptions): Controller {
 const LATE_MS = 1000;
 
 /** The decisions that cannot be derived from the sets again. */
-const decisionsIn = ({ revision, stableGameServerSet, abort, canary }: RolloutStatus = {}) => ({
+const decisionsIn = ({ revision, stableGameServerSet, abort, canary, makingRoom }: RolloutStatus = {}) => ({
   revision,
   stableGameServerSet,
   abort,
+  makingRoom,
   step: canary?.step,
   promoted: canary?.promoted,
 });
@@ -120,18 +128,20 @@ class FleetReconciler {
   }
 
   async reconcile(key: string): Promise<Outcome> {
-    const { clock, informers, isAutoscaled } = this.#options;
+    const { clock, informers, autoscalingOf } = this.#options;
     let fleet = this.#own.get(key);
     if (!fleet || fleet.metadata.deletionTimestamp) return;
     const sets = await this.#sets.setsOf(fleet);
     const roles = decideRevision(fleet, sets, clock.now());
     const revisions = { ...roles, rollout: decideMatches(roles, (set, stored) => this.#matches.totalOf(set, stored)) };
     const observation = this.#observer.observe(fleet, revisions);
+    const autoscaling = autoscalingOf?.(fleet);
     const plan = decideRollout({
       fleet,
       revisions,
       observation,
-      isAutoscaled: !!isAutoscaled?.(key),
+      isAutoscaled: autoscaling !== undefined,
+      hasBehavior: !!autoscaling?.hasBehavior,
       now: clock.now(),
     });
     let uncounted = observation?.ended;
@@ -142,12 +152,14 @@ class FleetReconciler {
       uncounted = undefined;
     }
     const awaited = fleet.spec.strategy?.type === "Recreate" ? plan.old : [];
+    const maxReplicas = (awaited.length > 0 && autoscaling?.maxReplicas()) || 0;
     const stopping = decideOldServers(
       awaited.flatMap(({ metadata }) => informers.gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "")),
+      Math.max(0, maxReplicas - (fleet.spec.replicas ?? 0)),
       clock.now(),
     );
     // Autoscalers read the status, so it is updated even if a set could not be.
-    const [outcome] = await Promise.allSettled([this.#carryOut(fleet, plan, sets, stopping.running)]);
+    const [outcome] = await Promise.allSettled([this.#carryOut(fleet, plan, sets, stopping.awaited)]);
     const error: unknown = outcome.status === "rejected" ? outcome.reason : undefined;
     const rejection = isForbidden(error) || isInvalid(error) ? error.message : undefined;
     await this.#writeStatus(fleet, withRejection(plan, rejection), uncounted);
@@ -164,14 +176,9 @@ class FleetReconciler {
   }
 
   /** Returns false if the fleet must be polled, because servers that never reach the cache produce no events. */
-  async #carryOut(
-    fleet: Fleet,
-    plan: RolloutPlan,
-    known: readonly GameServerSet[],
-    oldRunning: number,
-  ): Promise<boolean> {
+  async #carryOut(fleet: Fleet, plan: RolloutPlan, known: readonly GameServerSet[], awaited: number): Promise<boolean> {
     const { current, old, change, rejected, weight } = plan;
-    const { sizes, remove } = decideSets(fleet, plan, this.#options.gates.RollingUpdateFix, oldRunning);
+    const { sizes, remove } = decideSets(fleet, plan, this.#options.gates.RollingUpdateFix, awaited);
     for (const set of old)
       await this.#sets.scale(fleet, set, sizes.old.get(set) ?? set.spec.replicas, rejected.includes(set));
     if (current) await this.#sets.follow(fleet, current, sizes.current, weight);

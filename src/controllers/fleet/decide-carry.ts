@@ -87,7 +87,10 @@ function split(view: View, percent: number): Targets {
   const missing = troubleOf(carrier) === undefined ? 0 : idle - replicaCounts(carrier).ready;
   const share = Math.max((idle * percent) / 100, missing);
   const wanted = Math.min(trialSize(view), Math.max(1, busy + Math.ceil(share)));
-  const needed = idle - Math.min(health.available, Math.floor(share)) - (fleet.spec.paused ? 0 : headroom(view));
+  const needed =
+    idle -
+    Math.min(health.available, Math.floor(share)) -
+    (fleet.spec.paused || health.isDraining ? 0 : headroom(view));
   // Without a tolerance for spare servers, a canary would resize both sets for every match. A failing one gets none,
   // because its spare servers would use up the room that the carrier needs.
   const tolerance = health.trouble ? 0 : Math.floor(Math.min(maxSurge(fleet) / 3, Math.max(2, idle / 10)));
@@ -133,13 +136,15 @@ function trialSize({ fleet, current, health, desired, left }: View): number {
 
 /**
  * The idle servers that the carrier gives up because new servers do not fit beside them. It keeps its last one, unless
- * that is the whole fleet and holds a node's port or resources.
+ * that is the whole fleet and holds a node's port or resources. It also keeps those on a draining node, which would free no room.
  */
-function headroom({ fleet, health: { shortage, isDraining, available }, desired, idle }: View): number {
-  if (!shortage || isDraining) return 0;
+function headroom({ fleet, health, desired, idle }: View): number {
+  const { shortage, isDraining, isEvacuating, stranded, available } = health;
+  // Just after a drain, the scheduler may not have used the returned node yet.
+  if (!shortage || isEvacuating || (isDraining && stranded === 0)) return 0;
   const isSingle = desired === 1 && shortage === "nodes";
   const spare = available > 0 || isSingle ? idle - available : idle - 1;
-  return Math.max(0, Math.min(maxUnavailable(fleet, idle), spare));
+  return Math.max(0, Math.min(maxUnavailable(fleet, idle), spare, idle - available - stranded));
 }
 
 /** The carrier's size with `needed` idle servers. Matches above the fleet's replicas are not replaced. */

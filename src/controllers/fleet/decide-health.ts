@@ -9,10 +9,11 @@ import { describeProblem } from "#rules/fleet/start-messages.ts";
 import { STUCK_MS } from "#rules/fleet/start-problems.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
 import type { CanarySnapshot } from "./decide-canary.ts";
+import type { Candidate } from "./decide-reopening.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
-/** How long the scheduler may take to use a node that has returned. */
-const RESCHEDULE_MS = 15_000;
+/** How long the scheduler may take to use a node that has returned, or room that was freed. */
+export const RESCHEDULE_MS = 15_000;
 
 /** What has been seen of the current revision's servers. Times are in milliseconds, and infinite for what was never seen. */
 export interface Observation extends Pick<CanarySnapshot, "ended" | "running" | "hasRecentFailures"> {
@@ -29,13 +30,21 @@ export interface Observation extends Pick<CanarySnapshot, "ended" | "running" | 
   readonly sinceLastStart: number;
   /** The time since a node with idle servers of the fleet, or every node, was out of service. */
   readonly sinceDrain: number;
+  /** The idle servers of old revisions that are on such a node. */
+  readonly stranded: number;
+  /** All of the fleet's servers are on such nodes, so none can free room for a new one. */
+  readonly isEvacuating: boolean;
   /** The time since that, or since the stable revision's servers waited for a node. */
   readonly sinceShortage: number;
   /** Why the latest server failed that did so during its probation. */
   readonly earlyFailure: string | undefined;
+  /** Empty unless the fleet is reopening. */
+  readonly candidates: readonly Candidate[];
+  /** A server has a node. */
+  readonly isPlaced: boolean;
 }
 
-export interface Health {
+export interface Health extends Pick<Observation, "stranded" | "isEvacuating"> {
   /** Why the current revision's servers are failing, if they are. */
   readonly trouble: string | undefined;
   /** What they lack in order to start. */
@@ -74,6 +83,8 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
       started: !trouble && (!!rollout.started || ready + busy > 0),
       shortage: undefined,
       isDraining: false,
+      stranded: 0,
+      isEvacuating: false,
       probationPassed: true,
       waits: [],
     };
@@ -91,7 +102,8 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
   // Slow servers do not count against a working revision while others keep becoming Ready.
   const patienceMs = probationPassed ? STUCK_MS - sinceLastStart : 0;
   const isExcused = patienceMs > 0 || (fits && lacksNodes(current));
-  const trouble = (isExcused ? failureOf(current) : troubleOf(current)) ?? suspicion;
+  const problem = isExcused ? failureOf(current) : troubleOf(current);
+  const trouble = isReopening(fleet, rollout) ? undefined : (withLockAdvice(problem, fleet, sets) ?? suspicion);
 
   const probation = probationMs(fleet, current);
   const isRestored = rollout.restoredRevision !== undefined;
@@ -108,6 +120,8 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
     trouble,
     shortage: shortageOf(current, fits),
     isDraining: drainMs > 0,
+    stranded: observation.stranded,
+    isEvacuating: observation.isEvacuating,
     probationPassed,
     started: !trouble && (!!rollout.started || available + availableInUse > 0),
     available,
@@ -115,6 +129,16 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
     replacing: probationPassed && !trouble ? observation.replacing : 0,
     waits: [untilNext(requiredMs), isOnProbation ? untilNext(probation) : 0, patienceMs, doubtMs, drainMs],
   };
+}
+
+/** True while a fleet that was at zero gives its current revision time to start. `decideFromZero` judges its problems. */
+export const isReopening = ({ spec }: Fleet, { fromZero }: RolloutStatus): boolean => !!fromZero && !!spec.replicas;
+
+/** Names the remedy if the problem may be a lock that the old servers hold, which looks the same as a broken build. */
+function withLockAdvice(problem: string | undefined, { spec }: Fleet, { current, fallback }: Sets): string | undefined {
+  if (!problem || !isServing(fallback) || lacksNodes(current) || spec.strategy?.canary) return problem;
+  if (spec.replicas !== 1 && failureOf(current)) return problem;
+  return `${problem}; if a new server cannot start until an old one has stopped, use the strategy Recreate`;
 }
 
 function describe(set: GameServerSet | undefined, ...reasons: readonly StartProblem["reason"][]): string | undefined {

@@ -1,24 +1,42 @@
 /** With Recreate, an old server keeps its place in the fleet until its game has exited, because it may still be saving. */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
 
 /** Time to delete the Pod and to report its end. A server that takes longer is stuck, as on a lost node. */
 const SLACK_SECONDS = 30;
-const MAX_RECHECK_MS = 3_600_000;
+/** A change to an autoscaler's maximum causes no pass of its fleet. */
+const MAX_RECHECK_MS = 5000;
+/** The kinds of volume through which a game can leave nothing for its successor. */
+const EPHEMERAL_VOLUMES = ["emptyDir", "configMap", "secret", "projected", "downwardAPI", "ephemeral", "image"];
 
 export interface OldServers {
-  /** Those whose game may still be running. */
-  readonly running: number;
+  /** Those that keep their place. */
+  readonly awaited: number;
   /** When one of them will no longer count, even if it does not change. */
   readonly recheckAfterMs: number | undefined;
 }
 
-/** `servers` are those of the fleet's old sets. `now` is in milliseconds since the epoch. */
-export function decideOldServers(servers: readonly GameServer[], now: number): OldServers {
-  const waits = servers.map((server) => overdueAt(server) - now).filter((ms) => ms > 0);
-  const first = waits.reduce((least, ms) => Math.min(least, ms), Infinity);
-  return { running: waits.length, recheckAfterMs: first < Infinity ? Math.min(first, MAX_RECHECK_MS) : undefined };
+/**
+ * Counts the servers of a fleet's old sets that their successors must wait for. `now` is in milliseconds since the epoch.
+ *
+ * @param spare how far the fleet's autoscaler may still grow it. The user has allowed that many more games to run at once.
+ */
+export function decideOldServers(servers: readonly GameServer[], spare: number, now: number): OldServers {
+  const running = servers.filter((server) => overdueAt(server) > now);
+  const first = running.reduce((least, server) => Math.min(least, overdueAt(server) - now), Infinity);
+  const mayOverlap = running.filter((server) => isBeingDeleted(server) && !hasPersistentVolume(server));
+  return {
+    awaited: running.length - Math.min(spare, mayOverlap.length),
+    recheckAfterMs: first < Infinity ? Math.min(first, MAX_RECHECK_MS) : undefined,
+  };
 }
+
+/** A volume that names no source is an `emptyDir`. */
+const hasPersistentVolume = ({ spec }: GameServer): boolean =>
+  !!spec.template.spec?.volumes?.some((volume) =>
+    Object.keys(volume).some((key) => key !== "name" && !EPHEMERAL_VOLUMES.includes(key)),
+  );
 
 function overdueAt({ metadata: { deletionTimestamp }, spec }: GameServer): number {
   const graceSeconds = Number(spec.template.spec?.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS);

@@ -106,6 +106,7 @@ function superseded(
   let next: RolloutStatus = {
     revision: revision + 1,
     restoredRevision: restored,
+    fromZero: stored.fromZero,
     // A build keeps its record when it is released again.
     matches: earlierRevisionWith(stored, fleet.spec.template)?.matches,
     earlierRevisions,

@@ -4,11 +4,16 @@ import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { timeText } from "#api/meta/time.ts";
 import { isInCanary, matchesOf } from "#rules/fleet/rollout.ts";
 import { abortedByUndo, decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
-import { decideHealth, failureOf, type Health, type Observation } from "./decide-health.ts";
+import { decideHealth, failureOf, type Health, isReopening, type Observation } from "./decide-health.ts";
 import { earlierRevisionWith, isRejected } from "./decide-outcomes.ts";
+import { decideMakingRoom } from "./decide-overflow.ts";
+import { decideFromZero } from "./decide-reopening.ts";
 import { hasTemplateOf, type Revisions } from "./decide-revision.ts";
 import { replicaCounts, sum } from "./decide-shrink.ts";
 import { blocked, decideSizing, decideStage, describeStage, type Sizing, STAGES } from "./decide-stage.ts";
+
+/** How often a fleet is checked while its decision depends on Pods, whose changes cause no pass. */
+const POLL_MS = 5000;
 
 export interface RolloutSnapshot {
   readonly fleet: Fleet;
@@ -16,6 +21,8 @@ export interface RolloutSnapshot {
   /** Undefined once the rollout is over. */
   readonly observation: Observation | undefined;
   readonly isAutoscaled: boolean;
+  /** An autoscaler of the fleet has `spec.behavior`. */
+  readonly hasBehavior?: boolean;
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
@@ -31,12 +38,17 @@ export interface RolloutPlan extends Revisions {
   readonly recheckAfterMs: number | undefined;
 }
 
-export function decideRollout({ fleet, revisions, observation, isAutoscaled, now }: RolloutSnapshot): RolloutPlan {
+export function decideRollout(input: RolloutSnapshot): RolloutPlan {
+  const { fleet, revisions, observation, isAutoscaled, hasBehavior = false, now } = input;
   const { current, old, fallback } = revisions;
-  const health = decideHealth(fleet, revisions, observation);
+  const hasFailures = (failureOf(current) ?? observation?.earlyFailure) !== undefined;
+  const candidates = observation?.candidates ?? [];
+  const fromZero = decideFromZero({ ...revisions, fleet, hasBehavior, candidates, hasFailures }) || undefined;
+  let rollout: RolloutStatus = { ...revisions.rollout, fromZero };
+  const health = decideHealth(fleet, { ...revisions, rollout }, observation);
   const availableReplicas = health.available + health.availableInUse;
   const { started, probationPassed } = health;
-  let rollout: RolloutStatus = { ...revisions.rollout, started, ...(fallback && { probationPassed }) };
+  rollout = { ...rollout, started, ...(fallback && { probationPassed }) };
   if (isUndoHeld(fleet, revisions)) rollout = abortedByUndo(rollout, now);
   else if (fallback && observation) rollout = decideCanary({ fleet, rollout, now, ...observation });
 
@@ -48,7 +60,9 @@ export function decideRollout({ fleet, revisions, observation, isAutoscaled, now
   const stage = decideStage(snapshot);
   const rules = STAGES[stage];
 
-  if (stage === "Complete") rollout = withoutFallback(rollout, current);
+  // A reopening fleet has no old server to replace, so the probation is all that its revision has to pass.
+  if (stage === "Complete" || (isReopening(fleet, rollout) && probationPassed))
+    rollout = withoutFallback(rollout, current);
   // Nothing will try the revision of a fleet that was scaled to zero by hand, so its old set would stay for good.
   if (stage === "Untried" && fallback && !isAutoscaled) rollout = withoutFallback(rollout, undefined);
   // A fallback that is rejected serves again if its replacement fails.
@@ -56,8 +70,9 @@ export function decideRollout({ fleet, revisions, observation, isAutoscaled, now
   const rejected = old.filter((set) => isRejected(rollout, set) && set !== spared);
   const sizing = decideSizing(stage, snapshot, rejected);
   const waits = [...health.waits, stepWait(fleet, rollout, now)].filter((ms) => ms > 0);
+  const makingRoom = decideMakingRoom({ ...snapshot, sizing }, !hasFailures && !observation?.isPlaced, now);
+  if (isReopening(fleet, rollout) || (makingRoom && !makingRoom.done)) waits.push(POLL_MS);
   const state = describeStage(stage, snapshot);
-  const hasFailures = (failureOf(current) ?? observation?.earlyFailure) !== undefined;
   return {
     ...revisions,
     health,
@@ -69,6 +84,7 @@ export function decideRollout({ fleet, revisions, observation, isAutoscaled, now
     rollout: {
       ...rollout,
       ...state,
+      makingRoom,
       slowSince: state.phase === "Blocked" && !hasFailures ? slowSince(revisions.rollout, now) : undefined,
       observedGeneration: fleet.metadata.generation,
       updatedReplicas: replicaCounts(current).replicas,

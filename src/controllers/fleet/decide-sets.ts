@@ -2,6 +2,7 @@
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import { decideCarry, type Sizes } from "./decide-carry.ts";
 import { isBehind } from "./decide-health.ts";
+import { withOverflow } from "./decide-overflow.ts";
 import type { RolloutPlan } from "./decide-rollout.ts";
 import { decideShrink, maxSurge, replicaCounts, type ShrinkSnapshot, sum } from "./decide-shrink.ts";
 
@@ -11,8 +12,8 @@ export interface FleetDecision {
   readonly remove: readonly GameServerSet[];
 }
 
-/** `fix` is the RollingUpdateFix feature gate. `oldRunning` counts the old servers whose game may still be running. */
-export function decideSets(fleet: Fleet, plan: RolloutPlan, fix: boolean, oldRunning: number = 0): FleetDecision {
+/** `fix` is the RollingUpdateFix feature gate. `awaited` counts the old servers that still keep their place. */
+export function decideSets(fleet: Fleet, plan: RolloutPlan, fix: boolean, awaited: number = 0): FleetDecision {
   const remove = plan.old.filter(
     (set) =>
       set !== plan.fallback &&
@@ -21,30 +22,20 @@ export function decideSets(fleet: Fleet, plan: RolloutPlan, fix: boolean, oldRun
       (set.status.replicas ?? 0) === 0 &&
       (set.status.shutdownReplicas ?? 0) === 0,
   );
-  return { sizes: decideSizes(fleet, plan, fix, oldRunning), remove };
+  return { sizes: decideSizes(fleet, plan, fix, awaited), remove };
 }
 
-function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, oldRunning: number): Sizes {
+function decideSizes(fleet: Fleet, plan: RolloutPlan, fix: boolean, awaited: number): Sizes {
   const { current, old, health, sizing } = plan;
   // A scale to zero stops every idle server at once, whatever the mode.
-  if (sizing.mode === "Recreate" || !fleet.spec.replicas) return recreate({ fleet, current, old }, oldRunning);
-  if (sizing.mode !== "Roll") return withoutOverflow(decideCarry({ ...plan, fleet }, sizing), fleet, plan);
+  if (sizing.mode === "Recreate" || !fleet.spec.replicas) return recreate({ fleet, current, old }, awaited);
+  if (sizing.mode !== "Roll") return withOverflow(decideCarry({ ...plan, fleet }, sizing), { ...plan, fleet });
   // To a rolling update, a server is still starting until it has been Ready for minReadySeconds.
   const young = replicaCounts(current).ready - health.available;
   const { replacing, isDraining } = health;
   const mature = { fleet: withoutReady(fleet, young), current: current && withoutReady(current, young) };
   const sizes = roll({ ...mature, old, fix, replacing, isDraining }, sizing.keepsOne);
-  return withoutOverflow(sizes, fleet, plan);
-}
-
-/** The overflow marks tell matches to finish, and cannot be taken back if the new build fails. */
-function withoutOverflow(sizes: Sizes, fleet: Fleet, { fallback, health }: RolloutPlan): Sizes {
-  if (health.probationPassed || !fallback?.spec.allocationOverflow) return sizes;
-  const { spec, busy } = replicaCounts(fallback);
-  const target = Math.max(sizes.old.get(fallback) ?? spec, Math.min(spec, busy, fleet.spec.replicas ?? 0));
-  const old = new Map(sizes.old).set(fallback, target);
-  if (target === spec) old.delete(fallback);
-  return { ...sizes, old };
+  return withOverflow(sizes, { ...plan, fleet });
 }
 
 function withoutReady<T extends Fleet | GameServerSet>(object: T, count: number): T {
@@ -56,9 +47,9 @@ function withoutReady<T extends Fleet | GameServerSet>(object: T, count: number)
 const replicasLeft = ({ spec }: Fleet, old: readonly GameServerSet[]): number =>
   Math.max(0, (spec.replicas ?? 0) - sum(old.map(replicaCounts), ({ busy }) => busy));
 
-/** Stops the old sets' idle servers, and replaces each once its game has exited. */
-export function recreate({ fleet, current, old }: Omit<ShrinkSnapshot, "fix">, oldRunning: number): Sizes {
-  const vacant = (fleet.spec.replicas ?? 0) - oldRunning;
+/** Stops the old sets' idle servers, and replaces each once it no longer keeps its place. */
+export function recreate({ fleet, current, old }: Omit<ShrinkSnapshot, "fix">, awaited: number): Sizes {
+  const vacant = (fleet.spec.replicas ?? 0) - awaited;
   return {
     current: Math.min(replicasLeft(fleet, old), Math.max(replicaCounts(current).spec, vacant)),
     old: new Map(old.filter(({ spec }) => spec.replicas !== 0).map((set) => [set, 0])),

@@ -53,7 +53,7 @@ export function decideStage(snapshot: StageSnapshot): Stage {
   if (fallback && trouble) return probationPassed ? "Stalled" : "Failing";
   if (isInCanary(rollout)) return "Canary";
   if (fleet.spec.paused && (wantsOldServers || !current)) return trouble ? "Stalled" : "Paused";
-  if (fallback && !rollout.started && wantsServers) return "Starting";
+  if (fallback && !rollout.started && wantsServers && !rollout.fromZero) return "Starting";
   if (fallback && shortage && wantsOldServers) return "WaitingForRoom";
 
   const hasOldIdle = old.some(({ spec, replicas, busy }) => spec > busy || replicas > busy);

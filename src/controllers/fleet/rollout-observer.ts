@@ -1,7 +1,7 @@
 import { REPLACES_ANNOTATION } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { isActive, isBeingDeleted, isDeletable, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import type { Node } from "#api/core/node.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
@@ -11,11 +11,20 @@ import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isInCanary } from "#rules/fleet/rollout.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
 import { runOf, runStart } from "#rules/gameserver/reuse.ts";
-import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
+import { obstacleOf, scheduledAt, whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { isLoaded, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_OWNER, type ControllerInformers, serversOfFleet, surroundingsOf } from "../informers.ts";
-import { healthCheckMs, MIN_PROBATION_MS, minReadyMs, type Observation, probationMs } from "./decide-health.ts";
+import {
+  failureOf,
+  type Health,
+  healthCheckMs,
+  MIN_PROBATION_MS,
+  minReadyMs,
+  type Observation,
+  probationMs,
+} from "./decide-health.ts";
+import type { Candidate } from "./decide-reopening.ts";
 import type { Revisions } from "./decide-revision.ts";
 import { addCounts, type MatchCounts, NO_MATCHES, withExpectedFailures } from "./decide-verdict.ts";
 import type { LaunchBlame } from "./launch-blame.ts";
@@ -45,7 +54,9 @@ interface Watch {
   /** A match was completed on a server that had outlived its health check. */
   hasOutlived: boolean;
   earlyFailure: string | undefined;
-  /** When the last drain, and the last drain or shortage of nodes, ended; infinite while one lasts. */
+  /** In a reopening fleet, the names of the servers that existed before its failures began. */
+  candidates?: ReadonlySet<string | undefined> | undefined;
+  /** When the last drain, and the last evacuation or shortage of nodes, ended; infinite while one lasts. */
   drainEnd: number;
   shortageEnd: number;
   /** The shortest `loadSeconds` that a server of the stable set was seen to meet. */
@@ -98,9 +109,10 @@ export class RolloutObserver {
     if (!fallback && rollout.phase === "Complete") return undefined;
 
     const now = this.#clock.monotonic();
-    const servers = this.#informers.gameServers.lister
+    const living = this.#informers.gameServers.lister
       .byIndex(BY_OWNER, current?.metadata.uid ?? "")
-      .filter((server) => isActive(server) && !isBeingDeleted(server));
+      .filter((server) => !isTerminal(server) && !isBeingDeleted(server));
+    const servers = living.filter(isActive);
     const watch = known && known.revision === rollout.revision ? known : newWatch(fleet, revisions, servers, now);
     watch.current = current?.metadata.uid;
     watch.stable = isInCanary(rollout) && !rollout.abort ? fallback?.metadata.uid : undefined;
@@ -113,9 +125,9 @@ export class RolloutObserver {
     }
     watch.allocatedAt = watch.allocatedAt.filter((time) => now - time < watch.startMs);
     watch.upSince = new Map(servers.map(({ metadata: { name } }) => [name, watch.upSince.get(name) ?? now]));
-    const isDraining = this.#isDraining(fleet, current);
+    const { isDraining, isEvacuating, stranded } = this.#drainOf(fleet, current);
     watch.drainEnd = isDraining ? Infinity : Math.min(watch.drainEnd, now);
-    watch.shortageEnd = isDraining || lacksNodes(fallback) ? Infinity : Math.min(watch.shortageEnd, now);
+    watch.shortageEnd = isEvacuating || lacksNodes(fallback) ? Infinity : Math.min(watch.shortageEnd, now);
     this.#byFleet.set(key, watch);
     for (const uid of [watch.current, watch.stable]) if (uid) this.#bySet.set(uid, watch);
 
@@ -140,7 +152,11 @@ export class RolloutObserver {
       sinceLastStart: now - watch.lastStart,
       sinceDrain: Math.max(0, now - watch.drainEnd),
       sinceShortage: Math.max(0, now - watch.shortageEnd),
+      stranded,
+      isEvacuating,
       earlyFailure,
+      candidates: rollout.fromZero ? this.#candidates(watch, living, current) : [],
+      isPlaced: living.some((server) => this.#informers.pods.lister.get(objectKey(server))?.spec.nodeName),
       ended,
       running: allocatedIn(current) + (period?.counts.matches ?? 0),
       hasRecentFailures: !!period?.counts.failures,
@@ -161,18 +177,35 @@ export class RolloutObserver {
     this.#bySet.delete(watch?.stable);
   }
 
-  /** True if a node with idle servers of the fleet is out of service, or if new servers wait because every node is. */
-  #isDraining(fleet: Fleet, current: GameServerSet | undefined): boolean {
+  #candidates(watch: Watch, living: readonly GameServer[], current: GameServerSet | undefined): readonly Candidate[] {
+    if (!watch.candidates || (failureOf(current) ?? watch.earlyFailure) === undefined)
+      watch.candidates = new Set(living.map(({ metadata }) => metadata.name));
+    const now = this.#clock.now();
+    return living
+      .filter(({ metadata }) => watch.candidates?.has(metadata.name))
+      .map((server) => {
+        const pod = this.#informers.pods.lister.get(objectKey(server));
+        const isUp = isActive(server) || server.status?.state === "RequestReady";
+        const isWaiting = obstacleOf(server, pod)?.reason === "ContainersWaiting";
+        const state = isUp ? "Up" : isWaiting ? "Waiting" : pod?.spec.nodeName ? "Starting" : "Unscheduled";
+        return { state, ageMs: now - (scheduledAt(pod) ?? runStart(server) ?? now) };
+      });
+  }
+
+  /** `isDraining`: a node with idle servers of the fleet is out of service, or new servers wait because every node is. */
+  #drainOf(fleet: Fleet, current: GameServerSet | undefined): Pick<Health, "isDraining" | "isEvacuating" | "stranded"> {
     const { nodes } = this.#informers;
     const isOut = (node: Node | undefined): boolean => !!node && nodeAvailability(node, this.#taints) !== "Available";
-    const idle = serversOfFleet(this.#informers, fleet).filter(
-      (server) => isDeletable(server) && !isBeingDeleted(server),
-    );
-    const names = new Set(idle.map(({ status }) => status?.nodeName ?? ""));
-    return (
-      names.values().some((name) => isOut(nodes.lister.get(name))) ||
-      (lacksNodes(current) && nodes.lister.list().every(isOut))
-    );
+    const placed = serversOfFleet(this.#informers, fleet).filter(({ status }) => status?.nodeName);
+    const byNode = Map.groupBy(placed, ({ status }) => status?.nodeName ?? "");
+    const out = [...byNode].flatMap(([name, servers]) => (isOut(nodes.lister.get(name)) ? servers : []));
+    const idle = out.filter((server) => isDeletable(server) && !isBeingDeleted(server));
+    const hasNoNode = lacksNodes(current) && nodes.lister.list().every(isOut);
+    return {
+      isDraining: idle.length > 0 || hasNoNode,
+      isEvacuating: (idle.length > 0 && out.length === placed.length) || hasNoNode,
+      stranded: idle.filter((server) => controllerOf(server)?.uid !== current?.metadata.uid).length,
+    };
   }
 
   #changed(before: GameServer, after: GameServer): void {

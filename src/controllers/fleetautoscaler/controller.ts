@@ -12,15 +12,25 @@ import { type Controller, createController, ExpectedRetry, type Outcome } from "
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import { actingAutoscaler, activeEntry } from "#rules/fleet/acting-autoscaler.ts";
 import { eligibilityOf } from "#rules/gameserver/eligibility.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
+import type { Autoscaling } from "../fleet/controller.ts";
 import { BY_OWNER, type ControllerInformers, serversOfFleet } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import type { AdaptiveDecision } from "./adaptive-buffer.ts";
 import type { FleetView } from "./decide-avoided.ts";
-import { boundsOf, decideBehavior, FAST_SYNC_MS, type FleetUsage, syncIntervalMs } from "./decide-behavior.ts";
+import {
+  boundsOf,
+  decideBehavior,
+  effectivePolicy,
+  FAST_SYNC_MS,
+  type FleetUsage,
+  maxReplicas,
+  syncIntervalMs,
+} from "./decide-behavior.ts";
 import { decideObstacle } from "./decide-obstacle.ts";
 import { decideStatus, type Evaluation, type Finding } from "./decide-status.ts";
 import { evaluate } from "./evaluate.ts";
@@ -48,9 +58,21 @@ export interface FleetAutoscalerOptions {
 
 /** Indexes FleetAutoscalers by the `namespace/name` of their target Fleet. */
 const BY_FLEET = "fleet";
-/** Whether an autoscaler targets the fleet. Valid once the controller has been created. */
-export const hasAutoscaler = (autoscalers: Informer<FleetAutoscaler>, fleetKey: string): boolean =>
-  autoscalers.lister.byIndex(BY_FLEET, fleetKey).length > 0;
+
+/** Describes a fleet's autoscalers; undefined if it has none. Valid once the controller has been created. */
+export function autoscalingOf(informer: Informer<FleetAutoscaler>, fleet: Fleet, now: number): Autoscaling | undefined {
+  const autoscalers = informer.lister.byIndex(BY_FLEET, objectKey(fleet));
+  if (autoscalers.length === 0) return undefined;
+  return {
+    hasBehavior: autoscalers.some(({ spec }) => spec.behavior),
+    maxReplicas: () => {
+      const acting = actingAutoscaler(autoscalers, now);
+      const entry = acting && activeEntry(acting, now);
+      if (!entry) return 0;
+      return maxReplicas(effectivePolicy(acting, "id" in entry ? entry.id : ""), fleet) ?? Infinity;
+    },
+  };
+}
 
 /**
  * Scales Fleets according to their FleetAutoscalers, each at its own interval. Policies are evaluated in the
@@ -172,7 +194,7 @@ class FleetAutoscalerReconciler {
     }
     const fleet = this.#ownFleets.get(fleetKey(autoscaler));
     const rivals = autoscalers.lister.byIndex(BY_FLEET, fleetKey(autoscaler));
-    const obstacle = decideObstacle(autoscaler, fleet, rivals);
+    const obstacle = decideObstacle(autoscaler, fleet, rivals, clock.now());
     if (obstacle) await this.#leave(autoscaler, state, obstacle);
     else if (!fleet) return;
     else if (state.pending) await this.#act(autoscaler, fleet, state, state.pending);

@@ -195,23 +195,23 @@ describe("among the autoscalers of one fleet", () => {
   const [first, second] = [at("b", "2030-01-01T00:00:00Z"), at("a", "2030-01-02T00:00:00Z")];
 
   test("the oldest acts, regardless of list order", () => {
-    expect(decideObstacle(first, buildFleet(1), [second, first])).toBeUndefined();
-    expect(decideObstacle(second, buildFleet(1), [second, first])).toEqual({ type: "fleetTaken", by: "b" });
+    expect(decideObstacle(first, buildFleet(1), [second, first], 0)).toBeUndefined();
+    expect(decideObstacle(second, buildFleet(1), [second, first], 0)).toEqual({ type: "fleetTaken", by: "b" });
   });
 
   test("one that is being deleted does not block the others", () => {
     const terminating = at("b", "2030-01-01T00:00:00Z", { deletionTimestamp: "2030-01-03T00:00:00Z" });
-    expect(decideObstacle(second, buildFleet(1), [terminating, second])).toBeUndefined();
+    expect(decideObstacle(second, buildFleet(1), [terminating, second], 0)).toBeUndefined();
   });
 
   test("the name breaks a tie in age", () => {
     const twin = at("c", "2030-01-01T00:00:00Z");
-    expect(decideObstacle(twin, buildFleet(1), [twin, first])).toEqual({ type: "fleetTaken", by: "b" });
+    expect(decideObstacle(twin, buildFleet(1), [twin, first], 0)).toEqual({ type: "fleetTaken", by: "b" });
   });
 
   test("none acts if the fleet is missing or being deleted", () => {
-    expect(decideObstacle(first, undefined, [first])).toEqual({ type: "fleetNotFound" });
+    expect(decideObstacle(first, undefined, [first], 0)).toEqual({ type: "fleetNotFound" });
     const terminating = buildFleet(1, { metadata: { deletionTimestamp: "2030-01-03T00:00:00Z" } });
-    expect(decideObstacle(first, terminating, [first])).toEqual({ type: "fleetBeingDeleted" });
+    expect(decideObstacle(first, terminating, [first], 0)).toEqual({ type: "fleetBeingDeleted" });
   });
 });

@@ -27,11 +27,13 @@ import { forEachConcurrently } from "../for-each-concurrently.ts";
 import { BY_NODE, BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import type { PortAllocator } from "../ports/port-allocator.ts";
+import { neededReplicas, SHORT_DELAY_MS } from "./back-off.ts";
 import { decideConditions } from "./decide-conditions.ts";
 import { decideOverflow } from "./decide-overflow.ts";
 import { decideUnlinks, isReplacement, replacementSurge, withoutSurge } from "./decide-replacements.ts";
 import { decideScale } from "./decide-scale.ts";
 import { decideStatus } from "./decide-status.ts";
+import { makesRoom, ReplacementHold } from "./making-room.ts";
 import { PassPacer } from "./pass-pacer.ts";
 import { ServerRequests } from "./server-requests.ts";
 import { type StartFailure, StartFailures } from "./start-failures.ts";
@@ -83,6 +85,7 @@ interface Memory {
   readonly replacementFailures: StartFailures;
   readonly pacer: PassPacer;
   readonly tests: TestRuns;
+  readonly hold: ReplacementHold;
   /** The most recent start failure. */
   failure?: FailedStart;
   /** Why the latest replacement failed. */
@@ -215,6 +218,9 @@ class SetReconciler {
     const [regular, replacements] = [servers.filter(isRegular), servers.filter(isReplacement)];
     const failedReplacement = replacementFailures.observe(replacements, now, isExempt);
     if (failedReplacement) memory.replacementFailure = causeOf(failedReplacement, why);
+    const fleet = this.#fleetOf(set);
+    const fleetSets = informers.gameServerSets.lister.byIndex(BY_OWNER, fleet?.metadata.uid ?? "");
+    failures.needed = neededReplicas(set, fleet, fleetSets);
     const failure = failures.observe(regular, now, isExempt);
     if (failure) {
       const { server, calledReady } = failure;
@@ -224,13 +230,14 @@ class SetReconciler {
         podRefused: server.status?.state === "Error",
       };
     }
-    const fleet = this.#fleetOf(set);
-    const fleetSets = informers.gameServerSets.lister.byIndex(BY_OWNER, fleet?.metadata.uid ?? "");
     const isStuck = (server: GameServer): boolean => timeLeft(server, { ...why, now }) <= 0;
     const ageMs = (server: GameServer): number => now - (why.scheduledAt(server) ?? runStart(server) ?? now);
     const test = memory.tests.plan({ set, fleet, fleetSets, servers, isStuck, ageMs, now: clock.monotonic() });
     if (test.finished.some(hasFailedRestart) && !restartsSlowly(set)) return this.#stopReuse(set);
     await this.#advanceTest(set, test, requests);
+    const isMakingRoom = makesRoom(set, fleet, fleetSets);
+    const availabilityOf = nodeCounts.availabilityOf.bind(nodeCounts);
+    const isHeld = isMakingRoom && memory.hold.isHeld(servers, availabilityOf, clock.monotonic());
     const decision = decideScale({
       set,
       servers: test.finished.length > 0 || test.restart ? this.#servers.ownedBy(set) : servers,
@@ -238,8 +245,9 @@ class SetReconciler {
       limits,
       now,
       creationBudget: Math.min(failures.budget(now), test.budget),
-      surge: replacementSurge(set, fleet, fleetSets),
-      availabilityOf: (node) => nodeCounts.availabilityOf(node),
+      surge: isHeld ? 0 : replacementSurge(set, fleet, fleetSets),
+      isMakingRoom,
+      availabilityOf,
       needsRoom: (server) =>
         fleet?.spec.strategy?.type === "Recreate" && why.obstacleOf(server)?.reason === "ServersUnschedulable",
       replacementBudget: replacementFailures.budget(now),
@@ -269,7 +277,9 @@ class SetReconciler {
     const waits = [
       decision.recheckAfterMs,
       test.recheckAfterMs,
-      failures.delay(now) || undefined,
+      // These depend on the fleet's other sets, whose changes cause no pass of this one.
+      isMakingRoom || failures.delay(now) > 0 ? SHORT_DELAY_MS : undefined,
+      failures.retryAfter(now),
       failures.recheckAfter(regular, now),
       replacementFailures.delay(now) || undefined,
       replacementFailures.recheckAfter(replacements, now),
@@ -322,7 +332,7 @@ class SetReconciler {
       (marked) => memory.requests.create(set, testSeconds, marked),
       errors,
     );
-    failures.track(this.#servers.ownedBy(set).filter(isTracked));
+    failures.track(this.#servers.ownedBy(set).filter(isTracked), now);
     creationMetrics?.batch(items.length, errors.length > 0, (clock.monotonic() - began) / 1000);
     const rejection = errors.find((error) => isForbidden(error) || isInvalid(error));
     if (rejection instanceof Error) failures.onRejected(rejection.message, now);
@@ -350,6 +360,7 @@ class SetReconciler {
         failures: new StartFailures(),
         replacementFailures: new StartFailures(),
         tests: new TestRuns(),
+        hold: new ReplacementHold(),
         pacer: new PassPacer(this.#options.clock),
       };
       this.#memory.set(key, memory);
@@ -370,8 +381,8 @@ class SetReconciler {
       replacementFailures,
       failure = { cause: "see the GameServer events for the cause", afterReady: false },
     } = memory;
-    const { pauseMs, rejection } = failures;
-    const backOff = pauseMs === undefined ? undefined : { pauseMs, ...failure };
+    const { pauseMs, failedAttempts, rejection } = failures;
+    const backOff = pauseMs === undefined ? undefined : { pauseMs, failedAttempts, ...failure };
     const replacementFailure =
       replacementFailures.rejection ?? (replacementFailures.pauseMs ? memory.replacementFailure : undefined);
     const health = decideConditions({

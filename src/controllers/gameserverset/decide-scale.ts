@@ -12,6 +12,8 @@ import {
   type Surroundings,
 } from "./decide-replacements.ts";
 
+import { freesRoom } from "./making-room.ts";
+
 /** How much one pass may do, so that a large set neither floods the API nor starves others. */
 export interface ScaleLimits {
   readonly maxCreations: number;
@@ -34,6 +36,8 @@ export interface ScaleSnapshot extends Surroundings {
   readonly surge: number;
   /** Like `creationBudget`, for replacements. Their failures, as under a quota, must not delay the set's own replicas. */
   readonly replacementBudget: number;
+  /** A rollout needs room, which only servers on available nodes can free. */
+  readonly isMakingRoom?: boolean;
 }
 
 export interface ScaleDecision {
@@ -115,8 +119,8 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
     .map(({ replacement }) => replacement)
     .filter((server) => !isActive(server))
     .slice(surge);
-  const unneeded = surplus > 0 ? surplusServers(snapshot, up, replacements, surplus) : [...replaced, ...excess];
-  const wanted = [...unusable, ...unneeded];
+  const unneeded = surplus > 0 ? surplusServers(snapshot, up, replacements, surplus) : replaced;
+  const wanted = [...new Set([...unusable, ...unneeded, ...excess])];
   const remove = wanted.slice(0, limits.maxDeletions);
 
   return {
@@ -130,14 +134,16 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
 
 /**
  * The servers to delete to lose `count` replicas. Marked servers go first, after those that may never become Ready. An idle replacement
- * goes with its marked server.
+ * goes with its marked server. A set that is making room keeps the Ready servers that would free none until last.
  */
 function surplusServers(
-  { set: { spec }, nodes }: ScaleSnapshot,
+  snapshot: ScaleSnapshot,
   up: readonly GameServer[],
   { pairs, waiting }: Replacements,
   count: number,
 ): readonly GameServer[] {
+  const { set, nodes, isMakingRoom } = snapshot;
+  const { spec } = set;
   const inOrder = (servers: readonly GameServer[]): readonly (readonly GameServer[])[] =>
     deletionOrder(spec.scheduling, spec.priorities ?? [], servers, nodes).map((server) => [server]);
   const idlePairs = pairs.filter(({ replacement }) => isDeletable(replacement));
@@ -152,6 +158,9 @@ function surplusServers(
     ...moving.filter((replica) => replica.some(isActive)),
     ...inOrder(others.filter((server) => !goesFirst(server))),
   ];
+  const isKept = (replica: readonly GameServer[]): boolean =>
+    replica.some(isActive) && !replica.some((server) => freesRoom(server, snapshot.availabilityOf));
+  if (isMakingRoom) replicas.sort((a, b) => Number(isKept(a)) - Number(isKept(b)));
   const superseded = pairs.filter(({ replacement }) => !isDeletable(replacement)).map(({ marked }) => marked);
   return [...superseded, ...replicas.slice(0, count).flat()];
 }

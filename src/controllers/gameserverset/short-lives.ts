@@ -43,8 +43,8 @@ export class ShortLives {
   onEnded(life: Life, server: GameServer, now: number): boolean {
     this.onUp(life, server, now);
     const isOrdered = server.status?.state === "Shutdown" && storedEndReason(server) !== undefined;
-    if (life.wasUseful || isOrdered || life.generation < this.#generation) return false;
-    this.#generation++;
+    if (life.wasUseful || isOrdered) return false;
+    if (life.generation === this.#generation) this.#generation++;
     return this.isRepeating;
   }
 

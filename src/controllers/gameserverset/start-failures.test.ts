@@ -215,7 +215,7 @@ describe("StartFailures", () => {
 
   test("changes and deletions between two observations are counted", () => {
     const failures = new StartFailures();
-    failures.track([buildGameServer("a", "Creating"), buildGameServer("b", "Creating")]);
+    failures.track([buildGameServer("a", "Creating"), buildGameServer("b", "Creating")], 0);
     failures.onChanged(buildGameServer("b", "Ready"), 0);
     failures.onDeleted(buildGameServer("b", "Shutdown"));
     expect(failures.observe([buildGameServer("a", "Creating")], 0)).toBeUndefined();

@@ -3,18 +3,14 @@ import { isActive } from "#api/agones/gameserver/predicates.ts";
 import { suspectedParameters } from "#rules/endings/classify.ts";
 import { isTestServer } from "#rules/gameserver/launch.ts";
 import { endedBetweenRuns, runOf, runStart } from "#rules/gameserver/reuse.ts";
+import { BackOff } from "./back-off.ts";
 import { type Life, ShortLives } from "./short-lives.ts";
 
-const FIRST_DELAY_MS = 1_000;
-const MAX_FAILURE_DELAY_MS = 600_000;
-/** Limits the delay to 4 seconds. A game that shuts down after a short idle time may work, so players must find a server. */
-const MAX_SHUTDOWN_ROUNDS = 3;
-/** Shorter, because a quota can free up at any time without an event. */
+const FIRST_REJECTION_DELAY_MS = 1_000;
+/** A quota can free up at any time without an event. */
 const MAX_REJECTION_DELAY_MS = 60_000;
 /** A server that fails before this age counts as a failed start, even if it was Ready. */
 const STABLE_AFTER_MS = 10_000;
-/** After this many failed rounds, servers are created one at a time. */
-const PROBE_AFTER_ROUNDS = 2;
 
 interface TrackedServer {
   /** The round in which the server first appeared. */
@@ -22,6 +18,8 @@ interface TrackedServer {
   /** Each run of a reusing server is a start of its own. */
   readonly run: number;
   readonly life: Life;
+  /** When this run was first seen. */
+  readonly since: number;
   /** `settled`: the outcome has been counted or does not matter. */
   start: "starting" | "calledReady" | "settled";
 }
@@ -33,12 +31,16 @@ export interface StartFailure {
   readonly calledReady: boolean;
 }
 
+interface FailedServer extends StartFailure {
+  readonly tracked: TrackedServer;
+}
+
 /**
- * Slows down server creation for one GameServerSet. Two causes delay it, and the latest event sets the deadline:
+ * Slows down server creation for one GameServerSet. There are two causes:
  *
  * - Failed starts. A start fails if the server ends before it calls Ready, or becomes Unhealthy or Error within `STABLE_AFTER_MS`
  *   of its creation. The servers created since the last counted failure form a round. Only the first failure of a round doubles
- *   the delay, so a batch that crashes together counts once. One successful start resets the delay.
+ *   the delay of the `BackOff`, so a batch that crashes together counts once. One successful start ends the back-off.
  *   A start also fails if it continues a series of `ShortLives`, and no start succeeds until that series ends.
  * - Rejected creations, for example by a quota. Each doubles the delay, and an accepted creation resets it.
  *
@@ -46,12 +48,14 @@ export interface StartFailure {
  * The state is in memory only. Times are milliseconds since the epoch.
  */
 export class StartFailures {
+  /** How many of these servers players need. See `neededReplicas`. */
+  needed = 0;
   #round = 0;
-  /** Failed rounds since the last successful start. */
-  #failedRounds = 0;
+  /** Undefined unless a start has failed since the last successful one. */
+  #backOff: BackOff | undefined;
   /** A server failed after Ready, so a start now succeeds only by becoming stable or shutting down cleanly. */
   #failedAfterReady = false;
-  /** No server is created before this time. */
+  /** After a rejection, no server is created before this time. */
   #notBefore = 0;
   /** Consecutive creations that the API server rejected. */
   #rejections = 0;
@@ -71,35 +75,36 @@ export class StartFailures {
     now: number,
     isExempt: (server: GameServer) => boolean = () => false,
   ): StartFailure | undefined {
-    this.track(servers);
-    let failure: StartFailure | undefined;
+    this.track(servers, now);
+    const failed: FailedServer[] = [];
     for (const each of [servers, this.#deleted])
       for (const server of each) {
-        const failed = this.#checkStart(server, now, isExempt);
-        failure ??= failed;
+        const failure = this.#checkStart(server, now, isExempt);
+        if (failure) failed.push(failure);
       }
     this.#deleted = [];
     if (this.#servers.size > servers.length) this.#forgetAllBut(servers);
-    if (!failure) return undefined;
-    if (this.#failedRounds === 0) this.#settleStable(servers, now);
-    this.#round++;
-    this.#failedRounds++;
-    this.#failedAfterReady ||= failure.calledReady;
-    const hasShutDown = failure.calledReady && isShutdown(failure.server);
-    // After a clean end, only creations restart the delay.
-    if (hasShutDown) this.#failedRounds = Math.min(this.#failedRounds, MAX_SHUTDOWN_ROUNDS);
-    else this.#notBefore = now + this.#failureDelayMs;
+    const failure = failed.find(({ tracked }) => tracked.round === this.#round);
+    if (failure) {
+      if (!this.#backOff) this.#settleStable(servers, now);
+      this.#round++;
+      this.#failedAfterReady ||= failure.calledReady;
+      this.#backOff ??= new BackOff();
+      this.#backOff.onFailedRound(failure.calledReady && isShutdown(failure.server), this.needed, now);
+    }
+    for (const { tracked } of failed) this.#backOff?.onFailed(now - tracked.since);
     return failure;
   }
 
   /** Adds new servers to the current round. One that is already Shutdown is ignored: it may have been Ready. */
-  track(servers: readonly GameServer[]): void {
+  track(servers: readonly GameServer[], now: number): void {
     for (const server of servers)
       if (!this.#servers.has(nameOf(server)))
         this.#servers.set(nameOf(server), {
           round: this.#round,
           run: runOf(server),
           life: this.#shortLives.begin(),
+          since: now,
           start: isShutdown(server) ? "settled" : "starting",
         });
   }
@@ -110,7 +115,13 @@ export class StartFailures {
     if (tracked && runOf(server) > tracked.run) {
       // Like a clean shutdown after Ready, the end of a run shows that the build works.
       if (tracked.start !== "settled") this.#resetFailures();
-      tracked = { round: this.#round, run: runOf(server), life: this.#shortLives.begin(), start: "starting" };
+      tracked = {
+        round: this.#round,
+        run: runOf(server),
+        life: this.#shortLives.begin(),
+        since: now,
+        start: "starting",
+      };
       this.#servers.set(nameOf(server), tracked);
     }
     if (!tracked || !hasCalledReady(server)) return;
@@ -142,13 +153,18 @@ export class StartFailures {
 
   /** The current delay between attempts; undefined unless starts are failing. */
   get pauseMs(): number | undefined {
-    return this.#failedRounds > 0 ? this.#failureDelayMs : undefined;
+    return this.#backOff?.delayMs(this.needed);
+  }
+
+  /** Failed rounds since the last successful start. */
+  get failedAttempts(): number {
+    return this.#backOff?.rounds ?? 0;
   }
 
   /** The API server rejected a creation. */
   onRejected(message: string, now: number): void {
     this.#rejection = message;
-    this.#notBefore = now + Math.min(MAX_REJECTION_DELAY_MS, FIRST_DELAY_MS * 2 ** this.#rejections++);
+    this.#notBefore = now + Math.min(MAX_REJECTION_DELAY_MS, FIRST_REJECTION_DELAY_MS * 2 ** this.#rejections++);
   }
 
   /** The API server accepted a creation. */
@@ -162,20 +178,26 @@ export class StartFailures {
     return this.#rejection;
   }
 
-  /** While servers are created one at a time, each creation restarts the delay. */
   onCreating(count: number, now: number): void {
-    if (count > 0 && this.#failedRounds >= PROBE_AFTER_ROUNDS) this.#notBefore = now + this.#failureDelayMs;
+    if (count > 0) this.#backOff?.onCreating(this.needed, now);
   }
 
   /** Milliseconds until servers may be created again. */
   delay(now: number): number {
-    return Math.max(0, this.#notBefore - now);
+    return Math.max(this.#backOff?.timeLeft(this.needed, now) ?? 0, this.#notBefore - now);
   }
 
   /** How many servers may be created now. */
   budget(now: number): number {
     if (this.delay(now) > 0) return 0;
-    return this.#failedRounds >= PROBE_AFTER_ROUNDS || this.#rejections > 0 ? 1 : Number.POSITIVE_INFINITY;
+    const budget = this.#backOff?.budget(this.needed, this.#undecidedAges(now)) ?? Infinity;
+    return this.#rejections > 0 ? Math.min(1, budget) : budget;
+  }
+
+  /** Milliseconds until time alone can raise the budget; undefined if it cannot. */
+  retryAfter(now: number): number | undefined {
+    // The oldest server is the first.
+    return this.delay(now) || this.#backOff?.attempts(this.#undecidedAges(now))[0];
   }
 
   /** Milliseconds until a Ready server becomes stable and resets the delay; undefined if none will. */
@@ -190,7 +212,14 @@ export class StartFailures {
     return waits.length === 0 ? undefined : Math.max(0, Math.min(...waits));
   }
 
-  #checkStart(server: GameServer, now: number, isExempt: (server: GameServer) => boolean): StartFailure | undefined {
+  /** The ages of the servers whose start may still fail in the way that the others did. */
+  #undecidedAges(now: number): readonly number[] {
+    return [...this.#servers.values()]
+      .filter(({ start }) => start === "starting" || (start === "calledReady" && this.#failedAfterReady))
+      .map(({ since }) => now - since);
+  }
+
+  #checkStart(server: GameServer, now: number, isExempt: (server: GameServer) => boolean): FailedServer | undefined {
     this.onChanged(server, now);
     const tracked = this.#servers.get(nameOf(server));
     if (!tracked || tracked.start === "settled") return undefined;
@@ -203,8 +232,7 @@ export class StartFailures {
     // A caller's bad value must not starve the fleet.
     if (isExempt(server) || endedBetweenRuns(server) || suspectedParameters(server).length > 0) return undefined;
     const succeeded = calledReady && (isShutdown(server) || isStable(server, now));
-    if (!succeeded || this.#shortLives.onEnded(tracked.life, server, now))
-      return tracked.round === this.#round ? { server, calledReady } : undefined;
+    if (!succeeded || this.#shortLives.onEnded(tracked.life, server, now)) return { server, calledReady, tracked };
     // A clean shutdown after Ready shows that the build works. A late crash counts neither way.
     if (isShutdown(server)) this.#resetFailures();
     return undefined;
@@ -215,7 +243,7 @@ export class StartFailures {
     // The age is checked last, so a healthy set does not parse thousands of timestamps.
     else if (
       tracked.start === "calledReady" &&
-      this.#failedRounds > 0 &&
+      this.#backOff &&
       !this.#shortLives.isRepeating &&
       isStable(server, now)
     ) {
@@ -239,13 +267,8 @@ export class StartFailures {
 
   #resetFailures(): void {
     if (this.#shortLives.isRepeating) return;
-    if (this.#failedRounds > 0) this.#notBefore = 0;
-    this.#failedRounds = 0;
+    this.#backOff = undefined;
     this.#failedAfterReady = false;
-  }
-
-  get #failureDelayMs(): number {
-    return Math.min(MAX_FAILURE_DELAY_MS, FIRST_DELAY_MS * 2 ** (this.#failedRounds - 1));
   }
 }
 

@@ -29,11 +29,11 @@ export function describeProblem(problem: StartProblem): string {
   return `${withServer(problem)}${isFailedStart(problem) ? "; retrying with increasing back-off" : ""}`;
 }
 
-/** Has the current delay, if there is one. Earlier versions of the CLI read it from the `BackingOff` condition. */
+/** Has the current delay, if there is one. */
 export const describeRetry = (problem: StartProblem): string =>
   problem.retrySeconds === undefined
     ? describeProblem(problem)
-    : `${withServer(problem)}; retrying one server every ${problem.retrySeconds} s`;
+    : `${withServer(problem)}; retrying every ${problem.retrySeconds} s`;
 
 export interface StartCounts {
   readonly wanted: number;
@@ -53,7 +53,7 @@ export function describeUnavailable(problem: StartProblem, counts: StartCounts):
 }
 
 const COUNTS = /; \d+ of \d+ servers [^;]*$/;
-const RETRY = /; servers are failing [^;]*; retrying one server every (\d+) s$/;
+const RETRY = /; servers are failing [^;]*; retrying (?:one server )?every (\d+) s$/;
 
 /** Controllers up to 0.3 store no `startProblems`, and an outdated CRD drops them. A message in another form is kept whole. */
 export function problemsInConditions({ metadata, status }: GameServerSet): StartProblem[] {

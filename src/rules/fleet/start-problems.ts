@@ -44,6 +44,7 @@ export interface FailedStart {
   readonly podRefused?: boolean;
   /** Milliseconds between attempts. Only the set's controller knows them. */
   readonly pauseMs?: number;
+  readonly failedAttempts?: number;
 }
 
 export interface StartSnapshot extends PodEvidence {
@@ -97,11 +98,12 @@ export const byUrgency = (a: StartProblem, b: StartProblem): number =>
 export function findStartProblems(wanted: number, snapshot: StartSnapshot): StartProblem[] {
   const problems = presentProblems(wanted, snapshot);
   if (!snapshot.backOff) return problems.sort(byUrgency);
-  const { cause, afterReady, pauseMs } = snapshot.backOff;
+  const { cause, afterReady, pauseMs, failedAttempts } = snapshot.backOff;
   const failure: StartProblem = {
     reason: afterReady ? "FailsAfterReady" : "StartsFail",
     detail: cause,
     ...(pauseMs !== undefined && { retrySeconds: Math.ceil(pauseMs / 1000) }),
+    ...(failedAttempts && { failedAttempts }),
   };
   return [...problems, failure].sort(byUrgency);
 }

@@ -61,7 +61,7 @@ const REPORTED: [string, StartProblem, string][] = [
   [
     "BrokenBuild",
     { reason: "StartsFail", detail: "no map; sorry", retrySeconds: 8 },
-    "no map; sorry; servers are failing before becoming Ready; retrying one server every 8 s",
+    "no map; sorry; servers are failing before becoming Ready; retrying every 8 s",
   ],
   ["BrokenBuild", NO_IMAGE, `arena-1-a: ${NO_IMAGE.detail}; 0 of 1 servers have become Ready`],
   [

@@ -84,9 +84,7 @@ describe("a fleet of servers that do not start", () => {
       expect(backOffs.map(({ message }) => message)).toContainEqual(expect.stringMatching(words));
       const sets = await cluster.get<GameServerSets>("/apis/agones.dev/v1/namespaces/default/gameserversets");
       const conditions = sets.items.flatMap(({ status }) => status?.conditions ?? []);
-      expect(conditions.map(({ message }) => message)).toContainEqual(
-        expect.stringMatching(/retrying one server every 4 s$/),
-      );
+      expect(conditions.map(({ message }) => message)).toContainEqual(expect.stringMatching(/retrying every 4 s$/));
     });
     // Two at first, two after a second, and from then on one at a time.
     const made = (await events("GameServerSet", name)).filter(({ reason }) => reason === "SuccessfulCreate");

@@ -5010,6 +5010,33 @@ spec:
                           type: boolean
                           description: Most of them failed, so the history shows the revision as Failed.
                       description: How the revision's matches ended. Counting stops once it has proved itself.
+                    fromZero:
+                      type: boolean
+                      description: The fleet is at zero replicas, or is reopening without the stable revision's servers.
+                    makingRoom:
+                      type: object
+                      required:
+                        - stableReplicas
+                        - fleetReplicas
+                      properties:
+                        stableReplicas:
+                          type: integer
+                          format: int32
+                          minimum: 0
+                          description: The size to which the stable revision was reduced.
+                        fleetReplicas:
+                          type: integer
+                          format: int32
+                          minimum: 0
+                          description: The fleet's replicas at that time.
+                        freedTime:
+                          type: string
+                          format: date-time
+                          description: When the surplus servers had stopped.
+                        done:
+                          type: boolean
+                          description: The stable revision may grow again.
+                      description: Present if matches were marked before the probation, because no new server fitted on a node.
                     restoredRevision:
                       type: integer
                       format: int32

@@ -4909,6 +4909,11 @@ spec:
                         format: int32
                         minimum: 0
                         description: The delay between attempts after a failed start.
+                      failedAttempts:
+                        type: integer
+                        format: int32
+                        minimum: 0
+                        description: Failed attempts in a row. Servers that were started together count once.
                   description: Why servers do not start, beginning with the problem to solve first. A Stadion extension.
               description: The observed state.
       subresources:

@@ -113,6 +113,18 @@ export const RolloutStatus = Type.Object(
     started: flag("A server of that revision has been available."),
     probationPassed: flag("That revision has passed its probation. Absent while there is no other to fall back on."),
     matches: Type.Optional(RevisionMatches),
+    fromZero: flag("The fleet is at zero replicas, or is reopening without the stable revision's servers."),
+    makingRoom: Type.Optional(
+      Type.Object(
+        {
+          stableReplicas: Int32({ minimum: 0, description: "The size to which the stable revision was reduced." }),
+          fleetReplicas: Int32({ minimum: 0, description: "The fleet's replicas at that time." }),
+          freedTime: Type.Optional(time("When the surplus servers had stopped.")),
+          done: flag("The stable revision may grow again."),
+        },
+        { description: "Present if matches were marked before the probation, because no new server fitted on a node." },
+      ),
+    ),
     restoredRevision: count("The stable revision whose template was restored, if this rollout is an undo."),
     stableRevision: count("The number of the last working revision. Equals revision once that has taken over."),
     stableGameServerSet: text("The GameServerSet of the last working revision."),

@@ -59,6 +59,9 @@ export const StartProblem = Type.Object({
   detail: Type.String({ description: "The cause, such as the game's exit or the scheduler's message." }),
   gameServerName: Type.Optional(Type.String({ description: "A waiting server that has the problem." })),
   retrySeconds: Type.Optional(Int32({ minimum: 0, description: "The delay between attempts after a failed start." })),
+  failedAttempts: Type.Optional(
+    Int32({ minimum: 0, description: "Failed attempts in a row. Servers that were started together count once." }),
+  ),
 });
 export type StartProblem = Readonly<Static<typeof StartProblem>>;
 

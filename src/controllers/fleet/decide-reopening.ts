@@ -1,0 +1,50 @@
+/**
+ * A fleet that was scaled to zero reopens with its current template alone, because the old build may no longer suit its
+ * backend or its clients. The old build returns only if the new one does not work.
+ */
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import { isInCanary } from "#rules/fleet/rollout.ts";
+import type { Revisions } from "./decide-revision.ts";
+
+/** How long the first server may take to start, unless the template sets `lifetime.maxStartingSeconds`. */
+const MAX_START_SECONDS = 600;
+/** Long enough for the kubelet to repeat a pull that failed once. */
+const MAX_PULL_MS = 30_000;
+
+/** A living server of the current revision that was created before the revision's failures began. */
+export interface Candidate {
+  /** `Waiting`: a container cannot be created, as when its image cannot be pulled. */
+  readonly state: "Unscheduled" | "Starting" | "Waiting" | "Up";
+  /** The time since it got its node or, without one, since it was created. */
+  readonly ageMs: number;
+}
+
+interface ReopeningSnapshot extends Pick<Revisions, "fallback" | "rollout"> {
+  readonly fleet: Fleet;
+  /** The fleet's autoscaler has `spec.behavior`. Such a fleet can be at zero just because nobody is playing. */
+  readonly hasBehavior: boolean;
+  readonly candidates: readonly Candidate[];
+  readonly hasFailures: boolean;
+}
+
+/** The next value of `status.rollout.fromZero`. */
+export function decideFromZero(snapshot: ReopeningSnapshot): boolean {
+  const { fleet, fallback, rollout, hasBehavior } = snapshot;
+  const { replicas, strategy, paused } = fleet.spec;
+  if (hasBehavior || strategy?.canary || isInCanary(rollout)) return false;
+  if (!replicas) return true;
+  const isHalted = paused || rollout.abort !== undefined || rollout.phase === "Blocked";
+  return !!rollout.fromZero && fallback?.spec.replicas === 0 && !isHalted && mayWork(snapshot);
+}
+
+/** True while a candidate is up or has time left. Some failures prove nothing, because a bad node also causes them. */
+function mayWork({ fleet, candidates, hasFailures }: ReopeningSnapshot): boolean {
+  if (candidates.length === 0) return !hasFailures;
+  if (candidates.some(({ state }) => state === "Up")) return true;
+  // Without a node, a server has shown nothing, and `maxStartingSeconds` does not apply.
+  const placed = candidates.filter(({ state }) => state !== "Unscheduled");
+  if (placed.length === 0) return candidates.every(({ ageMs }) => ageMs < MAX_START_SECONDS * 1000);
+  const startMs = (fleet.spec.template.spec.lifetime?.maxStartingSeconds ?? MAX_START_SECONDS) * 1000;
+  const limitMs = placed.every(({ state }) => state === "Waiting") ? MAX_PULL_MS : startMs;
+  return placed.every(({ ageMs }) => ageMs < limitMs);
+}
