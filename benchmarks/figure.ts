@@ -27,6 +27,8 @@ export interface BenchmarkOptions {
   readonly runs?: number | undefined;
   /** `--profile FOLDER`: where to save CPU profiles of the API server. */
   readonly profile?: string | undefined;
+  /** `--kubeconfig FILE`: an existing cluster to use. */
+  readonly kubeconfig?: string | undefined;
 }
 
 /** What a file `NAME.bench.ts` exports. `report` prints progress and details to standard error. */

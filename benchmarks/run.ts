@@ -21,15 +21,17 @@ const { values, positionals: wanted } = parseArgs({
     phases: { type: "string" },
     runs: { type: "string", default: "1" },
     profile: { type: "string" },
+    kubeconfig: { type: "string" },
   },
 });
-const folder = (path: string | undefined): string | undefined => path && resolve(process.env.INIT_CWD ?? "", path);
+const absolute = (path: string | undefined): string | undefined => path && resolve(process.env.INIT_CWD ?? "", path);
 const options: BenchmarkOptions = {
   servers: values.servers?.split(",").map(Number),
-  baseline: folder(values.baseline),
+  baseline: absolute(values.baseline),
   phases: values.phases?.split(","),
   runs: Number(values.runs),
-  profile: folder(values.profile),
+  profile: absolute(values.profile),
+  kubeconfig: absolute(values.kubeconfig),
 };
 if (options.servers?.some((count) => !Number.isInteger(count) || count < 1)) {
   console.error(`--servers must be positive integers separated by commas, not "${values.servers}"`);
@@ -37,6 +39,10 @@ if (options.servers?.some((count) => !Number.isInteger(count) || count < 1)) {
 }
 if (!/^[1-9]\d*$/.test(values.runs)) {
   console.error(`--runs must be a positive integer, not "${values.runs}"`);
+  process.exit(2);
+}
+if (values.kubeconfig === "") {
+  console.error('--kubeconfig must name a file, not ""');
   process.exit(2);
 }
 const unknown = wanted.filter((name) => !known.includes(name));

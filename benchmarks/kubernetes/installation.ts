@@ -21,6 +21,7 @@ import { accountKubeconfig } from "#tests/kubernetes/rig/permissions.ts";
 import { RigService } from "#tests/kubernetes/rig/service.ts";
 import type { IMAGES } from "../../tools/images/images.ts";
 import { installEtcd, installTools, tool } from "../../tools/kubernetes-tools.ts";
+import { matchmakerAccount } from "./objects.ts";
 
 export type Component = "controller" | "extensions" | "allocator";
 
@@ -74,6 +75,7 @@ export class Installation implements AsyncDisposable {
   controlPlane!: ControlPlane;
   #server!: ApiServer;
   #manifests: readonly Manifest[] = [];
+  readonly #kubernetesPrograms: Child[] = [];
   readonly #checkout: string;
   readonly #folder: string;
   readonly #cleanup = new AsyncDisposableStack();
@@ -124,7 +126,13 @@ export class Installation implements AsyncDisposable {
     });
     const { kubeconfig, apiServer, etcd } = this.controlPlane;
     const onExit = (): void => {
-      for (const child of [...this.replicas.map(({ process }) => process), apiServer, etcd]) void child.kill();
+      for (const child of [
+        ...this.replicas.map(({ process }) => process),
+        ...this.#kubernetesPrograms,
+        apiServer,
+        etcd,
+      ])
+        void child.kill();
       rmSync(this.#folder, { recursive: true, force: true, maxRetries: 3 });
     };
     process.once("exit", onExit);
@@ -215,6 +223,14 @@ export class Installation implements AsyncDisposable {
     return started;
   }
 
+  /** Starts another part of Kubernetes' control plane, as an administrator. */
+  startKubernetes(name: "kube-scheduler" | "kube-controller-manager", ...flags: readonly string[]): Child {
+    const common = [`--kubeconfig=${this.controlPlane.kubeconfig}`, "--leader-elect=false", "--secure-port=0"];
+    const child = new Child(name, tool(name), [...common, ...flags], this.#folder);
+    this.#kubernetesPrograms.push(child);
+    return this.#cleanup.adopt(child, (each) => each.kill());
+  }
+
   /** The kubeconfig of an existing service account. */
   accountKubeconfig(namespace: string, name: string): Promise<string> {
     return accountKubeconfig(this.#server, namespace, name, this.#folder);
@@ -222,19 +238,8 @@ export class Installation implements AsyncDisposable {
 
   /** Creates a service account that may allocate, and returns its kubeconfig. Unlike an administrator, it is subject to API fairness. */
   async matchmakerKubeconfig(name = "matchmaker"): Promise<string> {
-    const metadata = { name, namespace: "default" };
-    const apiGroup = "rbac.authorization.k8s.io";
-    const rules = [{ apiGroups: ["allocation.agones.dev"], resources: ["gameserverallocations"], verbs: ["create"] }];
-    await this.create({ apiVersion: "v1", kind: "ServiceAccount", metadata });
-    await this.create({ apiVersion: `${apiGroup}/v1`, kind: "Role", metadata, rules });
-    await this.create({
-      apiVersion: `${apiGroup}/v1`,
-      kind: "RoleBinding",
-      metadata,
-      roleRef: { apiGroup, kind: "Role", name: metadata.name },
-      subjects: [{ kind: "ServiceAccount", ...metadata }],
-    });
-    return this.accountKubeconfig(metadata.namespace, name);
+    for (const object of matchmakerAccount(name)) await this.create(object);
+    return this.accountKubeconfig("default", name);
   }
 
   /** The last log lines of each replica, to explain a failure. */

@@ -58,6 +58,24 @@ export function readyServer(index: number): GameServer {
   return defaultGameServer(server, { gates: featureGates(), version: "0.1.0" });
 }
 
+/** A service account that may allocate, with its Role and RoleBinding. */
+export function matchmakerAccount(name: string, labels: JsonObject = {}): readonly JsonObject[] {
+  const metadata = { name, namespace: "default", labels };
+  const apiGroup = "rbac.authorization.k8s.io";
+  const rules = [{ apiGroups: ["allocation.agones.dev"], resources: ["gameserverallocations"], verbs: ["create"] }];
+  return [
+    { apiVersion: "v1", kind: "ServiceAccount", metadata },
+    { apiVersion: `${apiGroup}/v1`, kind: "Role", metadata, rules },
+    {
+      apiVersion: `${apiGroup}/v1`,
+      kind: "RoleBinding",
+      metadata,
+      roleRef: { apiGroup, kind: "Role", name },
+      subjects: [{ kind: "ServiceAccount", name, namespace: metadata.namespace }],
+    },
+  ];
+}
+
 const SINCE = "2026-01-01T00:00:00Z";
 const digest = (text: string): string => hash("sha256", text);
 
@@ -90,7 +108,7 @@ export function cloudNode(index: number): Node {
 }
 
 /** The status that a kubelet reports once all of a Pod's containers run. */
-export function runningStatus({ metadata, spec }: Pod, node: number, slot: number): JsonObject {
+export function runningStatus({ metadata, spec }: Pod, node: number, slot: number, since = SINCE): JsonObject {
   const podIP = `10.${128 + (node >> 8)}.${node & 255}.${slot + 2}`;
   const hostIP = nodeAddress(node);
   const running = ({ name, image = "", resources = {}, volumeMounts = [] }: Container) => ({
@@ -101,19 +119,19 @@ export function runningStatus({ metadata, spec }: Pod, node: number, slot: numbe
     ready: true,
     started: true,
     restartCount: 0,
-    state: { running: { startedAt: SINCE } },
+    state: { running: { startedAt: since } },
     resources: resources as JsonObject,
     volumeMounts: volumeMounts.map(({ name, mountPath }) => ({ name, mountPath })),
   });
   const conditions = ["PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled"];
   return {
     phase: "Running",
-    conditions: conditions.map((type) => ({ type, status: "True", lastTransitionTime: SINCE })),
+    conditions: conditions.map((type) => ({ type, status: "True", lastTransitionTime: since })),
     hostIP,
     hostIPs: [{ ip: hostIP }],
     podIP,
     podIPs: [{ ip: podIP }],
-    startTime: SINCE,
+    startTime: since,
     initContainerStatuses: (spec.initContainers ?? []).map(running),
     containerStatuses: spec.containers.map(running),
   };
