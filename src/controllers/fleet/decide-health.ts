@@ -9,11 +9,18 @@ import { describeProblem } from "#rules/fleet/start-messages.ts";
 import { STUCK_MS } from "#rules/fleet/start-problems.ts";
 import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
 import type { CanarySnapshot } from "./decide-canary.ts";
-import type { Candidate } from "./decide-reopening.ts";
 import { replicaCounts } from "./decide-shrink.ts";
 
 /** How long the scheduler may take to use a node that has returned, or room that was freed. */
 export const RESCHEDULE_MS = 15_000;
+
+/** A living server of the current revision that was created before the revision's failures began. */
+export interface Candidate {
+  /** `Waiting`: a container cannot be created, as when its image cannot be pulled. */
+  readonly state: "Unscheduled" | "Starting" | "Waiting" | "Up";
+  /** The time since it got its node or, without one, since it was created. */
+  readonly ageMs: number;
+}
 
 /** What has been seen of the current revision's servers. Times are in milliseconds, and infinite for what was never seen. */
 export interface Observation extends Pick<CanarySnapshot, "ended" | "running" | "hasRecentFailures"> {

@@ -4,20 +4,13 @@
  */
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { isInCanary } from "#rules/fleet/rollout.ts";
+import type { Candidate } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
 
 /** How long the first server may take to start, unless the template sets `lifetime.maxStartingSeconds`. */
 const MAX_START_SECONDS = 600;
 /** Long enough for the kubelet to repeat a pull that failed once. */
 const MAX_PULL_MS = 30_000;
-
-/** A living server of the current revision that was created before the revision's failures began. */
-export interface Candidate {
-  /** `Waiting`: a container cannot be created, as when its image cannot be pulled. */
-  readonly state: "Unscheduled" | "Starting" | "Waiting" | "Up";
-  /** The time since it got its node or, without one, since it was created. */
-  readonly ageMs: number;
-}
 
 interface ReopeningSnapshot extends Pick<Revisions, "fallback" | "rollout"> {
   readonly fleet: Fleet;

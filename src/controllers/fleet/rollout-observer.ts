@@ -16,6 +16,7 @@ import { isLoaded, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { BY_OWNER, type ControllerInformers, serversOfFleet, surroundingsOf } from "../informers.ts";
 import {
+  type Candidate,
   failureOf,
   type Health,
   healthCheckMs,
@@ -24,7 +25,6 @@ import {
   type Observation,
   probationMs,
 } from "./decide-health.ts";
-import type { Candidate } from "./decide-reopening.ts";
 import type { Revisions } from "./decide-revision.ts";
 import { addCounts, type MatchCounts, NO_MATCHES, withExpectedFailures } from "./decide-verdict.ts";
 import type { LaunchBlame } from "./launch-blame.ts";

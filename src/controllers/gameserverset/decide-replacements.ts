@@ -74,6 +74,10 @@ export interface Surroundings {
   readonly needsRoom: (replacement: GameServer) => boolean;
 }
 
+/** True if the server is idle or stopping on a node that a new server could use. */
+export const freesRoom = (server: GameServer, availabilityOf: Surroundings["availabilityOf"]): boolean =>
+  isDeletable(server) && !!server.status?.nodeName && availabilityOf(server.status.nodeName) === "Available";
+
 /** The marked servers that do not wait for a replacement. The set removes them, and then fills the gap like any other. */
 export function removedFirst(
   servers: readonly GameServer[],

@@ -6,13 +6,12 @@ import { deletionOrder, type NodeServerCounts } from "#rules/fleet/deletion-orde
 import { runOf } from "#rules/gameserver/reuse.ts";
 import {
   decideReplacements,
+  freesRoom,
   isReplacement,
   type Replacements,
   removedFirst,
   type Surroundings,
 } from "./decide-replacements.ts";
-
-import { freesRoom } from "./making-room.ts";
 
 /** How much one pass may do, so that a large set neither floods the API nor starves others. */
 export interface ScaleLimits {

@@ -1,12 +1,9 @@
 /** On a full cluster, an old set frees room for its fleet's rollout, and must not take that room back. */
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { RESCHEDULE_MS } from "../fleet/decide-health.ts";
-import type { Surroundings } from "./decide-replacements.ts";
-
-type AvailabilityOf = Surroundings["availabilityOf"];
+import { freesRoom, type Surroundings } from "./decide-replacements.ts";
 
 /** True if the set is an old one, and the fleet's rollout is waiting for room on a node. */
 export function makesRoom(set: GameServerSet, fleet: Fleet | undefined, sets: readonly GameServerSet[]): boolean {
@@ -15,16 +12,12 @@ export function makesRoom(set: GameServerSet, fleet: Fleet | undefined, sets: re
   return lacksNodes(sets.find(({ metadata }) => metadata.name === gameServerSet));
 }
 
-/** True if the server is idle or stopping on a node that a new server could use. */
-export const freesRoom = (server: GameServer, availabilityOf: AvailabilityOf): boolean =>
-  isDeletable(server) && !!server.status?.nodeName && availabilityOf(server.status.nodeName) === "Available";
-
 /** Holds back a set's replacements until the scheduler has had time to give the freed room to new servers. */
 export class ReplacementHold {
   #until = Number.NEGATIVE_INFINITY;
 
   /** `now` is monotonic. */
-  isHeld(servers: readonly GameServer[], availabilityOf: AvailabilityOf, now: number): boolean {
+  isHeld(servers: readonly GameServer[], availabilityOf: Surroundings["availabilityOf"], now: number): boolean {
     if (servers.some((server) => freesRoom(server, availabilityOf))) this.#until = now + RESCHEDULE_MS;
     return now < this.#until;
   }
