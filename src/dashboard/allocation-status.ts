@@ -5,7 +5,7 @@ import { type KubeObject, objectKey } from "#api/meta/object.ts";
 import { decideAllocationStatus } from "#operations/allocation-status/decide-allocation-status.ts";
 import { matchesAny, type Requests } from "#operations/allocation-status/decide-requests.ts";
 import { snapshotOf } from "#operations/allocation-status/snapshot.ts";
-import type { AllocationStatus } from "#rules/allocation/allocation-status.ts";
+import { type AllocationStatus, explainsState } from "#rules/allocation/allocation-status.ts";
 import { forNewServer, newServer } from "#rules/allocation/new-server.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import type { Answer } from "./protocol.ts";
@@ -54,7 +54,7 @@ export function answerOf({ state, summary, causes, fleets }: AllocationStatus, k
     .map(({ fleets, message, ...cause }) => ({
       ...cause,
       message: shorten(message),
-      affectsFleets: fleets.length > 0,
+      affectsFleets: explainsState(fleets, state),
     }));
   return { state, summary, causes: paginate(shown, 1, MAX_CAUSES), fleets: paginate(rows, 1, MAX_FLEETS) };
 }

@@ -6,6 +6,7 @@ import {
   type AllocationStatus,
   CAUSE_NAMES,
   type Cause,
+  explainsState,
   type FleetRequests,
 } from "#rules/allocation/allocation-status.ts";
 import { describeServing } from "#rules/fleet/rollout.ts";
@@ -41,9 +42,11 @@ export function describeAllocations(
   const fleetOf = ({ namespace, name }: FleetRequests): Fleet | undefined => byKey.get(`${namespace}/${name}`);
   const [main, ...others] = status.causes;
   const linesOf = (cause: Cause, label: string): string =>
-    causeLines(!cause.ongoing ? "Earlier" : cause.fleets.length > 0 ? label : "Warning", cause, commandPrefix).join(
-      "\n",
-    );
+    causeLines(
+      !cause.ongoing ? "Earlier" : explainsState(cause.fleets, status.state) ? label : "Warning",
+      cause,
+      commandPrefix,
+    ).join("\n");
   return [
     oneLine(status.summary),
     ...(main ? [linesOf(main, "Cause")] : []),

@@ -64,9 +64,10 @@ async function localCause(
   const snapshot = snapshotOf(objects, !session.kubernetes, now);
   // Other requests are evidence, but their causes must not come first.
   const others = snapshot.requests?.map((each) => ({ ...each, count: 0, latest: 0 })) ?? [];
-  const [cause] = decideAllocationStatus({ ...snapshot, requests: [request, ...others] }).causes;
+  const { causes } = decideAllocationStatus({ ...snapshot, requests: [request, ...others] });
+  const cause = causes.find(({ requests }) => requests > 0);
   // The error already says that.
-  if (!cause?.requests || cause.reason === "RequestsFail") return [];
+  if (!cause || cause.reason === "RequestsFail") return [];
   const canWait = objects.autoscalers.some((each) => cause.fleets.includes(`${namespace}/${each.spec.fleetName}`));
   return [...causeLines("Cause", cause, session.commandPrefix), ...(canWait ? waitHint(cause, spec) : [])];
 }

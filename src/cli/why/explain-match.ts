@@ -10,7 +10,8 @@ import { NoMatchLog } from "../match/pod-match-log.ts";
 import type { Session } from "../session.ts";
 import { adviceFor } from "./advice.ts";
 import { knownReason } from "./event-ending.ts";
-import { describeCause, describeDrain, type Explanation, fleetToUndo } from "./explain.ts";
+import { describeCause, describeDrain, type Explanation } from "./explain.ts";
+import { serverRemedy } from "./remedy.ts";
 import { LOG_TIMEOUT_MS, MAX_OUTPUT_LENGTH, MAX_OUTPUT_LINES } from "./source.ts";
 
 export interface MatchExplanation extends Explanation, FoundMatch {
@@ -41,6 +42,7 @@ export async function explainMatch(
   );
   const reason = knownReason(match.endReason);
   const cause = reason && { ...ending, reason, inMatch: reason !== "MatchEnded" };
+  const remedy = ending && (await serverRemedy(connection.client, namespace, ending));
   return {
     kind: "Match",
     name: matchId,
@@ -48,8 +50,8 @@ export async function explainMatch(
     ...match,
     run: match.run ?? (host?.spec.reuse && runOf(host)),
     nodeName: server?.status?.nodeName ?? ending?.nodeName,
-    advice: cause && adviceFor(cause),
-    undoFleet: ending && (await fleetToUndo(connection.client, namespace, ending)),
+    ...remedy,
+    advice: remedy?.badNodes ? remedy.advice : cause && adviceFor(cause),
     ...log,
   };
 }

@@ -1,7 +1,6 @@
 /** Gathers what the cluster knows about a game server or a fleet. The results are the JSON output of `stadion why`. */
 
 import { ERROR_MESSAGE_ANNOTATION, FLEET_LABEL, GAMESERVER_LABEL } from "#api/agones/constants.ts";
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
@@ -11,9 +10,7 @@ import { describeFailedStop, END_REASONS, type EndReason, storedEndReason } from
 import type { Ending } from "#api/endings/record.ts";
 import type { Labels } from "#api/meta/label-selector.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
-import type { Reader } from "#kube/client.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
-import { undoMayHelp } from "#operations/allocation-status/decide-match-cause.ts";
 import { hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
 import { drainWarning } from "#rules/gameserver/drain.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
@@ -23,6 +20,7 @@ import { adviceFor } from "./advice.ts";
 import { isLogOf } from "./ended-servers.ts";
 import { endingOfEvents, knownReason } from "./event-ending.ts";
 import { explainFleetState, type FleetState } from "./fleet-state.ts";
+import { fleetRemedy, type Remedy, serverRemedy } from "./remedy.ts";
 import { optional, recordedEndings, type Source } from "./source.ts";
 
 export interface TimelineEntry {
@@ -30,13 +28,10 @@ export interface TimelineEntry {
   readonly message: string;
 }
 
-export interface Explanation {
+export interface Explanation extends Remedy {
   readonly name: string;
   readonly namespace: string;
   readonly summary: string;
-  readonly advice?: string | undefined;
-  /** The fleet, if its current revision has failed and can be undone. */
-  readonly undoFleet?: string | undefined;
   /** The last lines of an ended server, or of a fleet's first failure. */
   readonly output?: string | undefined;
 }
@@ -102,10 +97,8 @@ export async function explainServer(
     output: ending?.output ?? (tail || undefined),
     hasLog: tail !== undefined,
   } as const;
-  if (ending) {
-    const undoFleet = await fleetToUndo(client, namespace, ending);
-    return { ...known, summary: describeCause(ending), advice: adviceFor(ending), undoFleet, ending };
-  }
+  if (ending)
+    return { ...known, summary: describeCause(ending), ...(await serverRemedy(client, namespace, ending)), ending };
   if (!server) return { ...known, ...describeUnrecorded(events, log) };
   const fieldSelector = `metadata.name=${name}`;
   const [pod] = isBeforeReadyCall(server)
@@ -113,17 +106,6 @@ export async function explainServer(
     : [];
   return { ...known, ...describeServer(server, pod) };
 }
-
-/** This only adds a hint, so a user who may not get the fleet needs no warning. */
-export async function fleetToUndo(client: Reader, namespace: string, ending: Ending): Promise<string | undefined> {
-  const fleet = ending.fleetName
-    ? await client.get(FLEETS, namespace, ending.fleetName).catch(() => undefined)
-    : undefined;
-  return fleet && undoableFleet(fleet, [ending]);
-}
-
-const undoableFleet = (fleet: Fleet, endings: readonly Ending[]): string | undefined =>
-  endings.some((ending) => undoMayHelp(fleet, ending)) ? fleet.metadata.name : undefined;
 
 function timelineOf(
   server: GameServer | undefined,
@@ -197,7 +179,6 @@ export async function explainFleet(
     ? `${readyReplicas} Ready and ${allocatedReplicas} Allocated of ${fleet.spec.replicas ?? 0} desired`
     : "The fleet has been deleted";
   const [first] = failures;
-  const advice = first && adviceFor(first);
   // A game that hangs leaves no output in its record.
   const output =
     first &&
@@ -209,8 +190,7 @@ export async function explainFleet(
     summary,
     ...(fleet ? await explainFleetState(source, fleet) : { conditions: [], findings: [] }),
     failures,
-    advice,
-    undoFleet: fleet && undoableFleet(fleet, failures),
+    ...(await fleetRemedy(client, fleet, failures)),
     output,
   };
 }

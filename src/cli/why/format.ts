@@ -7,6 +7,7 @@ import { namespaceFlag, shellWord } from "#operations/hints.ts";
 import { textTable } from "../output.ts";
 import type { FleetExplanation, ServerExplanation } from "./explain.ts";
 import type { MatchExplanation } from "./explain-match.ts";
+import type { Remedy } from "./remedy.ts";
 import { MAX_OUTPUT_LINES } from "./source.ts";
 
 const MAX_ROWS = 10;
@@ -19,7 +20,7 @@ export function formatExplanation(
   const { kind, name, namespace, summary, advice, undoFleet } = found;
   const body =
     found.kind === "Fleet" ? fleetLines(found) : found.kind === "Match" ? matchLines(found) : serverLines(found);
-  const hints = advice ? [`Try: ${advice}`] : [];
+  const hints = [...nodeLines(found, stadion), ...(advice ? [`Try: ${advice}`] : [])];
   if (undoFleet)
     hints.push(`If the last release caused this: ${stadion} rollout undo ${undoFleet}${namespaceFlag(namespace)}`);
   if (found.kind === "GameServer" && found.hasLog)
@@ -28,6 +29,18 @@ export function formatExplanation(
   return [`${kind} ${oneLine(name)}: ${oneLine(summary)}`, ...body, ...(hints.length > 0 ? ["", ...hints] : [])].join(
     "\n",
   );
+}
+
+function nodeLines({ badNodes = [], suspectNode }: Remedy, stadion: string): string[] {
+  if (suspectNode)
+    return [
+      `The latest failures were all on node ${suspectNode}. Too little has started elsewhere to tell whether the node is at fault.`,
+      `To try without it: ${stadion} drain ${shellWord(suspectNode)}`,
+    ].map(oneLine);
+  return badNodes.flatMap(({ ongoing, message, advice, command }) => [
+    `${ongoing ? "Cause" : "Earlier"}: Bad node. ${oneLine(message)}`,
+    ...(command ? [`${advice}:`, `  ${stadion} ${oneLine(command)}`] : [`${advice}.`]),
+  ]);
 }
 
 const second = (time: string): string => oneLine(time).replace(/\.\d+/, "");
@@ -88,11 +101,13 @@ function fleetLines({ findings, failures, output }: FleetExplanation): string[] 
   if (!first) return [...lines, "", "No failures are recorded."];
   const rows = failures
     .slice(0, MAX_ROWS)
-    .map(({ gameServerName, reason, inMatch, signal, exitCode, endedAt }) =>
-      [gameServerName, reason, inMatch ? "yes" : "no", `${signal ?? exitCode ?? "-"}`, second(endedAt)].map(oneLine),
+    .map(({ gameServerName, reason, inMatch, signal, exitCode, endedAt, nodeName = "-" }) =>
+      [gameServerName, reason, inMatch ? "yes" : "no", `${signal ?? exitCode ?? "-"}`, second(endedAt), nodeName].map(
+        oneLine,
+      ),
     );
   const more = failures.length > MAX_ROWS ? [`and ${failures.length - MAX_ROWS} more; -o json lists all`] : [];
-  const table = textTable(["FAILED SERVER", "REASON", "IN MATCH", "EXIT", "ENDED"], rows);
+  const table = textTable(["FAILED SERVER", "REASON", "IN MATCH", "EXIT", "ENDED", "NODE"], rows);
   return [...lines, "", table, ...more, ...outputLines(`Last output of ${oneLine(first.gameServerName)}:`, output)];
 }
 

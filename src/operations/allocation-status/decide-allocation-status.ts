@@ -19,7 +19,8 @@ import {
 import { RECENT_MS, resultOf } from "#rules/allocation/recent-requests.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
-import { decideObstacle, type Finding, type FleetFacts, type Hosts } from "./decide-fleet-cause.ts";
+import { decideBadNodes } from "./decide-bad-nodes.ts";
+import { badNodeFinding, decideObstacle, type Finding, type FleetFacts, type Hosts } from "./decide-fleet-cause.ts";
 import { decideHeadline, QUIET_MS } from "./decide-headline.ts";
 import { decideFailedMatches } from "./decide-match-cause.ts";
 import { isNotable, type Share, type Shares } from "./decide-notable.ts";
@@ -36,7 +37,7 @@ export interface AllocationSnapshot extends Hosts {
   readonly regions: readonly Region[];
   /** Undefined if the reports cannot be read. */
   readonly requests: readonly Requests[] | undefined;
-  /** Without them, matches are not judged. */
+  /** Without them, matches and nodes are not judged. */
   readonly records?: readonly GameServerRecord[] | undefined;
   readonly expiring: readonly ExpiringCredential[];
   /** Milliseconds since the epoch. */
@@ -131,6 +132,10 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
     const finding = each.allocatable.length === 0 ? decideObstacle(each, snapshot) : undefined;
     if (finding) symptoms.push({ finding, fleet: objectKey(each.fleet), requests: 0, ongoing: true });
   }
+  const blocked = new Set(symptoms.flatMap(({ fleet = "" }) => (rows.get(fleet)?.allocatable === 0 ? fleet : [])));
+  for (const { fleet, nodeVerdict } of facts)
+    for (const node of nodeVerdict.bad.filter(({ ongoing }) => ongoing))
+      symptoms.push({ finding: badNodeFinding(node), fleet: objectKey(fleet), requests: 0, ongoing: true });
   const warnings = [
     ...regionsIn.values().map(regionDown),
     ...facts.map(listsFull),
@@ -158,11 +163,17 @@ export function decideAllocationStatus(snapshot: AllocationSnapshot): Allocation
   const since = { served: sinceLast("served"), refused: sinceLast("refused") };
   const isKnown = snapshot.requests !== undefined;
   const [isRefusing, isPassingOn] = [lost.has("refused"), lost.has("passedOn")];
-  const headline = decideHeadline({ ...totals, causes, matches, isRefusing, isPassingOn, since, isKnown });
+  // A fleet can serve all of its players despite a bad node.
+  const risks = causes.map((cause) =>
+    cause.reason === "BadNode" ? { ...cause, fleets: cause.fleets.filter((key) => blocked.has(key)) } : cause,
+  );
+  const headline = decideHeadline({ ...totals, causes: risks, matches, isRefusing, isPassingOn, since, isKnown });
   return { ...headline, windowSeconds: RECENT_MS / 1000, ...totals, causes, fleets };
 }
 
-function factsOf({ fleets, sets, autoscalers, servers, eligibilityOf }: AllocationSnapshot): FleetFacts[] {
+function factsOf(snapshot: AllocationSnapshot): FleetFacts[] {
+  const { fleets, sets, autoscalers, servers, records = [], nodes, eligibilityOf, now } = snapshot;
+  const recordsOf = Map.groupBy(records, fleetKey);
   const setsOf = Map.groupBy(sets, fleetKey);
   const serversOf = Map.groupBy(servers, fleetKey);
   // Of several autoscalers, only the oldest acts.
@@ -174,6 +185,7 @@ function factsOf({ fleets, sets, autoscalers, servers, eligibilityOf }: Allocati
     const key = objectKey(fleet);
     const living = serversOf.get(key)?.filter((server) => !isBeingDeleted(server)) ?? [];
     const ready = living.filter(({ status }) => status?.state === "Ready");
+    const endings = recordsOf.get(key)?.map(({ spec }) => spec) ?? [];
     return {
       fleet,
       sets: setsOf.get(key) ?? [],
@@ -182,6 +194,7 @@ function factsOf({ fleets, sets, autoscalers, servers, eligibilityOf }: Allocati
       allocatable: ready.filter((server) => eligibilityOf(server).rank !== "Never"),
       stranded: ready.filter((server) => eligibilityOf(server) === ELIGIBILITY.nodeUnavailable),
       inUse: living.filter((server) => !isDeletable(server)).length,
+      nodeVerdict: decideBadNodes({ endings, servers: living, nodes, now }),
     };
   });
 }
@@ -236,16 +249,14 @@ function fold(symptoms: readonly Symptom[]): Cause[] {
     ({ finding }) => `${finding.reason} ${finding.subject}`,
   );
   const causes = [...groups.values()].map((group): Cause => {
-    const {
-      finding: { subject: _, advice, ...finding },
-      matches,
-    } = group[0] as Symptom;
+    const { subject: _, advice, ...finding } = (group[0] as Symptom).finding;
+    const matches = group.reduce((total, each) => total + (each.matches ?? 0), 0);
     return {
       ...finding,
       advice: advice + (finding.command ? ":" : "."),
       fleets: [...new Set(group.flatMap(({ fleet }) => fleet ?? []))],
       requests: group.reduce((total, { requests }) => total + requests, 0),
-      ...(matches && { matches }),
+      ...(matches > 0 && { matches }),
       ongoing: group.some(({ ongoing }) => ongoing),
     };
   });

@@ -11,6 +11,7 @@ import { diagnoseFleet, lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
 import { canUndo } from "#rules/fleet/rollout.ts";
 import { isUnreachable, MAINTENANCE_TAINT, nodeDeparture } from "#rules/gameserver/leaving-node.ts";
+import { type BadNode, type NodeVerdict, nodeToBlame } from "./decide-bad-nodes.ts";
 
 export interface FleetFacts {
   readonly fleet: Fleet;
@@ -24,6 +25,7 @@ export interface FleetFacts {
   readonly stranded: readonly GameServer[];
   /** Allocated and Reserved servers. */
   readonly inUse: number;
+  readonly nodeVerdict: NodeVerdict;
 }
 
 export interface Hosts {
@@ -46,7 +48,11 @@ export const listed = (names: readonly string[]): string =>
 
 /** What keeps the fleet from having Ready servers, whatever the demand. Undefined if nothing does. */
 export const decideObstacle = (facts: FleetFacts, hosts: Hosts): Finding | undefined =>
-  deletion(facts) ?? lostNodes(facts, hosts) ?? failedStarts(facts, hosts) ?? autoscalerLimit(facts);
+  deletion(facts) ??
+  lostNodes(facts, hosts) ??
+  failedStarts(facts, hosts) ??
+  startsOnBadNode(facts) ??
+  autoscalerLimit(facts);
 
 const nameOf = ({ metadata }: Node | Fleet | FleetAutoscaler): string => metadata.name ?? "";
 const subjectOf = ({ metadata }: Fleet): string => `${metadata.namespace}/${metadata.name}`;
@@ -112,8 +118,23 @@ export function drain(leaving: readonly Node[], isLocal: boolean): Finding {
   };
 }
 
+export const badNodeFinding = ({ name, ongoing: _, ...text }: BadNode): Finding => ({
+  reason: "BadNode",
+  subject: name,
+  ...text,
+});
+
+/** A set reports no problem while some of its starts succeed, but a bad node still keeps it short of servers. */
+function startsOnBadNode({ fleet, inUse, nodeVerdict }: FleetFacts): Finding | undefined {
+  const node = nodeToBlame(
+    nodeVerdict,
+    nodeVerdict.failures.filter(({ inMatch }) => !inMatch),
+  );
+  return node?.ongoing && inUse < (fleet.spec.replicas ?? 0) ? badNodeFinding(node) : undefined;
+}
+
 /** A broken build is no cause while a working one starts servers, or while matches fill the fleet. */
-function failedStarts({ fleet, sets, inUse }: FleetFacts, { nodes, isLocal }: Hosts): Finding | undefined {
+function failedStarts({ fleet, sets, inUse, nodeVerdict }: FleetFacts, { nodes, isLocal }: Hosts): Finding | undefined {
   const { rollout } = fleet.status ?? {};
   const diagnosis = diagnoseFleet(fleet, sets);
   if (!diagnosis || diagnosis.hasWorkingSet || inUse >= (fleet.spec.replicas ?? 0)) return undefined;
@@ -141,6 +162,10 @@ function failedStarts({ fleet, sets, inUse }: FleetFacts, { nodes, isLocal }: Ho
       advice: "Raise the quota, or correct what the message names. For details",
       command: `describe fleet ${argumentsOf(fleet)}`,
     };
+  const failures = nodeVerdict.failures.filter((each) => !each.inMatch && each.gameServerSetName === set.metadata.name);
+  const node = nodeToBlame(nodeVerdict, failures);
+  // The set's problem outlasts a drain until its next start. If that fails too, the node was not the only cause.
+  if (node && (node.ongoing || failures[0]?.nodeName === node.name)) return badNodeFinding(node);
   const isCurrent = set.metadata.name === rollout?.gameServerSet;
   const isUndoable = canUndo(fleet, set.metadata.name);
   const revision = isCurrent ? rollout?.revision : rollout?.stableRevision;

@@ -6,7 +6,8 @@ import { END_REASONS, type EndReason, isFailedMatch } from "#api/endings/end-rea
 import type { Ending, GameServerRecord } from "#api/endings/record.ts";
 import { RECENT_MS } from "#rules/allocation/recent-requests.ts";
 import { canUndo, isInCanary } from "#rules/fleet/rollout.ts";
-import { type Finding, type FleetFacts, inNamespace } from "./decide-fleet-cause.ts";
+import { nodeToBlame } from "./decide-bad-nodes.ts";
+import { badNodeFinding, type Finding, type FleetFacts, inNamespace } from "./decide-fleet-cause.ts";
 
 export interface MatchCounts {
   readonly failed: number;
@@ -101,6 +102,11 @@ export function decideFailedMatches(
     const matches = { namespace, fleet, failed: whole.failed, total: whole.total };
     if (!sample.isNotable) return matches;
     const { failed, total, ongoing } = sample;
+    const node = activity.facts && nodeToBlame(activity.facts.nodeVerdict, sample.endings);
+    if (node) {
+      const [finding, predicate] = [badNodeFinding(node), `failed in the last ${RECENT_MS / 60_000} minutes`];
+      return { ...matches, notable: { failed, total, ongoing: ongoing && node.ongoing, finding, predicate } };
+    }
     return { ...matches, notable: { failed, total, ongoing, ...describe(matches, sample, activity.facts) } };
   });
 }

@@ -42,7 +42,7 @@ export interface Place extends Hosts {
 export const isDown = ({ state }: Region): boolean => state === "Down" || state === "Misconfigured";
 
 /** Whatever else is wrong, these keep a fleet from taking over for a region. */
-const HARD_OBSTACLES: readonly Finding["reason"][] = ["Drain", "BrokenBuild", "NoNode", "CreationRefused"];
+const HARD_OBSTACLES: readonly Finding["reason"][] = ["Drain", "BrokenBuild", "BadNode", "NoNode", "CreationRefused"];
 
 /** `facts` describes the fleet that the requests were for, if there is one. Undefined for requests that were served, or need no new server. */
 export function decideRequestCause(

@@ -4,6 +4,7 @@ import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { ALLOCATIONDEMANDS, type AllocationDemand } from "#api/allocation/coordination.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { NODES } from "#api/core/resources.ts";
+import { GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { type KubeObject, objectKey, type ResourceType } from "#api/meta/object.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import {
@@ -82,11 +83,12 @@ export async function listDetails(
 
 /** With `fleet`, only its servers are read. Rejects if the user may not list fleets or servers. */
 export async function listNamespace(client: Reader, namespace: string, fleet?: string): Promise<ClusterObjects> {
-  const [details, nodes = [], fleets, servers] = await Promise.all([
+  const [details, nodes = [], records, fleets, servers] = await Promise.all([
     listDetails(client, [namespace]),
     listOptional(client, NODES, [undefined]),
+    listOptional(client, GAMESERVERRECORDS, [namespace]),
     client.list(FLEETS, { namespace }),
     client.list(GAMESERVERS, { namespace, labelSelector: fleet && `${FLEET_LABEL}=${fleet}` }),
   ]);
-  return { ...details, nodes, fleets: fleets.items, servers: servers.items };
+  return { ...details, nodes, records, fleets: fleets.items, servers: servers.items };
 }

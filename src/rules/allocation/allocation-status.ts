@@ -9,6 +9,7 @@ export const CAUSE_NAMES = {
   CredentialsRejected: "Credentials rejected",
   Drain: "Drain",
   BrokenBuild: "Broken build",
+  BadNode: "Bad node",
   NoNode: "No node",
   CreationRefused: "Servers rejected",
   RegionDown: "Region down",
@@ -44,6 +45,10 @@ export type Cause = {
   /** False if it no longer affects players, or only rarely. */
   readonly ongoing: boolean;
 };
+
+/** True if a cause that affects these fleets explains the headline. Any other is a warning. */
+export const explainsState = (fleets: Cause["fleets"], state: AllocationStatus["state"]): boolean =>
+  fleets.length > 0 && !["Serving", "Idle", "Unknown"].includes(state);
 
 /** Each call counts once, however many requests it took. */
 export type RequestTotals = {
