@@ -11,6 +11,7 @@ import { byName } from "#api/meta/object-order.ts";
 import { isForbidden } from "#api/meta/status.ts";
 import { type EligibilityOf, restrictionOf } from "#operations/eligibility.ts";
 import type { AllocationStatus, CauseReason } from "#rules/allocation/allocation-status.ts";
+import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
 import { fallbackRevision, type Revision, revisionsOf, revisionWith } from "#rules/fleet/rollout.ts";
 import { messageOf } from "#runtime/describe-error.ts";
@@ -139,7 +140,7 @@ export function fleetView(context: ViewContext): View {
   if (!fleet) return { type: "missing", message: `There is no fleet ${name} in namespace ${namespace}.` };
   const health = healthOf(context);
   const { state, summary } = allocationStatusOf(context, fleet);
-  const autoscaler = autoscalerOf(cache, fleet);
+  const autoscaler = autoscalerOf(cache, fleet, health.now);
   const events = eventRows([fleet, autoscaler].flatMap((object) => (object ? eventsOf(refOf(object).uid) : [])));
   const usage = (kind: Usage["kind"], field: "counters" | "lists"): Usage[] =>
     Object.entries(fleet.status?.[field] ?? {}).map(([name, { count = 0, capacity = 0 }]) => ({
@@ -179,9 +180,8 @@ function whyUnavailable({ error, informer }: Source<KubeObject>): string | undef
   return error ? `The history cannot be read: ${messageOf(error)}` : "Loading…";
 }
 
-/** Of several autoscalers, only the oldest acts. */
-const autoscalerOf = (cache: ClusterCache, fleet: Fleet): FleetAutoscaler | undefined =>
-  cache.autoscalers.lister.byIndex("fleet", objectKey(fleet)).toSorted((a, b) => createdAt(a) - createdAt(b))[0];
+const autoscalerOf = (cache: ClusterCache, fleet: Fleet, now: number): FleetAutoscaler | undefined =>
+  actingAutoscaler(cache.autoscalers.lister.byIndex("fleet", objectKey(fleet)), now);
 
 function fleetRow(cache: ClusterCache, fleet: Fleet, health: Health): FleetRow {
   const counts = countPhases(cache.servers.lister.byIndex("fleet", objectKey(fleet)), health.eligibilityOf);
@@ -196,7 +196,7 @@ function fleetRow(cache: ClusterCache, fleet: Fleet, health: Health): FleetRow {
       ? { image: imageOf(fleet.spec.template.spec), revision }
       : { image: stable ? imageOf(stable.spec.template.spec) : "", revision: fallback, role: "serving" }),
     cause: health.causes.get(objectKey(fleet)),
-    autoscaler: autoscalerOf(cache, fleet)?.spec.policy.type,
+    autoscaler: autoscalerOf(cache, fleet, health.now)?.spec.policy.type,
     failedMatches: health.failedByFleet.get(objectKey(fleet))?.length ?? 0,
     status: fleetStatus(cache, fleet, counts, urgencyOf(fleet, health)),
   };

@@ -7,6 +7,8 @@ import { pathOf } from "#kube/resource.ts";
 import { autoscalersOf } from "#operations/autoscalers.ts";
 import { StadionError } from "#operations/errors.ts";
 import { isResource, type ObjectAddress, Resources } from "#operations/resources.ts";
+import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
+import { systemClock } from "#runtime/clock.ts";
 import { references, wholeNumber } from "../arguments.ts";
 import { oneByOne } from "../one-by-one.ts";
 import type { Session } from "../session.ts";
@@ -115,7 +117,8 @@ async function overrideWarning(
     return `fleet ${owner.name} manages ${name} and will override this number. Scale the fleet instead.`;
   }
   if (!isResource(resource, FLEETS)) return undefined;
-  const [[autoscaler] = []] = (await autoscalersOf(client, [{ metadata: { namespace, name } }])).values();
+  const [autoscalers = []] = (await autoscalersOf(client, [{ metadata: { namespace, name } }])).values();
+  const autoscaler = actingAutoscaler(autoscalers, systemClock.now());
   return (
     autoscaler &&
     `autoscaler ${autoscaler.metadata.name} manages fleet ${name} and will override this number. Change its policy instead.`

@@ -1,4 +1,4 @@
-/** The checks of the objects that Stadion would take over: namespaces, policies, Windows fleets, autoscalers and the sidecar's role. */
+/** The checks of the objects that Stadion would take over: namespaces, policies, fleets, autoscalers and the sidecar's role. */
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import { timeZoneError } from "#api/autoscaling/schedule.ts";
@@ -106,6 +106,25 @@ export function checkWindows({ fleets, servers, windowsNodes }: Snapshot): Findi
   );
 }
 
+/** A fleet that its autoscaler may grow already runs servers side by side, so it holds no lock. */
+export function* checkFleets({ fleets, autoscalers }: Snapshot): Generator<Finding> {
+  const growing = new Set(
+    autoscalers
+      .filter(({ spec }) => typeof spec?.policy?.buffer?.maxReplicas === "number" && spec.policy.buffer.maxReplicas > 1)
+      .map(({ metadata, spec }) => nameOf("Fleet", { metadata: { ...metadata, name: spec.fleetName } })),
+  );
+  for (const fleet of fleets) {
+    const subject = nameOf("Fleet", fleet);
+    if (fleet.spec?.replicas === 1 && fleet.spec.strategy?.type !== "Recreate" && !growing.has(subject))
+      yield warning(
+        "SingleServerFleet",
+        subject,
+        "A rolling update would keep its only server until the new one is Ready. A game that holds a lock, a licence or a volume that the new server needs would never be updated.",
+        "If two of its servers cannot run at once, set spec.strategy.type to Recreate.",
+      );
+  }
+}
+
 export function* checkAutoscalers({ autoscalers }: Snapshot): Generator<Finding> {
   const active = autoscalers.filter(({ metadata }) => !metadata.deletionTimestamp);
   const age = ({ metadata }: FleetAutoscaler): string => `${metadata.creationTimestamp} ${metadata.name}`;
@@ -114,14 +133,22 @@ export function* checkAutoscalers({ autoscalers }: Snapshot): Generator<Finding>
     ({ metadata, spec }) => nameOf("Fleet", { metadata: { ...metadata, name: spec?.fleetName } }),
   );
   for (const [fleet, group] of byFleet) {
-    const [oldest, ...others] = group.map(({ metadata }) => metadata.name);
-    if (others.length > 0)
-      yield warning(
-        "DuplicateAutoscalers",
-        fleet,
-        `Only its oldest autoscaler, ${oldest}, would act. ${others.join(", ")} would be ignored.`,
-        "Combine them in one Chain policy, or delete the extra ones.",
-      );
+    if (group.length < 2) continue;
+    const names = group.map(({ metadata }) => metadata.name);
+    const permanent = group.findIndex(alwaysApplies);
+    const ignored = permanent < 0 ? [] : names.slice(permanent + 1);
+    const acting =
+      permanent === 0
+        ? `Only its oldest autoscaler, ${names[0]}, would act.`
+        : `Of its autoscalers ${names.join(", ")}, only the first whose policy applies at the time would act.`;
+    yield warning(
+      "DuplicateAutoscalers",
+      fleet,
+      ignored.length > 0 ? `${acting} ${ignored.join(", ")} would be ignored.` : acting,
+      ignored.length > 0
+        ? "Combine them in one Chain policy, or delete the extra ones."
+        : "If you need another order, combine them in one Chain policy.",
+    );
   }
   for (const autoscaler of active)
     for (const zone of new Set(timeZones(autoscaler.spec?.policy as unknown as JsonValue)))
@@ -132,6 +159,12 @@ export function* checkAutoscalers({ autoscalers }: Snapshot): Generator<Finding>
           `Stadion does not know the time zone ${zone}, so this schedule would fail.`,
           "Use an IANA name, such as UTC or Europe/Paris.",
         );
+}
+
+function alwaysApplies({ spec }: FleetAutoscaler): boolean {
+  const policy = spec?.policy as unknown as JsonValue;
+  const entries = spec?.policy?.type === "Chain" ? listAt(policy, "chain") : [policy];
+  return entries.some((entry) => entry && valueAt(entry, "type") !== "Schedule");
 }
 
 function timeZones(policy: JsonValue | undefined): string[] {

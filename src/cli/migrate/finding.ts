@@ -8,7 +8,8 @@ export type CheckName =
   | "certificates"
   | "windows"
   | "autoscalers"
-  | "permissions";
+  | "permissions"
+  | "fleets";
 
 export interface Finding {
   /** A blocker would make the switch fail, or break something that works today. */

@@ -94,7 +94,7 @@ const FIELDS = pathsIn(INSTALLATION).filter((path) => path.length > 3 || (path.l
 async function failures(cluster: Cluster, values?: JsonObject): Promise<string[]> {
   try {
     const { checks } = await check(cluster, values);
-    expect(checks).toHaveLength(9);
+    expect(checks).toHaveLength(10);
     return checks.flatMap(({ notChecked }) => notChecked).filter((reason) => !reason.includes("--values"));
   } catch (error) {
     if (error instanceof StadionError) return [];

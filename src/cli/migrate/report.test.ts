@@ -235,6 +235,46 @@ test("warns about duplicate autoscalers and names the oldest, and blocks a sched
   expect(text).toContain("oldest autoscaler, b, would act. a would be ignored");
 });
 
+test("an autoscaler is called ignored only behind one that always applies", async () => {
+  const [schedule, buffer] = [{ type: "Schedule" }, { type: "Buffer" }];
+  const ignored = async (...policies: JsonObject[]) => {
+    const fleetautoscalers = policies.map((policy, at) => ({
+      metadata: named(`a${at}`),
+      spec: { fleetName: "arena", policy },
+    }));
+    return /\. (.*) would be ignored/.exec((await check({ fleetautoscalers })).text)?.[1];
+  };
+  expect(await ignored(schedule, { type: "Chain", chain: [schedule] }, buffer)).toBeUndefined();
+  expect(await ignored(schedule, buffer, schedule)).toBe("a2");
+  expect(await ignored({ type: "Chain", chain: [schedule, buffer] }, schedule)).toBe("a1");
+});
+
+test("a rolling fleet of one server gets a warning, which does not block the switch", async () => {
+  const fleet = (name: string, replicas: number, type = "RollingUpdate") => ({
+    metadata: named(name),
+    spec: { replicas, strategy: { type } },
+  });
+  const autoscaler = (fleetName: string, maxReplicas: number) => ({
+    metadata: named(fleetName),
+    spec: { fleetName, policy: { type: "Buffer", buffer: { maxReplicas } } },
+  });
+  const report = await check({
+    fleets: [
+      fleet("world", 1),
+      fleet("recreated", 1, "Recreate"),
+      fleet("pair", 2),
+      fleet("grows", 1),
+      fleet("capped", 1),
+    ],
+    fleetautoscalers: [autoscaler("grows", 5), autoscaler("capped", 1)],
+  });
+  expect(report).toMatchObject({
+    result: "ready",
+    found: ["world", "capped"].map((name) => `fleets warning SingleServerFleet Fleet default/${name}`),
+    text: expect.stringContaining("Recreate"),
+  });
+});
+
 test("a sidecar role that allows update is reported", async () => {
   const clusterroles = [
     { metadata: { name: "agones-sdk" }, rules: [{ resources: ["gameservers"], verbs: ["list", "update"] }] },

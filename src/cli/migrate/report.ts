@@ -2,7 +2,14 @@
 import { explainError } from "#runtime/explain-error.ts";
 import { oneLine } from "../output.ts";
 import { checkCertificates } from "./check-certificates.ts";
-import { checkAutoscalers, checkNamespaces, checkPermissions, checkPolicies, checkWindows } from "./check-objects.ts";
+import {
+  checkAutoscalers,
+  checkFleets,
+  checkNamespaces,
+  checkPermissions,
+  checkPolicies,
+  checkWindows,
+} from "./check-objects.ts";
 import { checkImages, checkResources, checkValues } from "./check-values.ts";
 import type { CheckName, CheckResult, Finding, Report } from "./finding.ts";
 import type { Part, Snapshot } from "./snapshot.ts";
@@ -25,6 +32,7 @@ const checksOf = ({ policies, isPlanned }: Snapshot): readonly Check[] => [
   ["windows", checkWindows, ["fleets", "servers", "nodes"]],
   ["autoscalers", checkAutoscalers, ["autoscalers"]],
   ["permissions", checkPermissions, ["sdkRole"]],
+  ["fleets", checkFleets, ["fleets"]],
 ];
 
 const isBlocker = ({ severity }: Finding): boolean => severity === "blocker";

@@ -7,7 +7,7 @@ import type { ExpiringCredential } from "#api/allocation/coordination.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { GameServerRecord } from "#api/endings/record.ts";
 import { objectKey } from "#api/meta/object.ts";
-import { byAge, order } from "#api/meta/object-order.ts";
+import { order } from "#api/meta/object-order.ts";
 import {
   type AllocationStatus,
   CAUSE_NAMES,
@@ -17,6 +17,7 @@ import {
   type RequestTotals,
 } from "#rules/allocation/allocation-status.ts";
 import { RECENT_MS, resultOf } from "#rules/allocation/recent-requests.ts";
+import { actingAutoscaler } from "#rules/fleet/acting-autoscaler.ts";
 import { fleetKey } from "#rules/fleet/children.ts";
 import { ELIGIBILITY, type Eligibility } from "#rules/gameserver/eligibility.ts";
 import { decideBadNodes } from "./decide-bad-nodes.ts";
@@ -176,11 +177,7 @@ function factsOf(snapshot: AllocationSnapshot): FleetFacts[] {
   const recordsOf = Map.groupBy(records, fleetKey);
   const setsOf = Map.groupBy(sets, fleetKey);
   const serversOf = Map.groupBy(servers, fleetKey);
-  // Of several autoscalers, only the oldest acts.
-  const autoscalersOf = Map.groupBy(
-    autoscalers.toSorted(byAge),
-    (each) => `${each.metadata.namespace}/${each.spec.fleetName}`,
-  );
+  const autoscalersOf = Map.groupBy(autoscalers, (each) => `${each.metadata.namespace}/${each.spec.fleetName}`);
   return fleets.map((fleet) => {
     const key = objectKey(fleet);
     const living = serversOf.get(key)?.filter((server) => !isBeingDeleted(server)) ?? [];
@@ -189,7 +186,7 @@ function factsOf(snapshot: AllocationSnapshot): FleetFacts[] {
     return {
       fleet,
       sets: setsOf.get(key) ?? [],
-      autoscaler: autoscalersOf.get(key)?.[0],
+      autoscaler: actingAutoscaler(autoscalersOf.get(key) ?? [], now),
       servers: living,
       allocatable: ready.filter((server) => eligibilityOf(server).rank !== "Never"),
       stranded: ready.filter((server) => eligibilityOf(server) === ELIGIBILITY.nodeUnavailable),

@@ -163,7 +163,8 @@ function failedStarts({ fleet, sets, inUse, nodeVerdict }: FleetFacts, { nodes, 
       command: `describe fleet ${argumentsOf(fleet)}`,
     };
   const failures = nodeVerdict.failures.filter((each) => !each.inMatch && each.gameServerSetName === set.metadata.name);
-  const node = nodeToBlame(nodeVerdict, failures);
+  const isFailing = problem.reason === "StartsFail" || problem.reason === "FailsAfterReady";
+  const node = isFailing && nodeToBlame(nodeVerdict, failures);
   // The set's problem outlasts a drain until its next start. If that fails too, the node was not the only cause.
   if (node && (node.ongoing || failures[0]?.nodeName === node.name)) return badNodeFinding(node);
   const isCurrent = set.metadata.name === rollout?.gameServerSet;
