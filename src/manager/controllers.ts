@@ -8,6 +8,7 @@ import { warnOfKeptSeats } from "#controllers/allocation/seat-warnings.ts";
 import { warnOfSplitWorlds } from "#controllers/allocation/split-worlds.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
+import { annotateDisruptedMatches } from "#controllers/endings/disrupted-matches.ts";
 import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
@@ -105,6 +106,8 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
   const claimRecorder = recorderFor("claim-controller");
   warnOfKeptSeats({ ...shared, recorder: claimRecorder });
   warnOfSplitWorlds({ ...shared, recorder: claimRecorder });
+  const endings = new EndingTracker(shared);
+  annotateDisruptedMatches(endings, shared);
   const controllers = [
     ...createGameServerControllers({
       ...shared,
@@ -127,6 +130,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       ...shared,
       taints,
       recorder: fleetRecorder,
+      endings,
       autoscalingOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now()),
     }),
     createDrainController({ ...shared, taints, consolidator }),
@@ -143,7 +147,6 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       recorder: recorderFor("fleetautoscaler-controller"),
     }),
   ];
-  const endings = new EndingTracker(shared);
   const records = new RecordKeeper({
     ...shared,
     recorder: recorderFor("endings-controller"),

@@ -4,6 +4,7 @@ import type { GameServerSetOptions } from "#controllers/gameserverset/controller
 import { createControllerInformers } from "#controllers/informers.ts";
 import { PortAllocator } from "#controllers/ports/port-allocator.ts";
 import { portRanges } from "#controllers/ports/port-range.ts";
+import { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import type { Controller } from "#kube/runtime/controller.ts";
@@ -55,9 +56,10 @@ export async function withLateCache(
   const ports = new PortAllocator(portRanges({ min: 7000, max: 7099 }), { namedRanges: true });
   ports.follow(informers);
   const recorder = new FakeEventRecorder();
-  const controller = create({ client, informers, nodeCounts, ports, gates, recorder, clock, log, workers: 2 });
+  const endings = new EndingTracker({ informers, clock, log });
+  const controller = create({ client, informers, endings, nodeCounts, ports, gates, recorder, clock, log, workers: 2 });
   const stop = new AbortController();
-  const running = runGroups([Object.values(informers), [controller]], stop.signal, log);
+  const running = runGroups([Object.values(informers), [endings, controller]], stop.signal, log);
   onTestFinished(async () => {
     for (const plural of [...hidden.keys()]) show(plural);
     stop.abort();

@@ -12,6 +12,7 @@ import { createScheduler } from "#cluster/scheduler/scheduler.ts";
 import { createLoadController } from "#controllers/allocation/load-controller.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
+import { annotateDisruptedMatches } from "#controllers/endings/disrupted-matches.ts";
 import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
@@ -103,12 +104,15 @@ export class World {
     const consolidator = idleMs ? new Consolidator({ ...shared, idleMs, nodeCounts, pod }) : undefined;
     const endings = new EndingTracker(shared);
     const records = new RecordKeeper(shared);
+    annotateDisruptedMatches(endings, shared);
     endings.onEnding((ended) => {
+      if (!this.#options.endings) return;
       this.ended.push(ended);
       records.add(ended);
     });
     const controllers = [
-      ...(this.#options.endings ? [endings, records] : []),
+      endings,
+      ...(this.#options.endings ? [records] : []),
       createLifetimeController(shared),
       createLoadController(shared),
       createReuseController(shared),
@@ -117,7 +121,11 @@ export class World {
       ...createGameServerControllers({ ...shared, ports, pod: { ...pod, vacatedNode: () => consolidator?.node } }),
       ...createPodFollowers({ ...shared, recorderFor: () => recorder }),
       createGameServerSetController({ ...shared, nodeCounts, ports, ...(creationMetrics && { creationMetrics }) }),
-      createFleetController({ ...shared, autoscalingOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now()) }),
+      createFleetController({
+        ...shared,
+        endings,
+        autoscalingOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now()),
+      }),
       createHistoryController(shared),
       createFleetAutoscalerController({
         ...shared,

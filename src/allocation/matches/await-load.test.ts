@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { SDK_CHECK_ANNOTATION, SDK_REPLY_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
-import { matchOutcome } from "#rules/endings/classify.ts";
+import { outcomeBetween } from "#rules/endings/testing/match-end.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { aborted } from "#runtime/runnable.ts";
@@ -61,7 +61,7 @@ test.each([LOAD, { loadSeconds: 10 }])("a server that does not load has failed, 
   await clock.advance(10_000);
   const after = await world.get(before.metadata.name ?? "");
   expect(after.metadata.annotations?.["stadion.dev/end-reason"]).toBe("LoadTimeout");
-  expect(matchOutcome(before, after, { pod: undefined, node: undefined })).toBe("Failed");
+  expect(outcomeBetween(before, after, { pod: undefined, node: undefined })).toBe("Failed");
   const gameServerName = await loading();
   await edit(gameServerName, {}, LOADED);
   expect(request.result).toMatchObject({ gameServerName, loaded: true });

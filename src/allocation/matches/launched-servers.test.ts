@@ -1,6 +1,6 @@
 /** The match service on servers that launch their game on allocation. */
 import { expect, test } from "vitest";
-import { matchOutcome } from "#rules/endings/classify.ts";
+import { outcomeBetween } from "#rules/endings/testing/match-end.ts";
 import { LOADED, lobbyServer, openMatches } from "#tests/controller-harness/matches.ts";
 
 const match = { matchId: "m-1" };
@@ -29,7 +29,7 @@ test.each([
   const { call, world } = await launched(hasLoaded);
   const before = await world.get("a");
   await call("endMatch", match);
-  expect(matchOutcome(before, await world.get("a"), { pod: undefined, node: undefined })).toBe(outcome);
+  expect(outcomeBetween(before, await world.get("a"), { pod: undefined, node: undefined })).toBe(outcome);
 });
 
 test.each([

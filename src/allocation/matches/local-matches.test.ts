@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
-import { matchOutcome } from "#rules/endings/classify.ts";
+import { outcomeBetween } from "#rules/endings/testing/match-end.ts";
 import { withDrainWarning } from "#rules/gameserver/drain.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { blind, names, serverOf } from "#tests/controller-harness/allocation.ts";
@@ -100,7 +100,7 @@ test("ending names the caller, counts as a completed match, and is safe to repea
   const ended = { state: "Ended", endReason: "MatchEnded", endedBy: "token:backend", address: "", ports: [] };
   expect(await call("getMatch", match)).toMatchObject(ended);
   expect(await (await replica()).call("getMatch", match)).toMatchObject(ended);
-  expect(matchOutcome(before, await world.get("a"), { pod: undefined, node: undefined })).toBe("Completed");
+  expect(outcomeBetween(before, await world.get("a"), { pod: undefined, node: undefined })).toBe("Completed");
   expect(await call("endMatch", match)).toMatchObject({ result: "AlreadyEnded" });
   expect(await call("endMatch", { matchId: "m-2" })).toMatchObject({ result: "NotFound" });
   expect((await call("listMatches", {})).matches).toEqual([]);

@@ -14,7 +14,9 @@ import {
   positionOf,
   type Query,
   type RunningMatch,
+  withDisruption,
 } from "#rules/match/decide-match.ts";
+import { DISRUPTED_MATCH_ANNOTATION } from "#rules/match/keys.ts";
 import { matchLabelOf } from "#rules/match/names.ts";
 import { isInMatch, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
@@ -69,6 +71,10 @@ export class MatchIndex implements InformerHandler<GameServer> {
   }
 
   update(server: GameServer): void {
+    // All keys of an ended match share one object.
+    if (server.metadata.annotations?.[DISRUPTED_MATCH_ANNOTATION])
+      for (const ended of this.#ended.peek(objectKey(server)) ?? [])
+        Object.assign(ended, withDisruption(ended, server));
     this.#change(objectKey(server), server);
   }
 

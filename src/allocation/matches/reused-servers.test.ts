@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
-import { matchOutcome } from "#rules/endings/classify.ts";
+import { outcomeBetween } from "#rules/endings/testing/match-end.ts";
 import { runOf } from "#rules/gameserver/reuse.ts";
 import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
@@ -35,7 +35,7 @@ test("endMatch ends the run, and a repeat leaves the next match alone, even on a
   expect(await call("endMatch", first)).toMatchObject({ result: "Ended" });
   const after = await world.get("a");
   expect([after.status?.state, runOf(after)]).toEqual(["Scheduled", 2]);
-  expect(matchOutcome(before, after, { pod: undefined, node: "unknown" })).toBe("Completed");
+  expect(outcomeBetween(before, after, { pod: undefined, node: "unknown" })).toBe("Completed");
   await edit("a", { state: "Ready" });
   await allocate(second);
   for (const name of [first, { gameServerName: "a", matchUid: metadata?.annotations?.["stadion.dev/match-id"] }]) {

@@ -5,7 +5,14 @@ import { formatDuration } from "#api/meta/duration.ts";
 import type { Reader } from "#kube/client.ts";
 import { StadionError } from "#operations/errors.ts";
 import { Outage, type OutageOptions } from "#operations/outage.ts";
-import { describeMatches, describeServing, failingRevisions, isInCanary, rolloutState } from "#rules/fleet/rollout.ts";
+import {
+  describeFailedStops,
+  describeMatches,
+  describeServing,
+  failingRevisions,
+  isInCanary,
+  rolloutState,
+} from "#rules/fleet/rollout.ts";
 import { formatted, type OutputFormat, oneLine } from "../output.ts";
 
 const FIRST_POLL_MS = 100;
@@ -33,7 +40,7 @@ export async function followRollout(
   const { namespace = "", name = "", uid } = first.metadata;
   const outage = new Outage(context);
   const started = clock.monotonic();
-  const warned = new Set<number>();
+  const warned = new Set<string>();
   let [fleet, printed, unblockedAt] = [first, "", started];
   for (let pause = FIRST_POLL_MS; ; pause = Math.min(2 * pause, MAX_POLL_MS)) {
     const state = rolloutState(fleet);
@@ -47,11 +54,9 @@ export async function followRollout(
       terminal[options.output === "table" ? "out" : "err"](line);
       printed = line;
     }
-    for (const { revision, ...matches } of isPending ? [] : failingRevisions(fleet)) {
-      if (warned.has(revision)) continue;
-      warned.add(revision);
-      const advice = adviceOn(fleet, revision);
-      terminal.err(`Warning: revision ${revision} ${describeMatches(matches)}, and still takes new ones.${advice}`);
+    for (const [key, warning] of isPending ? [] : warningsOf(fleet)) {
+      if (!warned.has(key)) terminal.err(`Warning: ${warning}`);
+      warned.add(key);
     }
     if (end) {
       const report = { name, namespace, paused: fleet.spec.paused ?? false, ...fleet.status?.rollout, ...state };
@@ -68,6 +73,18 @@ export async function followRollout(
     }
     if (fleet.metadata.uid !== uid) throw new StadionError("Refused", `fleet ${name} was deleted and created again`);
   }
+}
+
+/** Each warning has a key that stays the same while its counts change. */
+function* warningsOf(fleet: Fleet): Generator<readonly [key: string, warning: string]> {
+  for (const { revision, ...matches } of failingRevisions(fleet))
+    yield [
+      `matches ${revision}`,
+      `revision ${revision} ${describeMatches(matches)}, and still takes new ones.${adviceOn(fleet, revision)}`,
+    ];
+  const rollout = fleet.status?.rollout;
+  const stops = describeFailedStops(rollout);
+  if (stops) yield [`stops ${rollout?.revision}`, `${stops}. If a script calls Shutdown, it may be hiding crashes.`];
 }
 
 /** What to do about a failing revision, unless a rolling update is already replacing it. */

@@ -4,7 +4,7 @@ import type { GameServer, GameServerState } from "#api/agones/gameserver/gameser
 import { controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
 import { type EndedServer, EndingTracker } from "#kube/caches/endings/tracker.ts";
 import type { InformerHandler } from "#kube/runtime/informer.ts";
-import { matchOutcome } from "#rules/endings/classify.ts";
+import { outcomeBetween } from "#rules/endings/testing/match-end.ts";
 import { FAILED_STOP } from "#rules/gameserver/reuse.ts";
 import { LAST_RUN_ANNOTATION, RUN_ANNOTATION } from "#rules/match/keys.ts";
 import { silentLogger } from "#runtime/logger.ts";
@@ -263,5 +263,5 @@ test("a game that calls Shutdown() because its Pod is deleted has lost its match
   servers.put(inRun(3, "Unhealthy"));
   pods.remove("a");
   expect(ended).toMatchObject([{ ending: { run: 2, reason: "PodDeleted", inMatch: true } }]);
-  expect(matchOutcome(playing, reset, { pod: deleted, node: "unknown" })).toBe("Disrupted");
+  expect(outcomeBetween(playing, reset, { pod: deleted, node: "unknown" })).toBe("Disrupted");
 });

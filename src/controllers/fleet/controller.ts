@@ -4,6 +4,7 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isInvalid, isRejected } from "#api/meta/status.ts";
+import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
@@ -22,6 +23,7 @@ import { decideStatus } from "./decide-status.ts";
 import type { MatchCounts } from "./decide-verdict.ts";
 import { eventsFor } from "./events.ts";
 import { LaunchBlame } from "./launch-blame.ts";
+import { MatchEnds } from "./match-ends.ts";
 import { MatchTally } from "./match-tally.ts";
 import { RolloutObserver } from "./rollout-observer.ts";
 import { type SetRequestOptions, SetRequests } from "./set-requests.ts";
@@ -37,6 +39,7 @@ export interface FleetOptions extends SetRequestOptions {
   readonly log: Logger;
   readonly metrics?: WorkQueueMetrics;
   readonly workers: number;
+  readonly endings: Pick<EndingTracker, "onEnding" | "onFirstSeen">;
   readonly taints?: NodeTaints | undefined;
   /** Describes the autoscalers of a fleet; undefined if it has none. */
   readonly autoscalingOf?: (fleet: Fleet) => Autoscaling | undefined;
@@ -52,8 +55,13 @@ export function createFleetController(options: FleetOptions): Controller {
     add: (server) => blame.observe(server),
     update: (server, old) => blame.observe(server, old),
   });
-  const observer = new RolloutObserver({ ...options, blame }, (key, ms) => controller.enqueueAfter(key, ms));
-  const fleets = new FleetReconciler(options, totals, observer, blame);
+  const ends = new MatchEnds(options.endings, blame, clock);
+  ends.subscribe(({ after }) => {
+    const key = fleetKeyOf(after);
+    if (key) controller.enqueueAfter(key, LATE_MS);
+  });
+  const observer = new RolloutObserver({ ...options, blame, ends }, (key, ms) => controller.enqueueAfter(key, ms));
+  const fleets = new FleetReconciler(options, totals, observer, ends);
   const controller = createController({
     name: "agones.dev.FleetController",
     logKey: "fleetKey",
@@ -118,11 +126,11 @@ class FleetReconciler {
   readonly #sets: SetRequests;
   readonly #own: OwnWrites<Fleet>;
 
-  constructor(options: FleetOptions, totals: AllocationTotals, observer: RolloutObserver, blame: LaunchBlame) {
+  constructor(options: FleetOptions, totals: AllocationTotals, observer: RolloutObserver, ends: MatchEnds) {
     this.#options = options;
     this.#totals = totals;
     this.#observer = observer;
-    this.#matches = new MatchTally(options.informers, options.clock, blame);
+    this.#matches = new MatchTally(options, ends);
     this.#sets = new SetRequests(options);
     this.#own = new OwnWrites(options.informers.fleets);
   }

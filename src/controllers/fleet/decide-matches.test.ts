@@ -4,6 +4,7 @@ import type { EarlierRevision, RevisionMatches } from "#api/agones/fleet/fleet-r
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { controllerReference } from "#api/meta/object.ts";
+import { classifyEnding } from "#rules/endings/classify.ts";
 import { countsAs } from "./decide-matches.ts";
 import { NOW, pass, type Situation, withSteps } from "./testing/pass-fixture.ts";
 
@@ -96,5 +97,7 @@ test.each([
     spec: { containers: [] },
     status: { phase: "Running", containerStatuses: [{ ...game, [field]: { terminated: { exitCode } } }] },
   };
-  expect(countsAs(server("Allocated"), server("Unhealthy"), { pod, node: undefined }, NOW)).toBe(count);
+  const [before, after] = [server("Allocated"), server("Unhealthy")];
+  const reason = classifyEnding(before, after, { pod, node: undefined });
+  expect(countsAs({ before, after, reason, exitCode }, NOW)).toBe(count);
 });

@@ -1,17 +1,15 @@
 /** Judges each revision by how its matches end. The result is only recorded: it aborts no rollout. */
 import type { GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { EarlierRevision, RevisionMatches, RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
-import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { classifyEnding, hasEnded, matchOutcome, type Surroundings } from "#rules/endings/classify.ts";
-import { gameExit, previousExit } from "#rules/endings/game-exit.ts";
+import { type MatchEnd, matchOutcome } from "#rules/endings/classify.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { earlierRevisionOf } from "./decide-outcomes.ts";
 import type { Revisions } from "./decide-revision.ts";
 
-export type EndedMatches = Pick<RevisionMatches, "completed" | "failed">;
+export type EndedMatches = Pick<RevisionMatches, "completed" | "failed" | "failedStops">;
 
-/** All the matches that have ended in a set, including the `stored` ones. */
-type TotalOf = (set: GameServerSet, stored: EndedMatches | undefined) => EndedMatches;
+/** All the matches that have ended in a set, including the `stored` ones. Those that are `waiting` have no outcome yet. */
+type TotalOf = (set: GameServerSet, stored: EndedMatches | undefined) => EndedMatches & { readonly waiting?: number };
 
 /** Fewer failures may be chance. */
 const MIN_FAILED = 3;
@@ -22,24 +20,18 @@ const ENOUGH_COMPLETED = 10;
 const LONG_MATCH_MS = 3_600_000;
 
 /**
- * How the match that ended between two versions of a server counts, if it does. Unlike in a canary, there is no other
+ * How a match counts, if it does. Unlike in a canary, there is no other
  * build to compare with, so any way in which a working game may end all its matches counts as completed.
  */
-export function countsAs(
-  before: GameServer,
-  after: GameServer,
-  around: Surroundings,
-  now: number,
-): keyof EndedMatches | undefined {
-  const outcome = matchOutcome(before, after, around);
-  const reason = outcome && hasEnded(after) ? classifyEnding(before, after, around) : undefined;
+export function countsAs(end: MatchEnd, now: number): "completed" | "failed" | undefined {
+  const { before, reason, exitCode } = end;
+  const outcome = matchOutcome(end);
   if (outcome === "Completed" || reason === "MaxAllocatedSeconds") return "completed";
   // Without another build, nothing shows whether the caller's `loadSeconds` can be met.
   if (outcome !== "Failed" || reason === "LoadTimeout") return undefined;
-  // Without sidecar containers, even an exit with 0 makes a server Unhealthy.
-  const exit = gameExit(after, around.pod) ?? previousExit(after, around.pod);
   const isLong = now - (readMatch(before).startedAt ?? Infinity) >= LONG_MATCH_MS;
-  return isLong || (reason === "Crashed" && exit?.exitCode === 0) ? "completed" : "failed";
+  // Without sidecar containers, even an exit with 0 makes a server Unhealthy.
+  return isLong || (reason === "Crashed" && exitCode === 0) ? "completed" : "failed";
 }
 
 /** The status with the matches of every revision that still has a set. */
@@ -59,12 +51,12 @@ function judged(
   totalOf: TotalOf,
 ): RevisionMatches | undefined {
   if (stored && stored.completed >= ENOUGH_COMPLETED && stored.completed >= stored.failed) return stored;
-  const { completed, failed } = totalOf(set, stored);
+  const { completed, failed, failedStops, waiting = 0 } = totalOf(set, stored);
   if (completed + failed === 0) return undefined;
   // Crashes end matches early, so running matches count as completed until the revision is known to fail.
-  const running = stored?.failing ? 0 : (set.status?.allocatedReplicas ?? 0);
+  const running = stored?.failing ? 0 : (set.status?.allocatedReplicas ?? 0) + waiting;
   const failing = failed >= MIN_FAILED && failed > completed + running;
-  return { completed, failed, ...(failing && { failing }) };
+  return { completed, failed, failedStops, ...(failing && { failing }) };
 }
 
 /**

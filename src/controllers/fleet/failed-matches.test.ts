@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { listRevisions, undoRollout } from "#operations/rollout.ts";
-import { previousRevision } from "#rules/fleet/rollout.ts";
+import { describeFailedStops, previousRevision } from "#rules/fleet/rollout.ts";
 import { inState } from "#tests/controller-harness/arena.ts";
 import { templateOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { fixed, times } from "#tests/controller-harness/release-fleets.ts";
@@ -95,6 +95,58 @@ test("a build keeps its record when it is released again, and recovers by comple
   expect(await outcomes(arena)).toEqual(["Stable", "Failed"]);
   await play(arena, 3, "complete");
   expect(await outcomes(arena)).toEqual(["Stable", "Stable"]);
+});
+
+/** Each game calls Shutdown, and its Pod's final status follows a second later. */
+async function shutDown({ world, traffic }: Arena, count: number, exitCode: number, reason?: string): Promise<void> {
+  for (let each = 0; each < count; each++) await traffic.request();
+  for (const server of inState(await world.servers(), "Allocated")) await world.nodes.setState(server, "Shutdown");
+  await world.clock.advance(1000);
+  const game = { name: "game", image: "", imageID: "", ready: false, restartCount: 0 };
+  const containerStatuses = [{ ...game, state: { terminated: { exitCode } } }];
+  for (const pod of await world.nodes.pods())
+    if (pod.metadata.deletionTimestamp)
+      await world.nodes.setStatus(pod, {
+        phase: exitCode || reason ? "Failed" : "Succeeded",
+        reason,
+        containerStatuses,
+      });
+  await traffic.idle(12_000);
+}
+
+test.each([
+  ["an exit with 1", 1, undefined, { matches: 3, failures: 0 }],
+  ["an eviction by the kubelet", 0, "Evicted", { matches: 3, failures: 3 }],
+  ["a node's shutdown", 0, "Terminated", { matches: 0, failures: 0 }],
+])("a canary counts a Shutdown that comes with %s as its record does", async (_, exitCode, reason, counts) => {
+  const arena = await open({ strategy: { canary: { steps: [{ weight: 100 }] } } });
+  await release(arena, "good2");
+  await shutDown(arena, 3, exitCode, reason);
+  const { canary, matches } = await arena.traffic.rollout();
+  expect([canary, matches?.failed ?? 0]).toMatchObject([counts, counts.failures]);
+});
+
+test("a canary does not wait for games that take minutes to stop", async () => {
+  const arena = await open({ strategy: { canary: { steps: [{ weight: 100, minMatches: 3 }] } } });
+  await release(arena, "good2");
+  arena.world.nodes.pods = async () => [];
+  await play(arena, 3, "complete");
+  expect((await arena.traffic.rollout()).canary?.promoted).toBe(true);
+});
+
+test("errors after Shutdown fail no build, and are reported only if they are new", async () => {
+  const arena = await open();
+  await shutDown(arena, 3, 0);
+  const reports = [];
+  for (const version of ["good2", "good3"]) {
+    await release(arena, version);
+    await shutDown(arena, 3, 1);
+    reports.push(describeFailedStops(await arena.traffic.rollout()));
+  }
+  expect([await outcomes(arena), reports]).toEqual([
+    times(3, "Stable"),
+    [expect.stringMatching(/3 of 3.*0 of 3/), undefined],
+  ]);
 });
 
 test("worlds that crash after an hour do not fail their build", async () => {

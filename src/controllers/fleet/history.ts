@@ -32,7 +32,7 @@ type Template = Fleet["spec"]["template"];
  * Records each fleet's templates as ControllerRevisions. No rollout depends on them, so they have their own queue and no
  * cache, and a role that does not allow them costs only the history.
  */
-export function createHistoryController(options: FleetOptions): Controller {
+export function createHistoryController(options: Omit<FleetOptions, "endings">): Controller {
   const { informers, recorder, clock, log, metrics } = options;
   const reconcile = async (key: string): Promise<Outcome> => {
     const fleet = informers.fleets.lister.get(key);
@@ -69,7 +69,7 @@ export function createHistoryController(options: FleetOptions): Controller {
   return controller;
 }
 
-async function recordHistory({ client, informers, clock }: FleetOptions, fleet: Fleet): Promise<void> {
+async function recordHistory({ client, informers, clock }: Omit<FleetOptions, "endings">, fleet: Fleet): Promise<void> {
   const { namespace = "", annotations } = fleet.metadata;
   const { revision = 0, stableRevision = 0, gameServerSet, stableGameServerSet } = fleet.status?.rollout ?? {};
   const templateOf = (set: string | undefined): Template | undefined =>

@@ -3,18 +3,20 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isActive, isBeingDeleted, isDeletable, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import type { Node } from "#api/core/node.ts";
-import { storedEndReason } from "#api/endings/end-reason.ts";
+import type { Pod } from "#api/core/pod.ts";
+import { END_REASONS, storedEndReason } from "#api/endings/end-reason.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { byAge } from "#api/meta/object-order.ts";
-import { classifyEnding, isDisrupted, matchOutcome, type Surroundings } from "#rules/endings/classify.ts";
+import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
+import { type MatchEnd, matchOutcome } from "#rules/endings/classify.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isInCanary } from "#rules/fleet/rollout.ts";
 import { type NodeTaints, nodeAvailability } from "#rules/gameserver/leaving-node.ts";
-import { runOf, runStart } from "#rules/gameserver/reuse.ts";
+import { runStart } from "#rules/gameserver/reuse.ts";
 import { obstacleOf, scheduledAt, whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { isLoaded, readMatch } from "#rules/match/read.ts";
 import type { Clock } from "#runtime/clock.ts";
-import { BY_OWNER, type ControllerInformers, serversOfFleet, surroundingsOf } from "../informers.ts";
+import { BY_OWNER, type ControllerInformers, serversOfFleet } from "../informers.ts";
 import {
   type Candidate,
   failureOf,
@@ -28,6 +30,7 @@ import {
 import type { Revisions } from "./decide-revision.ts";
 import { addCounts, type MatchCounts, NO_MATCHES, withExpectedFailures } from "./decide-verdict.ts";
 import type { LaunchBlame } from "./launch-blame.ts";
+import type { MatchEnds } from "./match-ends.ts";
 
 /** How long a failure waits to be judged, so that the stable revision's failures in a shared outage are seen with it. */
 const PERIOD_MS = 5000;
@@ -71,6 +74,8 @@ interface ObserverOptions {
   readonly informers: ControllerInformers;
   readonly clock: Clock;
   readonly blame: LaunchBlame;
+  readonly endings: Pick<EndingTracker, "onFirstSeen">;
+  readonly ends: MatchEnds;
   readonly taints?: NodeTaints | undefined;
 }
 
@@ -82,13 +87,14 @@ export class RolloutObserver {
   readonly #informers: ControllerInformers;
   readonly #clock: Clock;
   readonly #blame: LaunchBlame;
+  readonly #ends: MatchEnds;
   readonly #taints: NodeTaints | undefined;
   readonly #recheck: (fleetKey: string, afterMs: number) => void;
   readonly #byFleet = new Map<string, Watch>();
   readonly #bySet = new Map<string | undefined, Watch>();
 
   constructor(
-    { informers, clock, taints, blame }: ObserverOptions,
+    { informers, clock, taints, blame, endings, ends }: ObserverOptions,
     recheck: (fleetKey: string, afterMs: number) => void,
   ) {
     this.#informers = informers;
@@ -96,6 +102,14 @@ export class RolloutObserver {
     this.#blame = blame;
     this.#taints = taints;
     this.#recheck = recheck;
+    this.#ends = ends;
+    // The probation cannot wait for a game's exit, because old servers are being removed meanwhile.
+    endings.onFirstSeen((end) => {
+      const set = controllerOf(end.after)?.uid;
+      const watch = this.#bySet.get(set);
+      if (watch && set === watch.current && isActive(end.before)) this.#noteEnd(watch, end.current());
+    });
+    ends.subscribe((end) => this.#count(end));
     informers.gameServers.addHandler({ update: (server, old) => this.#changed(old, server) });
     informers.fleets.addHandler({ delete: (fleet) => this.#forget(objectKey(fleet)) });
   }
@@ -133,7 +147,7 @@ export class RolloutObserver {
 
     if (!watch.stable) [watch.ended, watch.period] = [NO_MATCHES, undefined];
     if (watch.period && watch.period.endsAt <= now) {
-      const running = { canary: allocatedIn(current), stable: allocatedIn(fallback) };
+      const running = { canary: this.#runningIn(current), stable: this.#runningIn(fallback) };
       watch.ended = addCounts(watch.ended, withExpectedFailures(watch.period.counts, running));
       watch.period = undefined;
     }
@@ -158,8 +172,10 @@ export class RolloutObserver {
       candidates: rollout.fromZero ? this.#candidates(watch, living, current) : [],
       isPlaced: living.some((server) => this.#informers.pods.lister.get(objectKey(server))?.spec.nodeName),
       ended,
-      running: allocatedIn(current) + (period?.counts.matches ?? 0),
-      hasRecentFailures: !!period?.counts.failures,
+      running: this.#runningIn(current) + (period?.counts.matches ?? 0),
+      hasRecentFailures:
+        !!period?.counts.failures ||
+        this.#ends.waitingIn(current).some((end) => matchOutcome(end.current()) === "Failed"),
     };
   }
 
@@ -220,33 +236,41 @@ export class RolloutObserver {
     // Otherwise no server would grow older than `lifetime.maxReadySeconds`.
     const inherited = isActive(after) ? watch.upSince.get(annotations?.[REPLACES_ANNOTATION]) : undefined;
     if (inherited !== undefined) watch.upSince.getOrInsert(name, inherited);
-    if (isActive(before)) this.#leftState(watch, before, after);
+    if (set === watch.current && before.status?.state === "Ready" && after.status?.state === "Allocated")
+      watch.allocatedAt.push(this.#clock.monotonic());
   }
 
-  #leftState(watch: Watch, before: GameServer, after: GameServer): void {
-    const [set, { name }] = [controllerOf(after)?.uid, after.metadata];
-    const surroundings = surroundingsOf(this.#informers, after);
-    const outcome = matchOutcome(before, after, surroundings);
-    if (outcome === "Failed" && this.#blame.isCallersFault(after)) return;
-    if (watch.stable && (outcome === "Completed" || outcome === "Failed") && !missedUnprovenLimit(watch, after))
-      this.#count(watch, set === watch.stable, outcome === "Failed");
-    if (set !== watch.current) return;
+  /** The set's matches that have no outcome yet. */
+  #runningIn(set: GameServerSet | undefined): number {
+    return (set?.status?.allocatedReplicas ?? 0) + this.#ends.waitingIn(set).length;
+  }
 
+  /** Applies the end of a match or a server of the current revision to its probation. */
+  #noteEnd(watch: Watch, end: MatchEnd): void {
+    const { after } = end;
+    const outcome = matchOutcome(end);
+    if (outcome === "Failed" && this.#blame.isCallersFault(after)) return;
     const now = this.#clock.monotonic();
-    const upMs = now - (watch.upSince.get(name) ?? now);
-    if (before.status?.state === "Ready" && after.status?.state === "Allocated") watch.allocatedAt.push(now);
+    const upMs = now - (watch.upSince.get(after.metadata.name) ?? now);
     if (outcome === "Completed") {
       if (upMs >= MIN_PROBATION_MS) watch.completed++;
       watch.hasOutlived ||= upMs >= watch.healthCheckMs;
       watch.servingSince = Math.min(watch.servingSince, now - upMs);
     }
-    const failure = upMs < watch.probationMs && whyFailed(before, after, surroundings);
+    const failure = upMs < watch.probationMs && whyFailed(end, this.#informers.pods.lister.get(objectKey(after)));
     if (failure) watch.earlyFailure = `${failure}; servers are failing shortly after becoming Ready`;
     // The next run may be Ready before the fleet's next pass.
-    if (runOf(after) > runOf(before)) watch.upSince.delete(name);
+    if (after.spec.reuse && outcome && isTerminal(after)) watch.upSince.delete(after.metadata.name);
   }
 
-  #count(watch: Watch, isStable: boolean, hasFailed: boolean): void {
+  /** Adds a match to its fleet's canary, if there is one. */
+  #count(end: MatchEnd): void {
+    const set = controllerOf(end.after)?.uid;
+    const watch = this.#bySet.get(set);
+    const outcome = matchOutcome(end);
+    if (!watch?.stable || (outcome !== "Completed" && outcome !== "Failed") || missedUnprovenLimit(watch, end.after))
+      return;
+    const [isStable, hasFailed] = [set === watch.stable, outcome === "Failed"];
     const failures = Number(hasFailed);
     const match = isStable ? { stableMatches: 1, stableFailures: failures } : { matches: 1, failures };
     if (hasFailed) watch.period ??= { endsAt: this.#clock.monotonic() + PERIOD_MS, counts: NO_MATCHES };
@@ -256,11 +280,10 @@ export class RolloutObserver {
 }
 
 /** Undefined unless the game is at fault. */
-function whyFailed(before: GameServer, after: GameServer, around: Surroundings): string | undefined {
+function whyFailed({ after, reason }: MatchEnd, pod: Pod | undefined): string | undefined {
   if (after.status?.state === "Unhealthy")
-    return isDisrupted(after, around) ? undefined : whyNotReady(after, around.pod);
-  const hasFailedToLaunch = classifyEnding(before, after, around) === "LaunchFailed";
-  return hasFailedToLaunch ? "a game that an allocation started ended before it had loaded" : undefined;
+    return END_REASONS[reason].outcome === "Disrupted" ? undefined : whyNotReady(after, pod);
+  return reason === "LaunchFailed" ? "a game that an allocation started ended before it had loaded" : undefined;
 }
 
 /** The caller chooses the limit, and may choose one that no build can meet. */
@@ -273,8 +296,6 @@ function hasSurvived({ probationMs, servingSince, earlyFailure, hasOutlived, upS
   const hasServed = servingSince <= before && earlyFailure === undefined;
   return hasOutlived || hasServed || upSince.values().some((since) => since <= before);
 }
-
-const allocatedIn = (set: GameServerSet | undefined): number => set?.status?.allocatedReplicas ?? 0;
 
 /** As many of the oldest servers as the stored status counts as available remain so. */
 function newWatch(fleet: Fleet, { current, rollout }: Revisions, servers: readonly GameServer[], now: number): Watch {

@@ -4,7 +4,8 @@ import type { GameServer, GameServerState } from "#api/agones/gameserver/gameser
 import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { controllerReference } from "#api/meta/object.ts";
-import { matchOutcome, type Surroundings } from "./classify.ts";
+import type { Surroundings } from "./classify.ts";
+import { outcomeBetween } from "./testing/match-end.ts";
 
 const server = (state: GameServerState, metadata = {}): GameServer => ({
   apiVersion: "agones.dev/v1",
@@ -41,7 +42,7 @@ test.each<[string, Partial<Surroundings>, string]>([
   ["an unreachable node", { node: nodeWith("Unknown") }, "Disrupted"],
   ["a node with a new address", { node: nodeWith("True", "10.0.0.2") }, "Disrupted"],
 ])("the match outcome is $2 for an Allocated server that becomes Unhealthy with %s", (_, surroundings, outcome) => {
-  expect(matchOutcome(server("Allocated"), server("Unhealthy"), { ...usual, ...surroundings })).toBe(outcome);
+  expect(outcomeBetween(server("Allocated"), server("Unhealthy"), { ...usual, ...surroundings })).toBe(outcome);
 });
 
 test.each<[string, GameServer, GameServer, string | undefined]>([
@@ -71,5 +72,5 @@ test.each<[string, GameServer, GameServer, string | undefined]>([
     "Cancelled",
   ],
 ])("the match outcome is $3 for a server that %s", (_, before, after, outcome) => {
-  expect(matchOutcome(before, after, usual)).toBe(outcome);
+  expect(outcomeBetween(before, after, usual)).toBe(outcome);
 });

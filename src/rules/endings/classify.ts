@@ -9,8 +9,7 @@ import { END_REASONS, type EndReason, type Outcome, storedEndReason } from "#api
 import { isControlledBy } from "#api/meta/object.ts";
 import { isLaunching, untestedParameters } from "../gameserver/launch.ts";
 import { hasFailedToStop } from "../gameserver/reuse.ts";
-import { readMatch } from "../match/read.ts";
-import { inRunOf } from "../match/transition.ts";
+import { isInMatch, readMatch } from "../match/read.ts";
 import { gameExit, isStop, previousExit } from "./game-exit.ts";
 
 /** A server's Pod and node when it changed. Undefined if they no longer exist. */
@@ -144,24 +143,25 @@ function failure(before: GameServer | undefined, after: GameServer, pod: Pod | u
   return pod?.status?.phase === "Failed" && !missedPings ? "Crashed" : "HealthTimeout";
 }
 
-/** What the match that ended between two versions of a server says of its build; undefined if none ended. */
-export function matchOutcome(before: GameServer, later: GameServer, surroundings: Surroundings): Outcome | undefined {
-  if (before.status?.state !== "Allocated" || before.metadata.deletionTimestamp) return undefined;
-  const after = inRunOf(before, later);
-  if (hasEnded(after)) {
-    const reason = classifyEnding(before, after, surroundings);
-    // A working game reaches this limit too, if its players stay or never came.
-    if (reason === "MaxAllocatedSeconds") return "Cancelled";
-    // A caller may have given up on a game that hangs, or may only have changed its mind.
-    return reason === "MatchEnded" && isLaunching(after) ? "Cancelled" : END_REASONS[reason].outcome;
-  }
-  // A server that returns to Ready outlives its match.
-  return after.status?.state === "Allocated" ? undefined : END_REASONS[unusedMatch(before) ?? "Completed"].outcome;
+/** Why a match ended whose server goes on, by a return to Ready or with another run. */
+export const returnReason = (before: GameServer): EndReason => unusedMatch(before) ?? "Completed";
+
+/** What the ending tracker concluded from two versions of a server in one run. */
+export interface MatchEnd {
+  readonly before: GameServer;
+  readonly after: GameServer;
+  readonly reason: EndReason;
+  readonly exitCode?: number | undefined;
 }
 
-/** True if something other than the game explains why a server is Unhealthy. */
-export const isDisrupted = (server: GameServer, surroundings: Surroundings): boolean =>
-  END_REASONS[classifyEnding(undefined, server, surroundings)].outcome === "Disrupted";
+/** What the end of a match says of its build; undefined if no match ended. */
+export function matchOutcome({ before, after, reason }: MatchEnd): Outcome | undefined {
+  if (!isInMatch(before) || isInMatch(after)) return undefined;
+  // A working game reaches this limit too, if its players stay or never came.
+  if (reason === "MaxAllocatedSeconds") return "Cancelled";
+  // A caller may have given up on a game that hangs, or may only have changed its mind.
+  return reason === "MatchEnded" && isLaunching(after) ? "Cancelled" : END_REASONS[reason].outcome;
+}
 
 /** The caller's values that may explain why a server failed. Once its game has loaded, none does. */
 export const suspectedParameters = (server: GameServer): [string, string][] =>

@@ -100,6 +100,24 @@ export function failingRevisions(fleet: Fleet): readonly (RevisionMatches & { re
   });
 }
 
+/** Fewer failed stops, or fewer matches to compare them with, may be chance. */
+const MIN_STOPS = 3;
+/** By how much of its matches a revision's failed stops must exceed those of the last stable one. */
+const MIN_EXCESS_STOPS = 0.3;
+
+/**
+ * Describes the current revision's failed stops, if it has far more than the last stable one. Many games always exit with an
+ * error, so only a change suggests that a script's Shutdown is hiding crashes.
+ */
+export function describeFailedStops({ revision, matches, earlierRevisions }: RolloutStatus = {}): string | undefined {
+  const stable = earlierRevisions?.findLast(({ outcome }) => outcome === "Stable");
+  const { failedStops = 0, completed = 0 } = matches ?? {};
+  const usual = stable?.matches;
+  if (failedStops < MIN_STOPS || usual?.failedStops === undefined || usual.completed < MIN_STOPS) return undefined;
+  if (failedStops / completed < usual.failedStops / usual.completed + MIN_EXCESS_STOPS) return undefined;
+  return `revision ${revision} exited with an error after Shutdown in ${failedStops} of ${completed} matches, and revision ${stable?.revision} in ${usual.failedStops} of ${usual.completed}`;
+}
+
 /** The label selector that lists a fleet's ControllerRevisions in its namespace. */
 export const revisionSelector = ({ metadata }: Fleet): string => `${FLEET_LABEL}=${metadata.name}`;
 

@@ -3,8 +3,9 @@
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isTerminal } from "#api/agones/gameserver/predicates.ts";
-import { type EndReason, matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
-import { shutdownReason, unusedMatch } from "../endings/classify.ts";
+import { END_REASONS, type EndReason, matchEndedBy, storedEndReason } from "#api/endings/end-reason.ts";
+import { type MatchEnd, returnReason, shutdownReason } from "../endings/classify.ts";
+import { DISRUPTED_MATCH_ANNOTATION } from "./keys.ts";
 import { type Mark, matchMarks, UNMARKED } from "./marks.ts";
 import { matchLabelOf } from "./names.ts";
 import { isInMatch, readMatch } from "./read.ts";
@@ -106,19 +107,36 @@ export function endOf({ names, server }: RunningMatch, later: GameServer | undef
   const { uid, startedAt } = readMatch(server);
   // After a gap in the watch, the server may have ended in a later match.
   const isOfMatch = own !== undefined && (readMatch(own).uid ?? uid) === uid;
-  return {
+  const ended: EndedMatch = {
     names,
     reason: own ? reasonOf(server, isOfMatch ? own : undefined) : "Unknown",
     endedBy: isOfMatch ? matchEndedBy(own) : undefined,
     startedAt,
     endedAt,
   };
+  return later ? withDisruption(ended, later) : ended;
+}
+
+/** The value of `DISRUPTED_MATCH_ANNOTATION`, if the server alone would wrongly show this match as completed. */
+export function disruptionOf({ before, after, reason }: MatchEnd): string | undefined {
+  if (reason !== "Evicted" && END_REASONS[reason].outcome !== "Disrupted") return undefined;
+  // Allocators remember no match that was made with only Agones' fields.
+  const { uid } = readMatch(before);
+  return uid && isInMatch(before) && reasonOf(before, after) === "Completed" ? `${reason},${uid}` : undefined;
+}
+
+/** Corrects a match's reason with that annotation. Returns `ended` itself if it does not apply. */
+export function withDisruption(ended: EndedMatch, { metadata }: GameServer): EndedMatch {
+  const [reason = "", uid] = metadata.annotations?.[DISRUPTED_MATCH_ANNOTATION]?.split(",") ?? [];
+  const applies =
+    ended.reason === "Completed" && uid === ended.names.matchUids[0] && Object.hasOwn(END_REASONS, reason);
+  return applies ? { ...ended, reason: reason as EndReason } : ended;
 }
 
 function reasonOf(before: GameServer, after: GameServer | undefined): EndedMatch["reason"] {
   if (after && isTerminal(after))
     return storedEndReason(after) ?? (after.status?.state === "Shutdown" ? shutdownReason(before, after) : "Unhealthy");
-  return after?.metadata.deletionTimestamp ? "Deleted" : (unusedMatch(before) ?? "Completed");
+  return after?.metadata.deletionTimestamp ? "Deleted" : returnReason(before);
 }
 
 /** Orders the matches of all clusters. A page token is the position of the last match that was returned. */

@@ -45,6 +45,9 @@ export const MATCH_START_ANNOTATION = "stadion.dev/match-start";
 /** `TIME/LAST_ALLOCATED`. It is set when a server becomes Ready after a match, or with `maxReadySeconds`. */
 export const READY_SINCE_ANNOTATION = "stadion.dev/ready-since";
 
+/** `REASON,MATCH_UID`: why the Pod was stopped, if its game then ended this match as if it had completed. */
+export const DISRUPTED_MATCH_ANNOTATION = "stadion.dev/disrupted-match";
+
 /** `TIME[/ended]`: when the controller first saw the match on a cordoned node, and whether its grace period is over. */
 export const CORDON_GRACE_ANNOTATION = "stadion.dev/cordon-grace";
 
@@ -179,6 +182,7 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [DRAIN_DEADLINE_ANNOTATION]: { lasts: "server", setBy: "other" },
   "stadion.dev/drain-other-warnings": { lasts: "server", setBy: "other" },
   [END_REASON_ANNOTATION]: { lasts: "server", setBy: "other" },
+  [DISRUPTED_MATCH_ANNOTATION]: { lasts: "server", setBy: "other", hidden: "always" },
   [ERROR_MESSAGE_ANNOTATION]: { lasts: "server", setBy: "other" },
   [ERRORED_AT_ANNOTATION]: { lasts: "server", setBy: "other" },
   [READY_CONTAINER_ID_ANNOTATION]: { lasts: "server", setBy: "other" },

@@ -81,6 +81,6 @@ describe.concurrent.for(["sidecar", "node"] as const)("with the %s SDK server", 
     }
     await untilReady(cluster, name, 2);
     const { status } = await cluster.client.get(FLEETS, "default", name);
-    expect(status?.rollout?.matches).toEqual({ completed: 1, failed: 0 });
+    expect(status?.rollout?.matches).toEqual({ completed: 1, failed: 0, failedStops: 0 });
   });
 });

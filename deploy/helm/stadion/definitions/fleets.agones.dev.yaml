@@ -5006,6 +5006,11 @@ spec:
                           format: int32
                           minimum: 0
                           description: Matches in which the game crashed or hung.
+                        failedStops:
+                          type: integer
+                          format: int32
+                          minimum: 0
+                          description: Completed matches after which the game exited with an error. They never fail a revision.
                         failing:
                           type: boolean
                           description: Most of them failed, so the history shows the revision as Failed.
@@ -5174,6 +5179,11 @@ spec:
                                 format: int32
                                 minimum: 0
                                 description: Matches in which the game crashed or hung.
+                              failedStops:
+                                type: integer
+                                format: int32
+                                minimum: 0
+                                description: Completed matches after which the game exited with an error. They never fail a revision.
                               failing:
                                 type: boolean
                                 description: Most of them failed, so the history shows the revision as Failed.

@@ -72,6 +72,7 @@ const RevisionMatches = Type.Object(
   {
     completed: Int32({ minimum: 0, description: "Matches that completed." }),
     failed: Int32({ minimum: 0, description: "Matches in which the game crashed or hung." }),
+    failedStops: count("Completed matches after which the game exited with an error. They never fail a revision."),
     failing: flag("Most of them failed, so the history shows the revision as Failed."),
   },
   { description: "How the revision's matches ended. Counting stops once it has proved itself." },

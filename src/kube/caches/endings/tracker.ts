@@ -13,9 +13,10 @@ import {
   classifyEnding,
   hasEnded,
   isOrderlyStop,
+  type MatchEnd,
+  returnReason,
   reviseReason,
   type Surroundings,
-  unusedMatch,
 } from "#rules/endings/classify.ts";
 import { type GameExit, gameExit, previousExit } from "#rules/endings/game-exit.ts";
 import { isTestServer } from "#rules/gameserver/launch.ts";
@@ -43,6 +44,14 @@ export interface EndedServer {
   readonly output: string | undefined;
   /** Only a run has ended, and the server goes on. */
   readonly isReused?: true;
+}
+
+/** A server, run or match at the moment it ends. Its game may still be running. */
+export interface ServerEnd extends Pick<MatchEnd, "before" | "after"> {
+  /** What is known so far. */
+  readonly current: () => MatchEnd;
+  /** Resolves when that is final. */
+  readonly settled: Promise<void>;
 }
 
 export interface EndingTrackerOptions {
@@ -82,6 +91,7 @@ interface Stopping extends Verdict {
   /** Whether the Pod's deletion, which starts its grace period, has been seen. */
   isTerminating: boolean;
   cancelTimeout: () => void;
+  readonly settle: (ending: Ending) => void;
 }
 
 /**
@@ -95,6 +105,7 @@ export class EndingTracker implements Runnable {
   readonly #timer: StateTimer;
   readonly #matches: RecentMatches;
   readonly #listeners: ((ended: EndedServer) => void)[] = [];
+  readonly #firstListeners: ((end: ServerEnd) => void)[] = [];
   /** The maps are keyed by the server's UID. */
   readonly #timings = new Map<string | undefined, Timing | "ended">();
   /** By a run's timing, the labels of the run before it. The reset removes them before that run's process can fail to stop. */
@@ -113,6 +124,11 @@ export class EndingTracker implements Runnable {
 
   onEnding(listener: (ended: EndedServer) => void): void {
     this.#listeners.push(listener);
+  }
+
+  /** Unlike `onEnding`, this reports an end at once, and includes matches that return to Ready. It omits ends from before startup. */
+  onFirstSeen(listener: (end: ServerEnd) => void): void {
+    this.#firstListeners.push(listener);
   }
 
   /** What is known so far of a server that has ended and is not reported yet. */
@@ -158,7 +174,24 @@ export class EndingTracker implements Runnable {
     if (!timing || timing === "ended") return;
     if (hasEnded(server)) this.#end(old, server, timing);
     else if (runOf(server) > runOf(old) && !isTestServer(server)) this.#endRun(old, server, timing);
-    else this.#timer.changed(timing, old, server);
+    else {
+      this.#timer.changed(timing, old, server);
+      if (old.status?.state === "Allocated" && server.status?.state !== "Allocated")
+        this.#announce(old, server, () => ({ reason: returnReason(old) }));
+    }
+  }
+
+  #announce(
+    before: GameServer,
+    after: GameServer,
+    known: () => Pick<Ending, "reason" | "exitCode">,
+    settled: Promise<void> = Promise.resolve(),
+  ): void {
+    const current = (): MatchEnd => {
+      const { reason, exitCode } = known();
+      return { before, after, reason, exitCode };
+    };
+    for (const listener of this.#firstListeners) listener({ before, after, current, settled });
   }
 
   #endRun(last: GameServer, next: GameServer, timing: Timing): void {
@@ -168,12 +201,13 @@ export class EndingTracker implements Runnable {
       this.#end(last, ended, timing);
       return;
     }
-    const reason = storedEndReason(ended) ?? unusedMatch(last) ?? "Completed";
+    const reason = storedEndReason(ended) ?? returnReason(last);
     const ending = describeEnding({ ...this.#momentOf(last, ended, timing), reason, pod: undefined });
     const nextTiming = this.#timer.start(next, true);
     this.#timings.set(next.metadata.uid, nextTiming);
     this.#lastLabels.set(nextTiming, ending.labels);
     this.#options.log.info({ gsKey: objectKey(last), ending }, "GameServer run ended");
+    this.#announce(last, ended, () => ending);
     for (const listener of this.#listeners)
       listener({ namespace: last.metadata.namespace ?? "", ending, output: undefined, isReused: true });
   }
@@ -228,7 +262,15 @@ export class EndingTracker implements Runnable {
     this.#podVersions.delete(uid);
     const verdict = decide(versions.findLast((each) => !isNewerVersion(each, server)) ?? pod);
     const cancelTimeout = this.#reportAfter(EXIT_WAIT_MS, server);
-    this.#stopping.set(uid, { ...verdict, server, decide, isTerminating: false, cancelTimeout });
+    const { promise, resolve } = Promise.withResolvers<void>();
+    let final: Ending | undefined;
+    const settle = (ending: Ending): void => {
+      final = ending;
+      resolve();
+    };
+    const stopping = { ...verdict, server, decide, isTerminating: false, cancelTimeout, settle };
+    this.#stopping.set(uid, stopping);
+    if (before) this.#announce(before, server, () => final ?? reportOf(stopping, this.#podOf(server)).ending, promise);
     // A lost node reports no exit.
     if (cachedPod && verdict.ending.reason !== "NodeLost") this.#podChanged(cachedPod);
     else if (informers.pods.synced) this.#report(uid, pod);
@@ -285,6 +327,7 @@ export class EndingTracker implements Runnable {
     this.#stopping.delete(uid);
     stopping.cancelTimeout();
     const report = reportOf(stopping, pod);
+    stopping.settle(report.ending);
     const recentMatches = isFailedMatch(report.ending) && this.#matches.failed(stopping.server);
     const ended = recentMatches ? { ...report, ending: { ...report.ending, recentMatches } } : report;
     this.#options.log.info({ gsKey: objectKey(stopping.server), ending: ended.ending }, "GameServer ended");
