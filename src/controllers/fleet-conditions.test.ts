@@ -158,17 +158,17 @@ describe("a set", () => {
     [
       "Failed",
       "StartsFail",
-      /^container game exited with code 1; servers are failing before becoming Ready; (retrying every \d+ s|retrying with increasing back-off)$/,
+      /^container game exited with code 1; servers are failing before becoming Ready; (retrying every \d+ s|retrying with back-off)$/,
     ],
     [
       "Succeeded",
       "StartsFail",
-      /^container game exited with code 0 before calling Ready: a game must call Ready and keep running; servers are failing before becoming Ready; (retrying every \d+ s|retrying with increasing back-off)$/,
+      /^container game exited with code 0 before calling Ready: a game must call Ready and keep running; servers are failing before becoming Ready; (retrying every \d+ s|retrying with back-off)$/,
     ],
     [
       "FailedWhenReady",
       "FailsAfterReady",
-      /^container game exited with code 1; servers are failing shortly after becoming Ready; (retrying every \d+ s|retrying with increasing back-off)$/,
+      /^container game exited with code 1; servers are failing shortly after becoming Ready; (retrying every \d+ s|retrying with back-off)$/,
     ],
   ] as const)(
     "whose games end at once (%s) backs off with reason %s, and records one BackOff event",
@@ -184,7 +184,7 @@ describe("a set", () => {
       expect(condition?.message).toMatch(/retrying every \d+ s$/);
       for (const { message } of [...eventsWithReason(world, "BackOff"), ...eventsWithReason(world, "Stalled")]) {
         expect(message).toMatch(pattern);
-        expect(message).toMatch(/retrying with increasing back-off$/);
+        expect(message).toMatch(/retrying with back-off$/);
       }
       // A few at first, then one every four seconds, because players need this fleet.
       expect(eventsWithReason(world, "SuccessfulCreate").length).toBeLessThanOrEqual(4 + 120 / 4);

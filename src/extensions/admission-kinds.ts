@@ -20,6 +20,7 @@ import { deepEqual } from "#api/meta/equality.ts";
 import { child, type FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
+import { awaitExitWarnings } from "#rules/fleet/awaiting-exits.ts";
 import { moveWarnings } from "#rules/fleet/moving-servers.ts";
 import { cordonGraceWarnings } from "#rules/gameserver/cordon-grace.ts";
 import { misplacedSdkAnnotation, nodeSdkErrors, nodeSdkWarnings } from "#rules/pod/node-sdk.ts";
@@ -139,6 +140,7 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
         return [
           ...gameServerWarnings(fleet.spec.template.spec, "spec.template.spec"),
           ...moveWarnings(fleet),
+          ...awaitExitWarnings(fleet),
           ...cordonGraceWarnings(fleet),
         ];
       },

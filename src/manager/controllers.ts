@@ -44,6 +44,8 @@ export interface ControllersOptions {
   readonly ranges: ReadonlyMap<string, PortRange>;
   /** Describes the setting behind `ranges`, for messages. */
   readonly portSetting?: string;
+  /** The files that a game writes outlast its Pod even without a volume, as on the local cluster. */
+  readonly keepsFiles?: boolean | undefined;
   readonly workers: number;
   readonly pod: Omit<PodOptions, "gates">;
   readonly resolveService?: ResolveService;
@@ -131,6 +133,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       taints,
       recorder: fleetRecorder,
       endings,
+      keepsFiles: options.keepsFiles,
       autoscalingOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now()),
     }),
     createDrainController({ ...shared, taints, consolidator }),

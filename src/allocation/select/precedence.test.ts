@@ -233,6 +233,13 @@ describe("a match on a terminating node", () => {
       expect(await allocate(orReady(selector))).toBe("UnAllocated");
   });
 
+  test("gets no new room for a mode that only its server has", async () => {
+    const labels = { mode: "ctf" };
+    const { allocate } = await open(0, [match({ labels }), ready("new")]);
+    const withRoom = orReady({ matchLabels: labels, counters: { rooms: { minAvailable: 1n } } });
+    expect(await allocate({ ...withRoom, metadata: { labels } })).toBe("new");
+  });
+
   test("is passed over once the match has another server", async () => {
     const { allocate } = await open(0, [
       match(),

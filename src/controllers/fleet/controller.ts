@@ -7,6 +7,7 @@ import { isForbidden, isInvalid, isRejected } from "#api/meta/status.ts";
 import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import { alwaysAwaitsExits } from "#rules/fleet/awaiting-exits.ts";
 import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
@@ -41,6 +42,8 @@ export interface FleetOptions extends SetRequestOptions {
   readonly workers: number;
   readonly endings: Pick<EndingTracker, "onEnding" | "onFirstSeen">;
   readonly taints?: NodeTaints | undefined;
+  /** The files that a game writes outlast its Pod even without a volume, as on the local cluster. */
+  readonly keepsFiles?: boolean | undefined;
   /** Describes the autoscalers of a fleet; undefined if it has none. */
   readonly autoscalingOf?: (fleet: Fleet) => Autoscaling | undefined;
 }
@@ -136,7 +139,7 @@ class FleetReconciler {
   }
 
   async reconcile(key: string): Promise<Outcome> {
-    const { clock, informers, autoscalingOf } = this.#options;
+    const { clock, informers, autoscalingOf, keepsFiles } = this.#options;
     let fleet = this.#own.get(key);
     if (!fleet || fleet.metadata.deletionTimestamp) return;
     const sets = await this.#sets.setsOf(fleet);
@@ -160,7 +163,8 @@ class FleetReconciler {
       uncounted = undefined;
     }
     const awaited = fleet.spec.strategy?.type === "Recreate" ? plan.old : [];
-    const maxReplicas = (awaited.length > 0 && autoscaling?.maxReplicas()) || 0;
+    const mayOverlap = awaited.length > 0 && !keepsFiles && !alwaysAwaitsExits(fleet);
+    const maxReplicas = (mayOverlap && autoscaling?.maxReplicas()) || 0;
     const stopping = decideOldServers(
       awaited.flatMap(({ metadata }) => informers.gameServers.lister.byIndex(BY_OWNER, metadata.uid ?? "")),
       Math.max(0, maxReplicas - (fleet.spec.replicas ?? 0)),

@@ -14,10 +14,10 @@ import { replicaCounts } from "./decide-shrink.ts";
 /** How long the scheduler may take to use a node that has returned, or room that was freed. */
 export const RESCHEDULE_MS = 15_000;
 
-/** A living server of the current revision that was created before the revision's failures began. */
+/** One of the first servers with which a fleet reopens. */
 export interface Candidate {
   /** `Waiting`: a container cannot be created, as when its image cannot be pulled. */
-  readonly state: "Unscheduled" | "Starting" | "Waiting" | "Up";
+  readonly state: "Unscheduled" | "Starting" | "Waiting" | "Up" | "Failed";
   /** The time since it got its node or, without one, since it was created. */
   readonly ageMs: number;
 }
@@ -49,6 +49,10 @@ export interface Observation extends Pick<CanarySnapshot, "ended" | "running" | 
   readonly candidates: readonly Candidate[];
   /** A server has a node. */
   readonly isPlaced: boolean;
+  /** For how long `lacksRoom` has been true, with the same number of idle servers. */
+  readonly lacksRoomFor: number;
+  /** The cluster has grown since the fallback began to make room. */
+  readonly hasNewNode: boolean;
 }
 
 export interface Health extends Pick<Observation, "stranded" | "isEvacuating"> {

@@ -2,6 +2,7 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
+import { isJsonObject } from "#api/meta/json.ts";
 
 /** Time to delete the Pod and to report its end. A server that takes longer is stuck, as on a lost node. */
 const SLACK_SECONDS = 30;
@@ -32,11 +33,18 @@ export function decideOldServers(servers: readonly GameServer[], spare: number, 
   };
 }
 
-/** A volume that names no source is an `emptyDir`. */
-const hasPersistentVolume = ({ spec }: GameServer): boolean =>
-  !!spec.template.spec?.volumes?.some((volume) =>
-    Object.keys(volume).some((key) => key !== "name" && !EPHEMERAL_VOLUMES.includes(key)),
-  );
+/** True if the game can save to a volume that outlasts its Pod. A volume that names no source is an `emptyDir`. */
+function hasPersistentVolume({ spec }: GameServer): boolean {
+  const { volumes = [], containers = [], initContainers = [] } = spec.template.spec ?? {};
+  const mounts = [...containers, ...initContainers].flatMap(({ volumeMounts }) => volumeMounts ?? []);
+  return volumes.some(({ name, ...sources }) => {
+    const uses = mounts.filter((mount) => mount.name === name);
+    if (uses.length > 0 && uses.every(({ readOnly }) => readOnly)) return false;
+    return Object.entries(sources).some(
+      ([kind, source]) => !EPHEMERAL_VOLUMES.includes(kind) && isJsonObject(source) && !source.readOnly,
+    );
+  });
+}
 
 function overdueAt({ metadata: { deletionTimestamp }, spec }: GameServer): number {
   const graceSeconds = Number(spec.template.spec?.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS);

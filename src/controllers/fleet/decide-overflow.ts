@@ -7,7 +7,7 @@ import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { timeText } from "#api/meta/time.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import type { Sizes } from "./decide-carry.ts";
-import { type Health, isBehind, RESCHEDULE_MS } from "./decide-health.ts";
+import { failureOf, type Health, isBehind, type Observation, RESCHEDULE_MS } from "./decide-health.ts";
 import type { Revisions } from "./decide-revision.ts";
 import { maxUnavailable, replicaCounts } from "./decide-shrink.ts";
 import type { Sizing } from "./decide-stage.ts";
@@ -18,36 +18,48 @@ interface OverflowSnapshot extends Pick<Revisions, "current" | "fallback" | "rol
   readonly sizing: Sizing;
 }
 
+/** Longer than an autoscaler's default interval, so that a buffer that is briefly empty is not taken for a full cluster. */
+const FULL_AFTER_MS = 45_000;
+
+/** True if new servers fit on no node, and the fallback has no idle servers to spare with which to make room. */
+export function lacksRoom({ spec }: Fleet, { current, fallback }: Pick<Revisions, "current" | "fallback">): boolean {
+  const { busy } = replicaCounts(fallback);
+  const idle = (spec.replicas ?? 0) - busy;
+  if (!fallback?.spec.allocationOverflow || !lacksNodes(current) || busy === 0 || idle < 0) return false;
+  return idle <= 1 || lacksNodes(fallback);
+}
+
 /**
  * The next value of `status.rollout.makingRoom`. On a full cluster, no new server can start until a match ends, and a match
  * may wait for its mark. So the fallback gives up `maxUnavailable` servers, once for each revision.
- *
- * @param isUntried no server of the current revision has a node, and none has failed
  */
 export function decideMakingRoom(
   snapshot: OverflowSnapshot,
-  isUntried: boolean,
+  observation: Observation | undefined,
   now: number,
 ): RolloutStatus["makingRoom"] {
   const { fleet, current, fallback, rollout, health, sizing } = snapshot;
-  if (!fallback?.spec.allocationOverflow || health.probationPassed) return undefined;
+  if (!observation || !fallback?.spec.allocationOverflow || health.probationPassed) return undefined;
   const { ready, busy, replicas, shutdown } = replicaCounts(fallback);
-  const isWaiting = sizing.mode === "Trial" && isUntried;
+  const { isPlaced, earlyFailure, lacksRoomFor, hasNewNode } = observation;
+  const isWaiting = sizing.mode === "Trial" && !isPlaced && !failureOf(current) && !earlyFailure;
+  const fleetReplicas = fleet.spec.replicas ?? 0;
   const stored = rollout.makingRoom;
   if (stored) {
-    // Until then, the fallback would compete for the room that it has freed.
-    if (!isWaiting || now - Date.parse(stored.freedTime ?? "") >= RESCHEDULE_MS) return { ...stored, done: true };
-    return stored.done || replicas + shutdown > stored.stableReplicas
-      ? stored
-      : { freedTime: timeText(now), ...stored };
+    const hadItsChance = hasNewNode || now - Date.parse(stored.freedTime ?? "") >= RESCHEDULE_MS;
+    if (stored.done || !isWaiting || hadItsChance) return { ...stored, done: true };
+    return {
+      ...(replicas + shutdown <= stored.stableReplicas && { freedTime: timeText(now) }),
+      ...stored,
+      // Old servers that wait for a node would compete for the freed room.
+      ...(lacksNodes(fallback) && { fleetReplicas }),
+    };
   }
-
-  const fleetReplicas = fleet.spec.replicas ?? 0;
-  if (!isWaiting || !lacksNodes(current) || isBehind(fallback) || busy === 0 || busy > fleetReplicas) return undefined;
-  // A fallback with idle servers to spare makes room with those.
-  if (fleetReplicas - busy > 1 && !lacksNodes(fallback)) return undefined;
-  if (health.isEvacuating) return undefined;
-  return { fleetReplicas, stableReplicas: Math.max(0, ready + busy - maxUnavailable(fleet, ready + busy)) };
+  if (!isWaiting || lacksRoomFor < FULL_AFTER_MS || isBehind(fallback) || health.isEvacuating) return undefined;
+  // A fallback that still has its idle server may be on a cluster with room, so it asks no match to finish.
+  const hasIdle = fleetReplicas > busy && !lacksNodes(fallback);
+  const stableReplicas = hasIdle ? busy : Math.max(0, ready + busy - maxUnavailable(fleet, ready + busy));
+  return { fleetReplicas, stableReplicas };
 }
 
 /** Adjusts the fallback's size, so that the right number of its matches overflow. */

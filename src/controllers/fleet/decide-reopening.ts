@@ -9,8 +9,8 @@ import type { Revisions } from "./decide-revision.ts";
 
 /** How long the first server may take to start, unless the template sets `lifetime.maxStartingSeconds`. */
 const MAX_START_SECONDS = 600;
-/** Long enough for the kubelet to repeat a pull that failed once. */
-const MAX_PULL_MS = 30_000;
+/** The limit once most servers have failed or cannot be pulled. The kubelet repeats a pull within it. */
+const DOUBTFUL_START_MS = 30_000;
 
 interface ReopeningSnapshot extends Pick<Revisions, "fallback" | "rollout"> {
   readonly fleet: Fleet;
@@ -30,14 +30,13 @@ export function decideFromZero(snapshot: ReopeningSnapshot): boolean {
   return !!rollout.fromZero && fallback?.spec.replicas === 0 && !isHalted && mayWork(snapshot);
 }
 
-/** True while a candidate is up or has time left. Some failures prove nothing, because a bad node also causes them. */
+/** True while half of the candidates are up or have time left. A few failures prove nothing, because a bad node also causes them. */
 function mayWork({ fleet, candidates, hasFailures }: ReopeningSnapshot): boolean {
-  if (candidates.length === 0) return !hasFailures;
-  if (candidates.some(({ state }) => state === "Up")) return true;
+  if (candidates.every(({ state }) => state === "Failed")) return !hasFailures;
   // Without a node, a server has shown nothing, and `maxStartingSeconds` does not apply.
   const placed = candidates.filter(({ state }) => state !== "Unscheduled");
   if (placed.length === 0) return candidates.every(({ ageMs }) => ageMs < MAX_START_SECONDS * 1000);
   const startMs = (fleet.spec.template.spec.lifetime?.maxStartingSeconds ?? MAX_START_SECONDS) * 1000;
-  const limitMs = placed.every(({ state }) => state === "Waiting") ? MAX_PULL_MS : startMs;
-  return placed.every(({ ageMs }) => ageMs < limitMs);
+  const viable = placed.filter(({ state, ageMs }) => state === "Up" || (state === "Starting" && ageMs < startMs));
+  return 2 * viable.length >= placed.length || candidates.every(({ ageMs }) => ageMs < DOUBTFUL_START_MS);
 }

@@ -6,7 +6,7 @@ import { isInCanary, matchesOf } from "#rules/fleet/rollout.ts";
 import { abortedByUndo, decideCanary, stepOf, stepTimeLeft } from "./decide-canary.ts";
 import { decideHealth, failureOf, type Health, isReopening, type Observation } from "./decide-health.ts";
 import { earlierRevisionWith, isRejected } from "./decide-outcomes.ts";
-import { decideMakingRoom } from "./decide-overflow.ts";
+import { decideMakingRoom, lacksRoom } from "./decide-overflow.ts";
 import { decideFromZero } from "./decide-reopening.ts";
 import { hasTemplateOf, type Revisions } from "./decide-revision.ts";
 import { replicaCounts, sum } from "./decide-shrink.ts";
@@ -60,9 +60,9 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
   const stage = decideStage(snapshot);
   const rules = STAGES[stage];
 
-  // A reopening fleet has no old server to replace, so the probation is all that its revision has to pass.
-  if (stage === "Complete" || (isReopening(fleet, rollout) && probationPassed))
-    rollout = withoutFallback(rollout, current);
+  // A reopening fleet has no old server to replace, so a few stragglers must not bring the old build back.
+  const hasReopened = isReopening(fleet, rollout) && probationPassed && 2 * up >= needed;
+  if (stage === "Complete" || hasReopened) rollout = withoutFallback(rollout, current);
   // Nothing will try the revision of a fleet that was scaled to zero by hand, so its old set would stay for good.
   if (stage === "Untried" && fallback && !isAutoscaled) rollout = withoutFallback(rollout, undefined);
   // A fallback that is rejected serves again if its replacement fails.
@@ -70,8 +70,8 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
   const rejected = old.filter((set) => isRejected(rollout, set) && set !== spared);
   const sizing = decideSizing(stage, snapshot, rejected);
   const waits = [...health.waits, stepWait(fleet, rollout, now)].filter((ms) => ms > 0);
-  const makingRoom = decideMakingRoom({ ...snapshot, sizing }, !hasFailures && !observation?.isPlaced, now);
-  if (isReopening(fleet, rollout) || (makingRoom && !makingRoom.done)) waits.push(POLL_MS);
+  const makingRoom = decideMakingRoom({ ...snapshot, sizing }, observation, now);
+  if (isReopening(fleet, rollout) || (makingRoom ? !makingRoom.done : lacksRoom(fleet, revisions))) waits.push(POLL_MS);
   const state = describeStage(stage, snapshot);
   return {
     ...revisions,

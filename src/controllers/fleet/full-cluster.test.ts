@@ -25,8 +25,7 @@ describe.each([
 ])("%s whose matches end only on allocationOverflow", (_, open, matches) => {
   /** Players take any idle old server. Returns the versions that are up at the end, and how many matches were asked to end. */
   async function play(version: string, leaveTurns: number) {
-    const spec = { allocationOverflow: { labels: { closing: "yes" } } };
-    const arena = await open(4, { spec, matchMs: 1e9, turnMs: 5000 });
+    const arena = await open(4, { spec: OVERFLOW, matchMs: 1e9, turnMs: 5000 });
     const { world, traffic } = arena;
     await traffic.idle(15_000);
     await patchNodeStatus(world, { allocatable: { pods: "4" } });
@@ -34,7 +33,7 @@ describe.each([
     await traffic.idle(5000);
     await release(arena, version);
     const markedAt = new Map<string | undefined, number>();
-    for (let turn = 0; turn < 40 + 2 * leaveTurns; turn++) {
+    for (let turn = 0; turn < 50 + 2 * leaveTurns; turn++) {
       await traffic.idle(5000);
       if (matches === 4 && (await traffic.ready()).includes("good")) await traffic.request();
       for (const server of await world.servers())
@@ -58,6 +57,53 @@ describe.each([
     expect(marked).toBeLessThanOrEqual(maxUnavailable);
     expect(up.length).toBeGreaterThanOrEqual(build === "unplaced" ? 4 : 4 - maxUnavailable);
   });
+});
+
+const OVERFLOW = { allocationOverflow: { labels: { closing: "yes" } } };
+const marked = async ({ world }: Arena) => (await world.servers()).filter(({ metadata }) => metadata.labels?.closing);
+
+test.each([1, 3])(
+  "a build that fits nowhere marks no match on a cluster with room, with a buffer of %i",
+  async (buffer) => {
+    const arena = await autoscaled(buffer, { spec: OVERFLOW, matchMs: 1e9, turnMs: 5000 });
+    await arena.traffic.idle(15_000);
+    await arena.traffic.request();
+    await release(arena, "unplaced");
+    for (let burst = 0; burst < 8; burst++) {
+      await arena.traffic.idle(25_000);
+      // The release may cost part of the buffer, but never its last server.
+      do await arena.traffic.request();
+      while ((await arena.traffic.ready()).length > 0);
+    }
+    expect([arena.traffic.refused, await marked(arena)]).toEqual([0, []]);
+  },
+);
+
+test("a fleet that made room for a build that fits nowhere uses a new node", async () => {
+  const arena = await autoscaled(4, { spec: OVERFLOW, matchMs: 1e9, turnMs: 5000 });
+  const { world, traffic } = arena;
+  await traffic.idle(15_000);
+  await patchNodeStatus(world, { allocatable: { pods: "4" } });
+  for (let each = 0; each < 4; each++) await traffic.request();
+  await release(arena, "unplaced");
+  await traffic.idle(200_000);
+  await world.nodes.add("node-2");
+  await traffic.idle(30_000);
+  expect((await traffic.ready()).length).toBeGreaterThanOrEqual(3);
+});
+
+test("a full fleet marks a match whose room can be used, and not one on a cordoned node", async () => {
+  const arena = await fixed(3, { spec: OVERFLOW, matchMs: 1e9, turnMs: 5000 });
+  const { world, traffic } = arena;
+  await patchNodeStatus(world, { allocatable: { pods: "3" } });
+  await world.nodes.add("node-2");
+  await world.scale("arena", 4);
+  await traffic.idle(20_000);
+  for (let each = 0; each < 4; each++) await traffic.request();
+  await cordon(world.api.client, "node-2");
+  await release(arena, "good2");
+  await traffic.idle(60_000);
+  expect((await marked(arena)).map(({ status }) => status?.nodeName)).toEqual(["node-1"]);
 });
 
 describe.each([1, 4])("with %i of 8 servers on a cordoned node", (cordoned) => {

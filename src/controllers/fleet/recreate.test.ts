@@ -3,13 +3,15 @@ import { expect, test } from "vitest";
 import { templateOf } from "#tests/controller-harness/changes.ts";
 import { autoscaled, times } from "#tests/controller-harness/release-fleets.ts";
 
-test.each([
+test.each<[string, number, object, number, string?]>([
   ["refills at once", 9, { emptyDir: {} }, 3],
   ["counts them towards its maximum", 4, { configMap: { name: "maps" } }, 1],
+  ["does not wait with a read-only volume", 9, { csi: { driver: "secrets", readOnly: true } }, 3],
+  ["waits if it says so", 9, { emptyDir: {} }, 0, "true"],
   ["waits at its maximum", 3, { emptyDir: {} }, 0],
   ["waits with a claimed volume", 9, { persistentVolumeClaim: { claimName: "saves" } }, 0],
   ["waits with a folder on the node", 9, { hostPath: { path: "/saves" } }, 0],
-])("while three old servers stop, the fleet %s", async (_, maxReplicas, source, ready) => {
+])("while three old servers stop, the fleet %s", async (_, maxReplicas, source, ready, waits = "false") => {
   const { spec } = templateOf("good");
   const pod = { ...spec.template.spec, volumes: [{ name: "data", ...source }] };
   const { world, traffic } = await autoscaled(
@@ -19,6 +21,8 @@ test.each([
       turnMs: 1000,
     },
   );
+  const annotations = { "stadion.dev/always-wait-for-exit": waits };
+  await world.changeFleet("arena", (fleet) => ({ ...fleet, metadata: { ...fleet.metadata, annotations } }));
   const pods = world.nodes.pods.bind(world.nodes);
   world.nodes.pods = async () => (await pods()).filter(({ metadata }) => !metadata.deletionTimestamp);
   await traffic.release("good2");

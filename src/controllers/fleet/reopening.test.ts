@@ -106,6 +106,38 @@ describe("the old build serves again", () => {
     expect(await old(arena)).toBe(4);
   });
 
+  test("if one new server hangs, and the others crash", async () => {
+    const arena = await closed();
+    arena.traffic.hangsNext = true;
+    await arena.reopen("exits");
+    await arena.traffic.idle(70_000);
+    expect(await old(arena)).toBe(4);
+  });
+
+  test("if the new one shuts down as soon as it is Ready", async () => {
+    const arena = await closed({ startMs: 2000, turnMs: 1000 });
+    await arena.reopen("quits");
+    for (let second = 0; second < 60; second++) {
+      await arena.traffic.idle(1000);
+      for (const server of await arena.world.servers())
+        if (versionOf(server) === "quits" && server.status?.state === "Ready")
+          await arena.world.nodes.setState(server, "Shutdown");
+    }
+    expect(await old(arena)).toBe(4);
+  });
+
+  test("if only one new server works", async () => {
+    const arena = await closed();
+    let first: string | undefined;
+    arena.traffic.behavesAs = (server) => {
+      if (versionOf(server) === "exits") first ??= server.metadata.uid;
+      return server.metadata.uid === first ? "good" : undefined;
+    };
+    await arena.reopen("exits");
+    await arena.traffic.idle(120_000);
+    expect(await old(arena)).toBe(3);
+  });
+
   test("if the new image cannot be pulled", async () => {
     const arena = await closed();
     await arena.reopen("hangs");

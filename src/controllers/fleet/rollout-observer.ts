@@ -19,7 +19,6 @@ import type { Clock } from "#runtime/clock.ts";
 import { BY_OWNER, type ControllerInformers, serversOfFleet } from "../informers.ts";
 import {
   type Candidate,
-  failureOf,
   type Health,
   healthCheckMs,
   MIN_PROBATION_MS,
@@ -27,7 +26,9 @@ import {
   type Observation,
   probationMs,
 } from "./decide-health.ts";
+import { lacksRoom } from "./decide-overflow.ts";
 import type { Revisions } from "./decide-revision.ts";
+import { replicaCounts } from "./decide-shrink.ts";
 import { addCounts, type MatchCounts, NO_MATCHES, withExpectedFailures } from "./decide-verdict.ts";
 import type { LaunchBlame } from "./launch-blame.ts";
 import type { MatchEnds } from "./match-ends.ts";
@@ -57,8 +58,10 @@ interface Watch {
   /** A match was completed on a server that had outlived its health check. */
   hasOutlived: boolean;
   earlyFailure: string | undefined;
-  /** In a reopening fleet, the names of the servers that existed before its failures began. */
-  candidates?: ReadonlySet<string | undefined> | undefined;
+  /** In a reopening fleet, the names of the first server of each replica. Those that fail are kept. */
+  readonly candidates: Set<string | undefined>;
+  /** Since when the rollout has lacked room, with how many idle servers, and on how many nodes. */
+  full?: { readonly since: number; readonly idle: number; readonly nodes: number } | undefined;
   /** When the last drain, and the last evacuation or shortage of nodes, ended; infinite while one lasts. */
   drainEnd: number;
   shortageEnd: number;
@@ -107,7 +110,11 @@ export class RolloutObserver {
     endings.onFirstSeen((end) => {
       const set = controllerOf(end.after)?.uid;
       const watch = this.#bySet.get(set);
-      if (watch && set === watch.current && isActive(end.before)) this.#noteEnd(watch, end.current());
+      if (!watch || set !== watch.current) return;
+      const known = end.current();
+      const hasQuit = known.reason === "Completed" && !matchOutcome(known);
+      if (END_REASONS[known.reason].outcome !== "Failed" && !hasQuit) watch.candidates.delete(end.after.metadata.name);
+      if (isActive(end.before)) this.#noteEnd(watch, known);
     });
     ends.subscribe((end) => this.#count(end));
     informers.gameServers.addHandler({ update: (server, old) => this.#changed(old, server) });
@@ -170,6 +177,7 @@ export class RolloutObserver {
       isEvacuating,
       earlyFailure,
       candidates: rollout.fromZero ? this.#candidates(watch, living, current) : [],
+      ...this.#roomOf(watch, fleet, revisions),
       isPlaced: living.some((server) => this.#informers.pods.lister.get(objectKey(server))?.spec.nodeName),
       ended,
       running: this.#runningIn(current) + (period?.counts.matches ?? 0),
@@ -193,19 +201,34 @@ export class RolloutObserver {
     this.#bySet.delete(watch?.stable);
   }
 
+  #roomOf(watch: Watch, fleet: Fleet, revisions: Revisions): Pick<Observation, "lacksRoomFor" | "hasNewNode"> {
+    const { fallback, rollout } = revisions;
+    if (!rollout.makingRoom && !lacksRoom(fleet, revisions)) {
+      watch.full = undefined;
+      return { lacksRoomFor: 0, hasNewNode: false };
+    }
+    const [now, nodes] = [this.#clock.monotonic(), this.#informers.nodes.lister.list().length];
+    const idle = (fleet.spec.replicas ?? 0) - replicaCounts(fallback).busy;
+    if (!watch.full || (!rollout.makingRoom && (watch.full.idle !== idle || watch.full.nodes !== nodes)))
+      watch.full = { since: now, idle, nodes };
+    return { lacksRoomFor: now - watch.full.since, hasNewNode: nodes > watch.full.nodes };
+  }
+
   #candidates(watch: Watch, living: readonly GameServer[], current: GameServerSet | undefined): readonly Candidate[] {
-    if (!watch.candidates || (failureOf(current) ?? watch.earlyFailure) === undefined)
-      watch.candidates = new Set(living.map(({ metadata }) => metadata.name));
+    const replicas = replicaCounts(current).spec;
+    if (replicas === 0) watch.candidates.clear();
+    for (const { metadata } of living) if (watch.candidates.size < replicas) watch.candidates.add(metadata.name);
     const now = this.#clock.now();
-    return living
-      .filter(({ metadata }) => watch.candidates?.has(metadata.name))
-      .map((server) => {
-        const pod = this.#informers.pods.lister.get(objectKey(server));
-        const isUp = isActive(server) || server.status?.state === "RequestReady";
-        const isWaiting = obstacleOf(server, pod)?.reason === "ContainersWaiting";
-        const state = isUp ? "Up" : isWaiting ? "Waiting" : pod?.spec.nodeName ? "Starting" : "Unscheduled";
-        return { state, ageMs: now - (scheduledAt(pod) ?? runStart(server) ?? now) };
-      });
+    const byName = new Map(living.map((server) => [server.metadata.name, server]));
+    return [...watch.candidates].map((name) => {
+      const server = byName.get(name);
+      if (!server) return { state: "Failed", ageMs: 0 };
+      const pod = this.#informers.pods.lister.get(objectKey(server));
+      const isUp = isActive(server) || server.status?.state === "RequestReady";
+      const isWaiting = obstacleOf(server, pod)?.reason === "ContainersWaiting";
+      const state = isUp ? "Up" : isWaiting ? "Waiting" : pod?.spec.nodeName ? "Starting" : "Unscheduled";
+      return { state, ageMs: now - (scheduledAt(pod) ?? runStart(server) ?? now) };
+    });
   }
 
   /** `isDraining`: a node with idle servers of the fleet is out of service, or new servers wait because every node is. */
@@ -311,6 +334,7 @@ function newWatch(fleet: Fleet, { current, rollout }: Revisions, servers: readon
     lastStart: -Infinity,
     startMs: 0,
     allocatedAt: [],
+    candidates: new Set(),
     completed: 0,
     servingSince: Infinity,
     hasOutlived: false,

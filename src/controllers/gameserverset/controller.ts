@@ -253,6 +253,8 @@ class SetReconciler {
       replacementBudget: replacementFailures.budget(now),
     });
 
+    const holdsRoom = ({ status }: GameServer): boolean =>
+      isMakingRoom && availabilityOf(status?.nodeName ?? "") === "Available";
     const failed: unknown[] = [];
     await this.#create(set, memory, Array.from<undefined>({ length: decision.create }), test.seconds, failed);
     await this.#create(set, memory, decision.replace, test.seconds, failed);
@@ -265,7 +267,7 @@ class SetReconciler {
     );
     await forEachConcurrently(
       1,
-      [...decideUnlinks(this.#servers.ownedBy(set)), ...decideOverflow(set, servers, nodeCounts.counts)],
+      [...decideUnlinks(this.#servers.ownedBy(set)), ...decideOverflow(set, servers, nodeCounts.counts, holdsRoom)],
       (server) => this.#servers.update(server, () => this.#options.client.update(GAMESERVERS, server)),
       failed,
     );

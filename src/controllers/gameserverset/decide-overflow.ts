@@ -32,12 +32,14 @@ const overflowOf = ({
 
 /**
  * Applies the overflow labels and annotations to Allocated servers in excess of the set's replicas, so that the game
- * can tell that it is surplus. Returns the updated servers in deletion order. The metadata is never removed.
+ * can tell that it is surplus. Returns the updated servers in deletion order, after any for which `goesFirst` is true.
+ * The metadata is never removed.
  */
 export function decideOverflow(
   set: GameServerSet,
   servers: readonly GameServer[],
   nodes: ReadonlyMap<string, NodeServerCounts>,
+  goesFirst: (server: GameServer) => boolean = () => false,
 ): readonly GameServer[] {
   const overflow = overflowOf(set);
   if (!hasMarks(overflow)) return [];
@@ -46,6 +48,7 @@ export function decideOverflow(
   const marked = allocated.length - unmarked.length;
   const wanted = Math.max(0, allocated.length - set.spec.replicas - marked);
   return deletionOrder(set.spec.scheduling, set.spec.priorities ?? [], unmarked, nodes)
+    .toSorted((a, b) => Number(goesFirst(b)) - Number(goesFirst(a)))
     .slice(0, wanted)
     .map((server) => ({
       ...server,

@@ -7,8 +7,9 @@ import { freesRoom, type Surroundings } from "./decide-replacements.ts";
 
 /** True if the set is an old one, and the fleet's rollout is waiting for room on a node. */
 export function makesRoom(set: GameServerSet, fleet: Fleet | undefined, sets: readonly GameServerSet[]): boolean {
-  const { reason, gameServerSet } = fleet?.status?.rollout ?? {};
-  if (reason !== "RollingOut" || gameServerSet === set.metadata.name) return false;
+  const { reason, gameServerSet, makingRoom } = fleet?.status?.rollout ?? {};
+  const isWaiting = reason === "RollingOut" || (makingRoom && !makingRoom.done);
+  if (!isWaiting || gameServerSet === set.metadata.name) return false;
   return lacksNodes(sets.find(({ metadata }) => metadata.name === gameServerSet));
 }
 

@@ -73,6 +73,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     ranges: portRanges({ min: config.minPort, max: config.maxPort }),
     // Named in error messages: the flag of `stadion start`.
     portSetting: "--game-ports",
+    keepsFiles: true,
     resolveService: localServiceResolver(client),
     workers: config.numWorkers,
     metrics: {

@@ -66,6 +66,9 @@ function namesIn(selector: GameServerSelector, spec: GameServerAllocationSpec): 
 /** Within a cluster, a selector names a match by a list value that idle servers lack, such as a player, or by a label that no other server has. */
 export function nameTests(selector: GameServerSelector, spec: GameServerAllocationSpec): NameTests {
   const { members, labels } = namesIn(selector, spec);
+  // A request for free room may start a new match, and its label may be a game mode that only one server has.
+  const mayStartMatch = asksForRoom(selector) || Object.keys(spec.counters ?? {}).length > 0;
+  const sureLabels = labels.filter(([key]) => key === MATCH_LABEL || !mayStartMatch);
   return {
     namesMatch: (peers) =>
       members.some((member) => !isOnIdleServer(member, peers)) ||
@@ -73,7 +76,7 @@ export function nameTests(selector: GameServerSelector, spec: GameServerAllocati
     namesTerminatingMatch: (peers) =>
       !spec.exclusiveKey &&
       (members.some((member) => isTerminatingMember(member, spec, peers)) ||
-        labels.some((label) => isTerminatingLabel(label, spec, peers))),
+        sureLabels.some((label) => isTerminatingLabel(label, spec, peers))),
   };
 }
 

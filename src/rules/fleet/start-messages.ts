@@ -26,7 +26,7 @@ const TOO_SLOW = `servers are taking longer than ${STUCK_MS / 1000} s to become 
 /** Stays true for as long as the problem lasts, so it suits events and the fleet's status. */
 export function describeProblem(problem: StartProblem): string {
   if (problem.reason === "ServersStuck") return `${withServer(problem)}; ${TOO_SLOW}`;
-  return `${withServer(problem)}${isFailedStart(problem) ? "; retrying with increasing back-off" : ""}`;
+  return `${withServer(problem)}${isFailedStart(problem) ? "; retrying with back-off" : ""}`;
 }
 
 /** Has the current delay, if there is one. */

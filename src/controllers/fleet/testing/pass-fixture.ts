@@ -133,6 +133,8 @@ function observationOf({ ready = 0, allocated = 0 }: SetState = {}, { upSeconds 
     isEvacuating: false,
     earlyFailure: undefined,
     candidates: [],
+    lacksRoomFor: 0,
+    hasNewNode: false,
     isPlaced: ready + allocated > 0,
     ended: NO_MATCHES,
     running: allocated,
