@@ -17,6 +17,7 @@ export interface Call {
  * - `conflict`: fails with a Conflict; nothing reached the server
  * - `refuse`: fails with `error` (default: a broken connection); nothing reached the server
  * - `lose-response`: the call takes effect, but the caller sees a broken connection
+ * - `commit-late`: the caller sees a broken connection, and the call takes effect when the test calls `commit`
  * - `delay`: the call waits for `until`, then goes through
  * - `cut`: a watch breaks after `after` batches
  */
@@ -24,6 +25,7 @@ export type Fault =
   | { readonly type: "conflict" }
   | { readonly type: "refuse"; readonly error?: Error }
   | { readonly type: "lose-response" }
+  | { readonly type: "commit-late"; readonly hold: (commit: () => Promise<unknown>) => void }
   | { readonly type: "delay"; readonly until: Promise<unknown> }
   | { readonly type: "cut"; readonly after: number };
 
@@ -35,6 +37,10 @@ export function withFaults(client: Client, plan: FaultPlan): Client {
   const inject = async <T>(fault: Fault | undefined, call: Call, real: () => Promise<T>): Promise<T> => {
     if (fault?.type === "conflict") throw statusError("Conflict", `injected conflict on ${call.resource}`);
     if (fault?.type === "refuse") throw fault.error ?? new TransportError(`injected failure of ${call.verb}`);
+    if (fault?.type === "commit-late") {
+      fault.hold(real);
+      throw new TransportError(`injected failure of ${call.verb}, which is still on its way`);
+    }
     if (fault?.type === "delay") await fault.until;
     const response = await real();
     if (fault?.type === "lose-response") throw new TransportError(`injected loss of the response to ${call.verb}`);
