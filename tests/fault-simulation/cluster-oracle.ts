@@ -15,6 +15,8 @@ const MAX_STALENESS_MS = 25_000;
 const MAX_SKEW_MS = 4000;
 /** The default `maxSurge`. */
 const SURGE = 0.25;
+/** The size of the port range. The larger scenarios have more servers, so that nodes reuse numbers. */
+export const PORTS = 60;
 
 const createdAt = (object: KubeObject | undefined): number => Date.parse(object?.metadata.creationTimestamp ?? "");
 const ownerOf = (object: KubeObject | undefined): string => object?.metadata.ownerReferences?.[0]?.uid ?? "";
@@ -29,6 +31,7 @@ export class ClusterOracle {
   readonly #sets = new Map<string, GameServerSet>();
   /** The values of `spec.replicas` of each fleet and set, by UID. */
   readonly #replicas = new Map<string, { readonly value: number; readonly since: number }[]>();
+  #mostServers = 0;
 
   constructor(records: Records, timeline: Timeline) {
     this.#records = records;
@@ -97,6 +100,7 @@ export class ClusterOracle {
   observeNewServer(server: GameServer): void {
     const set = ownerOf(server);
     if (!set) return;
+    this.#checkPort(server);
     const { cordonedNode = "none" } = this.#records;
     const running = this.#serversOf(set).filter(({ stored }) => !isEnding(stored));
     const replicas = this.#recentReplicas(set);
@@ -114,6 +118,19 @@ export class ClusterOracle {
         "invariant 6: a set creates no more servers than its replicas",
         `a set of ${replicas} has ${running.length} servers`,
         ...running.slice(-2),
+      );
+  }
+
+  /** Two servers with one port need two nodes, so on a small cluster the second would never start. */
+  #checkPort(server: GameServer): void {
+    const servers = [...this.#records.servers.values()].filter(({ stored }) => stored && stored !== server);
+    this.#mostServers = Math.max(this.#mostServers, servers.length);
+    const port = server.spec.ports?.[0]?.hostPort;
+    const holder = servers.find(({ stored }) => stored?.status?.address && stored.spec.ports?.[0]?.hostPort === port);
+    if (port && holder && this.#mostServers < PORTS / 2)
+      this.#records.violation(
+        "invariant 1: no port is given out twice while others are free",
+        `${holder.name} and ${server.metadata.name} have port ${port}`,
       );
   }
 

@@ -27,7 +27,7 @@ export interface Conditions {
 
 const FAILURES = ["throttled", "lost request", "lost response", "error after commit", "late arrival"] as const;
 /** As in the HTTP transport. */
-const REQUEST_TIMEOUT_MS = 30_000;
+export const REQUEST_TIMEOUT_MS = 30_000;
 const MAX_LATE_ARRIVAL_MS = 200;
 
 export class Network {
@@ -44,6 +44,8 @@ export class Network {
   admissionDelayMs = (_request: TransportRequest): number => 0;
   /** Chooses requests whose connection is reset before they arrive. */
   losesRequest = (_request: TransportRequest): boolean => false;
+  /** Chooses requests whose connection is reset first, and which arrive later. */
+  delaysRequest = (_request: TransportRequest): boolean => false;
   readonly seats: Seats;
   readonly #server: Transport;
   /** Requests in progress, by the value of `#work` at which each finishes. */
@@ -205,6 +207,7 @@ export class Link {
     if (this.#process.role === "cluster") return undefined;
     if (timeline.now < this.droppedUntil) return "dropped";
     if (timeline.now < downUntil || this.#network.losesRequest(request)) return "lost request";
+    if (this.#network.delaysRequest(request)) return "late arrival";
     return timeline.chance(this.#failureRate) ? timeline.pick(FAILURES) : undefined;
   }
 

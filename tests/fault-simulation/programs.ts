@@ -22,6 +22,7 @@ import { CONTROLLER_LEASE, controllerOptions } from "../../src/bin/wiring/contro
 import { apiTransports } from "../../src/bin/wiring/kubernetes-surface.ts";
 import { ALLOCATOR, PROCESSOR } from "../../src/bin/wiring/settings-allocation.ts";
 import { CONTROLLER } from "../../src/bin/wiring/settings-kubernetes.ts";
+import { PORTS } from "./cluster-oracle.ts";
 import { Link, type Network } from "./network.ts";
 import type { Peer } from "./peers.ts";
 import { connectToProcessor } from "./processor-connection.ts";
@@ -159,8 +160,12 @@ export interface Controller extends Program {
 
 /** The process's name is its identity in the Lease. */
 export function startController({ network, settings }: Simulation, process: Process): Controller {
-  // Fewer ports than servers in the larger scenarios, so that nodes reuse numbers.
-  const config = configOf(CONTROLLER.options, settings.controllerRate, "--min-port=7000", "--max-port=7059");
+  const config = configOf(
+    CONTROLLER.options,
+    settings.controllerRate,
+    "--min-port=7000",
+    `--max-port=${7000 + PORTS - 1}`,
+  );
   const fence = new WriteFence(process);
   const { client, leases, link, leaseLink } = connect(network, process, config, fence);
   const lease = { namespace: config.podNamespace, name: CONTROLLER_LEASE, identity: process.name };

@@ -41,11 +41,11 @@ export interface Settings extends Readonly<Conditions> {
   readonly hasProcessor?: boolean;
 }
 
-/** A scenario's own games, in place of `Game` and the `ServerOracle` that knows its habits. They get their Pod's grace period. */
+/** A scenario's own games, in place of `Game`. The judge then has the rules of `ServerOracle`. They get their Pod's grace period. */
 export interface Workload {
   newGame(pod: GamePod, launch: Launch | undefined): GameProcess;
   /** Called at each commit. `server` is undefined for a deletion. */
-  observe(name: string, server: GameServer | undefined): void;
+  observe(name: string, server: GameServer | undefined, author: Role): void;
 }
 
 export class Simulation {
@@ -205,7 +205,7 @@ export class Simulation {
       const current = type === "DELETED" ? undefined : server;
       if (this.workload) {
         this.records.server(name).stored = current;
-        this.workload.observe(name, current);
+        this.workload.observe(name, current, author.role);
       } else this.serverOracle.observe(name, current, stored.revision, author);
       if (type === "ADDED") cluster.observeNewServer(server);
     });

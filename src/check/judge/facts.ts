@@ -1,8 +1,24 @@
 /** Questions about a history that several rules ask. */
-import { between, type Entry, type EntryOf, type History, select } from "./history.ts";
+import { between, type Entry, type EntryOf, type History, type Part, select } from "./history.ts";
 
-/** A request can hang for 30 s after a fault, and a cluster that has failed is then avoided for up to 30 s. */
-const AFTERMATH_MS = 60_000;
+/** Longer than a watch lags in a healthy cluster. */
+export const LAG_MS = 3000;
+
+/** How long each part may take to recover after a fault. */
+const RECOVERY_MS: Readonly<Record<Part, number>> = {
+  network: 5000,
+  allocator: 5000,
+  controller: 10_000,
+  sidecar: 10_000,
+};
+
+export const isEnding = (state: string): boolean => ["Shutdown", "Unhealthy", "Error", "Deleted"].includes(state);
+
+/** A region, or a server and its region. With neither, any region. */
+interface Place {
+  readonly region?: string | undefined;
+  readonly server?: string | undefined;
+}
 
 /** Indexes a history, so that a rule reads only the entries of one match or server. */
 export class Facts {
@@ -39,23 +55,49 @@ export class Facts {
     return select(this.ofServer(server, at), "became").at(-1);
   }
 
-  /** The faults of whole clusters that may have had an effect in this period. */
-  faults(from: number, to: number): EntryOf<"fault">[] {
-    return this.#faults.filter(({ at, until = at }) => at <= to && until + AFTERMATH_MS >= from);
+  /** The server's stored versions up to that time. */
+  versions(server: string | undefined, until?: number): EntryOf<"stored">[] {
+    return select(this.ofServer(server, until), "stored");
   }
 
-  isDisturbed(from: number, to: number): boolean {
-    return this.faults(from, to).length > 0;
+  regionOf(server: string | undefined): string | undefined {
+    return select(this.ofServer(server), "became")[0]?.region;
   }
 
-  hasLostData(from: number, to: number): boolean {
-    return this.faults(from, to).some(({ losesData }) => losesData);
+  /** The faults that may have impaired one of these parts, in that place and period. */
+  faults(parts: readonly Part[], place: Place, from: number, to: number): EntryOf<"fault">[] {
+    const { server, region = this.regionOf(server) } = place;
+    return this.#faults.filter(
+      ({ at, until = at, impairs = [], sidecarOf = server, region: where }) =>
+        at <= to &&
+        where === (region ?? where) &&
+        sidecarOf === (server ?? sidecarOf) &&
+        impairs.some((part) => parts.includes(part) && until + RECOVERY_MS[part] >= from),
+    );
+  }
+
+  isImpaired(parts: readonly Part[], place: Place, from: number, to: number): boolean {
+    return this.faults(parts, place, from, to).length > 0;
+  }
+
+  /** Whether the server's region was recovering from a restore in this period. */
+  hasLostData(server: string | undefined, from: number, to: number): boolean {
+    return this.faults(["allocator", "sidecar"], { server }, from, to).some(({ losesData }) => losesData);
   }
 
   /** Whether the server's game crashed, froze or was otherwise lost. A process that started by `from` has a clean record. */
   hasFailed(server: string, from: number, to: number): boolean {
     const startedAt = select(this.ofServer(server, from), "started").at(-1)?.at ?? Number.NEGATIVE_INFINITY;
     return select(this.ofServer(server, to), "fault").some(({ at, losesData }) => losesData || at >= startedAt);
+  }
+
+  /** Whether the server was Ready throughout this period, and long enough before for every cache to show it. */
+  wasAvailable(server: string, from: number, to: number): boolean {
+    const last = this.stateAt(server, to);
+    if (last?.state !== "Ready" || last.at >= from - LAG_MS || this.hasFailed(server, to, to)) return false;
+    // A repeated Ready() passes through RequestReady.
+    const recent = this.versions(server, to).slice(Math.max(0, this.versions(server, from - LAG_MS).length - 1));
+    return recent.every(({ state }) => state === "Ready");
   }
 
   /** Where the match's players were throughout this period, if its server stayed Allocated. */

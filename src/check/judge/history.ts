@@ -14,7 +14,13 @@ interface Requested {
   /** The launch parameters that the party expects, with their defaults. */
   readonly settings?: Settings | undefined;
   readonly hasId?: boolean;
-  readonly hasClaim?: boolean;
+  /** Its time limits: until the match is confirmed, until the game has loaded, and until its players take their seats. */
+  readonly claimMs?: number | undefined;
+  readonly loadMs?: number | undefined;
+  readonly holdMs?: number | undefined;
+  readonly seats?: readonly string[] | undefined;
+  /** What the allocation sets on its server. */
+  readonly values?: Settings | undefined;
   /** The request carries the annotations of an earlier response. */
   readonly echoes?: boolean;
 }
@@ -28,12 +34,17 @@ interface Called {
   readonly since: number;
   /** The call is limited to this region. */
   readonly region?: string | undefined;
+  /** The region that all of the backend's calls pass through, if it has only one URL. */
+  readonly via?: string | undefined;
+  /** The servers that the call reports as lost. */
+  readonly replaces?: readonly string[] | undefined;
   /** The server that the response names. For `list`, `confirm` and `end`, the one that the backend asks about. */
   readonly server?: string | undefined;
   /** The state from `get`, the result of `end`, or `Loaded` if an allocation says that its game has loaded. */
   readonly result?: string | undefined;
   /** The class of the client's error. */
   readonly error?: string | undefined;
+  /** The reason of the error, or of the match's end. */
   readonly reason?: string | undefined;
   readonly message?: string | undefined;
 }
@@ -88,10 +99,42 @@ interface Began extends OfGame {
 /**
  * - `quit`: it has decided that its match is over.
  * - `signalled`: it has received SIGTERM.
+ * - `saved`, `unsaved`: it has then finished its save, or was killed first.
  * - `closed`: it has exited, or goes on to another match.
  */
 interface GameStep extends OfGame {
-  readonly type: "loaded" | "hung" | "quit" | "signalled" | "closed";
+  readonly type: "loaded" | "hung" | "quit" | "signalled" | "saved" | "unsaved" | "closed";
+}
+
+/** A game's SDK call has returned. */
+interface Asked extends OfGame {
+  readonly type: "asked";
+  /** `Set` is for a label, an annotation, a count or a whole list. */
+  readonly call: "Ready" | "Reserve" | "Allocate" | "Shutdown" | "TakeSeat" | "LeaveSeat" | "Increment" | "Set";
+  readonly since: number;
+  /** The seat, or the key in a stored version's `values`. */
+  readonly key?: string;
+  /** For `Increment`, the lowest possible result. */
+  readonly value?: string;
+  readonly error?: string | undefined;
+  /** The SDK server exited before it responded, so the call may have taken effect. */
+  readonly isLost?: boolean;
+}
+
+/** A new version of a GameServer, with all that it holds for players. */
+interface Stored {
+  readonly type: "stored";
+  readonly server: string;
+  readonly by: "allocator" | "controller" | "sidecar" | "cluster";
+  readonly state: string;
+  readonly build?: string | undefined;
+  /** The party whose request was applied last. */
+  readonly request?: string | undefined;
+  /** Changes with each allocation and join. */
+  readonly allocation?: string | undefined;
+  readonly seats: readonly string[];
+  /** The labels, annotations, counters and lists that differ from the template. A counter has the difference. */
+  readonly values: Settings;
 }
 
 /** A GameServer has a new state, or `Deleted`. */
@@ -103,14 +146,20 @@ interface Became {
   readonly match?: string | undefined;
 }
 
-/** Without a server, it may affect everything. With one, that server's game is lost through no fault of Stadion. */
+/** `network` is the way to a region's allocators. The others are programs, with their access to the API server. */
+export type Part = "network" | "allocator" | "controller" | "sidecar";
+
+/** Without a server, it impairs parts of a region. With one, that server's game is lost through no fault of Stadion. */
 interface Fault {
   readonly type: "fault";
   readonly fault: string;
   readonly server?: string;
+  readonly match?: string | undefined;
   readonly until?: number;
-  /** The region whose allocators may not respond. */
-  readonly cutsOff?: string;
+  readonly region?: string;
+  readonly impairs?: readonly Part[];
+  /** No other server's sidecar is impaired. */
+  readonly sidecarOf?: string;
   /** Stored objects were rolled back. */
   readonly losesData?: boolean;
 }
@@ -122,6 +171,11 @@ interface Operated {
   /** No player may get this build until it is `allowed`. */
   readonly held?: string | undefined;
   readonly allowed?: string;
+  /** From now on, this build is a last resort in the region. */
+  readonly rejected?: string | undefined;
+  readonly region?: string;
+  /** When a broken release is undone: the replicas that the stable revision still had. */
+  readonly stableReplicas?: number | undefined;
 }
 
 /** A program has read an object, added an annotation and written it back. */
@@ -140,6 +194,7 @@ interface Settled {
   readonly type: "settled";
   readonly region: string;
   readonly replicas: number;
+  readonly maxReady?: number;
   /** The build that its servers must have. Absent if a release may rightly have been stopped. */
   readonly build?: string | undefined;
   readonly rollout?: string;
@@ -160,6 +215,8 @@ export type Observation =
   | Started
   | Began
   | GameStep
+  | Asked
+  | Stored
   | Became
   | Fault
   | Operated
@@ -192,7 +249,7 @@ const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)}s`;
 export function describeEntry({ at, type, match, server, ...rest }: Entry): string {
   const details = Object.entries(rest).flatMap(([key, value]) => {
     const text = typeof value === "object" ? JSON.stringify(value) : value;
-    if (!text || text === "{}") return [];
+    if (!text || text === "{}" || text === "[]") return [];
     return `${key}=${key === "since" || key === "until" ? seconds(Number(value)) : text}`;
   });
   return [seconds(at).padStart(9), type.padEnd(9), match, server, ...details].filter(Boolean).join(" ");

@@ -9,19 +9,48 @@ const began = { type: "began", server, game, match, state: "Allocated", allocati
 const joined = { type: "joined", match, server, game, build: "1", settings: { MAP: "dunes" } } as const;
 const cut = { type: "cut", match, server } as const;
 const crash = { type: "fault", fault: "crash", server } as const;
-const outage = { type: "fault", fault: "outage" } as const;
+const outage = { type: "fault", fault: "outage", region: "eu", impairs: ["allocator", "sidecar"] } as const;
 const called = { type: "called", call: "get", match, backend: "1", since: 0 } as const;
 const idle = { server: "b", state: "Ready", build: "1" };
 const settled = { type: "settled", region: "eu", replicas: 1, build: "1", servers: [idle] } as const;
 const updated = { type: "updated", kind: "Fleet", lost: [] } as const;
-const PLAYING: Observation[] = [{ type: "became", server: "b", state: "Ready" }, requested, became, began, joined];
+const finished = { ...cut, type: "finished" } as const;
+const quit = { type: "quit", server, game } as const;
+const started = { type: "started", server, game, number: 1 } as const;
+const asked = { type: "asked", server, game, since: 0 } as const;
+const ready = { type: "stored", server, by: "controller", state: "Ready", seats: [], values: {} } as const;
+const party = {
+  type: "requested",
+  match: "party",
+  kind: "private",
+  seats: ["ann"],
+  holdMs: 18_000,
+  values: { rooms: "1" },
+} as const;
+const taken = {
+  ...ready,
+  by: "allocator",
+  state: "Allocated",
+  request: "party",
+  seats: ["ann"],
+  values: { rooms: "1" },
+} as const;
+const written = { ...taken, by: "sidecar" } as const;
+const report = { ...called, call: "replace", server: "c", replaces: [server] } as const;
+const PLAYING: Observation[] = [
+  { type: "became", server: "b", state: "Ready", region: "eu" },
+  requested,
+  became,
+  began,
+  joined,
+];
 
-/** The entries are five seconds apart, and each call takes one second. */
+/** The entries are five seconds apart, and each call takes one second. A `since` other than 0 is the length of a longer call. */
 const historyOf = (observations: readonly Observation[]): History =>
   observations.map((each, index) => ({
     ...each,
     at: index * 5000,
-    ...("since" in each && { since: index * 5000 - 1000 }),
+    ...("since" in each && { since: index * 5000 - (each.since || 1000) }),
   }));
 
 const broken = (...observations: Observation[]): Rule[] => judge(historyOf(observations)).map(({ rule }) => rule);
@@ -94,6 +123,105 @@ const CASES: Record<Rule, { readonly wrong: Observation[]; readonly excuses?: Ob
   },
   "an Update changes only what its author changed": { wrong: [{ ...updated, lost: ["spec.paused"] }] },
   "an Update that adds an annotation is accepted": { wrong: [{ ...updated, error: "Invalid" }] },
+  "a launched process gets no second allocation": {
+    wrong: [started, { ...began, allocation: "second" }, { ...began, allocation: "third" }],
+    excuses: [started],
+  },
+  "a game is stopped only when its run is over": {
+    wrong: [started, outage, { ...quit, type: "signalled" }],
+    excuses: [quit, { ...became, state: "Scheduled" }],
+  },
+  "a game that is stopped has time to save": { wrong: [outage, { ...quit, type: "unsaved" }], excuses: [crash] },
+  "a returning player is not told that there is no server": {
+    wrong: [outage, { ...called, call: "rejoin", reason: "NO_SERVER" }],
+    excuses: [finished],
+  },
+  "a server that was reported as lost is not returned": { wrong: [{ ...report, server }] },
+  "two reports of one crash get one server": {
+    wrong: [{ ...became, server: "c", region: "us" }, updated, report, { ...report, server: "b", since: 11_000 }],
+    excuses: [outage],
+  },
+  "an evicted match is not reported as completed": {
+    wrong: [{ ...crash, fault: "eviction", match }, cut, { ...called, server, result: "Ended", reason: "Completed" }],
+  },
+  "a refused request takes no server": {
+    wrong: [{ ...called, call: "allocate", error: "NoServerError", since: 25_000 }],
+    excuses: [{ ...became, state: "Shutdown" }],
+  },
+  "a request takes at most one server in a cluster": {
+    wrong: [outage, { ...became, server: "b" }, { ...called, call: "allocate", server, since: 35_000 }],
+    excuses: [{ ...became, server: "b", state: "Shutdown" }],
+  },
+  "a call fails only because of a fault": {
+    wrong: [{ ...called, call: "confirm", error: "UnavailableError" }],
+    excuses: [outage],
+  },
+  "a server that is ending never comes back": {
+    wrong: [{ ...ready, state: "Shutdown" }, ready],
+    excuses: [{ ...outage, losesData: true }],
+  },
+  "a server in use is not removed": {
+    wrong: [taken, outage, { ...ready, state: "Shutdown" }],
+    excuses: [crash, quit, { ...party, claimMs: 10_000 }],
+  },
+  "only a game that has seen an allocation undoes it": {
+    wrong: [{ ...asked, call: "Ready" }, taken, quit, { ...written, state: "RequestReady" }],
+    excuses: [{ ...asked, call: "Ready" }],
+  },
+  "a server is not given to two callers": { wrong: [taken, { ...taken, request: match, allocation: "second" }] },
+  "an allocation sets its seats, counters, lists and labels once": { wrong: [party, ready, { ...taken, seats: [] }] },
+  "a match keeps what its allocation has set": { wrong: [party, taken, { ...written, values: {} }], excuses: [quit] },
+  "a player keeps a seat that is held or taken": {
+    wrong: [party, taken, { ...asked, call: "TakeSeat", key: "ann" }, outage, outage, { ...written, seats: [] }],
+    excuses: [{ ...asked, call: "LeaveSeat", key: "ann" }],
+  },
+  "a seat that nobody takes becomes free": {
+    wrong: [{ ...party, holdMs: 2000 }, ready, taken, updated],
+    excuses: [outage, { ...written, seats: [] }],
+  },
+  "a counter stays exact": {
+    wrong: [taken, { ...written, values: { score: "1" } }],
+    excuses: [{ ...asked, call: "Increment", key: "score", value: "1" }],
+  },
+  "a run starts with the template's values": {
+    wrong: [
+      { ...ready, state: "Scheduled" },
+      { ...ready, seats: ["ann"] },
+    ],
+  },
+  "an acknowledged SDK call is stored": {
+    wrong: [
+      taken,
+      outage,
+      { ...asked, call: "Set", key: "result", value: "won" },
+      quit,
+      { ...written, state: "Shutdown" },
+    ],
+    excuses: [{ ...written, values: { result: "won" } }],
+  },
+  "Allocate() and Reserve() succeed only on a server that stays": {
+    wrong: [
+      { ...ready, state: "Shutdown" },
+      { ...asked, call: "Allocate" },
+    ],
+    excuses: [outage],
+  },
+  "Shutdown() is final": {
+    wrong: [taken, quit, { ...asked, call: "Shutdown" }, { ...written, state: "RequestReady" }],
+  },
+  "an SDK call during a match succeeds": { wrong: [{ ...asked, call: "TakeSeat", error: "full" }], excuses: [outage] },
+  "a rejected build is a last resort": {
+    wrong: [
+      { ...taken, build: "2" },
+      { type: "operated", change: "undoes", region: "eu", rejected: "2" },
+      party,
+      { ...called, call: "allocate", match: "party", server, since: 5000 },
+    ],
+  },
+  "a broken release leaves the stable revision running": {
+    wrong: [{ type: "operated", change: "notices", stableReplicas: 0 }],
+  },
+  "each fleet removes its surplus": { wrong: [{ ...settled, maxReady: 0 }] },
   "no server leaks": { wrong: [{ ...settled, servers: [{ ...idle, state: "Allocated" }] }] },
   "each fleet refills": { wrong: [{ ...settled, servers: [{ ...idle, state: "Scheduled" }] }] },
   "a release finishes": { wrong: [{ ...settled, build: "2" }] },
@@ -115,10 +243,10 @@ test.for(Object.entries(CASES))("%s", ([rule, { wrong, excuses = [] }]) => {
 test("a match may get a second server only from a repeat that cannot reach its cluster", () => {
   const far = { ...became, server: "c", region: "us" };
   const repeat = { ...called, call: "repeat", server: "c" } as const;
-  const partition = { ...outage, cutsOff: became.region };
+  const partition = { ...outage, impairs: ["network"], until: 30_000 } as const;
   const split = ["all players of a match meet on one server"];
   expect(broken(...PLAYING, partition, far, repeat)).toEqual([]);
-  for (const fault of [outage, { ...outage, cutsOff: "us" }])
+  for (const fault of [outage, { ...partition, region: "us" }, { ...partition, until: 25_000 }])
     expect(broken(...PLAYING, fault, far, repeat)).toEqual(split);
   expect(broken(...PLAYING, partition, far, { ...called, server: "c" })).toEqual(split);
 });
@@ -142,9 +270,19 @@ test("a match that a new call restarts and a backend confirms is no leak", () =>
 });
 
 test("a claim may end a match only until it is confirmed", () => {
-  const claimed = [{ ...requested, hasClaim: true }, became, joined];
-  expect(broken(...claimed, { ...called, call: "confirm", error: "UnavailableError" }, cut)).toEqual([]);
+  const claimed = [{ ...requested, claimMs: 20_000 }, became, joined];
+  expect(broken(...claimed, outage, { ...called, call: "confirm", error: "UnavailableError" }, cut)).toEqual([]);
   expect(broken(...claimed, { ...called, call: "confirm" }, cut)).toEqual(["no match is cut short"]);
+});
+
+test("a fault excuses only what it could have caused, in its region and at its time", () => {
+  const isExcused = (...past: Observation[]): boolean =>
+    broken(...PLAYING, ...past, { type: "stranded", match, server, since: 0 }).length === 0;
+  expect(isExcused({ ...outage, sidecarOf: server })).toBe(true);
+  expect(isExcused({ ...outage, sidecarOf: "b" })).toBe(false);
+  expect(isExcused({ ...outage, region: "us" })).toBe(false);
+  expect(isExcused({ ...outage, impairs: ["controller"] })).toBe(false);
+  expect(isExcused(outage, updated, updated)).toBe(false);
 });
 
 test("the end of a server's earlier match does not excuse the end of this one", () => {

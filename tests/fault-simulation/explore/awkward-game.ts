@@ -1,15 +1,18 @@
 /** A game process with the habits that the seed has chosen. It knows only its command line, its files and what the SDK shows. */
-import { create, type DescMethod, type MessageInitShape } from "@bufbuild/protobuf";
+import { create } from "@bufbuild/protobuf";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { PODS } from "#api/core/resources.ts";
 import { type Launch, placeholderOf } from "#api/core/supervision.ts";
 import type { Settings } from "#check/judge/history.ts";
-import { SDK as Beta } from "#proto/gen/agones/dev/sdk/beta/beta_pb.ts";
 import { type GameServer, SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
 import { sdkMethods } from "#sdkserver/sdk-handlers.ts";
 import { gates } from "#tests/controller-harness/embedded-api.ts";
+import { tried } from "#tests/controller-harness/nodes.ts";
 import type { GamePod, GameProcess } from "../game-pod.ts";
 import type { Sidecar } from "../programs.ts";
 import { Process } from "../timeline.ts";
 import type { Context } from "./context.ts";
+import { GameSdk } from "./game-sdk.ts";
 
 export const DEFAULT_SETTINGS = { MAP: "harbor", PASSWORD: "none" };
 export const MISSING_MAP = "missing";
@@ -17,9 +20,11 @@ export const BROKEN_BUILD = "broken";
 export const HEALTH = { initialDelaySeconds: 3, periodSeconds: 3, failureThreshold: 2 };
 /** The backend's own annotations: the party to admit, and whether a claim will end the match if nobody comes. */
 export const [TICKET, HAS_CLAIM] = ["example.com/ticket", "example.com/has-claim"];
+/** Every request names its party in this annotation. */
+export const REQUEST = "example.com/request";
+export const LAST_ALLOCATED = "agones.dev/last-allocated";
 /** How long a game without a claim waits for its first player. */
 const PATIENCE_MS = 35_000;
-const RETRY_MS = 300;
 
 /** The longest time from a process's start until it has loaded. */
 export const loadMsOf = ({ has }: Context): number => (has("startup-probe") ? 20_000 : has("slow-load") ? 8000 : 1000);
@@ -40,6 +45,7 @@ export class AwkwardGame implements GameProcess {
   readonly listening = this.#listening.promise;
   readonly #context: Context;
   readonly #pod: GamePod;
+  readonly #sdk: GameSdk;
   readonly #number: number;
   readonly #build: string;
   readonly #settings: Settings;
@@ -49,6 +55,11 @@ export class AwkwardGame implements GameProcess {
   #phase: "loading" | "open" | "between" | "frozen" | "stopping" = "loading";
   #round = 1;
   #hasBegun = false;
+  #isSaving = false;
+  /** It pings only once it has seen Ready. Only the first games do so, or the fleet might never get a server. */
+  #awaitsReady: boolean;
+  /** A launched game that sets initial values does so before it reads its GameServer. */
+  #isInitializing: boolean;
   #lastAllocated: string | undefined;
   #seen: GameServer | undefined;
   #stopWaiting = (): void => {};
@@ -57,6 +68,9 @@ export class AwkwardGame implements GameProcess {
     this.#context = context;
     this.#pod = pod;
     this.process = new Process(context.timeline, "cluster", pod.record.name);
+    this.#sdk = new GameSdk(context, pod, this.process, () => this.#names.game);
+    this.#isInitializing = context.has("launch") && context.has("initial-values");
+    this.#awaitsReady = context.has("pings-when-ready") && launch?.run === 0 && context.timeline.now < 5000;
     this.#number = Number(pod.files.get("starts") ?? 0) + 1;
     pod.files.set("starts", `${this.#number}`);
     this.#build = pod.container.image?.split(":")[1] ?? "";
@@ -67,6 +81,7 @@ export class AwkwardGame implements GameProcess {
     this.#settings = launch ? { MAP: settingOf("MAP"), PASSWORD: settingOf("PASSWORD") } : {};
     context.record({ type: "started", ...this.#names, number: this.#number, isTestRun: launch?.run === 0 });
     this.process.killed.addEventListener("abort", () => {
+      if (this.#isSaving) context.record({ type: "unsaved", ...this.#names });
       context.record({ type: "closed", ...this.#names });
       this.#dropPlayers("stopping");
     });
@@ -79,6 +94,7 @@ export class AwkwardGame implements GameProcess {
   boot(): void {
     const { has, timeline, record } = this.#context;
     if (!has("startup-probe")) this.#ping();
+    if (this.#isInitializing) void this.#initialize();
     if (has("hangs-on-second-start") && this.#number > 1) record({ type: "hung", ...this.#names });
     else this.process.after(loadMsOf(this.#context) * timeline.between(0.7, 1), () => this.#finishLoading());
   }
@@ -89,11 +105,20 @@ export class AwkwardGame implements GameProcess {
     record({ type: "signalled", ...this.#names });
     this.#dropPlayers("stopping");
     if (has("outlasts-sigterm")) return;
+    this.#isSaving = true;
     await this.process.sleep(has("slow-save") ? 20_000 : timeline.around(100));
+    this.#isSaving = false;
+    record({ type: "saved", ...this.#names });
+    // With reuse, these must not reach the next run.
+    if (has("racing-calls") && this.#hasBegun) {
+      void this.#sdk.annotate("result", "stopped");
+      void this.#sdk.changeState("Shutdown");
+    }
     this.exit(0);
   }
 
   exit(code: number): void {
+    if (code === 0) this.#isSaving = false;
     this.process.kill();
     this.#exit.resolve(code);
   }
@@ -111,10 +136,33 @@ export class AwkwardGame implements GameProcess {
     if (hasWatchdog) this.process.after(PATIENCE_MS, () => this.crash("watchdog"));
   }
 
+  /** Its Pod is evicted, and its handler of SIGTERM calls `Shutdown()` at once. */
+  evict(): void {
+    const [party] = this.#parties;
+    this.#context.record({ type: "fault", fault: "eviction", server: this.#names.server, match: party?.match });
+    this.#pod.record.exited = true;
+    const { client } = this.#context.clusterOf(this.#names.server) ?? this.#context.home;
+    void tried(client.delete(PODS, "default", this.#names.server)).then(() => this.#sdk.changeState("Shutdown"));
+  }
+
+  /** Makes a call that is harmless on an idle server. */
+  interfere(): void {
+    const { has, timeline } = this.#context;
+    if (has("launch") || !this.#isIdle()) return;
+    const call = timeline.pick(["Ready", "Reserve", "Set"] as const);
+    void (call === "Set" ? this.#sdk.resetValues(this.#isIdle) : this.#sdk.changeState(call, this.#isIdle));
+  }
+
+  /** Takes its own server, as for players who come through a server browser. */
+  allocateItself(): void {
+    if (this.#round > 1 || !/^(Ready|Shutdown)$/.test(this.#seen?.status?.state ?? "")) return;
+    void this.#sdk.changeState(this.#context.timeline.pick(["Allocate", "Reserve"]), this.#isIdle);
+  }
+
   async watch({ runs, process }: Sidecar): Promise<void> {
     const { watchGameServer } = SDK.method;
     const method = sdkMethods(runs.session, gates).get(watchGameServer);
-    if (this.#context.has("no-sdk") || method?.kind !== "server_streaming") return;
+    if (this.#context.has("no-sdk") || this.#isInitializing || method?.kind !== "server_streaming") return;
     const signal = AbortSignal.any([process.killed, this.process.killed]);
     try {
       for await (const server of method.call(create(watchGameServer.input), { signal }))
@@ -132,12 +180,15 @@ export class AwkwardGame implements GameProcess {
     this.#stopWaiting();
     this.#parties.add(party);
     this.#context.record({ type: "joined", ...this.#names, match, build: this.#build, settings: this.#settings });
-    for (const value of seats) void this.#call(Beta.method.addListValue, { name: "players", value });
+    for (const seat of seats) void this.#sdk.changeSeat("TakeSeat", seat, () => this.#parties.has(party));
+    if (this.#context.has("game-confirms")) void this.#sdk.annotate("claimed", "true");
+    void this.#sdk.addToScore();
     return true;
   }
 
   async leave(party: Party): Promise<void> {
-    for (const value of party.seats) await this.#call(Beta.method.removeListValue, { name: "players", value });
+    for (const seat of party.seats) await this.#sdk.changeSeat("LeaveSeat", seat);
+    await this.#sdk.addToScore();
     if (this.#parties.delete(party)) await this.#quitIfEmpty();
   }
 
@@ -145,10 +196,19 @@ export class AwkwardGame implements GameProcess {
     return { server: this.#pod.record.name, game: `${this.#number}.${this.#round}` };
   }
 
+  readonly #isIdle = (): boolean => this.#phase === "open" && !this.#hasBegun;
+
+  async #initialize(): Promise<void> {
+    await this.#sdk.resetValues();
+    this.#isInitializing = false;
+    if (!this.#pod.sidecar.process.killed.aborted) await this.watch(this.#pod.sidecar);
+  }
+
   #ping(): void {
     if (this.#context.has("liveness-probe", "no-sdk") || this.#seen?.objectMeta?.deletionTimestamp) return;
     const { process, runs } = this.#pod.sidecar;
-    if (!process.killed.aborted) runs.session.ping();
+    this.#awaitsReady &&= !/^(Ready|Allocated)$/.test(this.#seen?.status?.state ?? "");
+    if (!process.killed.aborted && !this.#awaitsReady) runs.session.ping();
     this.process.after(HEALTH.periodSeconds * 800, () => this.#ping());
   }
 
@@ -163,17 +223,23 @@ export class AwkwardGame implements GameProcess {
     record({ type: "loaded", ...this.#names });
     if (has("startup-probe")) this.#ping();
     this.#listening.resolve();
-    void this.#call(SDK.method.ready, {});
+    void (has("launch") ? this.#sdk.changeState("Ready") : this.#offer(this.#isIdle));
     if (!has("no-sdk")) return;
     this.#invited.add(this.#settings.PASSWORD);
     this.#awaitPlayers();
+  }
+
+  /** Calls `Ready()`, but never after it has seen the next allocation. */
+  async #offer(isIdle: () => boolean): Promise<void> {
+    await this.#sdk.changeState("Ready", isIdle);
+    if (this.#context.has("initial-values")) await this.#sdk.resetValues(isIdle);
   }
 
   #see(server: GameServer): void {
     this.#seen = server;
     const { annotations = {} } = server.objectMeta ?? {};
     const { state = "", lists } = server.status ?? {};
-    const allocation = annotations["agones.dev/last-allocated"];
+    const allocation = annotations[LAST_ALLOCATED];
     const isNew = allocation !== undefined && allocation !== this.#lastAllocated;
     const [match, world] = [annotations[TICKET], annotations["stadion.dev/exclusive-key"]];
     if (this.#phase === "between") return;
@@ -199,6 +265,7 @@ export class AwkwardGame implements GameProcess {
   #begin(hasClaim: boolean): void {
     const { has, timeline, hasSettled } = this.#context;
     this.#hasBegun = true;
+    if (has("launch") && this.#round > 1) this.crash("it was launched for another match");
     // A game that calls Ready() again is still shown the caller's annotations of earlier matches.
     if (!hasClaim || this.#round > 1 || has("backfill")) this.#awaitPlayers();
     // A rejoin without `loadSeconds` makes Stadion keep a server that has not loaded.
@@ -209,11 +276,12 @@ export class AwkwardGame implements GameProcess {
 
   #announceMap(): void {
     this.#context.record({ type: "loaded", ...this.#names });
-    void this.#call(SDK.method.setAnnotation, { key: "loaded", value: "true" });
+    void this.#sdk.annotate("loaded", "true");
   }
 
   #awaitPlayers(): void {
-    this.#stopWaiting = this.process.after(PATIENCE_MS, () => this.#quitIfEmpty());
+    const hasCaller = this.#seen?.objectMeta?.annotations[REQUEST] || this.#context.has("no-sdk");
+    this.#stopWaiting = this.process.after(hasCaller ? PATIENCE_MS : 5000, () => this.#quitIfEmpty());
   }
 
   async #quitIfEmpty(): Promise<void> {
@@ -222,10 +290,38 @@ export class AwkwardGame implements GameProcess {
     record({ type: "quit", ...this.#names });
     const hasSeats = (this.#seen?.status?.lists.players?.values.length ?? 0) > 0;
     if (has("ready-again") && !hasSeats && timeline.chance(0.7)) return this.#readyAgain();
+    if (has("director") && timeline.chance(0.2)) return this.#awaitDirector();
     this.#phase = "stopping";
     const style = has("no-sdk") ? "exit" : timeline.pick(["exit", "call", "call", "both"]);
-    if (style !== "exit") await this.#call(SDK.method.shutdown, {});
+    if (has("counters")) await this.#sdk.annotate("result", this.#names.game);
+    if (style !== "exit") await this.#sdk.changeState("Shutdown");
     if (style !== "call") this.exit(0);
+    else if (has("racing-calls") && timeline.chance(0.2)) await this.#callReadyByMistake();
+  }
+
+  /** Another program makes the server Ready again, although its process is used up. */
+  async #awaitDirector(): Promise<void> {
+    const { server } = this.#names;
+    const { client } = this.#context.clusterOf(server) ?? this.#context.home;
+    this.#phase = "stopping";
+    this.#round++;
+    this.#hasBegun = false;
+    const operations = [
+      { op: "test", path: "/status/state", value: "Allocated" },
+      { op: "replace", path: "/status/state", value: "Ready" },
+    ] as const;
+    await Promise.allSettled([client.patch(GAMESERVERS, "default", server, { type: "json", operations })]);
+    this.#context.record({ type: "fault", fault: "made Ready again", server });
+    this.process.after(3000, () => this.exit(0));
+  }
+
+  /** Another thread calls `Ready()` while the game shuts down. */
+  async #callReadyByMistake(): Promise<void> {
+    await this.#sdk.changeState("Ready");
+    await this.process.sleep(1500);
+    if (this.#isSaving) return;
+    this.#context.record({ type: "quit", ...this.#names });
+    this.exit(0);
   }
 
   async #readyAgain(): Promise<void> {
@@ -234,7 +330,10 @@ export class AwkwardGame implements GameProcess {
     this.#round++;
     this.#hasBegun = false;
     this.#invited.clear();
-    await this.#call(SDK.method.ready, {});
+    if (!this.#context.has("initial-values")) await this.#sdk.resetValues();
+    await this.#offer(() =>
+      [this.#lastAllocated, undefined].includes(this.#seen?.objectMeta?.annotations[LAST_ALLOCATED]),
+    );
     if (this.#phase !== "between") return;
     this.#phase = "open";
     if (this.#seen) this.#see(this.#seen);
@@ -244,19 +343,5 @@ export class AwkwardGame implements GameProcess {
     this.#phase = phase;
     for (const party of this.#parties) party.drop();
     this.#parties.clear();
-  }
-
-  /** Repeats the call until the sidecar responds, even with an error. */
-  async #call<M extends DescMethod>(method: M, fields: MessageInitShape<M["input"]>): Promise<void> {
-    const signal = this.process.killed;
-    while (!signal.aborted && !this.#context.has("no-sdk")) {
-      const { runs, process } = this.#pod.sidecar;
-      const bound = sdkMethods(runs.session, gates).get(method);
-      if (!process.killed.aborted && bound?.kind === "unary") {
-        const sent = bound.call(create<M["input"]>(method.input, fields), { signal });
-        if (await process.unlessKilled(Promise.allSettled([sent]))) return;
-      }
-      await this.process.sleep(RETRY_MS);
-    }
   }
 }

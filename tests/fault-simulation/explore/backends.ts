@@ -9,11 +9,21 @@ import {
   type MatchName,
 } from "../../../clients/node/src/index.ts";
 import type { Dice } from "../timeline.ts";
-import { AwkwardGame, DEFAULT_SETTINGS, HAS_CLAIM, loadMsOf, MISSING_MAP, type Party, TICKET } from "./awkward-game.ts";
+import {
+  AwkwardGame,
+  DEFAULT_SETTINGS,
+  HAS_CLAIM,
+  loadMsOf,
+  MISSING_MAP,
+  type Party,
+  REQUEST,
+  TICKET,
+} from "./awkward-game.ts";
 import { type Context, FAR, FLEET, HOME } from "./context.ts";
-import { urlOf } from "./http.ts";
+import { callerRegion, urlOf } from "./http.ts";
+import { allocateOnce } from "./plain-caller.ts";
+import { LOCK } from "./stored-versions.ts";
 
-const BACKENDS = 3;
 /** How long players try to connect, beyond the game's load. */
 const CONNECT_MS = 8000;
 const MAX_REPLACEMENTS = 2;
@@ -21,11 +31,26 @@ const MAX_REPLACEMENTS = 2;
 type Called = EntryOf<"called">;
 type Kind = EntryOf<"requested">["kind"];
 
+interface Backend {
+  readonly name: string;
+  /** The regions whose URLs it has, with its own first. */
+  readonly regions: readonly [string, ...string[]];
+  readonly client: AllocatorClient;
+}
+
+const backendOf = (name: string, regions: Backend["regions"]): Backend => ({
+  name,
+  regions,
+  client: new AllocatorClient({ url: regions.map(urlOf) }),
+});
+
+const milliseconds = (seconds: number | undefined): number | undefined => seconds && seconds * 1000;
+
 export class Backends {
   readonly context: Context;
-  readonly clients: readonly AllocatorClient[];
+  readonly all: readonly Backend[];
   /** A world without a region must always go to the same cluster. */
-  readonly worldClient = new AllocatorClient({ url: urlOf(HOME) });
+  readonly forWorlds = backendOf("worlds", [HOME]);
   readonly unfinished = new Set<string>();
   /** Of the last private match. */
   lastResponse: Allocation | undefined;
@@ -33,15 +58,19 @@ export class Backends {
 
   constructor(context: Context) {
     this.context = context;
-    const url = (context.has("failover") ? [HOME, FAR] : [HOME]).map(urlOf);
-    this.clients = Array.from({ length: BACKENDS }, () => new AllocatorClient({ url }));
+    const hasBoth = context.has("failover", "mesh") && !context.has("plain");
+    this.all = [
+      backendOf("eu-1", hasBoth ? [HOME, FAR] : [HOME]),
+      backendOf("eu-2", hasBoth ? [HOME, FAR] : [HOME]),
+      hasBoth ? backendOf("us-1", [FAR, HOME]) : backendOf("eu-3", [HOME]),
+    ];
   }
 
-  /** A plain party asks for a private match with valid settings, waits for it and plays briefly. */
-  async serveParty(isPlain = false): Promise<void> {
+  /** A final party asks for a private match with valid settings, waits for it and plays briefly. */
+  async serveParty(isFinal = false): Promise<void> {
     const id = `match-${++this.#parties}`;
     this.unfinished.add(id);
-    await new Match(this, id, isPlain).run();
+    await new Match(this, id, isFinal).run();
     this.unfinished.delete(id);
   }
 }
@@ -51,30 +80,34 @@ class Match {
   readonly #context: Context;
   readonly #id: string;
   readonly #dice: Dice;
-  readonly #isPlain: boolean;
+  readonly #isFinal: boolean;
   readonly #kind: Kind;
   readonly #request: AllocateRequest;
   readonly #calls: Promise<unknown>[] = [];
 
-  constructor(backends: Backends, id: string, isPlain: boolean) {
+  constructor(backends: Backends, id: string, isFinal: boolean) {
     const { has, record } = backends.context;
     this.#backends = backends;
     this.#context = backends.context;
     this.#id = id;
     this.#dice = backends.context.dice(id);
-    this.#isPlain = isPlain;
+    this.#isFinal = isFinal;
     const [isWorld, isBackfill] = [this.#sometimes(0.25) && has("worlds"), this.#sometimes(0.3) && has("backfill")];
     this.#kind = isWorld ? "world" : isBackfill ? "backfill" : "private";
     const echoes = this.#sometimes(0.5) && has("echoes") && this.#kind === "private";
     this.#request = { ...this.#commonFields(), ...this.#ownFields(echoes) };
-    const { world, parameters, claimTimeoutSeconds } = this.#request;
+    const { world, parameters, claimTimeoutSeconds, loadSeconds, seats, labels, counters } = this.#request;
     record({
       type: "requested",
       match: id,
       kind: this.#kind,
       world,
       settings: has("launch") ? { ...DEFAULT_SETTINGS, ...parameters } : undefined,
-      hasClaim: claimTimeoutSeconds !== undefined,
+      claimMs: milliseconds(claimTimeoutSeconds),
+      loadMs: milliseconds(loadSeconds),
+      holdMs: milliseconds(seats?.holdSeconds),
+      seats: seats?.players,
+      values: { ...(labels && { locked: "true" }), ...(counters && { rooms: "1", teams: id }) },
       hasId: this.#request.matchId !== undefined,
       echoes,
     });
@@ -82,21 +115,24 @@ class Match {
 
   async run(): Promise<void> {
     const { has, timeline } = this.#context;
-    const isNoShow = this.#sometimes(0.1);
+    const isNoShow = this.#sometimes(this.#kind === "private" ? 0.1 : 0.25);
     const lost: string[] = [];
     while (lost.length <= MAX_REPLACEMENTS) {
       const since = timeline.now;
       const server = await this.#findServer(lost);
       if (!server || isNoShow || (await this.#play(server, since))) break;
-      if (this.#isPlain || !has("replaces", "repeats")) break;
+      if (has("evictions") && !has("plain")) await timeline.sleep(1000).then(() => this.#get(server));
+      if (this.#isFinal || !has("replaces", "repeats")) break;
       lost.push(server.name);
       await timeline.sleep(this.#dice.pick([0, 500, 3000]));
     }
+    // A lost server may outlast its replacement.
+    if (lost.length > 0 && this.#request.matchId) await timeline.sleep(2000).then(() => this.#get());
     await Promise.all(this.#calls);
   }
 
   #sometimes(probability: number): boolean {
-    return this.#dice.chance(probability) && !this.#isPlain;
+    return this.#dice.chance(probability) && !this.#isFinal;
   }
 
   get #loadSeconds(): number {
@@ -107,7 +143,8 @@ class Match {
     const { has } = this.#context;
     return {
       fleet: FLEET,
-      waitSeconds: this.#isPlain ? 40 : this.#dice.pick([0, 0, 5]),
+      annotations: { [REQUEST]: this.#id },
+      waitSeconds: this.#isFinal ? 40 : this.#dice.pick([0, 0, 5]),
       multiCluster: has("regions"),
       ...(has("load-seconds") && { loadSeconds: this.#loadSeconds }),
       ...(has("seats") && { seats: { players: [`${this.#id}-a`, `${this.#id}-b`], holdSeconds: 20 } }),
@@ -134,9 +171,15 @@ class Match {
     return {
       annotations: {
         ...(echoes && this.#backends.lastResponse?.annotations),
+        [REQUEST]: this.#id,
         [TICKET]: this.#id,
         [HAS_CLAIM]: `${hasClaim}`,
       },
+      ...(has("label-lock") && { labels: { [LOCK]: "true" } }),
+      ...(has("counters") && {
+        counters: { rooms: { action: "Increment", amount: 1 } },
+        lists: { teams: { addValues: [this.#id] } },
+      }),
       ...(has("keys") && { matchId: this.#id }),
       ...(has("launch") && { parameters }),
       ...(hasClaim && { claimTimeoutSeconds: this.#loadSeconds + 10 }),
@@ -145,9 +188,13 @@ class Match {
 
   async #findServer(lost: readonly string[]): Promise<Allocation | undefined> {
     const { has, timeline } = this.#context;
-    const replaces = lost.length > 0 && has("replaces") && { replaces: lost };
-    const ask = () => this.#allocate(replaces ? "replace" : "allocate", { ...this.#request, ...replaces });
-    const server = (await ask()) ?? (has("repeats") ? await timeline.sleep(1000).then(ask) : undefined);
+    const replaces = lost.length > 0 && has("replaces") && { replaces: [...lost] };
+    const ask = (backend?: Backend) =>
+      this.#allocate(replaces ? "replace" : "allocate", { ...this.#request, ...replaces }, backend);
+    // Two players report the loss at once, through backends in different regions.
+    const [first, , second] = replaces && has("double-reports") && this.#request.matchId ? this.#backends.all : [];
+    if (second) this.#calls.push(ask(second));
+    const server = (await ask(first)) ?? (has("repeats") ? await timeline.sleep(1000).then(() => ask()) : undefined);
     if (server && has("rejoins") && this.#sometimes(0.5)) this.#calls.push(this.#get(server));
     if (server && this.#kind === "private") this.#backends.lastResponse = server;
     return server;
@@ -173,16 +220,22 @@ class Match {
       record({ type: "stranded", ...names, since });
       return false;
     }
-    if (this.#request.claimTimeoutSeconds) this.#calls.push(this.#write("confirm", allocation));
-    const endsAt = timeline.now + (this.#isPlain ? 1000 : this.#dice.pick([3000, 6000, 9000, 25_000]));
+    if (this.#request.claimTimeoutSeconds && !has("game-confirms"))
+      this.#calls.push(this.#write("confirm", allocation));
+    const endsAt = timeline.now + (this.#isFinal ? 1000 : this.#dice.pick([3000, 6000, 9000, 25_000]));
     while (timeline.now < endsAt) {
       if (await this.#context.waitUntil(this.#dice.between(500, 4000), () => over.signal.aborted)) return false;
-      if (this.#request.matchId && !this.#isPlain) this.#calls.push(this.#askAgain(allocation));
+      if (this.#request.matchId && !this.#isFinal) this.#calls.push(this.#askAgain(allocation));
     }
+    await this.#context.waitUntil(
+      Infinity,
+      () => over.signal.aborted || !this.#context.partitioned.has(allocation.name),
+    );
+    if (over.signal.aborted) return false;
     if (this.#sometimes(0.5) && has("end-match") && this.#kind === "private") await this.#write("end", allocation);
     finish("finished");
     void game.leave(party);
-    if (has("late-calls") && this.#kind === "private" && !this.#isPlain) await this.#callLate(allocation);
+    if (has("late-calls") && this.#kind === "private" && !this.#isFinal) await this.#callLate(allocation);
     return true;
   }
 
@@ -195,10 +248,9 @@ class Match {
   }
 
   async #connect(server: string, party: Party): Promise<AwkwardGame | undefined> {
-    const clusters = [...this.#context.clusters.values()];
     let joined: AwkwardGame | undefined;
     await this.#context.waitUntil(this.#loadSeconds * 1000 + CONNECT_MS, () => {
-      const game = clusters.find(({ games }) => games.has(server))?.games.get(server)?.game;
+      const game = this.#context.podOf(server)?.game;
       if (game instanceof AwkwardGame && game.join(party)) joined = game;
       return joined;
     });
@@ -213,7 +265,7 @@ class Match {
     if (how === "repeat" && has("repeats"))
       await this.#allocate("repeat", { ...this.#request, ...(isPlaced && { region }) });
     else if (how === "get" && has("rejoins")) await this.#get(allocation);
-    else if (how === "list" && has("rejoins")) await this.#list(allocation);
+    else if (how === "list" && has("rejoins") && !has("default-permissions")) await this.#list(allocation);
     else if (how === "rejoin" && has("rejoins") && has("seats"))
       await this.#allocate("rejoin", {
         fleet: FLEET,
@@ -223,25 +275,26 @@ class Match {
       });
   }
 
-  #allocate(call: Called["call"], request: AllocateRequest): Promise<Allocation | undefined> {
+  #allocate(call: Called["call"], request: AllocateRequest, backend?: Backend): Promise<Allocation | undefined> {
     return this.#call(
-      { call, region: request.region },
-      (client) => client.allocate(request),
+      { call, region: request.region, replaces: [request.replaces ?? []].flat() },
+      (client) => (this.#context.has("plain") ? allocateOnce(urlOf(HOME), request) : client.allocate(request)),
       ({ name, loaded }) => ({ server: name, result: loaded ? "Loaded" : undefined }),
+      backend,
     );
   }
 
   /** By ID if the match has one, sometimes with its server, and otherwise by the allocation's result. */
-  #nameOf(allocation: Allocation): MatchName {
-    const server = this.#dice.chance(0.3) && { name: allocation.name };
-    return this.#request.matchId ? { fleet: FLEET, matchId: this.#id, ...server } : allocation;
+  #nameOf(allocation: Allocation | undefined): MatchName {
+    const server = this.#dice.chance(0.3) && allocation && { name: allocation.name };
+    return allocation && !this.#request.matchId ? allocation : { fleet: FLEET, matchId: this.#id, ...server };
   }
 
-  async #get(allocation: Allocation): Promise<void> {
+  async #get(allocation?: Allocation): Promise<void> {
     await this.#call(
       { call: "get" },
       (client) => client.getMatch(this.#nameOf(allocation)),
-      ({ name, state }) => ({ server: name, result: state }),
+      ({ name, state, endReason }) => ({ server: name, result: state, reason: endReason }),
     );
   }
 
@@ -262,24 +315,32 @@ class Match {
     );
   }
 
+  #pickBackend(): Backend {
+    if (this.#kind === "world") return this.#backends.forWorlds;
+    const backend = this.#dice.pick(this.#backends.all);
+    // A short-lived process has no connections, and knows of no outage.
+    const isNew = this.#sometimes(0.4) && this.#context.has("distant", "dead-region");
+    return isNew ? backendOf(`${backend.regions[0]}-new`, backend.regions) : backend;
+  }
+
   /** Records the call. Resolves with undefined if it fails. */
   async #call<T>(
-    what: Pick<Called, "call" | "region" | "server">,
+    what: Pick<Called, "call" | "region" | "server" | "replaces">,
     send: (client: AllocatorClient) => Promise<T>,
-    describe: (response: T) => Pick<Called, "server" | "result">,
+    describe: (response: T) => Pick<Called, "server" | "result" | "reason">,
+    { name, regions, client }: Backend = this.#pickBackend(),
   ): Promise<T | undefined> {
     const { timeline, record } = this.#context;
-    const { clients, worldClient } = this.#backends;
-    const client = this.#dice.pick(clients);
     const called = {
       type: "called",
       ...what,
       match: this.#id,
-      backend: `${clients.indexOf(client) + 1}`,
+      backend: name,
+      via: regions.length === 1 ? regions[0] : undefined,
       since: timeline.now,
     } as const;
     try {
-      const response = await send(this.#kind === "world" ? worldClient : client);
+      const response = await callerRegion.run(regions[0], send, client);
       record({ ...called, ...describe(response) });
       return response;
     } catch (error) {

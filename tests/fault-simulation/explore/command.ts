@@ -1,12 +1,15 @@
 /** `npm run test:explore`: runs consecutive seeds, and reduces each failure to the fewest features. */
 import { Command, InvalidArgumentError } from "commander";
 import { describeEntry, select } from "#check/judge/history.ts";
+import { Coverage } from "./coverage.ts";
 import { describeFailure, explore, type Failure } from "./explore.ts";
 import { consistent, FEATURES, type Feature, featuresOf, missingPairs, reduce } from "./features.ts";
 import { KNOWN_FAILURES } from "./known-failures.ts";
 
 /** After a few runs, hundreds are missing. */
 const MAX_PAIRS_SHOWN = 50;
+/** Fewer seeds can lack the features that a rule needs by chance. */
+const BATCH_RUNS = 100;
 
 function parseNumber(text: string): number {
   if (!/^\d{1,10}$/.test(text)) throw new InvalidArgumentError("It must be a whole number of up to ten digits.");
@@ -54,6 +57,7 @@ async function report(seed: number, features: readonly Feature[], failure: Failu
 
 const played: Feature[][] = [];
 const seedsOfKnown = new Map(KNOWN_FAILURES.map(({ name }) => [name, new Set<number>()]));
+const coverage = new Coverage();
 let failed = 0;
 for (let seed = options.seed; seed < options.seed + options.runs; seed++) {
   const features = options.features ?? featuresOf(seed);
@@ -63,6 +67,7 @@ for (let seed = options.seed; seed < options.seed + options.runs; seed++) {
   const { user, system } = process.cpuUsage(cpu);
   const failure = failures.find(({ known }) => !known);
   const matches = select(history, "joined").length;
+  coverage.add(history);
   if (matches > 0) played.push(features);
   for (const { known = "" } of failures) seedsOfKnown.get(known)?.add(seed);
   if (options.history) console.log(history.map(describeEntry).join("\n"));
@@ -75,6 +80,9 @@ for (let seed = options.seed; seed < options.seed + options.runs; seed++) {
   await report(seed, features, failure);
 }
 
+if (options.runs > 1) console.log(coverage.describe());
+const unusedRules = options.runs >= BATCH_RUNS && !options.features ? coverage.unusedRules : [];
+for (const rule of unusedRules) console.log(`FAILED: no run was judged by the rule "${rule}"`);
 for (const [name, seeds] of seedsOfKnown)
   if (seeds.size > 0) console.log(`Known failure: ${name} (seeds ${[...seeds].join(", ")})`);
 if (!options.features) {
@@ -84,4 +92,4 @@ if (!options.features) {
     console.log(`  ${missing.slice(0, MAX_PAIRS_SHOWN).join(", ")}${missing.length > MAX_PAIRS_SHOWN ? ", …" : ""}`);
 }
 console.log(`${options.runs - failed} passed, ${failed} failed`);
-process.exitCode = failed > 0 ? 1 : 0;
+process.exitCode = failed > 0 || unusedRules.length > 0 ? 1 : 0;

@@ -1,5 +1,6 @@
 /** What the games, backends, operators and faults of one run share. */
 import type { Entry, Observation } from "#check/judge/history.ts";
+import type { GamePod } from "../game-pod.ts";
 import type { Simulation } from "../simulation.ts";
 import { type Dice, diceFor, type Timeline } from "../timeline.ts";
 import type { Feature } from "./features.ts";
@@ -17,8 +18,15 @@ export class Context {
   readonly history: Entry[];
   /** The fraction of the backends' requests to each region that go wrong. */
   readonly requestLoss = new Map<string, number>();
+  /** The regions that nothing reaches any more, and what a caller sees of each. */
+  readonly deadRegions = new Map<string, "refused" | "silent">();
+  /** The servers whose sidecar cannot reach the API server. Their players stay until it can. */
+  readonly partitioned = new Set<string>();
+  /** The time that a packet takes between the regions. */
+  readonly oneWayMs: number;
   /** The fleets have had their time to recover, and no further fault occurs. */
   hasSettled = false;
+  readonly #listeners = new Set<(entry: Entry) => void>();
   readonly #seed: number;
   readonly #features: readonly Feature[];
 
@@ -32,13 +40,31 @@ export class Context {
     this.history = history;
     this.#seed = seed;
     this.#features = features;
+    this.oneWayMs = this.dice("distance").between(0, 50) + (this.has("distant") ? 90 : 10);
   }
 
   /** True if the run has any of them. */
   readonly has = (...features: Feature[]): boolean => features.some((each) => this.#features.includes(each));
 
-  readonly record = (observation: Observation): void =>
-    void this.history.push({ ...observation, at: this.timeline.now });
+  readonly record = (observation: Observation): void => {
+    const entry = { ...observation, at: this.timeline.now };
+    this.history.push(entry);
+    for (const listener of this.#listeners) listener(entry);
+  };
+
+  /** Calls `listener` with each new entry while the traffic lasts, so that a fault can strike at the worst moment. */
+  onEntry(listener: (entry: Entry) => void): void {
+    this.#listeners.add(listener);
+    this.timeline.after(TRAFFIC_MS, () => this.#listeners.delete(listener));
+  }
+
+  clusterOf(server: string): Simulation | undefined {
+    return this.clusters.values().find(({ games }) => games.has(server));
+  }
+
+  podOf(server: string): GamePod | undefined {
+    return this.clusterOf(server)?.games.get(server);
+  }
 
   dice(purpose: string): Dice {
     return diceFor(this.#seed, purpose);

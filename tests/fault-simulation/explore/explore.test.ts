@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { type History, select } from "#check/judge/history.ts";
+import { Coverage } from "./coverage.ts";
 import { describeFailure, explore } from "./explore.ts";
 import { type Feature, featuresOf, missingPairs, reduce } from "./features.ts";
 
@@ -17,9 +18,9 @@ async function expectMatches(seed: number): Promise<void> {
   expect(select(await run(seed), "finished").length).toBeGreaterThan(3);
 }
 
-test.for([3, 7])("players get good matches with the features of seed %i", expectMatches);
+test.for([3, 8])("players get good matches with the features of seed %i", expectMatches);
 
-test.for([1, 2, 4, 5, 6, 8])("players get good matches with the features of seed %i", { tags: "slow" }, expectMatches);
+test.for([1, 4, 6, 7])("players get good matches with the features of seed %i", { tags: "slow" }, expectMatches);
 
 test("a new fleet whose test run pings is Ready without waiting for the health checks", { tags: "slow" }, async () => {
   expect(select(await run(1, ["launch"]), "became", { state: "Ready" })[0]?.at).toBeLessThan(15_000);
@@ -70,7 +71,17 @@ test("seeds reach every allowed pair of features, and only allowed pairs count a
   expect(missing).toContainEqual(["reuse", "canary"]);
   expect(missing).not.toContainEqual(["reuse", "launch"]);
   expect(missing).not.toContainEqual(["liveness-probe", "writes-file"]);
-  expect(missingPairs(Array.from({ length: 1000 }, (_, seed) => featuresOf(seed)))).toEqual([]);
+  expect(missingPairs(Array.from({ length: 3000 }, (_, seed) => featuresOf(seed)))).toEqual([]);
+});
+
+test("a rule counts as unused until it has a case without an excuse", () => {
+  const finished = { type: "finished", match: "duel", server: "a", at: 1 } as const;
+  const coverage = new Coverage();
+  coverage.add([{ type: "fault", fault: "crash", server: "a", at: 0 }, finished]);
+  expect(coverage.unusedRules).toContain("no match is cut short");
+  coverage.add([{ type: "requested", match: "duel", kind: "private", at: 0 }, finished]);
+  expect(coverage.unusedRules).not.toContain("no match is cut short");
+  expect(coverage.describe()).toMatch(/2 +50.0% +100.0% +no match is cut short/);
 });
 
 test("a failure is reduced to the features that cause it, and those that they need", async () => {

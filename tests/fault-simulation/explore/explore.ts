@@ -2,12 +2,13 @@
 
 import type { Entry, History } from "#check/judge/history.ts";
 import { judge, storyOf } from "#check/judge/judge.ts";
+import { tried } from "#tests/controller-harness/nodes.ts";
 import { createPolicy } from "../fleets.ts";
+import { Peer } from "../peers.ts";
 import { runScenario } from "../run.ts";
-import { stateOf } from "../server-oracle.ts";
-import type { Settings, Workload } from "../simulation.ts";
+import type { Settings } from "../simulation.ts";
 import { diceFor } from "../timeline.ts";
-import { AwkwardGame, TICKET } from "./awkward-game.ts";
+import { AwkwardGame } from "./awkward-game.ts";
 import { Backends } from "./backends.ts";
 import { Context, FAR, HOME, TRAFFIC_MS } from "./context.ts";
 import { injectFaults } from "./faults.ts";
@@ -15,7 +16,9 @@ import { type Feature, featuresOf } from "./features.ts";
 import { carryRequests } from "./http.ts";
 import { knownFailureOf } from "./known-failures.ts";
 import { Operator } from "./operator.ts";
-import { startTypedUpdates } from "./typed-updates.ts";
+import { startRaces } from "./races.ts";
+import { recordVersions } from "./stored-versions.ts";
+import { startTypedUpdates, updateWithoutNulls } from "./typed-updates.ts";
 
 const CHART_RATE = { perSecond: 400, burst: 500 };
 const PARTY_INTERVAL_MS = 1800;
@@ -58,26 +61,25 @@ function settingsOf(seed: number, features: readonly Feature[]): Settings {
   };
 }
 
-function workloadOf(context: Context, region: string): Workload {
-  const states = new Map<string, string>();
-  return {
-    newGame: (pod, launch) => new AwkwardGame(context, pod, launch),
-    observe: (server, stored) => {
-      const state = stateOf(stored) ?? "";
-      if (state === states.get(server) || /^(PortAllocation|Creating|Starting|RequestReady)$/.test(state)) return;
-      states.set(server, state);
-      const match = state === "Allocated" ? stored?.metadata.annotations?.[TICKET] : undefined;
-      context.record({ type: "became", server, state, region, match });
-    },
-  };
+/** The home region forwards requests to the far one. In a mesh, each forwards to the other, with equal priorities. */
+async function connectRegions({ has, clusters, oneWayMs }: Context): Promise<void> {
+  for (const [from, cluster] of [...clusters].filter(([region]) => region === HOME || has("mesh")))
+    for (const [to, other] of clusters) {
+      const peer = new Peer(other, oneWayMs);
+      if (has("default-permissions")) peer.permissions = [];
+      if (to !== from) cluster.peers.set(to, peer);
+      await createPolicy(cluster, to, to === HOME || has("mesh") ? 0 : 1);
+    }
 }
 
 async function play(context: Context, { rounds = 1, buffer }: Load): Promise<void> {
   const { has, home, clusters, record } = context;
-  for (const [region, cluster] of clusters) cluster.workload = workloadOf(context, region);
-  if (has("default-permissions")) for (const peer of home.peers.values()) peer.permissions = [];
-  if (has("regions"))
-    for (const [priority, region] of [HOME, FAR].entries()) await createPolicy(home, region, priority);
+  for (const [region, cluster] of clusters)
+    cluster.workload = {
+      newGame: (pod, launch) => new AwkwardGame(context, pod, launch),
+      observe: recordVersions(context, region),
+    };
+  if (has("regions")) await connectRegions(context);
   const operators = [...clusters].map(([region, cluster]) => new Operator(context, region, cluster, buffer));
   const verdict = () => judge(operators.map((operator) => ({ ...operator.inspect(), at: 0 })));
   for (const operator of operators) await operator.install();
@@ -88,6 +90,7 @@ async function play(context: Context, { rounds = 1, buffer }: Load): Promise<voi
     home.expectWithin(RECOVERY_MS, "every call finishes", () => [...backends.unfinished][0]);
   context.during("parties", PARTY_INTERVAL_MS, () => backends.serveParty());
   startTypedUpdates(context);
+  startRaces(context, backends);
   await Promise.all([injectFaults(context), ...operators.map((operator) => operator.operate())]);
   for (let round = 2; round <= rounds; round++) {
     context.during(`parties of round ${round}`, PARTY_INTERVAL_MS, () => backends.serveParty());
@@ -96,11 +99,17 @@ async function play(context: Context, { rounds = 1, buffer }: Load): Promise<voi
 
   await Promise.all(operators.map((operator) => operator.finish()));
   await partiesLeave();
-  await context.waitUntil(RECOVERY_MS, () => verdict().length === 0, 2000);
+  // A game that has just quit may be about to exit, although its server is Ready.
+  const isQuiet = (): boolean =>
+    (context.history.findLast(({ type }) => type === "quit")?.at ?? 0) < context.timeline.now - 4000;
+  await context.waitUntil(RECOVERY_MS, () => isQuiet() && verdict().length === 0, 2000);
   for (const operator of operators) record(operator.inspect());
   context.hasSettled = true;
+  // A plain request does not wait, so the allocators must have seen the last Ready server.
+  if (has("plain")) await context.timeline.sleep(1000);
   for (let party = 0; party < FINAL_PARTIES; party++) home.supervise("a party", backends.serveParty(true));
   await partiesLeave();
+  if (has("typed-server-updates")) await tried(updateWithoutNulls(context));
 }
 
 export async function explore(

@@ -2,11 +2,13 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { NODES, PODS } from "#api/core/resources.ts";
+import type { EntryOf, Part } from "#check/judge/history.ts";
 import { tried } from "#tests/controller-harness/nodes.ts";
+import { REQUEST_TIMEOUT_MS } from "../network.ts";
 import type { Simulation } from "../simulation.ts";
 import type { Dice } from "../timeline.ts";
 import { AwkwardGame } from "./awkward-game.ts";
-import { type Context, TRAFFIC_MS } from "./context.ts";
+import { type Context, FAR, TRAFFIC_MS } from "./context.ts";
 import type { Feature } from "./features.ts";
 
 interface Target {
@@ -18,31 +20,84 @@ interface Target {
   readonly until: number;
 }
 
+type Damage = Pick<EntryOf<"fault">, "impairs" | "sidecarOf" | "until">;
+
+const PROGRAMS: readonly Part[] = ["allocator", "controller", "sidecar"];
+/** The time until another replica takes over a Lease. */
+const LEASE_MS = 17_000;
+
 interface ClusterFault {
   readonly everyMs: number;
   readonly longestMs: number;
-  /** Callers may get no response from the cluster. */
-  readonly cutsOff?: boolean;
-  start(target: Target): unknown;
+  /** Returns what it impairs, or undefined if it found nothing to strike. */
+  start(target: Target): Damage | undefined;
   stop?(target: Target): unknown;
 }
 
-function loseResponses({ context, region }: Target, fraction: number): void {
+function loseResponses({ context, region }: Target, fraction: number): Damage {
   context.requestLoss.set(region, fraction);
-  const peer = context.home.peers.get(region);
-  if (peer) peer.faults.responseLoss = fraction;
+  for (const { peers } of context.clusters.values())
+    Object.assign(peers.get(region)?.faults ?? {}, { responseLoss: fraction });
+  return { impairs: ["network"] };
 }
 
-const failRequests = ({ cluster }: Target, rate: number): unknown =>
-  Object.assign(cluster.network.conditions, { failureRates: { allocator: rate, controller: rate, sidecar: rate } });
+/** Changes the API server or the way to it, which all programs depend on. */
+function changeApi<T extends object>(target: T, values: Partial<T>): Damage {
+  Object.assign(target, values);
+  return { impairs: PROGRAMS };
+}
+
+const failRequests = ({ cluster }: Target, rate: number): Damage =>
+  changeApi(cluster.network.conditions, { failureRates: { allocator: rate, controller: rate, sidecar: rate } });
+
+const commitLate = ({ cluster, dice }: Target, rate: number): Damage =>
+  changeApi(cluster.network, {
+    delaysRequest: ({ method, path }) => method !== "GET" && path.includes("/gameservers") && dice.chance(rate),
+  });
+
+/** Holds back one program's watches, or drops all of its traffic. */
+function stall({ cluster: { allocators, processors, leader, games }, dice, until }: Target): Damage | undefined {
+  const pod = dice.pick([...games.values()]);
+  const program = dice.pick([dice.pick([...allocators, ...processors]), leader, pod?.sidecar]);
+  if (!program) return undefined;
+  const drops = dice.chance(0.2);
+  const field = drops ? "droppedUntil" : "stalledUntil";
+  program.link[field] = Math.max(program.link[field], until);
+  return {
+    impairs: [program.process.role as Part],
+    ...(program === pod?.sidecar && { sidecarOf: pod.record.name }),
+    ...(drops && { until: until + REQUEST_TIMEOUT_MS }),
+  };
+}
+
+function killAllocator({ cluster: { allocators, processors }, dice, until }: Target): Damage {
+  const program = dice.pick([...allocators, ...processors]);
+  program.process.kill();
+  return { impairs: ["network"], ...("routes" in program && { until: until + LEASE_MS }) };
+}
+
+function changeLeader({ cluster: { leader }, dice, until }: Target): Damage | undefined {
+  if (!leader) return undefined;
+  dice.pick([
+    () => leader.process.kill(),
+    leader.terminate,
+    () => Object.assign(leader.leaseLink, { droppedUntil: until }),
+  ])();
+  return { impairs: ["controller"], until: until + LEASE_MS };
+}
 
 const CLUSTER_FAULTS: Partial<Record<Feature, ClusterFault>> = {
   "lost-responses": {
-    everyMs: 8000,
+    everyMs: 15_000,
     longestMs: 12_000,
-    cutsOff: true,
     start: (target) => loseResponses(target, 0.5),
     stop: (target) => loseResponses(target, 0),
+  },
+  "late-commits": {
+    everyMs: 25_000,
+    longestMs: 20_000,
+    start: (target) => commitLate(target, 0.4),
+    stop: (target) => commitLate(target, 0),
   },
   "api-errors": {
     everyMs: 15_000,
@@ -53,50 +108,62 @@ const CLUSTER_FAULTS: Partial<Record<Feature, ClusterFault>> = {
   "api-outages": {
     everyMs: 35_000,
     longestMs: 25_000,
-    start: ({ cluster, until }) => Object.assign(cluster.network, { downUntil: until }),
+    start: ({ cluster, until }) => changeApi(cluster.network, { downUntil: until }),
   },
   "slow-api": {
     everyMs: 20_000,
     longestMs: 10_000,
-    start: ({ cluster }) => Object.assign(cluster.network.conditions, { capacity: 30, writeLatencyMs: 400 }),
+    start: ({ cluster }) => changeApi(cluster.network.conditions, { capacity: 30, writeLatencyMs: 400 }),
     stop: ({ cluster: { network, settings } }) =>
-      Object.assign(network.conditions, { capacity: settings.capacity, writeLatencyMs: settings.writeLatencyMs }),
+      changeApi(network.conditions, { capacity: settings.capacity, writeLatencyMs: settings.writeLatencyMs }),
   },
-  stalls: {
-    everyMs: 4000,
-    longestMs: 5000,
-    start: ({ cluster: { allocators, processors, leader, games }, dice, until }) => {
-      const program = dice.pick([
-        dice.pick([...allocators, ...processors]),
-        leader,
-        dice.pick([...games.values()])?.sidecar,
-      ]);
-      if (program) program.link[dice.chance(0.8) ? "stalledUntil" : "droppedUntil"] = until;
-    },
-  },
-  "allocator-kills": {
-    everyMs: 8000,
-    longestMs: 0,
-    cutsOff: true,
-    start: ({ cluster, dice }) => dice.pick([...cluster.allocators, ...cluster.processors]).process.kill(),
-  },
-  "leader-changes": {
-    everyMs: 30_000,
-    longestMs: 20_000,
-    start: ({ cluster: { leader }, dice, until }) =>
-      leader &&
-      dice.pick([
-        () => leader.process.kill(),
-        leader.terminate,
-        () => Object.assign(leader.leaseLink, { droppedUntil: until }),
-      ])(),
-  },
-  "sidecar-kills": {
-    everyMs: 2000,
-    longestMs: 0,
-    start: ({ cluster, dice }) => dice.pick([...cluster.games.values()])?.killSidecar(),
-  },
+  stalls: { everyMs: 4000, longestMs: 5000, start: stall },
+  "allocator-kills": { everyMs: 8000, longestMs: 0, start: killAllocator },
+  "leader-changes": { everyMs: 30_000, longestMs: 20_000, start: changeLeader },
 };
+
+function recordSidecarFault(context: Context, server: string, fault: string, more?: Partial<EntryOf<"fault">>): void {
+  const [region] = context.clusters.entries().find(([, { games }]) => games.has(server)) ?? [];
+  if (region) context.record({ type: "fault", fault, region, impairs: ["sidecar"], sidecarOf: server, ...more });
+}
+
+/** Kills sidecars soon after their games have done something, when they have the most to lose. */
+function killSidecars(context: Context): void {
+  const dice = context.dice("sidecar kills");
+  context.onEntry(({ type, server }) => {
+    if (!server || !dice.chance(type === "started" ? 0.3 : 0.04)) return;
+    context.timeline.after(dice.around(dice.pick([5, 500])), () => {
+      if (context.partitioned.has(server)) return;
+      recordSidecarFault(context, server, "sidecar-kills");
+      context.podOf(server)?.killSidecar();
+    });
+  });
+}
+
+/** Cuts a sidecar off from the API server. Players still reach its game. */
+async function partition(context: Context, server: string, ms: number, losesData = false): Promise<void> {
+  const { timeline, partitioned } = context;
+  const link = context.podOf(server)?.sidecar.link;
+  if (!link || partitioned.has(server)) return;
+  link.droppedUntil = timeline.now + ms;
+  recordSidecarFault(context, server, "partition", { until: link.droppedUntil + REQUEST_TIMEOUT_MS, losesData });
+  partitioned.add(server);
+  await timeline.sleep(ms);
+  partitioned.delete(server);
+}
+
+/** The far region cannot be reached for the rest of the run. */
+async function loseRegion(context: Context): Promise<void> {
+  const dice = context.dice("dead region");
+  await context.timeline.sleep(dice.between(0.1, 0.7) * TRAFFIC_MS);
+  const how = dice.pick(["refused", "silent"] as const);
+  context.record({ type: "fault", fault: "dead-region", region: FAR, impairs: ["network"], until: Infinity });
+  context.deadRegions.set(FAR, how);
+  for (const peer of context.clusters.values().flatMap(({ peers }) => peers.values())) {
+    peer.faults = how === "silent" ? { requestsHeldUntil: 1e9, responsesHeldUntil: 1e9 } : { refuses: true };
+    if (how === "refused") peer.resetConnections();
+  }
+}
 
 /** Resolves when the last fault has ended. */
 export async function injectFaults(context: Context): Promise<void> {
@@ -106,25 +173,31 @@ export async function injectFaults(context: Context): Promise<void> {
     context.during(name, fault.everyMs, (dice) => {
       const [[region, cluster], ms] = [dice.pick([...clusters]), dice.between(0.2, 1) * fault.longestMs];
       const target = { context, region, cluster, dice, until: timeline.now + ms };
-      record({
-        type: "fault",
-        fault: `${name} in ${region}`,
-        until: target.until,
-        ...(fault.cutsOff && { cutsOff: region }),
-      });
-      fault.start(target);
+      const damage = fault.start(target);
+      if (damage) record({ type: "fault", fault: name, region, until: target.until, ...damage });
       ends.push(timeline.sleep(ms).then(() => fault.stop?.(target)));
     });
   const games = (): AwkwardGame[] =>
     [...clusters.values()]
       .flatMap((cluster) => [...cluster.games.values()])
       .flatMap(({ game }) => (game instanceof AwkwardGame && !game.process.killed.aborted ? game : []));
+  if (has("sidecar-kills")) killSidecars(context);
+  if (has("partitions")) {
+    const dice = context.dice("partitions");
+    context.onEntry(({ type, server = "" }) => {
+      if (type === "joined" && context.partitioned.size < 2 && dice.chance(0.2))
+        ends.push(partition(context, server, 50_000));
+    });
+  }
+  if (has("evictions"))
+    context.during("evictions", 20_000, (dice) => dice.pick(games().filter((game) => game.hasPlayers))?.evict());
   if (has("crashes")) context.during("crashes", 7000, (dice) => dice.pick(games())?.crash("crash"));
   if (has("freezes"))
     context.during("freezes", 15_000, (dice) => dice.pick(games().filter((game) => game.hasPlayers))?.freeze());
   await Promise.all([
     timeline.sleep(TRAFFIC_MS),
     has("node-loss") && loseNode(context),
+    has("dead-region") && clusters.has(FAR) && loseRegion(context),
     has("restore") && restoreEtcd(context),
   ]);
   await Promise.all(ends);
@@ -151,25 +224,40 @@ async function loseNode(context: Context): Promise<void> {
 /** The controller's wait for the SDK servers, and the time until it notices the restore. */
 const RESTORE_PAUSE_MS = 65_000;
 
+const isLoading = ({ metadata, status }: GameServer): boolean =>
+  status?.state === "Allocated" && !metadata.annotations?.["agones.dev/sdk-loaded"];
+
 async function restoreEtcd(context: Context): Promise<void> {
   const { timeline, record } = context;
   const dice = context.dice("restore");
   const [region, cluster] = dice.pick([...context.clusters]);
   await timeline.sleep(dice.between(0.2, 0.6) * TRAFFIC_MS);
+  const findLoading = (): string | undefined =>
+    cluster.stored<GameServer>("agones.dev/gameservers").find(isLoading)?.metadata.name;
+  // A match that was loading at the snapshot looks overdue after the restore. Only its sidecar knows better.
+  const loading = context.has("load-seconds") && (await context.waitUntil(10_000, findLoading, 100)) && findLoading();
   const restore = cluster.snapshot();
   const saved = new Map(
     cluster.stored<GameServer>("agones.dev/gameservers").map((server) => [server.metadata.name, server]),
   );
   const running = new Set(cluster.games.keys());
-  await timeline.sleep(dice.between(1000, 15_000));
-  record({ type: "fault", fault: `restore in ${region}`, losesData: true, until: timeline.now + RESTORE_PAUSE_MS });
+  await timeline.sleep(loading ? 2500 : dice.between(1000, 15_000));
+  const silence = loading && partition(context, loading, 2 * RESTORE_PAUSE_MS, true);
+  record({
+    type: "fault",
+    fault: "restore",
+    region,
+    impairs: PROGRAMS,
+    losesData: true,
+    until: timeline.now + RESTORE_PAUSE_MS,
+  });
   cluster.network.downUntil = timeline.now + 5000;
   await timeline.sleep(3000);
   for (const server of cluster.records.servers.keys()) {
     if (!running.has(server) || !cluster.games.has(server))
       record({ type: "fault", fault: "its Pod differs from the snapshot", server, losesData: true });
-    cluster.workload?.observe(server, saved.get(server));
+    cluster.workload?.observe(server, saved.get(server), "cluster");
   }
   await restore();
-  await timeline.sleep(RESTORE_PAUSE_MS);
+  await Promise.all([timeline.sleep(RESTORE_PAUSE_MS), silence]);
 }

@@ -4,6 +4,8 @@ import { diceFor } from "../timeline.ts";
 interface Choice<Name> {
   /** The probability that a run has it, if it fits the choices above it. */
   readonly chance: number;
+  /** Agones does not have it, so a plain run leaves it out. */
+  readonly isExtension?: true;
   readonly needs?: readonly Name[];
   readonly excludes?: readonly Name[];
 }
@@ -11,29 +13,36 @@ interface Choice<Name> {
 const table = <Name extends string>(choices: Record<Name, Choice<NoInfer<Name>>>) => choices;
 
 const CHOICES = table({
+  // Every fourth seed has it. Its callers send each request once, without a key or a wait.
+  plain: { chance: 0 },
+
   // Stadion's features
-  reuse: { chance: 0.5 },
-  launch: { chance: 0.45 },
-  "load-seconds": { chance: 0.4 },
-  keys: { chance: 0.75 },
-  claims: { chance: 0.5 },
-  seats: { chance: 0.4 },
-  worlds: { chance: 0.3 },
+  reuse: { chance: 0.5, isExtension: true },
+  launch: { chance: 0.45, isExtension: true },
+  "load-seconds": { chance: 0.4, isExtension: true },
+  keys: { chance: 0.75, isExtension: true },
+  claims: { chance: 0.5, isExtension: true },
+  seats: { chance: 0.5, isExtension: true },
+  worlds: { chance: 0.3, isExtension: true },
+  counters: { chance: 0.6 },
+  "label-lock": { chance: 0.4 },
   regions: { chance: 0.3 },
+  mesh: { chance: 0.5, needs: ["regions"] },
   "default-permissions": { chance: 0.4, needs: ["regions"] },
   processor: { chance: 0.25 },
   autoscaler: { chance: 0.4 },
-  "adaptive-buffer": { chance: 0.5, needs: ["autoscaler"] },
-  lifetime: { chance: 0.2 },
+  "adaptive-buffer": { chance: 0.5, isExtension: true, needs: ["autoscaler"] },
+  lifetime: { chance: 0.2, isExtension: true },
 
   // Operators
   scaling: { chance: 0.3, excludes: ["autoscaler"] },
   release: { chance: 0.45 },
-  canary: { chance: 0.5, needs: ["release"] },
+  canary: { chance: 0.5, isExtension: true, needs: ["release"] },
   recreate: { chance: 0.3, needs: ["release"], excludes: ["canary"] },
-  pause: { chance: 0.3, needs: ["release"] },
+  pause: { chance: 0.3, isExtension: true, needs: ["release"] },
   "broken-build": { chance: 0.3, needs: ["release"] },
   drain: { chance: 0.25 },
+  undo: { chance: 0.8, needs: ["release"], excludes: ["recreate", "pause", "broken-build", "drain"] },
 
   // Games
   "slow-load": { chance: 0.25 },
@@ -48,18 +57,31 @@ const CHOICES = table({
   "writes-file": { chance: 0.5, needs: ["launch"], excludes: ["reuse"] },
   "crashes-on-parameter": { chance: 0.35, needs: ["launch"] },
   "watches-last-allocated": { chance: 0.25 },
-  "ready-again": { chance: 0.3, excludes: ["launch"] },
-  "no-sdk": { chance: 0.5, needs: ["launch"], excludes: ["seats", "worlds", "watches-last-allocated"] },
+  "ready-again": { chance: 0.5, excludes: ["launch"] },
+  "racing-calls": { chance: 0.5 },
+  "self-allocation": { chance: 0.4, excludes: ["launch"] },
+  "initial-values": { chance: 0.4 },
+  "game-confirms": { chance: 0.5, needs: ["claims"] },
+  "pings-when-ready": { chance: 0.2, needs: ["launch"] },
+  "no-sdk": {
+    chance: 0.5,
+    needs: ["launch"],
+    excludes: ["seats", "worlds", "watches-last-allocated", "game-confirms"],
+  },
 
   // Callers
-  failover: { chance: 0.3, excludes: ["regions"] },
+  failover: { chance: 0.3, isExtension: true, excludes: ["regions"] },
+  distant: { chance: 0.5, needs: ["failover"] },
+  rushes: { chance: 0.5 },
   repeats: { chance: 0.6, needs: ["keys"] },
-  replaces: { chance: 0.6 },
+  replaces: { chance: 0.6, isExtension: true },
+  "double-reports": { chance: 0.6, needs: ["keys", "replaces"] },
   rejoins: { chance: 0.6, needs: ["keys"] },
-  "end-match": { chance: 0.5 },
-  "late-calls": { chance: 0.4 },
+  "end-match": { chance: 0.5, isExtension: true },
+  "late-calls": { chance: 0.4, isExtension: true },
   backfill: { chance: 0.6, needs: ["seats"] },
   echoes: { chance: 0.25 },
+  director: { chance: 0.3, needs: ["launch"], excludes: ["no-sdk", "backfill", "worlds"] },
   "typed-server-updates": { chance: 0.15 },
   "typed-fleet-updates": { chance: 0.15 },
 
@@ -67,18 +89,22 @@ const CHOICES = table({
   crashes: { chance: 0.45 },
   "failed-loads": { chance: 0.5, needs: ["load-seconds"] },
   "node-loss": { chance: 0.15 },
+  evictions: { chance: 0.25, needs: ["racing-calls"] },
   freezes: { chance: 0.3 },
   "lost-responses": { chance: 0.25 },
+  "dead-region": { chance: 0.2 },
+  "late-commits": { chance: 0.25 },
+  partitions: { chance: 0.3 },
   "api-errors": { chance: 0.15 },
   "api-outages": { chance: 0.15 },
   "slow-api": { chance: 0.15 },
   stalls: { chance: 0.15 },
   "clock-skew": { chance: 0.25 },
   "allocator-kills": { chance: 0.15 },
-  "leader-changes": { chance: 0.15 },
-  "sidecar-kills": { chance: 0.15 },
+  "leader-changes": { chance: 0.2 },
+  "sidecar-kills": { chance: 0.25 },
   // The design record on restores names these as not covered.
-  restore: { chance: 0.2, excludes: ["sidecar-kills", "stalls", "typed-server-updates"] },
+  restore: { chance: 0.3, excludes: ["partitions", "sidecar-kills", "stalls", "typed-server-updates"] },
 });
 
 export type Feature = keyof typeof CHOICES;
@@ -88,14 +114,19 @@ export const FEATURES = Object.keys(CHOICES) as Feature[];
 export function consistent(features: readonly Feature[]): Feature[] {
   const kept: Feature[] = [];
   for (const feature of FEATURES.filter((each) => features.includes(each))) {
-    const { needs = [], excludes = [] } = CHOICES[feature];
+    const { needs = [], excludes = [], isExtension } = CHOICES[feature];
+    if (isExtension && kept.includes("plain")) continue;
     if (needs.every((each) => kept.includes(each)) && !excludes.some((each) => kept.includes(each))) kept.push(feature);
   }
   return kept;
 }
 
 export const featuresOf = (seed: number): Feature[] =>
-  consistent(FEATURES.filter((feature) => diceFor(seed, `has ${feature}`).chance(CHOICES[feature].chance)));
+  consistent(
+    FEATURES.filter((feature) =>
+      feature === "plain" ? seed % 4 === 0 : diceFor(seed, `has ${feature}`).chance(CHOICES[feature].chance),
+    ),
+  );
 
 const withNeeds = (feature: Feature): Feature[] => [feature, ...(CHOICES[feature].needs ?? []).flatMap(withNeeds)];
 

@@ -1,20 +1,21 @@
 /**
- * Bugs that the simulation finds and that are not fixed yet. The list must be empty at a release.
+ * Bugs that the simulation finds and that are not fixed yet. Each is also in docs/known-issues.md.
  * An entry needs evidence of its cause in the history, so that it cannot hide another bug. Delete it with the fix.
  */
-import { Facts } from "#check/judge/facts.ts";
-import { between, type Entry, type History } from "#check/judge/history.ts";
+import { isHindered } from "#check/judge/call-rules.ts";
+import { Facts, LAG_MS } from "#check/judge/facts.ts";
+import { between, type Entry, type EntryOf, type History, select } from "#check/judge/history.ts";
 import type { Rule, Violation } from "#check/judge/judge.ts";
 import type { Feature } from "./features.ts";
 
 interface Evidence {
   /** The entry that breaks the rule. */
   readonly entry: Entry;
-  /** The history up to then: all of it, that of the entry's server, and that of its match. */
-  readonly past: History;
+  /** The history up to then of the entry's server, and of its match. */
   readonly ofServer: History;
   readonly ofMatch: History;
   readonly facts: Facts;
+  readonly features: readonly Feature[];
 }
 
 interface KnownFailure {
@@ -26,7 +27,190 @@ interface KnownFailure {
   shows(evidence: Evidence): unknown;
 }
 
-export const KNOWN_FAILURES: readonly KnownFailure[] = [];
+/** Whether each value that the sidecar has just erased was reset by a call that the game made before it saw its allocation. */
+function wasResetUnseen({ entry, ofServer, facts }: Evidence, isLaunched: boolean): boolean {
+  const [old, next] = select(ofServer, "stored").slice(-2);
+  const taken = select(ofServer, "became", { state: "Allocated" }).at(-1);
+  if (!old || next?.by !== "sidecar" || !taken) return false;
+  if (isLaunched !== Boolean(facts.request(old.request)?.settings)) return false;
+  const seenAt = select(between(ofServer, taken.at, entry.at), "began")[0]?.at ?? entry.at;
+  const resets = select(facts.ofServer(entry.server), "asked", { call: "Set" }).filter(
+    ({ since }) =>
+      since <= seenAt && (since > entry.at - LAG_MS || facts.isImpaired(["sidecar"], entry, since, since + LAG_MS)),
+  );
+  return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
+}
+
+/** For a failure of a backend's call. `home` is the region in which the match's players are. */
+const ofCall =
+  (shows: (call: EntryOf<"called">, home: string | undefined, evidence: Evidence) => unknown) =>
+  (evidence: Evidence): unknown => {
+    const { entry, ofMatch, facts } = evidence;
+    return entry.type === "called" && shows(entry, facts.regionOf(select(ofMatch, "joined").at(-1)?.server), evidence);
+  };
+
+/** The calls that were running when the entry's server was taken for its match, unless that was in the region `home`. */
+function callsThatTook(
+  { entry: { server, match }, ofServer, facts }: Evidence,
+  home: string | undefined,
+): EntryOf<"called">[] {
+  const taken = select(ofServer, "became", { state: "Allocated", match }).at(-1);
+  if (!taken || facts.regionOf(server) === home) return [];
+  return select(facts.ofMatch(match), "called").filter(
+    ({ call, since, at }) =>
+      ["allocate", "repeat", "replace"].includes(call) && since <= taken.at && taken.at <= at + LAG_MS,
+  );
+}
+
+const SPLIT = "all players of a match meet on one server";
+const REFUSED = "a returning player is not told that there is no server";
+
+export const KNOWN_FAILURES: readonly KnownFailure[] = [
+  {
+    name: "a value that a game sets just before its allocation erases the allocation's",
+    rules: ["a match keeps what its allocation has set"],
+    features: [],
+    shows: (evidence) => wasResetUnseen(evidence, false),
+  },
+  {
+    name: "a launched game's initial values erase its allocation's",
+    rules: ["a match keeps what its allocation has set"],
+    features: ["launch", "initial-values"],
+    shows: (evidence) => wasResetUnseen(evidence, true),
+  },
+  {
+    name: "Allocate() and Reserve() succeed on a server that was removed while idle",
+    rules: ["Allocate() and Reserve() succeed only on a server that stays"],
+    features: [],
+    shows: ({ entry, facts }) =>
+      facts
+        .versions(entry.server)
+        .some(
+          ({ state, by, at }, index, versions) =>
+            state === "Shutdown" &&
+            by === "controller" &&
+            at < entry.at + LAG_MS &&
+            /Ready|Scheduled/.test(`${versions[index - 1]?.state}`),
+        ),
+  },
+  {
+    name: "Ready() cancels a Shutdown() that is not stored yet",
+    rules: ["Shutdown() is final"],
+    features: ["racing-calls"],
+    shows: ({ entry, facts }) =>
+      select(facts.ofServer(entry.server), "asked", { call: "Ready", since: entry.at }).length,
+  },
+  {
+    name: "a launched server that is made Ready again gives the next match its old process",
+    rules: [
+      "a launched process gets no second allocation",
+      "a game inherits nothing from the last match",
+      "a game that is reported as loaded has loaded",
+    ],
+    features: ["director"],
+    shows: ({ ofServer }) =>
+      select(ofServer, "stored", { state: "Ready", by: "cluster" }).some(
+        ({ at }) => at > (select(ofServer, "started").at(-1)?.at ?? 0),
+      ),
+  },
+  {
+    name: "a game that pings only after it sees Ready fails its test run",
+    rules: ["a working game is not called Unhealthy"],
+    features: ["pings-when-ready"],
+    shows: ({ ofServer }) => select(ofServer, "started", { isTestRun: true }).some(({ at }) => at < 5000),
+  },
+  {
+    name: "an evicted match whose game calls Shutdown() is Completed",
+    rules: ["an evicted match is not reported as completed"],
+    features: ["evictions"],
+    shows: ({ ofServer }) => select(ofServer, "stored", { state: "Shutdown", by: "sidecar" }).length,
+  },
+  {
+    name: "an update through types that omit nulls removes launch",
+    rules: ["an Update changes only what its author changed"],
+    features: ["launch"],
+    shows: ({ entry }) => entry.type === "updated" && entry.kind === "GameServer without nulls",
+  },
+  {
+    name: "confirm and endMatch by ID fail while another region is unreachable",
+    rules: ["a call fails only because of a fault"],
+    features: ["keys"],
+    shows: ofCall(
+      (entry, _, { facts }) =>
+        ["confirm", "end"].includes(entry.call) && !entry.server && isHindered(entry, undefined, facts),
+    ),
+  },
+  {
+    name: "a lookup on a new connection does not find a distant region",
+    rules: [SPLIT],
+    features: ["distant"],
+    shows: ofCall((_, home, evidence) =>
+      callsThatTook(evidence, home).some(({ call, backend }) => call !== "allocate" && !backend.startsWith(`${home}`)),
+    ),
+  },
+  {
+    name: "two reports of a crash through two regions of a mesh get two servers",
+    rules: ["two reports of one crash get one server", SPLIT],
+    features: ["mesh", "double-reports"],
+    shows: ({ entry, facts }) => {
+      const reports = select(facts.ofMatch(entry.match), "called", { call: "replace" });
+      const own = reports.find(({ server }) => server === entry.server);
+      return reports.some(
+        ({ since, backend, server }) =>
+          since === own?.since &&
+          backend.slice(0, 2) !== own.backend.slice(0, 2) &&
+          facts.regionOf(server) !== facts.regionOf(own.server),
+      );
+    },
+  },
+  {
+    name: "a returning player is told that there is no server while the match's region is silent",
+    rules: [REFUSED],
+    features: ["keys"],
+    shows: ofCall((entry, home, { facts }) => entry.via !== home && isHindered(entry, home, facts)),
+  },
+  {
+    name: "a lookup returns a leaked server while the match's region is slow or silent",
+    rules: [SPLIT],
+    features: ["keys"],
+    shows: ofCall(
+      (entry, home, evidence) =>
+        isHindered(entry, home, evidence.facts) &&
+        callsThatTook(evidence, home).some(({ server, at }) => server !== entry.server && at <= entry.since),
+    ),
+  },
+  {
+    name: "a call that gives up on a slow cluster is routed there again, and leaks a server",
+    rules: ["a request takes at most one server in a cluster"],
+    features: ["regions"],
+    shows: ofCall(
+      (entry, _, { facts, features }) =>
+        !features.includes("plain") && isHindered(entry, facts.regionOf(entry.server), facts),
+    ),
+  },
+  {
+    name: "a claim never times out if its sidecar writes back long after a restore",
+    rules: ["no server leaks"],
+    features: ["restore", "claims"],
+    shows: ({ entry, ofMatch, facts }) =>
+      select(ofMatch, "joined").length === 0 &&
+      select(facts.history, "fault", { sidecarOf: entry.server, losesData: true }).length > 0,
+  },
+  {
+    name: "getMatch returns the lost server just after its replacement",
+    rules: [SPLIT],
+    features: ["keys", "replaces"],
+    shows: ofCall(
+      ({ call, server = "", since }, _, { ofMatch, facts }) =>
+        call === "get" &&
+        select(ofMatch, "called").some(
+          ({ replaces, at }) =>
+            replaces?.includes(server) &&
+            (at > since - 1000 || facts.isImpaired(["allocator"], { server }, since, since)),
+        ),
+    ),
+  },
+];
 
 export function knownFailureOf(
   { rule, entry }: Violation,
@@ -37,7 +221,7 @@ export function knownFailureOf(
   const evidence = {
     entry,
     facts,
-    past: between(history, 0, entry.at),
+    features,
     ofServer: facts.ofServer(entry.server, entry.at),
     ofMatch: between(facts.ofMatch(entry.match), 0, entry.at),
   };

@@ -1,5 +1,5 @@
 /** The operator of one cluster, who installs the fleet, changes it under traffic, and finally looks at it. */
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
@@ -12,6 +12,7 @@ import { fleetOf, versionOf } from "#tests/controller-harness/changes.ts";
 import { cordon } from "#tests/controller-harness/node-changes.ts";
 import { tried } from "#tests/controller-harness/nodes.ts";
 import { patchFleet } from "../fleets.ts";
+import { INITIAL_SCORE } from "../records.ts";
 import { stateOf } from "../server-oracle.ts";
 import type { Simulation } from "../simulation.ts";
 import { BROKEN_BUILD, DEFAULT_SETTINGS, HEALTH } from "./awkward-game.ts";
@@ -43,7 +44,13 @@ function serverOf(context: Context): GameServerSpec {
     ...(!has("no-sdk") && { health: HEALTH }),
     ...(has("reuse") && { reuse: { maxMatches: context.dice("maxMatches").pick([3, 100]) } }),
     ...(has("launch") && { launch: { when: "Allocated", parameters, ...(has("no-sdk") && { readyOnPort: "play" }) } }),
-    ...(has("seats") && { lists: { players: { capacity: 6n, values: [] } } }),
+    lists: {
+      ...(has("seats") && { players: { capacity: 6n, values: [] } }),
+      ...(has("counters") && { teams: { capacity: 100n, values: [] } }),
+    },
+    ...(has("counters") && {
+      counters: { rooms: { count: 0n, capacity: 100n }, score: { count: INITIAL_SCORE, capacity: 2n ** 63n - 1n } },
+    }),
     ...(has("lifetime") && { lifetime: { maxReadySeconds: 90, maxAllocatedSeconds: 3600 } }),
   };
 }
@@ -111,14 +118,21 @@ export class Operator {
     await Promise.all([
       has("release") &&
         later("release").then(() => this.#release(has("broken-build") ? BROKEN_BUILD : "2", has("pause"))),
+      has("undo") && later("release").then(() => this.#undo()),
       has("drain") && later("drain").then(() => this.#drain()),
     ]);
   }
 
   /** Resumes or undoes the release, and gives the fleet its size back. */
   async finish(): Promise<void> {
-    if (this.#context.has("scaling")) await this.#scale(this.#replicas);
-    if (this.#context.has("release")) await this.#release(this.#finalBuild, false);
+    const { has, record } = this.#context;
+    if (has("broken-build") && !has("recreate", "scaling")) {
+      const sets = this.#cluster.stored<GameServerSet>("agones.dev/gameserversets");
+      const stable = sets.find(({ spec }) => spec.template.spec.template.spec.containers[0]?.image === "game:1");
+      record({ type: "operated", change: "notices the broken build", stableReplicas: stable?.spec.replicas ?? 0 });
+    }
+    if (has("scaling")) await this.#scale(this.#replicas);
+    if (has("release")) await this.#release(this.#finalBuild, false);
   }
 
   inspect(): Observation & { type: "settled" } {
@@ -127,11 +141,12 @@ export class Operator {
     const { phase, reason, canary } = fleet?.status?.rollout ?? {};
     // Games that fail for no reason that Stadion can see count against their build. An undecided canary waits for more matches.
     const isStopped = /Blocked|Aborted/.test(`${phase}`) || (reason === "Canary" && canary?.failures);
-    const mayBeBlamed = isStopped && this.#context.has("crashes", "freezes", "failed-loads", "restore");
+    const mayBeBlamed = isStopped && this.#context.has("crashes", "freezes", "failed-loads", "restore", "director");
     return {
       type: "settled",
       region: this.#region,
       replicas: this.#replicas,
+      ...(!this.#context.has("adaptive-buffer") && phase === "Complete" && { maxReady: this.#replicas }),
       build: mayBeBlamed ? undefined : this.#finalBuild,
       rollout: `${phase}/${reason}`,
       servers: this.#servers().map((server) => ({
@@ -144,7 +159,7 @@ export class Operator {
   }
 
   get #finalBuild(): string {
-    return this.#context.has("release") && !this.#context.has("broken-build") ? "2" : "1";
+    return this.#context.has("release") && !this.#context.has("broken-build", "undo") ? "2" : "1";
   }
 
   #servers(): GameServer[] {
@@ -167,6 +182,15 @@ export class Operator {
       ...(this.#context.has("pause") && { paused }),
       template: { spec: { template } },
     });
+  }
+
+  /** Going back before a release is complete rejects its build. */
+  async #undo(): Promise<void> {
+    await this.#context.timeline.sleep(8000);
+    const { revision, stableRevision } = this.#cluster.stored<Fleet>("agones.dev/fleets")[0]?.status?.rollout ?? {};
+    if (stableRevision && stableRevision !== revision)
+      this.#context.record({ type: "operated", change: "undoes the release", region: this.#region, rejected: "2" });
+    await this.#release("1", false);
   }
 
   async #drain(): Promise<void> {

@@ -1,10 +1,12 @@
 /** A program built on Agones' Go types, which drop the fields that they do not know. It annotates objects with a Get and an Update. */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { isJsonObject } from "#api/meta/json.ts";
 import type { KubeObject, ResourceType } from "#api/meta/object.ts";
 import { isConflict, isNotFound } from "#api/meta/status.ts";
 import { tried } from "#tests/controller-harness/nodes.ts";
+import { stateOf } from "../server-oracle.ts";
 import type { Simulation } from "../simulation.ts";
 import type { Dice } from "../timeline.ts";
 import type { Context } from "./context.ts";
@@ -76,6 +78,15 @@ async function annotate(
   } catch (error) {
     if (!isConflict(error) && !isNotFound(error)) record({ ...updated, lost: [], error: `${error}` });
   }
+}
+
+/** Writes a server back unchanged, with the types of a language that omits nulls. It can ruin the server, so call it last. */
+export async function updateWithoutNulls({ home, record }: Context): Promise<void> {
+  const server = home.stored<GameServer>("agones.dev/gameservers").find((each) => stateOf(each) === "Ready");
+  if (!server?.spec.launch) return;
+  const typed = pruned(server, fields("apiVersion kind metadata", AGONES_TYPES.GameServer)) as GameServer;
+  const { spec } = await home.client.update(GAMESERVERS, typed);
+  record({ type: "updated", kind: "GameServer without nulls", lost: spec.launch ? [] : ["spec.launch"] });
 }
 
 export function startTypedUpdates(context: Context): void {
