@@ -1,11 +1,14 @@
 /**
  * `npm run test:mutation [-- FILE[:FROM-TO]…] [--base REF] [--tests GLOB]…`: runs Stryker, and prints the surviving mutants and the
  * score. Without files, it mutates the decision and selection files that differ from REF (default: main), or whose tests do.
+ *
+ * `npm run test:mutation -- --planted [NAME…]`: checks that the simulation finds the bugs in planted-bugs.ts.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, globSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, matchesGlob } from "node:path";
 import { parseArgs } from "node:util";
+import { PLANTED_BUGS } from "./planted-bugs.ts";
 
 /** Fetched by npx, so that other commands do not install it. */
 const STRYKER = "@stryker-mutator/core@10.1.1";
@@ -14,6 +17,7 @@ const FOLDER = "build/mutation";
 const SUBJECTS = [
   "src/**/decide-*.ts",
   "src/allocation/select/{precedence,select,ranking,candidate-index,bucket,version-weights,tie-breaker}.ts",
+  "src/allocation/write/guarded-write.ts",
   "src/rules/allocation/selectors.ts",
   "src/rules/match/{allocate,edit,reset,transition}.ts",
 ];
@@ -23,6 +27,7 @@ const QUICK_TESTS = [
   "src/**/decide-*.test.ts",
   "src/controllers/fleetautoscaler/{adaptive-buffer,evaluate}.test.ts",
   "src/allocation/select/{select,select.prop,version-weights,tie-breaker}.test.ts",
+  "src/allocation/write/late-commit.test.ts",
   "src/rules/allocation/selectors.test.ts",
   "src/rules/match/*.test.ts",
   "src/sdkserver/writes/{allocation-race,change-journal,change-writer,match-start}.test.ts",
@@ -47,8 +52,19 @@ function changedSubjects(base: string): readonly string[] {
 process.chdir(join(import.meta.dirname, "..", ".."));
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { base: { type: "string", default: "main" }, tests: { type: "string", multiple: true, default: [] } },
+  options: {
+    base: { type: "string", default: "main" },
+    tests: { type: "string", multiple: true, default: [] },
+    planted: { type: "boolean" },
+  },
 });
+if (values.planted) {
+  const names = Object.keys(PLANTED_BUGS);
+  const unknown = positionals.find((name) => !names.includes(name));
+  if (unknown) refuse(`a planted bug must be one of ${names.join(", ")}, got ${JSON.stringify(unknown)}`);
+  const { findPlantedBugs } = await import("./planted-run.ts");
+  process.exit((await findPlantedBugs(positionals.length > 0 ? positionals : names)) ? 0 : 1);
+}
 const named = positionals.filter((file) => !file.endsWith(".test.ts"));
 const mutate = positionals.length > 0 ? named : changedSubjects(values.base);
 if (mutate.length === 0) {

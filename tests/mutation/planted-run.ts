@@ -1,0 +1,36 @@
+/** `npm run test:mutation -- --planted`: checks that each planted bug is found. */
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { explore } from "../fault-simulation/explore/explore.ts";
+import { PLANTED_BUGS } from "./planted-bugs.ts";
+import type { Detection } from "./planted-search.ts";
+
+const controls = new Map<number, Promise<boolean>>();
+
+/** A seed that also fails without the bug proves nothing. */
+const passesWithoutBug = (seed: number): Promise<boolean> =>
+  controls.getOrInsertComputed(seed, async () => (await explore(seed)).failures.every(({ known }) => known));
+
+async function search(name: string): Promise<{ readonly isFound: boolean; readonly detail: string }> {
+  const detections: Detection[] = [];
+  const child = fork(new URL("planted-search.ts", import.meta.url), [name]);
+  child.on("message", (detection: Detection) => detections.push(detection));
+  const [code] = await once(child, "close");
+  const { by, seed } = detections[0] ?? {};
+  if (!by) return { isFound: false, detail: code === 0 ? `${PLANTED_BUGS[name]?.effect}` : "the search crashed" };
+  if (seed === undefined) return { isFound: true, detail: `the test "${by}" fails` };
+  const isFound = await passesWithoutBug(seed);
+  return { isFound, detail: `seed ${seed} ${isFound ? `breaks "${by}"` : "also fails without the bug"}` };
+}
+
+/** Prints a line for each bug. Resolves with whether all were found. */
+export async function findPlantedBugs(names: readonly string[]): Promise<boolean> {
+  let found = 0;
+  for (const name of names) {
+    const { isFound, detail } = await search(name);
+    console.log(`${isFound ? "found " : "MISSED"} ${name}: ${detail}`);
+    if (isFound) found++;
+  }
+  console.log(`${found} of ${names.length} planted bugs were found`);
+  return found === names.length;
+}
