@@ -15,7 +15,7 @@ import { AUTOSCALING_GROUP, type FleetAutoscaler, FleetAutoscalerSpec } from "#a
 import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { validateFleetAutoscaler } from "#api/autoscaling/validate.ts";
 import type { Pod } from "#api/core/pod.ts";
-import type { AdmissionOperation } from "#api/meta/admission.ts";
+import type { AdmissionOperation, AdmissionRequest } from "#api/meta/admission.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { child, type FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
@@ -57,7 +57,7 @@ export interface KindAdmission {
   /** The object with canonical quantities. This and the checks throw `DecodeError`. */
   readonly read: (json: JsonObject) => JsonObject;
   /** Applies defaults. */
-  readonly complete: (object: JsonObject, operation: AdmissionOperation) => JsonObject;
+  readonly complete: (object: JsonObject, operation: AdmissionOperation, request?: AdmissionRequest) => JsonObject;
   readonly createErrors: (object: JsonObject) => readonly FieldError[];
   readonly updateErrors: (object: JsonObject, before: JsonObject) => readonly FieldError[];
   /** Warnings for a valid object. */
@@ -125,11 +125,10 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
       validated: ["CREATE", "UPDATE"],
       read: readFleet,
       // A Fleet without a spec passes its schema. Validation then reports the missing fields.
-      complete: (object, operation) => {
+      complete: (object, operation, request) => {
         if (!object.spec) return object;
         const fleet = object as unknown as Fleet;
-        // As in Agones, an edit that empties part of the strategy is invalid. A manifest has no status.
-        if (operation === "UPDATE" && fleet.status && fleet.spec.strategy) return object;
+        if (operation === "UPDATE" && !updateGetsDefaults(fleet, request)) return object;
         const defaulted = defaultFleet(fleet, version);
         return json(operation === "CREATE" ? defaulted : { ...fleet, spec: defaulted.spec });
       },
@@ -147,6 +146,21 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
     },
   };
 }
+
+/**
+ * As in Agones, an edit that removes all or part of the strategy is invalid. A manifest without one must work, but a webhook is not
+ * told the request's verb or patch type. A manifest that replaces the Fleet has no status. A tool that applies one names its field
+ * manager, or at least records the manifest.
+ */
+function updateGetsDefaults(fleet: Fleet, { options, oldObject }: Partial<AdmissionRequest> = {}): boolean {
+  if (!fleet.status) return true;
+  if (fleet.spec.strategy) return false;
+  if (options?.fieldManager) return options.fieldManager !== "kubectl-patch";
+  return lastApplied(fleet) !== lastApplied(oldObject ?? {});
+}
+
+const lastApplied = ({ metadata }: Partial<Fleet>): string | undefined =>
+  metadata?.annotations?.["kubectl.kubernetes.io/last-applied-configuration"];
 
 /** Adds the rules for the node SDK server and for the runner to the kinds that describe game servers. */
 function withPodChecks(kinds: Kinds, options: AgonesAdmissionOptions): Kinds {

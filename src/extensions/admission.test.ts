@@ -154,6 +154,25 @@ describe("defaulting", () => {
     expect(at(completed, "spec", "template")).toEqual({ spec: { template: pod() } });
   });
 
+  test.each([
+    ["helm", "old", strategy],
+    ["kubectl", "old", strategy],
+    [undefined, "new", strategy],
+    ["kubectl-patch", "old", null],
+    [undefined, "old", null],
+  ])(
+    "a strategy that the manager %s removes, with the %s manifest, becomes %j",
+    async (fieldManager, manifest, expected) => {
+      const stored = (spec: JsonObject, applied: string): JsonObject => ({
+        ...fleet({ replicas: 1, ...spec }),
+        metadata: { name: "duel", annotations: { "kubectl.kubernetes.io/last-applied-configuration": applied } },
+        status: { replicas: 1 },
+      });
+      const update = request(stored({}, manifest), "UPDATE", stored({ strategy }, "old"));
+      expect(at(await mutated({ ...update, options: { fieldManager } }), "spec", "strategy")).toEqual(expected);
+    },
+  );
+
   test("gives a replaced Fleet the spec of a new one", async () => {
     const sized = fleet({ replicas: 2 });
     const created = await mutated(request(sized));
@@ -315,4 +334,13 @@ describe("validation", () => {
     expect(status?.message?.startsWith(prefix)).toBe(true);
     expect(status?.details?.causes?.[0]?.message).toBe(status?.message);
   });
+});
+
+test.each([
+  ["900", undefined],
+  ["unlimited", undefined],
+  ["5m", [expect.stringMatching(/cordon-grace-seconds\]: must be a whole number .* but is "5m"/)]],
+])("a Fleet's cordon grace period of %s is allowed, with a warning if it is invalid", async (value, warnings) => {
+  const metadata = { name: "duel", annotations: { "stadion.dev/cordon-grace-seconds": value } };
+  expect(await checked(request({ ...fleet({ strategy }), metadata }))).toEqual({ allowed: true, warnings });
 });

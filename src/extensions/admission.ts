@@ -60,7 +60,7 @@ function mutate(
   try {
     const { object: restored, warnings } = restoreFields(request, object);
     const getsDefaults = !subResource && kind.mutated.includes(operation);
-    const completed = getsDefaults ? kind.complete(kind.read(restored), operation) : restored;
+    const completed = getsDefaults ? kind.complete(kind.read(restored), operation, request) : restored;
     const patch = [...diffJson(object, completed), ...(clearManagedFields ? clearingPatch(request) : [])];
     return patch.length === 0 ? allowed : { ...withWarnings(warnings), patch };
   } catch (error) {

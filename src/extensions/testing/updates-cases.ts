@@ -60,6 +60,23 @@ const updates: readonly ApiCase[] = [
     shows: { spec: rolling("25%") },
   },
   {
+    name: "a JSON patch cannot remove the strategy of a Fleet that has a status",
+    requests: [
+      fleet(),
+      merge("Fleet", { status: { replicas: 1 } }, "status"),
+      {
+        method: "PATCH",
+        path: "/apis/agones.dev/v1/namespaces/default/fleets/a",
+        body: [
+          { op: "remove", path: "/spec/strategy" },
+          { op: "replace", path: "/spec/replicas", value: 3 },
+        ],
+      },
+    ],
+    code: 422,
+    shows: { details: { causes: [{ reason: "FieldValueNotSupported", field: "spec.strategy.type" }] } },
+  },
+  {
     name: "a JSON patch that tests a stale resourceVersion returns 422 Invalid",
     requests: [
       server(),
