@@ -1126,6 +1126,8 @@ spec:
               value: "20"
             - name: MAX_WAITING_WITH_PRIORITY_LEVEL
               value: "50"
+            - name: MIN_REQUEST_LIMIT
+              value: "66"
             - name: NUM_WORKERS
               value: "100"
             - name: PROMETHEUS_EXPORTER

@@ -12,7 +12,7 @@ import { Account } from "./rig/account.ts";
 import { gkeVersionFlag } from "./rig/clouds.ts";
 import { FEWER_PLUGINS } from "./rig/control-plane.ts";
 import type { Shortage } from "./rig/shortage.ts";
-import { openShortage } from "./rig/shortage-case.ts";
+import { expectBurstToBeServed, openShortage } from "./rig/shortage-case.ts";
 
 const FLOW_CONTROL = parseAllDocuments(readFileSync(join(MANIFESTS, "flow-control", "stadion.yaml"), "utf8"))
   .map((document) => document.toJS())
@@ -47,3 +47,7 @@ test("GKE keeps the lowest limit", async () => {
   expect(count).toBeGreaterThan(0);
   expect(count).toBeLessThanOrEqual(8);
 });
+
+test("without the levels, 50 concurrent allocations all succeed", async () => {
+  for (const shortage of [upgraded, gke]) await expectBurstToBeServed(shortage);
+}, 180_000);

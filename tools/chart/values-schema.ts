@@ -45,6 +45,7 @@ const RULES: readonly (readonly [RegExp, JsonObject])[] = [
   [/\.renewal\.\w+$/, { enum: ["none", "prepare", "switch"] }],
   [/\.(openShift|flowControl\.enabled)$/, { enum: ["auto", true, false] }],
   [/\.waitingAllocations$/, { type: ["integer", "string"], minimum: 1, pattern: "^auto$" }],
+  [/\.minRequestLimit$/, { type: "integer", minimum: 0 }],
   [/\.evictionBudget$/, { enum: ["minAvailable", "maxUnavailable"] }],
   [/\.clientPermissions$/, matching("^([^,]+=(read|end)(\\+(read|end))*(,|$))*$")],
   [/\.cloudProduct$/, { enum: ["auto", "generic", "gke-autopilot"] }],

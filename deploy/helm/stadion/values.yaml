@@ -34,6 +34,8 @@ stadion:
     waitingAllocations: auto
     # The size of the allocations' priority level. Raise it together with waitingAllocations.
     allocationShares: 60
+    # Each replica holds twice as many allocations as may wait on it, and at least this many.
+    minRequestLimit: 66
   # One SDK server per node, for games that opt out of the sidecar. See docs/reference/node-sdk-server.md.
   nodeSdkServer:
     enabled: false

@@ -1122,6 +1122,8 @@ spec:
               value: "info"
             - name: MAX_WAITING_ALLOCATIONS
               value: "50"
+            - name: MIN_REQUEST_LIMIT
+              value: "66"
             - name: NUM_WORKERS
               value: "100"
             - name: PROMETHEUS_EXPORTER

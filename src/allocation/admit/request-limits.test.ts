@@ -23,7 +23,7 @@ function limited(next: Allocate, options: RequestLimitOptions, holdsApiSlot: boo
 }
 
 /** Limits in front of an allocator that holds every request until `release`. */
-function holding(holdsApiSlot: boolean) {
+function holding(holdsApiSlot: boolean, limits: Partial<RequestLimitOptions> = {}) {
   const held: string[] = [];
   const { promise, resolve: release } = Promise.withResolvers<void>();
   const next: Allocate = async (request, call) => {
@@ -31,7 +31,11 @@ function holding(holdsApiSlot: boolean) {
     await promise;
     return allocated(request);
   };
-  return { held, release, send: limited(next, { client: {} as never, clock: new FakeClock() }, holdsApiSlot) };
+  return {
+    held,
+    release,
+    send: limited(next, { client: {} as never, clock: new FakeClock(), ...limits }, holdsApiSlot),
+  };
 }
 
 /** Limits in front of a real engine, with room for four waiting requests of one fleet. */
@@ -184,4 +188,20 @@ test.each([
   const error = await world.until(send({ waitSeconds, multiClusterSetting: { enabled: true } }));
   expect(endpoint("us").calls.length).toBeGreaterThan(0);
   expect([error?.reported.reason, error?.retryAfterSeconds]).toEqual(["OUTCOME_UNKNOWN", undefined]);
+});
+
+test.each([4, 20])("where %i may wait, 50 plain requests are held beside some that wait", (maxApiWaits) => {
+  const { held, send } = holding(true, { maxApiWaits });
+  for (const _ of names(4)) void send({ waitSeconds: 30 }, "empty");
+  for (const _ of names(50)) void send();
+  expect(held).toHaveLength(54);
+});
+
+test.each([
+  ["ask to wait", { waitSeconds: 30 }, {}],
+  ["find the least limit turned off", {}, { minRequestLimit: 0 }],
+])("requests that %s hold at most twice as many slots as may wait", (_, spec, limits) => {
+  const { held, send } = holding(true, { maxApiWaits: 4, ...limits });
+  for (const name of names(50)) void send(spec, name, name);
+  expect(held).toHaveLength(8);
 });

@@ -1,5 +1,10 @@
 /** Bounds the allocation requests that a process holds, so that no fleet or namespace can take all of the room. */
-import { DEFAULT_MAX_API_WAITS, MAX_PENDING_REQUESTS, MAX_WAITING_REQUESTS } from "#api/allocation/limits.ts";
+import {
+  DEFAULT_MAX_API_WAITS,
+  DEFAULT_MIN_REQUEST_LIMIT,
+  MAX_PENDING_REQUESTS,
+  MAX_WAITING_REQUESTS,
+} from "#api/allocation/limits.ts";
 import type { Writer } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
@@ -22,6 +27,8 @@ export interface RequestLimitOptions {
   readonly random?: (() => number) | undefined;
   /** The most waiting requests that hold a slot of the API server. Twice as many may hold one in all. */
   readonly maxApiWaits?: Limit | undefined;
+  /** Raises that total, but only for requests that do not ask to wait. */
+  readonly minRequestLimit?: number | undefined;
 }
 
 /**
@@ -58,14 +65,23 @@ export class SharedLimit {
  * as overloaded, and counts as demand until its caller is due back.
  */
 export function limitRequests(options: RequestLimitOptions): Step {
-  const { maxApiWaits = DEFAULT_MAX_API_WAITS, random = Math.random } = options;
-  const limitsOf = (all: Limit, waiting: Limit) => ({ all: new SharedLimit(all), waiting: new SharedLimit(waiting) });
+  const {
+    maxApiWaits = DEFAULT_MAX_API_WAITS,
+    minRequestLimit = DEFAULT_MIN_REQUEST_LIMIT,
+    random = Math.random,
+  } = options;
+  const limitsOf = (total: Limit, waiting: Limit, least = 0) => ({
+    all: new SharedLimit(() => Math.max(least, currentLimit(total))),
+    // Even without a place to wait, such a request holds its slot while its key is looked up.
+    askingToWait: new SharedLimit(total),
+    waiting: new SharedLimit(waiting),
+  });
   const direct = limitsOf(MAX_PENDING_REQUESTS, MAX_WAITING_REQUESTS);
-  const inApiServer = limitsOf(() => 2 * currentLimit(maxApiWaits), maxApiWaits);
+  const inApiServer = limitsOf(() => 2 * currentLimit(maxApiWaits), maxApiWaits, minRequestLimit);
   const returning = new ReturningCallers({ ...options, replica: `${newReplicaId(random)}-returning` });
 
   return async (allocation, call, next) => {
-    const { all, waiting } = call.caller.holdsApiSlot ? inApiServer : direct;
+    const { all, askingToWait, waiting } = call.caller.holdsApiSlot ? inApiServer : direct;
     const { spec = {}, metadata } = allocation;
     const { namespace = "" } = metadata;
     const fleet = fleetsOf(namespace, spec);
@@ -81,14 +97,17 @@ export function limitRequests(options: RequestLimitOptions): Step {
     if (waits) returning.arrived(fleet, spec);
     const release = all.take(namespace, fleet);
     if (!release) return refusal("concurrent requests", all);
-    const stopWaiting = waits ? waiting.take(namespace, fleet) : undefined;
+    const stopAsking = waits ? askingToWait.take(namespace, fleet) : undefined;
+    const stopWaiting = stopAsking ? waiting.take(namespace, fleet) : undefined;
     try {
+      if (waits && !stopAsking) return refusal("concurrent requests", askingToWait);
       if (!waits || stopWaiting) return await next(allocation, call);
       const outcome = await next(allocation, { ...call, waitUntil: call.waitUntil.atMost(0), willReturn: true });
       const isEmpty = outcome.type === "refused" && outcome.failure.code === "ResourceExhausted";
       return isEmpty ? refusal("waiting requests", waiting) : outcome;
     } finally {
       release();
+      stopAsking?.();
       stopWaiting?.();
     }
   };

@@ -29,6 +29,11 @@ export const MAX_PENDING_REQUESTS = 12_500;
 export const MAX_WAITING_REQUESTS = 6250;
 /** Waiting requests that hold a slot of the API server, by default. It suits the priority levels of the chart. */
 export const DEFAULT_MAX_API_WAITS = 50;
+/**
+ * The least limit on all requests that hold such a slot, by default. One fleet's share covers a burst of 50. It must stay below the
+ * 74 slots that `workload-low` can reach on a small API server, because the requests' own updates need slots too.
+ */
+export const DEFAULT_MIN_REQUEST_LIMIT = 66;
 /** Game servers that one process updates at once, by default. It bounds the servers that departing callers can leave behind. */
 export const DEFAULT_MAX_WRITES = 10;
 /** The minimum time for which an idempotency key is remembered. */

@@ -34,6 +34,7 @@ interface Context {
 interface EngineSettings extends TaintSettings {
   readonly maxAllocationWrites: number;
   readonly maxWaitingAllocations?: Limit;
+  readonly minRequestLimit?: number;
   readonly maxListItems: number;
   readonly reservedSecrets: string;
   readonly podNamespace: string;
@@ -63,6 +64,7 @@ export function inProcessAllocator(
     taints: nodeTaints(config),
     maxWrites: config.maxAllocationWrites,
     maxApiWaits: config.maxWaitingAllocations,
+    minRequestLimit: config.minRequestLimit,
     maxListItems: config.maxListItems,
     ...clusterSettings(config),
     remoteTimeouts: {
@@ -97,6 +99,7 @@ export function configuredAllocator(config: EngineSettings & ProcessorSettings, 
     countCall,
     endpointsOf: context.endpointsOf,
     maxApiWaits,
+    minRequestLimit: config.minRequestLimit,
     clock,
     log,
   });

@@ -1,7 +1,7 @@
 /** Settings that several programs share. */
 
 import { LIST_MAX_ITEMS } from "#api/agones/constants.ts";
-import { DEFAULT_MAX_API_WAITS, DEFAULT_MAX_WRITES } from "#api/allocation/limits.ts";
+import { DEFAULT_MAX_API_WAITS, DEFAULT_MAX_WRITES, DEFAULT_MIN_REQUEST_LIMIT } from "#api/allocation/limits.ts";
 import {
   CLIENT_PERMISSIONS_HELP,
   type ClientPermissions,
@@ -35,6 +35,11 @@ export const apiWaitSettings = {
     default: DEFAULT_MAX_API_WAITS,
     min: 1,
     help: "allocations that this replica lets wait for a server, each on a slot of the API server; it holds twice as many in all",
+  }),
+  "min-request-limit": integer({
+    default: DEFAULT_MIN_REQUEST_LIMIT,
+    min: 0,
+    help: "the least limit on all allocations that this replica holds, however few may wait",
   }),
   "max-waiting-outside-gke": integer({
     default: 0,

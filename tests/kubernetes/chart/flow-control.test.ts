@@ -91,3 +91,11 @@ test("the schemas follow the game namespaces and the names of the service accoun
   expect(schemaOf("stadion-leases")).toHaveProperty("spec.rules.0.subjects.0", account("system", "operator"));
   expect(schemaOf("stadion-allocations.us")).toHaveProperty("spec.rules.0.resourceRules.0.namespaces", ["us"]);
 });
+
+test.each([
+  [[], "66"],
+  [["stadion.flowControl.minRequestLimit=0"], "0"],
+])("with %j, each replica's least limit on requests is %s", async (settings, value) => {
+  const { spec } = (await render(settings))["Deployment/agones-extensions"] as unknown as { spec: { template: Pod } };
+  expect(spec.template.spec.containers[0]?.env).toContainEqual({ name: "MIN_REQUEST_LIMIT", value });
+});

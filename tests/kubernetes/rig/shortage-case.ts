@@ -3,7 +3,9 @@ import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
+import { FLEET_LABEL } from "#api/agones/constants.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
+import { ALLOCATIONS_PATH } from "../../../benchmarks/kubernetes/installation.ts";
 import { census, serversOf } from "../controllers/objects.ts";
 import { Account } from "./account.ts";
 import { allocate, type Queuing, type Setup, Shortage } from "./shortage.ts";
@@ -12,6 +14,7 @@ const ROOT = join(import.meta.dirname, "..", "..", "..");
 /** More than the slots and queues of any priority level can hold. */
 const CALLERS = 600;
 const SERVERS = 5;
+const BURST = 50;
 
 /** Installs the chart on an API server that runs until the end of the test file. */
 export async function openShortage(setup: Setup = {}): Promise<Shortage> {
@@ -45,4 +48,23 @@ export async function expectShortageToEnd(shortage: Shortage, callers = CALLERS)
   expect(queued.bystander.served).toBeGreaterThan(0);
   expect(queued.bystander.rejected).toBe(0);
   return queued;
+}
+
+/** Adds 50 servers, and expects a burst of callers who neither wait nor retry to get them all. */
+export async function expectBurstToBeServed(shortage: Shortage, callers = BURST): Promise<void> {
+  const { installation } = shortage;
+  const fleet = `burst-${callers}`;
+  await shortage.addOtherFleet(fleet, BURST);
+  await eventually(async () => expect(census(await serversOf(installation.client, fleet))).toEqual({ Ready: BURST }), {
+    within: 60_000,
+  });
+  using matchmaker = new Account(await installation.accountKubeconfig("default", "matchmaker"));
+  const body = { spec: { selectors: [{ matchLabels: { [FLEET_LABEL]: fleet } }] } };
+  const replies = await Promise.all(
+    Array.from({ length: callers }, () => matchmaker.send("POST", ALLOCATIONS_PATH, body)),
+  );
+  const servers = replies.flatMap(
+    ({ status, body }) => (status === 201 && JSON.parse(body).status.gameServerName) || [],
+  );
+  expect(new Set(servers).size).toBe(BURST);
 }

@@ -35,6 +35,7 @@ env:
   {{- $flowControl := include "stadion.flowControl" . | fromJson }}
   {{- $replicas := max 1 $values.replicas }}
   MAX_WAITING_ALLOCATIONS: {{ div $flowControl.waitingAllocations $replicas | max 1 }}
+  MIN_REQUEST_LIMIT: {{ int $flowControl.minRequestLimit }}
   {{- with $flowControl.waitingOutsideGke }}
   MAX_WAITING_OUTSIDE_GKE: {{ div . $replicas }}
   {{- end }}

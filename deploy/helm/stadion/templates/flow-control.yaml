@@ -13,7 +13,7 @@ with the requests that it waits for. docs/reference/flow-control.md explains the
 
 {{- /* Takes root. Prints stadion.flowControl as JSON, with auto resolved and the defaults that an upgrade with --reuse-values lacks. */}}
 {{- define "stadion.flowControl" }}
-{{- $values := dict "enabled" "auto" "waitingAllocations" "auto" "allocationShares" 60 }}
+{{- $values := dict "enabled" "auto" "waitingAllocations" "auto" "allocationShares" 60 "minRequestLimit" 66 }}
 {{- range $key, $value := .Values.stadion.flowControl }}{{ $_ := set $values $key $value }}{{ end }}
 {{- /* GKE refuses these objects, and its API server can have a fifth of the default slots. */}}
 {{- $isGke := include "stadion.isGke" . | empty | not }}
