@@ -32,20 +32,24 @@ export interface Restored {
 export function restoreFields(request: AdmissionRequest, object: JsonObject): Restored {
   const { oldObject: old, resource, subResource, options } = request;
   const fields = STADION_FIELDS[resource.resource];
-  if (!old || !fields || !isJsonObject(object.status)) return { object, warnings: [] };
+  if (!old || !fields) return { object, warnings: [] };
+  // The Pod was built for `launch`, so its removal is never taken as deliberate.
+  const dropsLaunch = hasAny(old, [["spec", "launch"]]) && !hasAny(object, fields);
+  if (!dropsLaunch && !isJsonObject(object.status)) return { object, warnings: [] };
   if (hasAny(object, fields)) return { object: hasAny(old, fields) ? object : withoutNullStatus(object), warnings: [] };
   const dropped = fields.filter((path) => hasAny(old, [path]));
-  if (dropped.length === 0 || isDeliberate(object, old, dropped, options?.fieldManager))
+  if (dropped.length === 0 || (!dropsLaunch && isDeliberate(object, old, dropped, options?.fieldManager)))
     return { object, warnings: [] };
 
   const complete = withValuesOf(old, dropped, object);
   const unchanged = ["spec", "status"].flatMap((part) => unchangedMembers(part, complete, old));
   const restored = withoutNullStatus(withValuesOf(old, unchanged, complete));
   const kept = subResource ? "" : dropped.flatMap((path) => (isInStatus(path) ? [] : path.join("."))).join(", ");
+  const advice = "to remove a field, send a patch that changes nothing else";
   return {
     object: withOwnersOf(old, [...dropped, ...unchanged], restored),
     warnings: kept
-      ? [`kept ${kept}, which Agones' types omit; to remove a field, send a patch that changes nothing else`]
+      ? [`kept ${kept}, which Agones' types omit; ${dropsLaunch ? "a GameServer cannot lose spec.launch" : advice}`]
       : [],
   };
 }
@@ -82,12 +86,25 @@ function unchangedMembers(part: string, object: JsonObject, old: JsonObject): Fi
   const [now, before] = [asObject(object[part]), asObject(old[part])];
   return Object.keys({ ...before, ...now })
     .filter((name) => semanticEqual({ [name]: now[name] }, { [name]: before[name] }))
+    .filter((name) => deepEqual(selectorsIn(now[name]).sort(), selectorsIn(before[name]).sort()))
     .map((name) => [part, name]);
+}
+
+/** An empty label selector matches everything, unlike an absent one. Go's types never add one. */
+const SELECTORS = new Set(["labelSelector", "namespaceSelector", "selector"]);
+
+/** The path of each label selector. */
+function selectorsIn(value: JsonValue | undefined): string[] {
+  if (typeof value !== "object" || value === null) return [];
+  return Object.entries(value).flatMap(([name, member]) =>
+    SELECTORS.has(name) && isJsonObject(member) ? [name] : selectorsIn(member).map((path) => `${name}.${path}`),
+  );
 }
 
 /** Go writes nulls into a GameServer's status. If they were stored, its next update would seem to leave the status as it is. */
 function withoutNullStatus(object: JsonObject): JsonObject {
-  const members = Object.entries(asObject(object.status)).filter(([, value]) => value !== null);
+  if (!isJsonObject(object.status)) return object;
+  const members = Object.entries(object.status).filter(([, value]) => value !== null);
   return { ...object, status: Object.fromEntries(members) };
 }
 

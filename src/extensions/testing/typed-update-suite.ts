@@ -188,7 +188,30 @@ export function testTypedUpdates(target: Target): void {
     });
   });
 
-  describe.each(samples.filter(({ remove }) => remove))("after a typed update of a $kind", (sample) => {
+  test.each<[string, Write]>([
+    ["change nothing", ({ put }, stored) => put(withAgonesFields(stored))],
+    ["name a field manager", ({ put }, stored) => put(annotated(withAgonesFields(stored)), "director")],
+    ["have no status", ({ put }, stored) => put(merged(withAgonesFields(stored), { status: null }))],
+  ])("a server keeps launch through types that omit nulls and %s", async (_, write) => {
+    const requests = requestsFor(target, server);
+    expect((await write(requests, await requests.create())).spec).toMatchObject(standalone);
+  });
+
+  test("a typed update can add an empty selector, and remove it", async () => {
+    const { create, full, put } = requestsFor(target, samples[2] as Sample);
+    const withTerm = (fleet: Stored, more: JsonObject): Stored => {
+      const podAntiAffinity = { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: "zone", ...more }] };
+      return merged(fleet, { spec: { template: { spec: { template: { spec: { affinity: { podAntiAffinity } } } } } } });
+    };
+    let stored = await create(withTerm(full, {}));
+    for (const more of [{ namespaceSelector: {} }, {}, { labelSelector: {} }]) {
+      stored = await put(withTerm(throughGoTypes(stored), more));
+      expect(stored.spec).toEqual(withTerm(stored, more).spec);
+    }
+  });
+
+  const removable = samples.with(0, { ...server, add: { lifetime: standalone.lifetime } });
+  describe.each(removable.filter(({ remove }) => remove))("after a typed update of a $kind", (sample) => {
     const removal = { spec: sample.remove };
     const label = { metadata: { labels: { release: "2" } } };
     test.each<[string, Write]>([
