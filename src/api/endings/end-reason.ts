@@ -31,6 +31,7 @@ export const END_REASONS = {
   PodFailed: reason("Failed", "The Pod failed"),
   MaxStartingSeconds: reason("Failed", "The server was not Ready within lifetime.maxStartingSeconds"),
   MaxAllocatedSeconds: reason("Failed", "The match ran longer than lifetime.maxAllocatedSeconds"),
+  MaxLoadSeconds: reason("Failed", "The game did not load within launch.maxLoadSeconds"),
   LoadTimeout: reason("Failed", "The game did not load in time"),
   LaunchFailed: reason("Failed", "The game that the allocation started ended before it had loaded"),
   NodeLost: reason("Disrupted", "The node shut down, stopped responding or was replaced"),

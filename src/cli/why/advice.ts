@@ -17,6 +17,7 @@ const BY_REASON: Partial<Record<EndReason, string>> = {
   PodFailed: "Check the Pod's activeDeadlineSeconds and the node's events.",
   MaxStartingSeconds: "Find out what delays the start, or raise lifetime.maxStartingSeconds.",
   MaxAllocatedSeconds: "Check that the game calls Shutdown() after a match, or raise lifetime.maxAllocatedSeconds.",
+  MaxLoadSeconds: "Find out what delays the load, or raise launch.maxLoadSeconds.",
   LoadTimeout: `${LOAD_ADVICE}.`,
   ClaimTimeout: "Check that players can reach the server, and that the matchmaker or the game confirms each match.",
   SlowRestart:

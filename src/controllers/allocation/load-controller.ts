@@ -1,38 +1,72 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
 import { objectKey } from "#api/meta/object.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
+import { launchesOnAllocation } from "#rules/gameserver/launch.ts";
+import { runOf } from "#rules/gameserver/reuse.ts";
 import { readMatch } from "#rules/match/read.ts";
-import { Deadline } from "#runtime/deadline.ts";
 import { SdkCheck } from "../sdk-check.ts";
 import type { ClaimControllerOptions } from "./claim-controller.ts";
 
-interface Loading {
-  server: GameServer;
-  readonly matchUid: string;
+interface Limit {
+  readonly reason: "LoadTimeout" | "MaxLoadSeconds";
+  /** Differs between limits, and between matches. */
+  readonly id: string;
   readonly seconds: number;
-  readonly due: Deadline;
-  /** Only if the match was not seen to begin. A restore may have removed `loaded` from a match that has players. */
+}
+
+interface Timer extends Limit {
+  /** Monotonic. */
+  readonly since: number;
   readonly check: SdkCheck | undefined;
 }
 
-/** Shuts down servers that did not load within the allocation's `loadSeconds`. No caller has their address. */
+/** The template's limit applies without a reply after this many checks, as a lifetime limit does. */
+const CHECK_ATTEMPTS = 3;
+
+/** The limits that are running. */
+function limitsOf(server: GameServer): Limit[] {
+  const match = readMatch(server);
+  if (!match.isLoading) return [];
+  const limits: Limit[] = [];
+  const { loadLimit } = match;
+  if (loadLimit) limits.push({ reason: "LoadTimeout", id: loadLimit.matchUid, seconds: loadLimit.seconds });
+  const seconds = launchesOnAllocation(server.spec) && !isDevelopment(server) && server.spec.launch?.maxLoadSeconds;
+  if (seconds) limits.push({ reason: "MaxLoadSeconds", id: `${server.metadata.uid} run ${runOf(server)}`, seconds });
+  return limits;
+}
+
+/** Shuts down servers that did not load within the request's `loadSeconds`, or the template's `launch.maxLoadSeconds`. */
 export function createLoadController(options: ClaimControllerOptions): Controller {
   const { client, informers, recorder, clock } = options;
-  const loading = new Map<string, Loading>();
+  const loading = new Map<string, { readonly server: GameServer; readonly timers: readonly Timer[] }>();
 
   const reconcile = async (key: string): Promise<Outcome> => {
     const load = loading.get(key);
     if (!load) return;
-    const { server, seconds, due, check } = load;
-    if (!due.hasPassed) return { requeueAfterMs: Math.ceil(due.remainingMs) };
-    const result = await check?.poll(server, (asking) => client.update(GAMESERVERS, asking));
-    if (typeof result === "object") return result;
-    if (result === "silent") return;
-    const stored = await client.update(GAMESERVERS, endedBy(server, "Shutdown", "LoadTimeout"));
-    recorder.event(stored, "Warning", "LoadTimeout", `The game did not load within ${seconds}s; shutting down`);
+    const { server, timers } = load;
+    const waits: number[] = [];
+    for (const { reason, seconds, since, check } of timers) {
+      const leftMs = Math.ceil(since + seconds * 1000 - clock.monotonic());
+      const result =
+        leftMs > 0
+          ? { requeueAfterMs: leftMs }
+          : await check?.poll(server, (asking) => client.update(GAMESERVERS, asking));
+      if (typeof result === "object") waits.push(result.requeueAfterMs);
+      else if (result !== "silent" || reason === "MaxLoadSeconds") {
+        const stored = await client.update(GAMESERVERS, endedBy(server, "Shutdown", reason));
+        return void recorder.event(
+          stored,
+          "Warning",
+          reason,
+          `The game did not load within ${seconds}s; shutting down`,
+        );
+      }
+    }
+    return waits.length > 0 ? { requeueAfterMs: Math.min(...waits) } : undefined;
   };
   const controller = createController({
     ...options,
@@ -42,15 +76,23 @@ export function createLoadController(options: ClaimControllerOptions): Controlle
     limiter: fastLimiter(),
   });
 
+  /**
+   * A match that may have players needs a check. Under `loadSeconds` no caller has the address, but if the match was not seen to
+   * begin, a restore may have removed `loaded`.
+   */
+  const checkFor = ({ reason }: Limit, old: GameServer | undefined): SdkCheck | undefined => {
+    if (reason === "MaxLoadSeconds") return new SdkCheck(clock, CHECK_ATTEMPTS);
+    return old?.status?.state === "Ready" ? undefined : new SdkCheck(clock, 1);
+  };
+
   const observe = (server: GameServer, old?: GameServer): void => {
-    const [key, load] = [objectKey(server), readMatch(server).pendingLoad];
-    const known = loading.get(key);
-    if (!load) return void loading.delete(key);
-    if (known?.matchUid === load.matchUid) known.server = server;
-    else {
-      const check = old?.status?.state === "Ready" ? undefined : new SdkCheck(clock, 1);
-      loading.set(key, { ...load, server, check, due: Deadline.after(clock, load.seconds * 1000) });
-    }
+    const [key, limits] = [objectKey(server), limitsOf(server)];
+    if (limits.length === 0) return void loading.delete(key);
+    const timers = limits.map((limit): Timer => {
+      const known = loading.get(key)?.timers.find(({ id }) => id === limit.id);
+      return { ...(known ?? { since: clock.monotonic(), check: checkFor(limit, old) }), ...limit };
+    });
+    loading.set(key, { server, timers });
     controller.enqueue(key);
   };
   informers.gameServers.addHandler({

@@ -8,8 +8,14 @@ import { isConflict } from "#api/meta/status.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { classifyEnding, hasEnded, isBeforeReadyCall } from "#rules/endings/classify.ts";
-import { isLaunching, isTestServer, launchesOnAllocation, testRunMs } from "#rules/gameserver/launch.ts";
-import { runOf, SLOW_RESTART, whyLastRun } from "#rules/gameserver/reuse.ts";
+import {
+  hasStaleProcess,
+  isLaunching,
+  isTestServer,
+  launchesOnAllocation,
+  testRunMs,
+} from "#rules/gameserver/launch.ts";
+import { runOf, SLOW_RESTART, whyLastRun, whyNotReused } from "#rules/gameserver/reuse.ts";
 import { isInMatch, readMatch } from "#rules/match/read.ts";
 import { transition } from "#rules/match/transition.ts";
 import { LaunchBlame } from "../fleet/launch-blame.ts";
@@ -93,6 +99,7 @@ class ReuseReconciler {
   async reconcile(key: string): Promise<Outcome> {
     const { client, informers, clock } = this.#options;
     const [server, waiting] = [informers.gameServers.lister.get(key), this.#waiting.get(key)];
+    if (server && hasStaleProcess(server) && !hasEnded(server)) return this.#endRun(server);
     if (!server?.spec.reuse || hasEnded(server)) return;
     const reason =
       !whyLastRun(server) && !isTestServer(server) && whyUnfit(server, surroundingsOf(informers, server).pod);
@@ -116,6 +123,16 @@ class ReuseReconciler {
       if (!isConflict(error)) waiting.since = clock.monotonic();
       throw error;
     }
+  }
+
+  /** Does what the game's `Shutdown()` would. The SDK server does so too, unless it has restarted or is from an earlier release. */
+  async #endRun(server: GameServer): Promise<undefined> {
+    const { client, clock } = this.#options;
+    const ended: GameServer =
+      whyNotReused(server, undefined) || isLaunching(server)
+        ? { ...server, status: { ...server.status, state: "Shutdown" } }
+        : transition(server, { type: "Reset", now: clock.now() });
+    await client.update(GAMESERVERS, ended);
   }
 
   /** The Pod's deletion leaves a stopping process its grace period, and the set does not wait for it. */
@@ -143,6 +160,7 @@ class ReuseReconciler {
   }
 
   #observe(server: GameServer, old: GameServer | undefined): void {
+    if (hasStaleProcess(server)) this.#enqueue(objectKey(server), 0);
     if (!server.spec.reuse || !controllerOf(server) || isTestServer(server)) return;
     this.#blame.observe(server, old);
     const [key, wait, run] = [objectKey(server), waitOf(server), runOf(server)];

@@ -78,7 +78,7 @@ const identityRules = (fields: string): readonly FieldRule[] => [
 
 export const LAUNCH_FIELDS: readonly FieldRule[] = [
   works(
-    "launch.when launch.stopCommand launch.normalExitCodes",
+    "launch.when launch.maxLoadSeconds launch.stopCommand launch.normalExitCodes",
     "The node agent does the runner's work, so the container needs no `command`.",
   ),
   works(

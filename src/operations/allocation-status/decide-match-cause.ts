@@ -47,6 +47,7 @@ const VERBS: Partial<Record<EndReason, string>> = {
   OutOfMemory: "ran out of memory",
   HealthTimeout: "hung",
   LoadTimeout: "did not load",
+  MaxLoadSeconds: "did not load",
   ClaimTimeout: "went unconfirmed",
 };
 

@@ -5,6 +5,7 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { readMatch } from "../match/read.ts";
 import { hasCordonGraceEnded } from "./cordon-grace.ts";
 import { drainWarning, isWithdrawn } from "./drain.ts";
+import { hasStaleProcess } from "./launch.ts";
 import type { NodeAvailability } from "./leaving-node.ts";
 
 export type Rank = "Normal" | "LastResort" | "Never";
@@ -45,7 +46,7 @@ export const LEAVING: readonly Eligibility[] = [ELIGIBILITY.nodeCordoned, ELIGIB
  * @param set the server's GameServerSet, if it has one
  */
 export function eligibilityOf(server: GameServer, node: NodeAvailability, set: GameServerSet | undefined): Eligibility {
-  if (isWithdrawn(server)) return ELIGIBILITY.deleting;
+  if (isWithdrawn(server) || hasStaleProcess(server)) return ELIGIBILITY.deleting;
   if (node === "Unavailable") return ELIGIBILITY.nodeUnavailable;
   if (node === "Terminating") {
     const isJoinable = server.status?.state === "Allocated" && !readMatch(server).world;

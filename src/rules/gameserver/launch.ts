@@ -2,7 +2,7 @@
 
 import { LAST_ALLOCATED_ANNOTATION } from "#api/agones/constants.ts";
 import type { GameServer, GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
-import { isActive } from "#api/agones/gameserver/predicates.ts";
+import { isActive, isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
 import { isJsonObject } from "#api/meta/json.ts";
 import {
@@ -12,7 +12,7 @@ import {
   TEST_RUN_ANNOTATION,
   TEST_SERVER_ANNOTATION,
 } from "../match/keys.ts";
-import { hasLoadedOnce } from "../match/read.ts";
+import { hasLoadedOnce, readMatch } from "../match/read.ts";
 
 export const launchesOnAllocation = ({ launch }: GameServerSpec): boolean => launch?.when === "Allocated";
 
@@ -22,6 +22,13 @@ export const needsRunner = ({ reuse, launch }: GameServerSpec): boolean => Boole
 /** True until the game that an allocation starts has loaded. */
 export const isLaunching = ({ spec, metadata }: GameServer): boolean =>
   launchesOnAllocation(spec) && !hasLoadedOnce(metadata.annotations);
+
+/** True if another program has made the server Ready again, although its process was launched for an earlier match. */
+export const hasStaleProcess = (server: GameServer): boolean =>
+  launchesOnAllocation(server.spec) &&
+  server.status?.state === "Ready" &&
+  readMatch(server).isOfThisRun &&
+  !isDevelopment(server);
 
 /** Every declared parameter, with its default. */
 export const defaultParameters = ({ launch }: GameServerSpec): Record<string, string> =>

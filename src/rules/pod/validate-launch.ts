@@ -25,13 +25,15 @@ const COMMAND_STRING_FLAG = /^-[a-zA-Z]*c[a-zA-Z]*$/;
 
 /** `path` is that of the spec. */
 export function launchErrors(spec: GameServerSpec, path: string, game: Located): FieldError[] {
-  const { parameters = [], readyOnPort, stopSignal, stopCommand } = spec.launch ?? {};
+  const { parameters = [], maxLoadSeconds, readyOnPort, stopSignal, stopCommand } = spec.launch ?? {};
   const field = (name: string): string => child(path, `launch.${name}`);
   const errors = parameters.flatMap((each, at) =>
     parameterErrors(each, index(field("parameters"), at), parameters.slice(0, at), game.container),
   );
   if (parameters.length > 0 && !launchesOnAllocation(spec))
     errors.push(forbidden(field("parameters"), "may be set only with when: Allocated"));
+  if (maxLoadSeconds !== undefined && !launchesOnAllocation(spec))
+    errors.push(forbidden(field("maxLoadSeconds"), "may be set only with when: Allocated"));
   if (stopSignal && stopCommand?.length) errors.push(forbidden(field("stopCommand"), "may not be set with stopSignal"));
   if (readyOnPort !== undefined && !hasPort(spec, readyOnPort))
     errors.push(invalid(field("readyOnPort"), readyOnPort, "must be the name of an entry of ports"));

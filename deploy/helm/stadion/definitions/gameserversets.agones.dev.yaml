@@ -403,6 +403,12 @@ spec:
                                     description: An RE2 expression that the whole value must match. Without it, a value must be one word.
                               maxItems: 32
                               description: "The settings that an allocation may give the game. Needs when: Allocated."
+                            maxLoadSeconds:
+                              type: integer
+                              format: int32
+                              minimum: 1
+                              maximum: 86400
+                              description: "Shuts down a server whose game has not loaded this long after its allocation. Requests do not wait for it. Needs when: Allocated."
                             readyOnPort:
                               type: string
                               minLength: 1

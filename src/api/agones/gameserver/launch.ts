@@ -44,6 +44,14 @@ export const Launch = Type.Object(
         description: "The settings that an allocation may give the game. Needs when: Allocated.",
       }),
     ),
+    maxLoadSeconds: Type.Optional(
+      Int32({
+        minimum: 1,
+        maximum: 86_400,
+        description:
+          "Shuts down a server whose game has not loaded this long after its allocation. Requests do not wait for it. Needs when: Allocated.",
+      }),
+    ),
     readyOnPort: Type.Optional(
       Type.String({
         minLength: 1,
