@@ -62,7 +62,7 @@ func NewSDKWithOptions(options Options) (*SDK, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t := newTransport(ctx, address, cmp.Or(options.RequestTimeout, 15*time.Second))
 	timeout := cmp.Or(options.ConnectTimeout, 30*time.Second)
-	if err := t.call(timeout, http.MethodGet, "/gameserver", nil, &struct{}{}); err != nil {
+	if err := t.call(timeout, http.MethodGet, "/gameserver?probe=true", nil, &struct{}{}); err != nil {
 		cancel()
 		return nil, err
 	}

@@ -13,17 +13,19 @@ import { isHealthPaused } from "#api/core/health-pause.ts";
 import type { Writer } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
-import { LAST_RUN_ANNOTATION, SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
+import { LAST_RUN_ANNOTATION, LOADED_ANNOTATION, SDK_WRITE_ANNOTATION } from "#rules/match/keys.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { TokenBucket } from "#runtime/token-bucket.ts";
-import { applyCounts, type CountsChange } from "./counts/decide-counts.ts";
+import { applyCounts, type CountsChange, isCountsChange } from "./counts/decide-counts.ts";
 import type { GameServerSource } from "./game-server-source.ts";
 import { HealthCheck } from "./health-check.ts";
+import { IdleRemoval } from "./idle-removal.ts";
 import { LatestValues } from "./latest-values.ts";
 import { annotationChange, labelChange } from "./metadata-entries.ts";
 import { NewestGameServer } from "./newest-game-server.ts";
 import { ReserveTimer } from "./reserve-timer.ts";
+import { InitialValues } from "./runs/initial-values.ts";
 import { Departures } from "./seats/departures.ts";
 import { ListAppender } from "./seats/list-appender.ts";
 import { SeatTimers } from "./seats/seat-timers.ts";
@@ -72,6 +74,8 @@ interface Counted {
 
 /** How long a read waits for the watch to first deliver the object. */
 const INITIAL_LOAD_TIMEOUT_MS = 10_000;
+/** How long `Allocate()` and `Reserve()` wait for their write. After that, the journal is enough. */
+const TAKE_WAIT_MS = 1000;
 /** Maximum versions buffered for a slow watcher. */
 const WATCH_BACKLOG = 16;
 /** Half of an object's event budget, so that frequent counter updates cannot crowd out state and health events. */
@@ -86,6 +90,8 @@ const stopped = () => new RpcError("Unavailable", "the SDK server is stopping");
 export class GameServerSession {
   readonly #options: SessionOptions;
   readonly #newest = new NewestGameServer();
+  readonly #removal = new IdleRemoval(this.#newest);
+  readonly #initial: InitialValues;
   readonly #changes: ChangeWriter;
   readonly #health: HealthCheck;
   readonly #reserve: ReserveTimer;
@@ -103,13 +109,14 @@ export class GameServerSession {
   #healthStreams = 0;
 
   constructor(options: SessionOptions) {
-    const { clock, log, resumed } = options;
+    const { clock, log, resumed, kept, keep } = options;
     this.#options = options;
     this.#countsEvents = new TokenBucket(COUNTS_EVENTS, clock);
+    this.#initial = new InitialValues(this.#newest, kept, resumed, this.saveJournal);
     this.#changes = new ChangeWriter({
       ...options,
-      restored: options.kept,
-      save: options.keep,
+      restored: kept,
+      save: keep && ((content) => keep({ ...content, initial: this.#initial.journaled })),
       newest: this.#newest,
       onDropped: ({ type, reason, message }) => this.#event(type, reason, message),
       onWritten: (write, superseded) => {
@@ -139,7 +146,7 @@ export class GameServerSession {
       departures: this.#departures,
       isClosed: (list) => isClosedToPlayers(this.#newest.current as GameServer, this.#changes.pending, list),
       counted: () => this.#counted(),
-      submit: (change) => this.#note(change),
+      submit: (change) => this.#note(this.#ordered(change)),
       written: (ms) => this.#changes.whenSettled(ms),
     });
     this.#health = new HealthCheck({
@@ -189,6 +196,7 @@ export class GameServerSession {
   }
 
   shutdown(): Promise<void> {
+    this.#removal.onShutdown();
     return this.#ask(this.#stateNow("Shutdown"));
   }
 
@@ -201,12 +209,33 @@ export class GameServerSession {
     });
   }
 
+  /**
+   * Makes a call of `allocate` or `reserve`, and rejects with `FailedPrecondition` if the server was removed while idle.
+   * Only the write can show that the call came in time, so it waits briefly for that.
+   */
+  async take(call: () => Promise<void>): Promise<void> {
+    const { clock, endless } = this.#options;
+    if (endless) return call();
+    const state = this.#newest.current?.status?.state;
+    const isProtected = (state === "Allocated" || state === "Reserved") && !this.#changes.waitingState;
+    const durable = call();
+    if (isProtected) await durable;
+    else {
+      this.#changes.hurry();
+      // After a conflict the write waits for the watch, which may be lagging.
+      const cancel = clock.after(TAKE_WAIT_MS / 2, () => void this.#appender.refresh());
+      await Promise.all([durable, this.#changes.whenSettled(TAKE_WAIT_MS)]).finally(cancel);
+    }
+    if (this.#removal.hasHappened)
+      throw new RpcError("FailedPrecondition", "the game server was removed while idle, and is shutting down");
+  }
+
   async setLabel(key: string, value: string): Promise<void> {
-    await this.#note(labelChange(key, value));
+    await this.#note(this.#ordered(labelChange(key, value)));
   }
 
   async setAnnotation(key: string, value: string): Promise<void> {
-    await this.#note(annotationChange(key, value));
+    await this.#note(this.#ordered(annotationChange(key, value)));
   }
 
   /** Keeps the server from being reused after this run. */
@@ -226,7 +255,8 @@ export class GameServerSession {
     const decision = decide(seen);
     if ("refused" in decision) throw new RpcError("Unknown", decision.refused);
     if (!decision.change) return { gameServer: seen, changed: false };
-    const change = decision.change.type === "list" ? this.#departures.record(decision.change) : decision.change;
+    const ordered = this.#ordered(decision.change) as CountsChange;
+    const change = ordered.type === "list" ? this.#departures.record(ordered) : ordered;
     await this.#note(change);
     return { gameServer: applyCounts(seen, [change]), changed: true };
   }
@@ -241,6 +271,12 @@ export class GameServerSession {
   async readCounts(signal: AbortSignal): Promise<GameServer> {
     await this.read(signal);
     return this.#counted();
+  }
+
+  /** Notes that the game is being shown this version, and returns it. */
+  show(gameServer: GameServer): GameServer {
+    if (gameServer.status?.state === "Allocated") this.#initial.end();
+    return gameServer;
   }
 
   /** Milliseconds that pending changes have waited since the last successful write; 0 if there are none. */
@@ -353,6 +389,10 @@ export class GameServerSession {
   /** Submits a state change requested by the game. */
   async #ask(change: StateChange): Promise<void> {
     this.#changes.checkState(change);
+    const waiting = this.#changes.waitingState;
+    // Shutdown is final, even before it is stored.
+    const hasShutDown = waiting?.state === "Shutdown" && !waiting.onlyFrom && !this.#options.endless;
+    if (hasShutDown && change.state !== "Shutdown") return;
     this.#options.onAsked?.(change.state);
     // `stadion dev` starts an SDK server for each game, and may make its server Ready before the game does.
     const isDev = this.#newest.current?.metadata.annotations?.["stadion.dev/dev-process"] !== undefined;
@@ -365,9 +405,14 @@ export class GameServerSession {
     if (!this.#unhealthy) await this.#note(change);
   }
 
-  async #note(change: Change): Promise<void> {
+  #ordered(change: Change): Change | undefined {
+    return this.#initial.applies ? this.#initial.order(change, this.#counted()) : change;
+  }
+
+  async #note(change: Change | undefined): Promise<void> {
     if (this.#stopping) throw stopped();
-    const meant = this.#options.translate ? this.#options.translate(change) : change;
+    const meant = change && this.#options.translate ? this.#options.translate(change) : change;
+    if (meant?.type === "annotation" && meant.key === LOADED_ANNOTATION && meant.value === "true") this.#initial.end();
     if (meant) await this.#changes.submit(meant);
   }
 
@@ -406,6 +451,9 @@ export class GameServerSession {
     const { uid = gameServer?.metadata.uid } = this.#options;
     if (gameServer?.metadata.uid === uid) this.#newest.offer(gameServer);
     else if (!first) this.#newest.lose();
+    // After a restart, a launched game can set labels and annotations before the GameServer has loaded.
+    if (first && this.#initial.applies)
+      this.#changes.keepOnly((change) => isCountsChange(change) || this.#ordered(change) !== undefined);
     if (first && gameServer?.metadata.annotations?.[SDK_WRITE_ANNOTATION]) this.#health.suspend();
     if (first && !this.#changes.waitingState) this.#resumeReservation();
   }

@@ -41,7 +41,14 @@ export function trimGameServer(gameServer: GameServer): GameServer {
   const forReset = reuse && { reuse, counters, lists, players };
   return {
     ...gameServer,
-    spec: { health, container, ports, ...(launch && { launch }), ...forReset, template: trimTemplate(gameServer.spec) },
+    spec: {
+      health,
+      container,
+      ports,
+      ...(launch && { launch, counters, lists }),
+      ...forReset,
+      template: trimTemplate(gameServer.spec),
+    },
   };
 }
 

@@ -30,15 +30,19 @@ const nothing = async (kept: Promise<void>): Promise<Record<string, never>> => {
 
 const coreHandlers: ServiceHandlers<typeof SDK, Served> = {
   ready: (_request, _context, { session }) => nothing(session.ready()),
-  allocate: (_request, _context, { session }) => nothing(session.allocate()),
+  allocate: (_request, _context, { session }) => nothing(session.take(() => session.allocate())),
   shutdown: (_request, _context, { session }) => nothing(session.shutdown()),
-  reserve: ({ seconds }, _context, { session }) => nothing(session.reserve(seconds)),
+  reserve: ({ seconds }, _context, { session }) => nothing(session.take(() => session.reserve(seconds))),
   setLabel: ({ key, value }, _context, { session }) => nothing(session.setLabel(key, value)),
   setAnnotation: ({ key, value }, _context, { session }) => nothing(session.setAnnotation(key, value)),
   health: (pings, _context, { session }) => nothing(session.followPings(pings)),
-  getGameServer: async (_request, { signal }, { session, gates }) => toSdkGameServer(await session.read(signal), gates),
+  getGameServer: async (_request, { signal, query }, { session, gates }) => {
+    const gameServer = await session.read(signal);
+    // An SDK that only checks its connection shows the game nothing.
+    return toSdkGameServer(query?.get("probe") === "true" ? gameServer : session.show(gameServer), gates);
+  },
   watchGameServer: (_request, { signal }, { session, gates }) =>
-    mapAsync(session.watch(signal), (gameServer) => toSdkGameServer(gameServer, gates)),
+    mapAsync(session.watch(signal), (gameServer) => toSdkGameServer(session.show(gameServer), gates)),
 };
 
 const BINDINGS = [

@@ -3,6 +3,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { GameServerSchema } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
+import { isTestServer } from "#rules/gameserver/launch.ts";
 import { annotationsForGame } from "#rules/match/game-view.ts";
 
 export type SdkGameServer = MessageInitShape<typeof GameServerSchema>;
@@ -36,7 +37,8 @@ export function toSdkGameServer(server: GameServer, gates: FeatureGates): SdkGam
       },
     },
     status: {
-      state: status?.state,
+      // A test server never becomes Ready, but its game may wait for that before it pings.
+      state: status?.state === "RequestReady" && isTestServer(server) ? "Ready" : status?.state,
       address: status?.address,
       addresses: (status?.addresses ?? []).map(({ type, address }) => ({ type, address })),
       ports: (status?.ports ?? []).map(({ name, port }) => ({ name, port })),

@@ -86,7 +86,7 @@ export class MockServer implements AsyncDisposable {
     else if (path === "/watch/gameserver") {
       this.watches.add(response);
       response.on("close", () => this.watches.delete(response)).write(watchLine("Ready"));
-    } else reply(path === "/gameserver" ? GAME_SERVER : {})(response);
+    } else reply(path.split("?")[0] === "/gameserver" ? GAME_SERVER : {})(response);
   }
 
   async close(): Promise<void> {

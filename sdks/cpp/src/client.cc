@@ -53,7 +53,7 @@ HttpRequest Client::Request(const std::string& method, const std::string& path) 
 }
 
 Status Client::Connect() const {
-  auto request = Request("GET", "/gameserver");
+  auto request = Request("GET", "/gameserver?probe=true");
   request.deadline = Deadline(options_.connect_timeout);
   return Send(request, nullptr);
 }

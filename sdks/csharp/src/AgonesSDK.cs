@@ -98,7 +98,7 @@ namespace Agones
         {
             try
             {
-                client.Get(deadline, "/gameserver");
+                client.Get(deadline, "/gameserver?probe=true");
                 return true;
             }
             catch (RpcException error)

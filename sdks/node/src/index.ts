@@ -55,7 +55,7 @@ export class AgonesSDK {
 
   /** Waits until the SDK server responds. */
   async connect(): Promise<void> {
-    await this.#transport.call("GET", "/gameserver", undefined, this.#connectTimeoutMs);
+    await this.#transport.call("GET", "/gameserver?probe=true", undefined, this.#connectTimeoutMs);
   }
 
   /** Ends all watches and cancels pending calls, so that the process can exit. */

@@ -76,7 +76,7 @@ impl Sdk {
         });
         let limit = options.connect_timeout.unwrap_or(Duration::from_secs(30));
         let _: Value = transport
-            .call(limit, Method::GET, "/gameserver", None)
+            .call(limit, Method::GET, "/gameserver?probe=true", None)
             .await?;
         Ok(Self {
             alpha: Alpha(transport.clone()),

@@ -13,6 +13,8 @@ import { mapAsync } from "#runtime/map-async.ts";
 export interface CallContext {
   /** Aborts with an `RpcError` when the client disconnects, the deadline expires or the listener closes. */
   readonly signal: AbortSignal;
+  /** Only for a REST call. */
+  readonly query?: URLSearchParams | undefined;
 }
 
 type HandlerResult<O extends DescMessage> = MessageInitShape<O> | Promise<MessageInitShape<O>>;

@@ -9,6 +9,7 @@ import { canceled, deadlineExceeded, RpcError } from "./rpc-error.ts";
 export class CallScope implements CallContext {
   /** The listener's buffer budget. */
   readonly memory: MessageMemory;
+  query: URLSearchParams | undefined;
   readonly #abort = new AbortController();
   readonly #response: ServerResponse;
   readonly #clock: Clock;

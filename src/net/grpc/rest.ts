@@ -100,6 +100,7 @@ export class RestListeners {
         return;
       }
       const route = found(match);
+      scope.query = query;
       scope.limit(request.headers["grpc-timeout"]);
       await answer(methods, route, query, request, response, scope);
     } catch (error) {

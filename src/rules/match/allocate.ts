@@ -27,6 +27,7 @@ import {
 } from "./keys.ts";
 import { MATCH_LABEL, MAX_HOSTED_LENGTH, matchIdIn, matchLabelOf, UNNAMED, worldLabelOf } from "./names.ts";
 import { readMatch } from "./read.ts";
+import { requestedRecord } from "./requested.ts";
 import { replacedRecord } from "./reset.ts";
 import { allocationIdOf } from "./write-ids.ts";
 
@@ -54,6 +55,7 @@ export function allocate(server: GameServer, request: Request, now: number, nonc
     annotations: {
       ...given.annotations,
       ...replacedRecord(base, given),
+      ...requestedRecord(base, request),
       ...(!isJoin && {
         ...claim(request, now),
         ...parameters(server, request),

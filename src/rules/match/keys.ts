@@ -38,6 +38,8 @@ export const WORLD_ANNOTATION = WORLD_LABEL;
 export const HOSTED_ANNOTATION = "stadion.dev/hosted-matches";
 /** `MATCH_UID,LABEL:GENERATION:KEY[:replaced],…`: for each match ID that has had another server, whether this one counts. */
 export const MARKS_ANNOTATION = "stadion.dev/match-marks";
+/** A JSON array of `Requested`: what the match's requests have set, of the things that a game can set too. */
+export const REQUESTED_ANNOTATION = "stadion.dev/requested";
 /** Identifies the client's call that took the server. */
 export const NONCE_ANNOTATION = "stadion.dev/call-nonce";
 /** `TIME/LAST_ALLOCATED`: when the match began. It is set by a join, which moves `agones.dev/last-allocated`. */
@@ -145,6 +147,7 @@ const ANNOTATIONS: Readonly<Record<string, KeyRule>> = {
   [HOSTED_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [MARKS_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [WAS_LOADED_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
+  [REQUESTED_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [NONCE_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [ATTEMPTS_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },
   [SDK_ALLOCATION_ANNOTATION]: { lasts: "match", setBy: "transition", hidden: "always" },

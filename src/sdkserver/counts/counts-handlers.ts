@@ -29,7 +29,7 @@ export interface Served {
 export const betaHandlers: ServiceHandlers<typeof BetaSDK, Served> = {
   getCounter: async ({ name }, { signal }, { session, gates }) => {
     requireGate(gates, "CountsAndLists");
-    return counterMessage(await session.readCounts(signal), name);
+    return counterMessage(session.show(await session.readCounts(signal)), name);
   },
   updateCounter: async ({ counterUpdateRequest: request }, { signal }, { session, gates }) => {
     requireGate(gates, "CountsAndLists");
@@ -39,7 +39,7 @@ export const betaHandlers: ServiceHandlers<typeof BetaSDK, Served> = {
   },
   getList: async ({ name }, { signal }, { session, gates }) => {
     requireGate(gates, "CountsAndLists");
-    return listMessage(await session.readCounts(signal), name);
+    return listMessage(session.show(await session.readCounts(signal)), name);
   },
   updateList: async ({ list, updateMask }, { signal }, { session, gates, maxListItems, log }) => {
     requireGate(gates, "CountsAndLists");

@@ -15,6 +15,8 @@ export interface CounterChange {
   readonly diff: bigint;
   /** The upper bound left by an earlier capacity reduction. */
   readonly ceiling?: bigint;
+  /** The count before the change, which shows what allocations have added since. Absent in older journals. */
+  readonly from?: bigint;
 }
 
 export interface CounterRequest {
@@ -56,8 +58,8 @@ export function decideCounter(
       type: "counter",
       key: name,
       diff: countDiff,
-      // Games often repeat their values after Ready(). Written later, those would undo the first allocation's changes.
-      ...(count !== undefined && count !== (counter.count ?? 0n) && { count }),
+      from: counter.count ?? 0n,
+      ...(count !== undefined && { count }),
       ...(capacity !== undefined && capacity !== counter.capacity && { capacity, ceiling: capacity }),
     },
   };
@@ -85,6 +87,7 @@ export function mergeCounterChanges(older: CounterChange, newer: CounterChange):
     type,
     key,
     diff: begins.diff + newer.diff,
+    from: older.from,
     ...(capacity !== undefined && { capacity }),
     ...(begins.count !== undefined && { count: begins.count }),
     ...(ceilings.length > 0 && { ceiling: ceilings.reduce(min) }),

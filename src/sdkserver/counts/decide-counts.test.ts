@@ -44,5 +44,8 @@ test.each(["gone", "constructor"])("a change to the missing list %s is skipped",
 
 test("an update without a mask sets the values, keeps those that stay, and reports those that do not fit", () => {
   const request = { list: { name: "players", capacity: 0n, values: ["cy", "di", "ed", "bo"] }, mask: [] };
-  expect(decideList(server, request)).toEqual({ change: list({ remove: ["ann"], add: ["cy", "di"] }), dropped: 1 });
+  expect(decideList(server, request)).toEqual({
+    change: list({ isUpdate: true, remove: ["ann"], add: ["cy", "di"] }),
+    dropped: 1,
+  });
 });

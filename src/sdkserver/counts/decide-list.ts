@@ -17,6 +17,8 @@ export interface ListChange extends ValuesChange {
   readonly release?: readonly Seat[];
   /** The IDs of holds whose time is up. */
   readonly expire?: readonly string[];
+  /** It comes from `UpdateList`, which removes values without naming them. */
+  readonly isUpdate?: boolean;
   /** In a merged change, the serial of the last call that added a value, or 0. */
   readonly addedAt?: number;
 }
@@ -144,6 +146,7 @@ export function decideList(
     change: {
       type: "list",
       key: list.name,
+      isUpdate: true,
       ...values,
       ...cancellation(gameServer, list.name, values.remove),
       ...(capacity !== undefined && capacity !== present.capacity && { capacity }),

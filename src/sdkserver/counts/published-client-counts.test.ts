@@ -226,3 +226,13 @@ interface Alpha {
   getPlayerCount(): Promise<number>;
   getConnectedPlayers(): Promise<string[]>;
 }
+
+it("a launched game's initial count keeps its allocation's, although its SDK has checked the connection", async () => {
+  const rooms = (count: bigint) => ({ counters: { rooms: { count, capacity: 10n } } });
+  const launched = gameServer({ state: "Allocated", ...rooms(2n) }, { launch: { when: "Allocated" }, ...rooms(0n) });
+  const { server, post } = await serve({ api: new FakeGameServerApi(launched) });
+  const { beta } = (await connect(server)) as unknown as { beta: Beta };
+  expect((await post("/gameserver?probe=true", "", "GET")).status).toBe(200);
+  await beta.setCounterCount("rooms", 0);
+  expect(await beta.getCounterCount("rooms")).toBe(2);
+});

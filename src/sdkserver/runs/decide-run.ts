@@ -125,6 +125,10 @@ export function withReportedRun(state: RunState, run: number | undefined): RunSt
   return run !== undefined && isTest(state) ? restoredRunState("Match") : state;
 }
 
+/** True if another program has made the server Ready while its launched game runs. A direct update leaves no other sign of the match. */
+export const outlivesMatch = ({ phase }: RunState, server: GameServer, run: number | undefined): boolean =>
+  phase === "Running" && launchesOnAllocation(server.spec) && server.status?.state === "Ready" && runOf(server) === run;
+
 export function eventOf({ run, exitCode, listening, isTerminating }: RunReport): RunEvent {
   if (isTerminating) return { type: "Terminating" };
   if (run === undefined) return { type: "NoProcess" };

@@ -27,6 +27,7 @@ import {
   decideRun,
   eventOf,
   launchedIn,
+  outlivesMatch,
   type RunEffect,
   type RunEvent,
   type RunFacts,
@@ -80,6 +81,8 @@ export class GameRuns {
     this.#stored.subscribe((server) => {
       this.#logBoundary(server && boundaryBetween(last, server));
       last = server;
+      if (server && outlivesMatch(this.#state, server, this.#view.run))
+        this.#session.shutdown().catch((error: unknown) => options.log.warn({ error }, "cannot end the run"));
       this.#release();
     });
     this.#state = restoredRunState(options.kept.launched);
@@ -248,7 +251,8 @@ export class GameRuns {
     this.#cancelHealthTimers();
     await this.#session.stop(0);
     if (this.#session.hasPinged) this.#hasCutPings = await this.#hasOtherPinger();
-    const next = { id: kept.id, serial: this.#session.lastSerial, changes: [], run, launched: this.#launched };
+    const launched = this.#launched;
+    const next = { id: kept.id, serial: this.#session.lastSerial, changes: [], run, launched, initial: launched && [] };
     this.#view = new RunView(this.#options, this.#stored, run);
     this.#session = this.#open(next, false);
     this.#session.start();

@@ -59,7 +59,7 @@ export class ListAppender {
     // A list may get its capacity from the allocation that holds its first seats.
     if (wasClosed || ("refused" in decision && (usesSeats() || listOf(seen, name)?.capacity === 0n))) {
       const wasInMatch = isInMatch(seen);
-      await this.#refresh();
+      await this.refresh();
       seen = counted();
       const hasLeft = wasInMatch && isBetweenMatches(seen);
       decision = hasLeft || isClosed(name) ? { refused: LEAVING } : decideAddition(seen, name, value);
@@ -83,7 +83,7 @@ export class ListAppender {
   }
 
   /** Reads the object, at most as often as it may be written. Never rejects. */
-  #refresh(): Promise<void> {
+  refresh(): Promise<void> {
     const { writer, namespace, name, newest, clock, intervalMs } = this.#options;
     if (this.#nextRead) return this.#nextRead;
     const { promise, resolve } = Promise.withResolvers<void>();

@@ -15,12 +15,14 @@ import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Writer } from "#kube/client.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
-import { currentAllocation, lastSdkWrite } from "#rules/match/write-ids.ts";
+import { requestedSince } from "#rules/match/requested.ts";
+import { currentAllocation, hasUnseenAllocation, lastSdkWrite } from "#rules/match/write-ids.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import { applyCounts, isCountsChange } from "../counts/decide-counts.ts";
 import type { NewestGameServer } from "../newest-game-server.ts";
 import { ChangeJournal } from "./change-journal.ts";
+import { orderBefore } from "./decide-order.ts";
 import {
   allocationStampError,
   decideSizeLimit,
@@ -94,6 +96,7 @@ export class ChangeWriter {
   /** A lower bound on the bytes that the game may still add. */
   #freeBytes = 0;
   #seenAllocation: string | undefined;
+  #seenVersion: string | undefined;
   #hasSavedRun: boolean;
   /** When changes were last settled, or became pending. */
   #waitingSince: number;
@@ -109,13 +112,20 @@ export class ChangeWriter {
     this.#lastSerial = restored.serial;
     this.#waitingSince = options.clock.monotonic();
     this.#seenAllocation = restored.seenAllocation;
+    this.#seenVersion = restored.seenVersion;
     this.#hasSavedRun = restored.run !== undefined;
     if (restored.changes.length > 0) this.#state = { phase: "in-doubt", serial: restored.serial };
     this.#queue = new WriteQueue(() => this.#attempt(), options);
     this.#journal = new ChangeJournal({
       ...options,
       save,
-      content: () => ({ id: restored.id, serial: this.#lastSerial, changes: this.#pending.all, ...this.#seen() }),
+      content: () => ({
+        id: restored.id,
+        serial: this.#lastSerial,
+        changes: this.#pending.all,
+        ...this.#seen(),
+        seenVersion: this.#seenVersion,
+      }),
     });
     newest.subscribe((gameServer) => this.#onGameServer(gameServer));
     if (!this.#pending.isEmpty) this.#queue.request();
@@ -175,6 +185,15 @@ export class ChangeWriter {
     });
   }
 
+  /** Writes the pending changes without waiting for the interval. */
+  hurry(): void {
+    this.#queue.hurry();
+  }
+
+  keepOnly(keeps: (change: Change) => boolean): void {
+    this.#pending.drop(this.#pending.all.filter((change) => !keeps(change)));
+  }
+
   readonly saveJournal = (): void => this.#journal.onContentChanged();
 
   #delayWrites(until: Promise<void>): void {
@@ -221,7 +240,7 @@ export class ChangeWriter {
     if (gameServer) {
       this.#freeBytes = 0;
       this.#confirmFromMark(gameServer);
-      this.#noteAllocation(currentAllocation(gameServer));
+      this.#noteAllocation(gameServer);
       // An allocator can end a run while the SDK server is down. Only the journal then tells which process is running.
       if (gameServer.spec.reuse && !this.#hasSavedRun) this.#journal.onContentChanged();
       this.#hasSavedRun = true;
@@ -232,11 +251,24 @@ export class ChangeWriter {
     }
   }
 
-  #noteAllocation(id: string | undefined): void {
+  #noteAllocation(gameServer: GameServer): void {
+    const id = currentAllocation(gameServer);
+    if (!this.#pending.isEmpty && hasUnseenAllocation(gameServer, this.#seenAllocation)) this.#orderBefore(gameServer);
+    this.#seenVersion = id && gameServer.metadata.resourceVersion;
     if (id === this.#seenAllocation) return;
     this.#seenAllocation = id;
     // The ID of a finished match can stay on disk, because the next allocation has another.
     if (id !== undefined) this.#journal.onContentChanged();
+  }
+
+  /** Every pending change precedes this allocation. Even sealed ones can be rewritten, because their write now fails its test. */
+  #orderBefore(allocated: GameServer): void {
+    const changes = this.#pending.all;
+    const ordered = orderBefore(changes, allocated, requestedSince(allocated, this.#seenVersion));
+    this.#pending.replaceAll(ordered);
+    const replaced = changes.filter((_, index) => !ordered[index]).map(slotOf);
+    if (replaced.length > 0)
+      this.#options.log.info({ replaced }, "an allocation replaced values that the game had set");
   }
 
   /** Writes all pending changes, or repeats the write that is in doubt. */

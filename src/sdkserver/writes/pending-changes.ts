@@ -82,6 +82,17 @@ export class PendingChanges {
     }
   }
 
+  /** Replaces each change of `all` with the one at its index, or removes it if there is none. */
+  replaceAll(changes: readonly (PendingChange | undefined)[]): void {
+    const { length } = this.#sealed;
+    this.#sealed = changes
+      .slice(0, length)
+      .filter((change) => change !== undefined)
+      .filter(isCountsChange);
+    this.#newest.clear();
+    for (const change of changes.slice(length)) if (change) this.put(change);
+  }
+
   /** Removes all changes up to a serial. */
   forget(upTo: number): void {
     this.drop(this.all.filter(({ serial }) => serial <= upTo));

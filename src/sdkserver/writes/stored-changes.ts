@@ -14,6 +14,10 @@ export interface StoredChanges {
   readonly changes: readonly PendingChange[];
   /** The ID of the last allocation seen. It applies to calls that arrive after a restart, before the GameServer has loaded. */
   readonly seenAllocation?: string;
+  /** The newest resource version seen with that allocation. */
+  readonly seenVersion?: string;
+  /** Present until a launched game has read its allocation or loaded: its changes to counters and lists, as it made them. */
+  readonly initial?: readonly PendingChange[] | undefined;
   /** The run that the changes belong to, on a server with reuse. */
   readonly run?: number;
   /** What runs, or runs next, on a server that launches on allocation. It gives a call its meaning until the runner reports again. */
@@ -36,7 +40,7 @@ const STATES: Readonly<Record<StateChange["state"], true>> = {
  * `TypeError` for corrupt data.
  */
 export function restoredState(saved: JsonObject | undefined): StoredChanges {
-  const { id, serial, changes, seenAllocation, run, launched } = saved ?? {};
+  const { id, serial, changes, seenAllocation, seenVersion, initial, run, launched } = saved ?? {};
   if (id === undefined) return initialState();
   if (typeof id !== "string" || !isSerial(serial) || !Array.isArray(changes) || !changes.every(isPendingChange))
     throw new TypeError("invalid SDK change journal");
@@ -46,6 +50,8 @@ export function restoredState(saved: JsonObject | undefined): StoredChanges {
     serial: serial + RESTART_SERIAL_GAP,
     changes: changes.map(toChange),
     ...(typeof seenAllocation === "string" && { seenAllocation }),
+    ...(typeof seenVersion === "string" && { seenVersion }),
+    ...(Array.isArray(initial) && initial.every(isPendingChange) && { initial: initial.map(toChange) }),
     ...(isSerial(run) && { run }),
     ...((launched === "TestRun" || launched === "Match") && { launched }),
   };
@@ -59,12 +65,15 @@ export function initialState(): StoredChanges {
 }
 
 /** As JSON; `restoredState` reads it. */
-export function storedAsJson({ id, serial, changes, seenAllocation, run, launched }: StoredChanges): JsonObject {
+export function storedAsJson(stored: StoredChanges): JsonObject {
+  const { id, serial, changes, seenAllocation, seenVersion, initial, run, launched } = stored;
   return {
     id,
     serial,
     changes: changes as unknown as JsonValue,
     ...(seenAllocation && { seenAllocation }),
+    ...(seenVersion && { seenVersion }),
+    ...(initial && { initial: initial as unknown as JsonValue }),
     ...(run && { run }),
     ...(launched && { launched }),
   };
@@ -104,7 +113,7 @@ function isPendingChange(value: JsonValue): value is JsonObject {
   }
 }
 
-const INTEGERS = ["capacity", "count", "diff", "ceiling"] as const;
+const INTEGERS = ["capacity", "count", "diff", "ceiling", "from"] as const;
 
 /** Restores the integer fields as bigints. */
 function toChange(value: JsonObject): PendingChange {

@@ -34,6 +34,7 @@ export class WriteQueue {
   #closing: (() => void) | undefined;
   #failures = 0;
   #lastStart = Number.NEGATIVE_INFINITY;
+  #lastHurry = Number.NEGATIVE_INFINITY;
 
   /** `write` makes one attempt and must not reject. Attempts never overlap. */
   constructor(write: () => Promise<FlushOutcome>, options: WriteQueueOptions) {
@@ -48,6 +49,15 @@ export class WriteQueue {
     const { clock, intervalMs } = this.#options;
     if (!this.#cancelTimer) this.#schedule(this.#lastStart + intervalMs - clock.monotonic());
     return this.#due <= clock.monotonic();
+  }
+
+  /** Lets the requested write skip the interval, at most once in each. It does not shorten a backoff. */
+  hurry(): void {
+    const { clock, intervalMs } = this.#options;
+    if (!this.#requested || this.#closed || clock.monotonic() < this.#lastHurry + intervalMs) return;
+    this.#lastHurry = clock.monotonic();
+    this.#lastStart = Number.NEGATIVE_INFINITY;
+    if (!this.#running && this.#failures === 0) this.#schedule(0);
   }
 
   /** Reports a newer object, so that a `stale` attempt is retried now. */

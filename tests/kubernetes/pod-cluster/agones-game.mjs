@@ -6,8 +6,26 @@ const sdk = new AgonesSDK();
 const socket = createSocket("udp4");
 let watched = {};
 let pings;
+/** Whether the last reset came before the next allocation. */
+let wasFirst;
+
+const lastAllocated = async () =>
+  new Map((await sdk.getGameServer()).objectMeta.annotationsMap).get("agones.dev/last-allocated");
+
+/** Offers the server again, and only then resets its values. */
+async function readyAgain() {
+  // After a pause, Ready() is written at once and the resets an interval later.
+  await new Promise((resolve) => setTimeout(resolve, 600));
+  const before = await lastAllocated();
+  await sdk.ready();
+  await Promise.all([sdk.setLabel("open", "true"), sdk.beta.setCounterCount("rooms", 0)]);
+  return before === (await lastAllocated());
+}
 
 const commands = {
+  AGAIN: () => {
+    wasFirst = readyAgain();
+  },
   LABEL: (key, value) => sdk.setLabel(key, value),
   SHUTDOWN: () => sdk.shutdown(),
   UNHEALTHY: () => clearInterval(pings),
@@ -15,6 +33,7 @@ const commands = {
 
 async function reply(text) {
   if (text === "WATCHED") return JSON.stringify(watched);
+  if (text === "WAS_FIRST") return `${await wasFirst}`;
   const [command, ...words] = text.split(" ");
   await commands[command](...words);
   return `ACK: ${text}`;

@@ -40,7 +40,7 @@ class AgonesSDK:
 
     def connect(self, timeout: float = 30.0) -> None:
         """Waits until the SDK server responds."""
-        self._transport.call("GET", "/gameserver", timeout=timeout)
+        self._transport.call("GET", "/gameserver?probe=true", timeout=timeout)
 
     def close(self) -> None:
         """Ends all watches and cancels pending calls."""

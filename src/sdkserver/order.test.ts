@@ -1,0 +1,317 @@
+/** A game's calls, through the SDK's handlers, against allocations and removals that it has not seen. */
+import { create, type DescMethod } from "@bufbuild/protobuf";
+import { describe, expect, test } from "vitest";
+import { featureGates } from "#api/agones/feature-gates.ts";
+import type { GameServerSpec } from "#api/agones/gameserver/gameserver.ts";
+import type { GameServerAllocationSpec } from "#api/allocation/gameserverallocation.ts";
+import { endedBy } from "#api/endings/end-reason.ts";
+import { SDK as BetaSDK } from "#proto/gen/agones/dev/sdk/beta/beta_pb.ts";
+import { SDK } from "#proto/gen/agones/dev/sdk/sdk_pb.ts";
+import { TEST_RUN_ANNOTATION, TEST_SERVER_ANNOTATION } from "#rules/match/keys.ts";
+import { sdkMethods } from "./sdk-handlers.ts";
+import { ReusingServer } from "./testing/runs-fixture.ts";
+
+const METHODS = { ...SDK.method, ...BetaSDK.method };
+const OPEN = "agones.dev/sdk-open";
+const ROOM: GameServerAllocationSpec = {
+  metadata: { labels: { [OPEN]: "false" }, annotations: { [OPEN]: "false" } },
+  counters: { score: { action: "Increment", amount: 1n } },
+  lists: { players: { addValues: ["ann"] } },
+};
+const TAKEN = ["false", "false", 1n, ["ann"]];
+const FREE = ["true", "true", 0n, []];
+
+class Game extends ReusingServer {
+  constructor(spec: Partial<GameServerSpec> = { reuse: undefined }) {
+    super();
+    this.api.create({ ...this.stored, spec: { ...this.stored.spec, ...spec } });
+  }
+
+  call(name: keyof typeof METHODS, request: Record<string, unknown> = {}): Promise<unknown> {
+    const description: DescMethod = METHODS[name];
+    const method = sdkMethods(this.runs.session, featureGates()).get(description);
+    const [message, context] = [create(description.input, request), { signal: new AbortController().signal }];
+    if (method?.kind === "unary") return this.until(method.call(message, context));
+    if (method?.kind !== "server_streaming") throw new Error(`cannot call ${name}`);
+    return this.until(method.call(message, context)[Symbol.asyncIterator]().next());
+  }
+
+  count(fields: object): Promise<unknown> {
+    return this.call("updateCounter", { counterUpdateRequest: { name: "score", ...fields } });
+  }
+
+  list(fields: object): Promise<unknown> {
+    return this.call("updateList", {
+      list: { name: "players", ...fields },
+      updateMask: { paths: Object.keys(fields) },
+    });
+  }
+
+  /** Uses up the immediate write, so that the next calls stay pending. */
+  async delayWrites(): Promise<void> {
+    await this.pass();
+    await this.call("setLabel", { key: "time", value: `${this.clock.now()}` });
+  }
+
+  async reset(): Promise<void> {
+    await this.call("setLabel", { key: "open", value: "true" });
+    await this.call("setAnnotation", { key: "open", value: "true" });
+    await this.count({ count: 0n });
+    await this.list({ values: [] });
+  }
+
+  async values(): Promise<unknown[]> {
+    await this.pass(10_000);
+    const { metadata, status } = this.stored;
+    return [
+      metadata.labels?.[OPEN],
+      metadata.annotations?.[OPEN],
+      status?.counters?.score?.count,
+      status?.lists?.players?.values,
+    ];
+  }
+
+  catchUp(): void {
+    this.api.live = true;
+    this.api.show();
+  }
+
+  async launch(request = ROOM): Promise<void> {
+    await this.report({});
+    await this.pass();
+    this.allocate(request);
+    expect(await this.report({})).toHaveProperty("run");
+  }
+}
+
+async function readyGame(spec?: Partial<GameServerSpec>): Promise<Game> {
+  const game = new Game(spec);
+  await game.ready();
+  return game;
+}
+
+describe("a plain game", () => {
+  test.each(["at once", "late", "after a restart"])(
+    "keeps the values of each allocation that is seen %s",
+    async (when) => {
+      const game = new Game();
+      for (let match = 0; match < 3; match++) {
+        await game.call("ready");
+        await game.reset();
+        await game.pass(0);
+        if (when !== "at once") game.api.hide();
+        game.allocate(ROOM);
+        if (when === "after a restart") game.crash();
+        await game.pass();
+        game.catchUp();
+        expect(await game.values()).toEqual(TAKEN);
+      }
+    },
+  );
+
+  test.each([false, true])(
+    "releases its lock without watching, despite an unrelated join (restart: %s)",
+    async (restarts) => {
+      const game = await readyGame();
+      game.allocate(ROOM);
+      await game.delayWrites();
+      await game.reset();
+      game.api.hide();
+      game.allocate({ metadata: { labels: { "agones.dev/sdk-other": "1" } } });
+      if (restarts) game.crash();
+      game.catchUp();
+      expect(await game.values()).toEqual(FREE);
+    },
+  );
+
+  test.each(["held", "lost-response", "unreachable"] as const)(
+    "counts each join once when a write is %s",
+    async (fault) => {
+      const game = await readyGame();
+      game.api.live = false;
+      game.api.faults.push(fault);
+      await game.count({ count: 5n });
+      await game.count({ count: 7n });
+      game.allocate(ROOM);
+      game.catchUp();
+      await game.count({ countDiff: 10n });
+      game.allocate(ROOM);
+      await game.pass(0);
+      game.crash();
+      game.api.arrive();
+      expect((await game.values())[2]).toBe(19n);
+    },
+  );
+
+  test.each([{ count: 0n }, { countDiff: -1n }])("keeps the increment of a full counter after %o", async (fields) => {
+    const game = await readyGame();
+    await game.count({ capacity: 1n, count: 1n });
+    await game.delayWrites();
+    await game.count(fields);
+    game.allocate(ROOM);
+    expect(await game.values()).toEqual(TAKEN);
+  });
+
+  test("keeps an allocation's capacities and deletions", async () => {
+    const game = await readyGame();
+    await game.delayWrites();
+    await game.count({ capacity: 2n });
+    await game.list({ capacity: 2n, values: ["bot", "host"] });
+    game.allocate({
+      counters: { score: { capacity: 8n } },
+      lists: { players: { capacity: 8n, deleteValues: ["bot"] } },
+    });
+    await game.pass();
+    expect(game.stored.status).toMatchObject({
+      counters: { score: { capacity: 8n } },
+      lists: { players: { capacity: 8n, values: ["host"] } },
+    });
+  });
+
+  test("keeps its lock after many joins with keys of their own, whose record stays small", async () => {
+    const game = await readyGame();
+    for (let room = 0; room < 150; room++)
+      game.allocate({ metadata: { labels: { [`agones.dev/sdk-room-${room}`]: "1" } } });
+    await game.delayWrites();
+    await game.reset();
+    game.allocate(ROOM);
+    expect(await game.values()).toEqual(TAKEN);
+    expect(JSON.stringify(game.stored.metadata.annotations).length).toBeLessThan(4096);
+  });
+
+  test.each(["ready", "reserve", "allocate"] as const)(
+    "cannot cancel Shutdown() with %s, even after a restart",
+    async (call) => {
+      const game = await readyGame();
+      game.allocate();
+      game.api.faults.push(...Array(4).fill("unreachable"));
+      await game.call("shutdown");
+      game.crash();
+      await game.call(call);
+      await game.pass(30_000);
+      expect(game.stored.status?.state).toBe("Shutdown");
+    },
+  );
+});
+
+describe.each([
+  ["allocate", "Allocated"],
+  ["reserve", "Reserved"],
+] as const)("%s", (call, state) => {
+  test.each(["seen", "unseen", "deleted", "restarted"])(
+    "fails on a server that was removed while idle (%s)",
+    async (how) => {
+      const game = await readyGame();
+      game.api.live = how === "seen" || how === "restarted";
+      game.api.create(endedBy(game.stored, "Shutdown", "ScaledDown"));
+      if (how === "deleted") game.api.write(undefined);
+      if (how === "restarted") game.crash();
+      await expect(game.call(call)).rejects.toMatchObject({ code: "FailedPrecondition" });
+    },
+  );
+
+  test("is stored when it returns, without waiting for the interval", async () => {
+    const game = await readyGame();
+    await game.delayWrites();
+    const start = game.clock.now();
+    await game.call(call);
+    expect([game.stored.status?.state, game.clock.now() - start]).toEqual([state, 0]);
+  });
+
+  test.each([{}, { reuse: undefined }])("succeeds after a caller has ended the match, with %o", async (spec) => {
+    const game = await readyGame(spec);
+    game.allocate();
+    await game.pass();
+    game.endMatch();
+    await expect(game.call(call)).resolves.toBeDefined();
+    game.crash();
+    await expect(game.call(call)).resolves.toBeDefined();
+  });
+
+  test.each(["unreachable", "held"])("succeeds within a second while writes are %s", async (fault) => {
+    const game = await readyGame();
+    game.api.faults.push(...Array(99).fill(fault));
+    const start = game.clock.now();
+    await game.call(call);
+    expect(game.clock.now() - start).toBeLessThanOrEqual(1000);
+    game.api.faults.length = 0;
+    game.crash();
+    await game.pass();
+    expect(game.stored.status?.state).toBe(state);
+  });
+});
+
+describe("a launched game", () => {
+  const open = (): Game => new Game({ launch: { when: "Allocated" } });
+
+  test.each([false, true])(
+    "keeps its allocation's values in each run, until it has loaded (restarts: %s)",
+    async (restarts) => {
+      const game = open();
+      for (const run of [1, 2]) {
+        await game.launch();
+        if (restarts) game.crash();
+        await game.reset();
+        expect(await game.values()).toEqual(TAKEN);
+        await game.delayWrites();
+        await game.call("ready");
+        await game.reset();
+        expect(await game.values()).toEqual(FREE);
+        await game.report({ run, exitCode: 0 });
+      }
+    },
+  );
+
+  test("adds its own initial values once, and can change them", async () => {
+    const game = open();
+    await game.launch();
+    for (const bot of ["easy", "hard"]) {
+      await game.count({ count: 2n });
+      await game.list({ values: [bot] });
+      await game.pass();
+      game.api.hide();
+      game.crash();
+      await game.call("setLabel", { key: "open", value: "true" });
+      game.catchUp();
+    }
+    expect(await game.values()).toEqual(["false", "false", 3n, ["ann", "hard"]]);
+  });
+
+  test("keeps held seats when it clears the list", async () => {
+    const game = open();
+    await game.launch({ ...ROOM, lists: { players: { addValues: ["ann"], holdSeconds: 60 } } });
+    await game.reset();
+    expect(await game.values()).toEqual(TAKEN);
+  });
+
+  test.each([
+    ["getGameServer", {}],
+    ["watchGameServer", {}],
+    ["getList", { name: "players" }],
+    ["getCounter", { name: "score" }],
+  ] as const)("may overwrite anything before Ready() after %s, even after a restart", async (call, request) => {
+    const game = open();
+    await game.launch();
+    await game.call(call, request);
+    game.crash();
+    await game.reset();
+    expect(await game.values()).toEqual(FREE);
+  });
+
+  test("is stopped when another program makes its server Ready", async () => {
+    const game = open();
+    await game.launch();
+    await game.ready();
+    game.api.write({ status: { state: "Ready" } });
+    expect(await game.report({ run: 1 })).toBe("stop");
+  });
+
+  test("sees Ready in its test run", async () => {
+    const game = open();
+    game.api.write({ metadata: { annotations: { [TEST_RUN_ANNOTATION]: "60", [TEST_SERVER_ANNOTATION]: "true" } } });
+    await game.report({});
+    await game.ready();
+    expect(await game.call("getGameServer")).toMatchObject({ status: { state: "Ready" } });
+    expect(game.stored.status?.state).toBe("RequestReady");
+  });
+});
