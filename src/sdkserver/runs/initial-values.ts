@@ -52,7 +52,8 @@ export class InitialValues {
     if (change.type === "counter" || change.type === "list") {
       const [older, newer] = [made.find((each) => slotOf(each) === slotOf(change)), { ...change, serial: 0 }];
       this.#made = [...made.filter((each) => each !== older), older ? mergeCounts(older, newer) : newer];
-      this.#save();
+      // The journal must get this together with the change, which is submitted next.
+      queueMicrotask(this.#save);
     }
     // Every call would add the excess again.
     const requested = requestedSince(server).filter(([, type]) => type !== "excess");
