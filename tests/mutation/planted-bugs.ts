@@ -67,8 +67,8 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   "silent-load": {
     effect: "a load timeout ends a server whose SDK server is silent",
     file: "src/controllers/allocation/load-controller.ts",
-    from: 'if (result === "silent") return;',
-    to: "",
+    from: 'result !== "silent" || reason === "MaxLoadSeconds"',
+    to: "true",
     likelyWith: ["load-seconds", "restore"],
   },
   "forgotten-ports": {

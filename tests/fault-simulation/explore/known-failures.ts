@@ -27,17 +27,16 @@ interface KnownFailure {
   shows(evidence: Evidence): unknown;
 }
 
-/** Whether each value that the sidecar has just erased was reset by a call that the game made before it saw its allocation. */
-function wasResetUnseen({ entry, ofServer, facts }: Evidence, isLaunched: boolean): boolean {
+/** Whether each value that the sidecar has just erased was reset after the launched game's `Ready()`. */
+function wasResetAfterReady({ entry, ofServer, facts }: Evidence): boolean {
   const [old, next] = select(ofServer, "stored").slice(-2);
   const taken = select(ofServer, "became", { state: "Allocated" }).at(-1);
   if (!old || next?.by !== "sidecar" || !taken) return false;
-  if (isLaunched !== Boolean(facts.request(old.request)?.settings)) return false;
-  const seenAt = select(between(ofServer, taken.at, entry.at), "began")[0]?.at ?? entry.at;
-  const resets = select(facts.ofServer(entry.server), "asked", { call: "Set" }).filter(
-    ({ since }) =>
-      since <= seenAt && (since > entry.at - LAG_MS || facts.isImpaired(["sidecar"], entry, since, since + LAG_MS)),
+  const calls = select(facts.ofServer(entry.server), "asked").filter(
+    ({ since }) => since >= taken.at && since <= entry.at,
   );
+  const readyAt = calls.find(({ call }) => call === "Ready")?.since ?? Infinity;
+  const resets = calls.filter(({ call, at }) => call === "Set" && at >= readyAt);
   return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
 }
 
@@ -67,69 +66,16 @@ const REFUSED = "a returning player is not told that there is no server";
 
 export const KNOWN_FAILURES: readonly KnownFailure[] = [
   {
-    name: "a value that a game sets just before its allocation erases the allocation's",
-    rules: ["a match keeps what its allocation has set"],
-    features: [],
-    shows: (evidence) => wasResetUnseen(evidence, false),
-  },
-  {
-    name: "a launched game's initial values erase its allocation's",
+    name: "initial values that a launched game sets after Ready() erase its allocation's",
     rules: ["a match keeps what its allocation has set"],
     features: ["launch", "initial-values"],
-    shows: (evidence) => wasResetUnseen(evidence, true),
-  },
-  {
-    name: "Allocate() and Reserve() succeed on a server that was removed while idle",
-    rules: ["Allocate() and Reserve() succeed only on a server that stays"],
-    features: [],
-    shows: ({ entry, facts }) =>
-      facts
-        .versions(entry.server)
-        .some(
-          ({ state, by, at }, index, versions) =>
-            state === "Shutdown" &&
-            by === "controller" &&
-            at < entry.at + LAG_MS &&
-            /Ready|Scheduled/.test(`${versions[index - 1]?.state}`),
-        ),
-  },
-  {
-    name: "Ready() cancels a Shutdown() that is not stored yet",
-    rules: ["Shutdown() is final"],
-    features: ["racing-calls"],
-    shows: ({ entry, facts }) =>
-      select(facts.ofServer(entry.server), "asked", { call: "Ready", since: entry.at }).length,
-  },
-  {
-    name: "a launched server that is made Ready again gives the next match its old process",
-    rules: [
-      "a launched process gets no second allocation",
-      "a game inherits nothing from the last match",
-      "a game that is reported as loaded has loaded",
-    ],
-    features: ["director"],
-    shows: ({ ofServer }) =>
-      select(ofServer, "stored", { state: "Ready", by: "cluster" }).some(
-        ({ at }) => at > (select(ofServer, "started").at(-1)?.at ?? 0),
-      ),
-  },
-  {
-    name: "a game that pings only after it sees Ready fails its test run",
-    rules: ["a working game is not called Unhealthy"],
-    features: ["pings-when-ready"],
-    shows: ({ ofServer }) => select(ofServer, "started", { isTestRun: true }).some(({ at }) => at < 5000),
+    shows: wasResetAfterReady,
   },
   {
     name: "an evicted match whose game calls Shutdown() is Completed",
     rules: ["an evicted match is not reported as completed"],
     features: ["evictions"],
     shows: ({ ofServer }) => select(ofServer, "stored", { state: "Shutdown", by: "sidecar" }).length,
-  },
-  {
-    name: "an update through types that omit nulls removes launch",
-    rules: ["an Update changes only what its author changed"],
-    features: ["launch"],
-    shows: ({ entry }) => entry.type === "updated" && entry.kind === "GameServer without nulls",
   },
   {
     name: "confirm and endMatch by ID fail while another region is unreachable",
