@@ -1,6 +1,7 @@
 /** A match from its load to its end, with a real game, the Node.js client and tokens. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { GAMESERVERS } from "#api/agones/resources.ts";
+import { PODS } from "#api/core/resources.ts";
 import { readMatch } from "#rules/match/read.ts";
 import { startCommand } from "#tests/cli-harness/command-line.ts";
 import { AllocatorClient } from "../../../clients/node/src/index.ts";
@@ -76,4 +77,17 @@ test("one client waits for the load, and others confirm, find and end the match 
   await retry(async () => expect(await browser.getMatch(match)).toMatchObject(ended));
   const [replacement] = await untilReady(cluster, "arena", 1);
   expect(replacement?.metadata.name).not.toBe(name);
+});
+
+test("a game that calls Shutdown because its Pod is deleted has not completed its match", async () => {
+  const client = await clientWithToken("observer --allow allocate,read");
+  const { spec } = (await serversOf(cluster, "arena"))[0]?.spec.template ?? expect.unreachable();
+  const containers = [{ ...spec.containers[0], args: ["--gracefulTerminationDelaySec=2"] }];
+  await cluster.apply(fleet("evicted", 1, { template: { spec: { containers } } } as never));
+  const [server] = await untilReady(cluster, "evicted", 1);
+  const match = { fleet: "evicted", matchId: "m-2" };
+  const { name } = await client.allocate(match);
+  await cluster.client.delete(PODS, "default", name);
+  await send(server?.status as Match, "EXIT");
+  await retry(async () => expect(await client.getMatch(match)).toMatchObject({ endReason: "PodDeleted" }));
 });
