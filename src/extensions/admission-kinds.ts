@@ -16,7 +16,7 @@ import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
 import { validateFleetAutoscaler } from "#api/autoscaling/validate.ts";
 import type { Pod } from "#api/core/pod.ts";
 import type { AdmissionOperation, AdmissionRequest } from "#api/meta/admission.ts";
-import { deepEqual } from "#api/meta/equality.ts";
+import { deepEqual, semanticEqual } from "#api/meta/equality.ts";
 import { child, type FieldError } from "#api/meta/field.ts";
 import type { JsonObject } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
@@ -150,13 +150,15 @@ function agonesKinds({ gates, version, product }: AgonesAdmissionOptions): Kinds
 /**
  * As in Agones, an edit that removes all or part of the strategy is invalid. A manifest without one must work, but a webhook is not
  * told the request's verb or patch type. A manifest that replaces the Fleet has no status. A tool that applies one names its field
- * manager, or at least records the manifest.
+ * manager, or at least records the manifest. A script that copies in a manifest's spec also changes other fields.
  */
 function updateGetsDefaults(fleet: Fleet, { options, oldObject }: Partial<AdmissionRequest> = {}): boolean {
   if (!fleet.status) return true;
   if (fleet.spec.strategy) return false;
   if (options?.fieldManager) return options.fieldManager !== "kubectl-patch";
-  return lastApplied(fleet) !== lastApplied(oldObject ?? {});
+  const old: Partial<Fleet> = oldObject ?? {};
+  const rest = ({ spec }: Partial<Fleet>): object => ({ ...spec, strategy: null, replicas: null });
+  return lastApplied(fleet) !== lastApplied(old) || !semanticEqual(rest(fleet), rest(old));
 }
 
 const lastApplied = ({ metadata }: Partial<Fleet>): string | undefined =>

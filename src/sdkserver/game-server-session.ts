@@ -217,7 +217,10 @@ export class GameServerSession {
     const { clock, endless } = this.#options;
     if (endless) return call();
     const state = this.#newest.current?.status?.state;
-    const isProtected = (state === "Allocated" || state === "Reserved") && !this.#changes.waitingState;
+    const next = this.#changes.waitingState?.state ?? state;
+    const isProtected = (state === "Allocated" || state === "Reserved") && next === state;
+    // A launched game that claims its server knows that it has a match.
+    if (state === "Allocated") this.#initial.end();
     const durable = call();
     if (isProtected) await durable;
     else {

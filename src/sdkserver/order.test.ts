@@ -241,8 +241,26 @@ describe.each([
   });
 });
 
+test("repeating Allocate() in a match does not wait for the API server", async () => {
+  const game = await readyGame();
+  game.allocate();
+  await game.pass();
+  game.api.faults.push(...Array(99).fill("unreachable"));
+  const start = game.clock.now();
+  for (let join = 0; join < 3; join++) await game.call("allocate");
+  expect(game.clock.now() - start).toBeLessThan(500);
+});
+
 describe("a launched game", () => {
   const open = (): Game => new Game({ launch: { when: "Allocated" } });
+
+  test("can overwrite its allocation's values once it has called Allocate()", async () => {
+    const game = open();
+    await game.launch();
+    await game.call("allocate");
+    await game.reset();
+    expect(await game.values()).toEqual(FREE);
+  });
 
   test.each([false, true])(
     "keeps its allocation's values in each run, until it has loaded (restarts: %s)",

@@ -60,6 +60,16 @@ const updates: readonly ApiCase[] = [
     shows: { spec: rolling("25%") },
   },
   {
+    name: "a Fleet with a status gets its defaults again when it takes a manifest's spec",
+    requests: [
+      fleet(),
+      merge("Fleet", { status: { replicas: 1 } }, "status"),
+      merge("Fleet", { spec: { strategy: null, scheduling: null } }),
+    ],
+    code: 200,
+    shows: { spec: { strategy: { type: "RollingUpdate" }, scheduling: "Packed" } },
+  },
+  {
     name: "a JSON patch cannot remove the strategy of a Fleet that has a status",
     requests: [
       fleet(),
