@@ -13,7 +13,7 @@ import { openTestCluster, openTestService } from "#tests/process-harness/allocat
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { authority, identity, MUTUAL_TLS } from "#tests/process-harness/guarded-service.ts";
 import type { AllocatorServiceOptions } from "../serve/allocator-service.ts";
-import type { ServeMatches } from "./service.ts";
+import { refusal, type ServeMatches } from "./service.ts";
 
 const match = { fleet: "arena", matchId: "m-1" };
 const inRegion = (region: string) => ({
@@ -147,8 +147,20 @@ test("a region that is down hides only its own matches, and is never taken to ha
   for (const method of ["getMatch", "confirmMatch", "endMatch"] as const)
     await expect(call(method, { ...match, matchId: "m-2" })).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
   for (const method of ["confirmMatch", "endMatch"] as const)
+    expect(await call(method, match)).toMatchObject({ unreachable: ["asia"] });
+  expect(await call("endMatch", match)).toMatchObject({ result: "AlreadyEnded", unreachable: ["asia"] });
+});
+
+test("no write succeeds without a region that says that it runs the match", async () => {
+  const { call, us, asia } = await open({
+    matches: (...args): Promise<never> =>
+      args[0] === "resolveMatch"
+        ? (asia.matches(...args) as Promise<never>)
+        : Promise.reject(refusal("ServiceUnavailable", "UNAVAILABLE", "busy")),
+  });
+  for (const { allocate } of [asia, us]) await allocate({ matchId: "m-1" });
+  for (const method of ["confirmMatch", "endMatch"] as const)
     await expect(call(method, match)).rejects.toThrow(/UNAVAILABLE: cluster "asia"/);
-  expect(await call("endMatch", { ...match, region: "us" })).toMatchObject({ result: "AlreadyEnded" });
 });
 
 test("a match is not called ended while the region that may have its replacement is down", async () => {

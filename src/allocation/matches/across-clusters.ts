@@ -27,7 +27,6 @@ import {
   type Input,
   type MatchCall,
   type Method,
-  NEEDED_PERMISSION,
   notFound,
   type Output,
   reasonOf,
@@ -35,8 +34,8 @@ import {
   type ServeMatches,
 } from "./service.ts";
 
-/** How long the other clusters have once one has found the match. */
-const GRACE_MS = 500;
+/** How long the other clusters have once one has found the match. For an ID, that one may have only a leaked server. */
+const GRACE_MS = { id: 2000, world: 500 };
 /** How long a cluster has for a read from its cache. */
 const CACHED_MS = 2000;
 /** How long a cluster that is down has for a read. It may only be slow, and a confirmation that is given up ends a match. */
@@ -45,17 +44,24 @@ const DOWN_MS = 500;
 interface Failed {
   readonly place: Place;
   readonly error: unknown;
+  readonly isSilent?: boolean;
 }
 
 interface Replies<T> {
   readonly values: readonly { readonly place: Place; readonly value: T }[];
-  /** Without those that say that the match is not there. */
+  /** Without those that say that the match is not there. Includes those that have not replied. */
   readonly errors: readonly Failed[];
 }
 
 const isRunning = ({ state }: Match): boolean => state !== "Ended";
 /** Several clusters can have a server for it. */
 const isById = (request: MatchRequest): boolean => Boolean(request.matchId) && !isExact(request);
+const isOutage = ({ error }: Failed): boolean => ["UNAVAILABLE", "OVERLOADED"].includes(reasonOf(error) ?? "");
+const unreachableIn = (errors: readonly Failed[]): string[] =>
+  errors.filter(isOutage).map(({ place }) => place.cluster);
+/** After any other end, such as a crash, the match may go on in another cluster. */
+const isOver = ({ result, endReason }: EndMatchResponse): boolean =>
+  result === "Ended" || ["MatchEnded", "Completed"].includes(endReason);
 
 /** Asks every place of a namespace at once. */
 export class AcrossClusters implements Handlers {
@@ -114,33 +120,47 @@ export class AcrossClusters implements Handlers {
 
   async confirmMatch(request: MatchRequest, call: MatchCall): Promise<ConfirmMatchResponse> {
     const found = await this.#placesOfMatch(request, call);
-    const needsAll = isById(request);
-    const places =
-      needsAll && (found.length > 1 || request.generation > 0)
+    const { places, homes } =
+      isById(request) && (found.length > 1 || request.generation > 0)
         ? await this.#withGeneration(found, request, call)
-        : found;
-    const { values, errors } = await this.#ask(places, "confirmMatch", request, call, () => !needsAll);
+        : { places: found, homes: new Map<string, Place>() };
+    const { values, errors } = await this.#ask(places, "confirmMatch", request, call, ({ gameServerName }) => {
+      homes.delete(gameServerName);
+      return homes.size === 0;
+    });
+    const response = values[0]?.value;
+    if (response && !isById(request)) return response;
     const ended = errors.filter(({ error }) => reasonOf(error) === "SERVER_ENDED");
-    const failure = await this.#doubt(
-      errors.filter((each) => !ended.includes(each)),
-      request,
-      call,
-    );
-    if (values[0] && !(needsAll && failure)) return values[0].value;
+    if (ended[0] && isExact(request)) throw ended[0].error;
+    const isExcused = (each: Failed): boolean => isOutage(each) && ![...homes.values()].includes(each.place);
+    const unsure = errors.filter((each) => !ended.includes(each) && !(response && isExcused(each)));
+    const failure = await this.#doubt(unsure, request, call);
+    if (response && !failure) return { ...response, unreachable: unreachableIn(errors) };
     throw (failure ?? ended[0] ?? errors[0])?.error ?? notFound(request);
   }
 
   async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
     const places = await this.#placesOfMatch(request, call);
     const narrowed = places.length > 1 ? await this.#narrow(places, request, call) : request;
-    const isFinal = ({ result }: EndMatchResponse): boolean => result === "Ended" && !isById(request);
+    const isFinal = (each: EndMatchResponse): boolean => (isById(request) ? isOver(each) : each.result === "Ended");
     const { values, errors } = await this.#ask(places, "endMatch", narrowed, call, isFinal);
-    const withResult = (result: string) => values.find(({ value }) => value.result === result)?.value;
-    const failure = await this.#doubt(errors, narrowed, call);
+    const replies = values.map(({ value }) => value).sort((a, b) => b.generation - a.generation);
+    const withResult = (result: string) => replies.find((each) => each.result === result);
     const response = withResult("Ended") ?? withResult("AlreadyEnded");
-    if (response && (!failure || isFinal(response))) return response;
+    if (response && !isById(request)) return response;
+    const unsure = response && isOver(response) ? await this.#withoutOutages(errors, narrowed, call) : errors;
+    const failure = await this.#doubt(unsure, narrowed, call);
+    if (response && !failure) return { ...response, unreachable: unreachableIn(errors) };
     if (errors[0] || !values[0]) throw (failure ?? errors[0])?.error;
     return values[0].value;
+  }
+
+  /** Keeps the outage of a cluster only if its cache says that it runs the match. */
+  async #withoutOutages(errors: readonly Failed[], request: MatchRequest, call: MatchCall): Promise<Failed[]> {
+    const responsive = errors.filter((each) => isOutage(each) && !each.isSilent && each.place.lookups === "all");
+    const replies = await Promise.all(responsive.map(({ place }) => this.#resolve([place], request, call)));
+    const homes = responsive.filter((_, at) => replies[at]?.values[0]?.value.state === "Running");
+    return errors.filter((each) => !isOutage(each) || homes.includes(each));
   }
 
   /** Leaves out the clusters that do not respond. */
@@ -166,37 +186,39 @@ export class AcrossClusters implements Handlers {
     throw errors[0]?.error ?? notFound(request);
   }
 
-  #resolve(
+  #resolve(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<Replies<ResolveMatchResponse>> {
+    const brief = { ...call, deadline: call.deadline.atMost(call.deadline.remainingMs / 3) };
+    return this.#ask(places, "resolveMatch", request, brief, ({ state }) => state === "Running", true);
+  }
+
+  /** Tells each place which server is current. `homes` has the place of each current server, by the server's name. */
+  async #withGeneration(
     places: readonly Place[],
     request: MatchRequest,
     call: MatchCall,
-    isEnough: (found: ResolveMatchResponse) => boolean = () => true,
-  ): Promise<Replies<ResolveMatchResponse>> {
-    const brief = { ...call, deadline: call.deadline.atMost(call.deadline.remainingMs / 3) };
-    return this.#ask(
-      places,
-      "resolveMatch",
-      request,
-      brief,
-      (found) => found.state === "Running" && isEnough(found),
-      true,
-    );
-  }
-
-  /** Tells each place which server is current. One that has not named its servers may not know generations. */
-  async #withGeneration(places: readonly Place[], request: MatchRequest, call: MatchCall): Promise<Place[]> {
-    // After a failover, the cluster with the leaked server often still counts as down.
-    const { values } = await this.#resolve(places, request, call, ({ generation }) => generation === 0);
+  ): Promise<{ places: Place[]; homes: Map<string, Place> }> {
+    const { values } = await this.#resolve(places, request, call);
     const running = values.flatMap(({ value }) => value.servers).filter(({ state }) => state === "Running");
     const isOneMatch = new Set(running.map(({ fleet }) => fleet)).size <= 1;
     const found = resolution(running);
     // Without a fleet, the caller's generation may be that of another fleet's match.
     const current = request.fleet && request.generation > found.generation ? request : found;
-    return places.map((place) => {
-      const isRanked = isOneMatch && values.some((each) => each.place === place);
-      const { generation, nonce } = isRanked ? current : { generation: 0, nonce: "" };
-      return { ...place, serve: (method, sent, own) => place.serve(method, { ...sent, generation, nonce }, own) };
+    const homes = new Map<string, Place>();
+    const ranked = places.map((place) => {
+      const reply = values.find((each) => each.place === place)?.value;
+      // A cluster that has not named its servers may not know generations. One that has just recovered may have a leaked server.
+      const respondsLate = async (own: MatchCall): Promise<boolean> =>
+        Boolean(request.fleet && current.generation) && (await this.#resolve([place], request, own)).values.length > 0;
+      const serve: ServeMatches = async (method, sent, own) => {
+        const isRanked = isOneMatch && (reply || (await respondsLate(own)));
+        const { generation, nonce } = isRanked ? current : { generation: 0, nonce: "" };
+        return place.serve(method, { ...sent, generation, nonce }, own);
+      };
+      const told = { ...place, serve };
+      if (reply?.state === "Running" && reply.generation >= current.generation) homes.set(reply.gameServerName, told);
+      return told;
     });
+    return { places: ranked, homes };
   }
 
   /**
@@ -265,7 +287,7 @@ export class AcrossClusters implements Handlers {
     return { values: values.map(({ place, value }) => ({ place, value: { ...value, region: place.region } })), errors };
   }
 
-  /** Resolves when all places have replied, or soon after a reply for which `isFound` is true. The others carry on. */
+  /** Resolves when all places have replied. After a reply for which `isFound` is true, dark and late ones carry on unawaited. */
   async #ask<M extends Method>(
     places: readonly Place[],
     method: M,
@@ -280,6 +302,8 @@ export class AcrossClusters implements Handlers {
     const done = Promise.withResolvers<void>();
     const isOnlyOne = "matchUid" in request && isExact(request);
     const forwarded = create(ForwardedSchema, { caller: call.callerName, cacheOnly });
+    const graceMs = "matchId" in request && request.matchId ? GRACE_MS.id : GRACE_MS.world;
+    const isDark = ({ lookups }: Place): boolean => lookups === "none" || (lookups === "cache" && !cacheOnly);
     let cancel: (() => void) | undefined;
     const askOne = async (place: Place): Promise<void> => {
       const deadline =
@@ -290,28 +314,30 @@ export class AcrossClusters implements Handlers {
           place.serve(method, sent, { ...call, deadline, signal }),
         );
         values.push({ place, value });
-        if (isFound(value)) cancel ??= this.#clock.after(GRACE_MS, done.resolve);
+        if (isFound(value)) cancel ??= this.#clock.after(graceMs, done.resolve);
       } catch (error) {
-        if (reasonOf(error) !== "MATCH_NOT_FOUND")
-          errors.push({ place, error: error === TIMED_OUT ? silent(place) : error });
+        if (reasonOf(error) !== "MATCH_NOT_FOUND") errors.push(error === TIMED_OUT ? silent(place) : { place, error });
       }
       pending.delete(place);
-      if (pending.size === 0 || (cancel && (isOnlyOne || [...pending].every(({ isDown }) => isDown)))) done.resolve();
+      if (pending.size === 0 || (cancel && (isOnlyOne || [...pending].every(isDark)))) done.resolve();
     };
     for (const place of places) void askOne(place);
     await done.promise;
     cancel?.();
-    return { values: [...values], errors: [...errors] };
+    return { values: [...values], errors: [...errors, ...[...pending].map(silent)] };
   }
 }
 
 /** One of several places leaves time to respond with what the others have said. */
-const shareOf = ({ isDown }: Place, method: Method, cacheOnly: boolean, { deadline }: MatchCall): number =>
+const shareOf = ({ isDown, lookups }: Place, method: Method, cacheOnly: boolean, { deadline }: MatchCall): number =>
   Math.min(
     deadline.remainingMs * 0.8,
-    isDown && NEEDED_PERMISSION[method] === "read" ? DOWN_MS : Infinity,
+    (method === "listMatches" && isDown) || (method === "getMatch" && lookups !== "all") ? DOWN_MS : Infinity,
     cacheOnly ? CACHED_MS : Infinity,
   );
 
-const silent = ({ cluster }: Place): Error =>
-  refusal("ServiceUnavailable", "UNAVAILABLE", `cluster ${shown(cluster)} did not respond in time`);
+const silent = (place: Place): Failed => ({
+  place,
+  error: refusal("ServiceUnavailable", "UNAVAILABLE", `cluster ${shown(place.cluster)} did not respond in time`),
+  isSilent: true,
+});

@@ -24,7 +24,7 @@ export interface Place {
   readonly region: string;
   /** What an allocation there has as its `source`. */
   readonly sources: readonly string[];
-  /** It is still asked, because its cache may outlast its API server, but no call waits long for it. */
+  /** It is still asked, because its cache may outlast its API server, but no list waits long for it. */
   readonly isDown: boolean;
   /** What an allocation can learn about its match there: everything, only what a frozen cache has, or nothing. */
   readonly lookups: "all" | "cache" | "none";

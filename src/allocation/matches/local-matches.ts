@@ -132,9 +132,9 @@ export class LocalMatches implements Handlers {
         return marked(server, request.matchId, { replaced: true });
       return readMatch(server).needsConfirmation ? transition(server, { type: "Confirm" }) : undefined;
     });
-    const { state, endReason, gameServerName } = this.#best(request, found);
+    const { state, endReason, gameServerName, generation } = this.#best(request, found);
     if (state === "Ended") throw refusal("Gone", "SERVER_ENDED", `${describeMatch(request)} has ended: ${endReason}`);
-    return create(ConfirmMatchResponseSchema, { gameServerName });
+    return create(ConfirmMatchResponseSchema, { gameServerName, generation });
   }
 
   async endMatch(request: MatchRequest, call: MatchCall): Promise<EndMatchResponse> {
@@ -150,9 +150,14 @@ export class LocalMatches implements Handlers {
       return transition(server, { type: "EndByCaller", caller: call.callerName, now: this.#clock.now() });
     });
     const { running, ended } = currentOf(found, request);
-    const [match] = [...running, ...ended];
-    const result = running.length > 0 ? "Ended" : match ? "AlreadyEnded" : "NotFound";
-    return create(EndMatchResponseSchema, { result, gameServerName: match?.names.gameServerName });
+    const last = running.length > 0 ? undefined : bestOf(ended.map(endedMessage));
+    const match = running[0] ?? ended.find(({ names }) => names.gameServerName === last?.gameServerName);
+    return create(EndMatchResponseSchema, {
+      result: last ? "AlreadyEnded" : match ? "Ended" : "NotFound",
+      gameServerName: match?.names.gameServerName,
+      generation: match && markIn(match.names, request.matchId).generation,
+      endReason: last?.endReason,
+    });
   }
 
   async resolveMatch(request: MatchRequest, call: MatchCall): Promise<ResolveMatchResponse> {

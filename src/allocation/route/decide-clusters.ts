@@ -1,4 +1,5 @@
 /** The order in which a request tries clusters. */
+import { hash } from "node:crypto";
 import { MAX_LATENCY_MS } from "#api/allocation/limits.ts";
 import type { ClusterExplanation, LatencySetting, PlayerLatency } from "#api/allocation/placement.ts";
 import { byName } from "#api/meta/object-order.ts";
@@ -28,11 +29,20 @@ interface Region {
   readonly failed: number;
 }
 
+/** Returns a number from 0 up to 1 for a cluster's name. */
+type Draw = (cluster: string) => number;
+
+/** Draws the same order for a key in every cluster. Each has its own pins, so concurrent requests would otherwise part. */
+export const drawFor =
+  (key: string): Draw =>
+  (cluster) =>
+    hash("sha256", `${key}\n${cluster}`, "buffer").readUInt32BE() / 2 ** 32;
+
 /** One choice for each cluster name: those to try in order of preference, and then those that are left out. */
 export function decideClusters(
   policies: readonly Policy[],
   { latencies, maxLatencyMs }: LatencySetting,
-  random: () => number,
+  random: Draw,
 ): Choice[] {
   const regions = measuredRegions(latencies ?? []);
   // A key is pinned to a cluster's name, so every replica must take the same policy for it, whatever the latencies.
@@ -117,12 +127,14 @@ const priorityOf = ({ spec }: Policy): number => spec?.priority ?? 0;
  * Takes policies in order of priority, and orders each priority by a weighted draw. A cluster's weight is the integer average of its
  * policies at that priority, and a weight of 0 is never drawn.
  */
-function byWeight(sorted: readonly Policy[], random: () => number): Policy[] {
+function byWeight(sorted: readonly Policy[], random: Draw): Policy[] {
   return [...Map.groupBy(sorted, priorityOf).values()].flatMap((samePriority) => {
-    const draws = [...Map.groupBy(samePriority, clusterNameOf).values()].flatMap((group) => {
+    const draws = [...Map.groupBy(samePriority, clusterNameOf)].flatMap(([cluster, group]) => {
       const weight = group.reduce((sum, { spec }) => sum + (spec?.weight ?? 0n), 0n) / BigInt(group.length);
       // Sorting by exponential variates is a weighted draw without replacement.
-      return weight === 0n ? [] : [{ rank: -Math.log(1 - random()) / Number(weight), policy: group[0] as Policy }];
+      return weight === 0n
+        ? []
+        : [{ rank: -Math.log(1 - random(cluster)) / Number(weight), policy: group[0] as Policy }];
     });
     return draws.sort((a, b) => a.rank - b.rank).map(({ policy }) => policy);
   });

@@ -63,6 +63,8 @@ export class MultiClusterRequest {
   #outcome: Outcome | undefined;
   /** Some cluster may have allocated a server without returning it. */
   #isInDoubt = false;
+  /** The clusters that may have the match which the request names. */
+  #possibleHomes: readonly Target[] = [];
 
   /** `targets` are in order of preference. */
   constructor(context: Context, allocation: GameServerAllocation, call: Call, targets: readonly Target[]) {
@@ -116,6 +118,7 @@ export class MultiClusterRequest {
     );
     const named = { ...this.#allocation, spec: { ...spec, selectors } };
     const home = await findMatch(named, reachable, { ...this.#call, deadline: this.#deadline }, this.#context.local);
+    this.#possibleHomes = home ? [home] : this.#all;
     if (!home || home === this.#choices[0]) return false;
     const { explanation } = home;
     const chosen = await this.#choose(home, new Set());
@@ -305,7 +308,25 @@ export class MultiClusterRequest {
       this.#allocation.spec?.multiClusterSetting ?? {},
       this.#waitMs > 0,
     );
-    return failed({ ...last, ...this.#wording(last, pinnedCluster), info, clusters, pinnedCluster }, !isFree);
+    const silentHome = isFree && info.reason === "NO_SERVER" ? this.#silentHome() : undefined;
+    return failed(
+      { ...last, ...this.#wording(last, pinnedCluster), info, clusters, pinnedCluster, ...silentHome },
+      !isFree,
+    );
+  }
+
+  /** Changes the reason of a "no server" for a returning player, if a cluster that may have the match has not responded. */
+  #silentHome(): Partial<Failure> | undefined {
+    if (this.#allocation.spec?.selectors?.some(({ gameServerState }) => gameServerState !== "Allocated"))
+      return undefined;
+    const cluster = this.#possibleHomes.find(
+      (each) => !hasResponded(each) && (hasFailed(each) || each.cluster.standing() === "down"),
+    )?.explanation.cluster;
+    if (cluster === undefined) return undefined;
+    const message = `the match may be in cluster ${quoted(cluster)}, which is unavailable`;
+    // With any other status, a client of 0.5.0 or earlier would use up its retries.
+    const status = this.#call.caller.hint && noServer("UnAllocated");
+    return { ...status, info: { reason: "UNAVAILABLE", metadata: { cluster, message } } };
   }
 
   #wording(last: Failure, pinnedCluster: string | undefined): Pick<Failure, "message" | "status"> {

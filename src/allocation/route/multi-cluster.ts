@@ -15,7 +15,7 @@ import { ELSEWHERE, isUsedLocally } from "../keys/one-place.ts";
 import { type Allocate, allocated, type Outcome, refused, type Step } from "../outcome.ts";
 import { type ApiCheck, apiCheck } from "./api-check.ts";
 import { ClusterMonitor, type ClusterOptions } from "./cluster-monitor.ts";
-import { type Choice, decideClusters } from "./decide-clusters.ts";
+import { type Choice, decideClusters, drawFor } from "./decide-clusters.ts";
 import { followingOf, forwardedAgeMs, isForwarded } from "./forwarded-request.ts";
 import { leadsHere, MultiClusterRequest } from "./multi-cluster-request.ts";
 import { policyScope } from "./policy-scope.ts";
@@ -67,12 +67,12 @@ export function multiCluster(keys: KeyContext, options: ClusterOptions): MultiCl
       const message = `no GameServerAllocationPolicy matches${wanted} in namespace ${shown(allocation.metadata.namespace ?? "")}`;
       throw badPolicy("no multi-cluster allocation policy is specified", { message });
     }
-    const { multiClusterSetting = {}, exclusiveKey } = allocation.spec ?? {};
-    const all = decideClusters(policies, multiClusterSetting, random);
+    const { multiClusterSetting = {}, exclusiveKey, idempotencyKey } = allocation.spec ?? {};
+    const all = decideClusters(policies, multiClusterSetting, idempotencyKey ? drawFor(idempotencyKey) : random);
     const choices = exclusiveKey && multiClusterSetting.enabled ? [homeOfWorld(all)] : all;
     const isRemote = choices.some((each) => each.explanation.result === "NotTried" && endpointsOf(each.policy).length);
     if (call.dryRun && isRemote) throw badRequest(NO_REMOTE_DRY_RUN);
-    const requester = allocation.spec?.idempotencyKey && !call.dryRun ? requesterOf(allocation, call) : undefined;
+    const requester = idempotencyKey && !call.dryRun ? requesterOf(allocation, call) : undefined;
     const context = {
       local,
       key: requester && {
