@@ -1,6 +1,7 @@
 package allocator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -31,7 +32,7 @@ var precedence = []error{ErrNoServer, ErrOverloaded, ErrUnavailable, ErrInvalidR
 // call decides which endpoint gets the next attempt, for how long, and when to give up.
 type call struct {
 	plan
-	client            *Client
+	budget            *retryBudget
 	endpoints         []*endpoint
 	timeout           time.Duration
 	deadline, waitEnd time.Time
@@ -63,7 +64,7 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 	for ; len(c.open) > 0 && (c.round == 0 || c.pause(ctx)); c.round++ {
 		body, e := c.tryEndpoints(ctx)
 		if body != nil {
-			c.client.budget.earn()
+			c.budget.earn()
 			c.reportDelivery(ctx, body, e)
 			return body, e, nil
 		}
@@ -86,7 +87,7 @@ func (c *call) run(ctx context.Context) (*responseBody, *endpoint, error) {
 	for _, kind := range precedence {
 		for _, e := range c.endpoints {
 			if c.errors[e].is(kind) {
-				return nil, nil, withContext(ctx, c.errors[e])
+				return nil, nil, withContext(ctx, cmp.Or(c.silentHome(c.errors[e]), c.errors[e]))
 			}
 		}
 	}
@@ -224,7 +225,7 @@ func (c *call) attempt(ctx context.Context, e *endpoint, isLast bool) (*response
 		body, err := c.post(ctx, e, hasKeys, excludes, wait, limit)
 		elapsed := time.Since(started)
 		if err.is(ErrOutcomeUnknown) {
-			c.trail = placement{append(c.trail.endpoints, e), c.key, true}
+			c.trail = placement{endpoints: append(c.trail.endpoints, e), key: c.key, isUnknown: true}
 		}
 		switch {
 		case body != nil && c.confirms != "" && c.confirms != body.GameServerName:
@@ -392,5 +393,5 @@ func (c *call) pause(ctx context.Context) bool {
 	if slices.ContainsFunc(c.open, c.canWaitAt) {
 		return ctx.Err() == nil
 	}
-	return c.client.budget.pause(ctx, c.round, c.open, c.errors, c.deadline)
+	return c.budget.pause(ctx, c.round, c.open, c.errors, c.deadline)
 }

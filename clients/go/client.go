@@ -7,6 +7,7 @@ package allocator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/url"
@@ -46,6 +47,8 @@ type Client struct {
 	namespace   string
 	timeout     time.Duration
 	budget      *retryBudget
+	// matchBudget keeps calls for the matches of a dead cluster from using up the retries of allocations.
+	matchBudget *retryBudget
 	matches     *recentMatches
 	warning     *sync.Once
 }
@@ -67,6 +70,7 @@ func NewClient(options Options) (*Client, error) {
 		namespace:   cmp.Or(options.Namespace, "default"),
 		timeout:     cmp.Or(options.Timeout, 10*time.Second),
 		budget:      &retryBudget{},
+		matchBudget: &retryBudget{},
 		matches:     &recentMatches{},
 		warning:     &sync.Once{},
 	}
@@ -111,7 +115,8 @@ func (c *Client) Allocate(ctx context.Context, request Request) (*Allocation, er
 		return nil, err
 	}
 	if p.isMatch {
-		c.matches.set(p.identity, &placement{[]*endpoint{source}, call.key, false})
+		server := &knownServer{body.GameServerName, body.Region, source, len(call.unknown) > 0}
+		c.matches.set(p.identity, &placement{endpoints: []*endpoint{source}, key: call.key, server: server})
 	}
 	allocation := body.toAllocation(source.url)
 	allocation.Namespace, allocation.MatchID, allocation.World = cmp.Or(request.Namespace, c.namespace), request.MatchID, request.World
@@ -121,8 +126,20 @@ func (c *Client) Allocate(ctx context.Context, request Request) (*Allocation, er
 		if !c.sameCluster {
 			endpoints = []*endpoint{source}
 		}
+		name := allocation.MatchName()
 		allocation.confirm = func(ctx context.Context) error {
-			_, _, err := c.newCall(ctx, p, endpoints, sameCluster).run(ctx)
+			confirmation := c.newCall(ctx, p, endpoints, sameCluster)
+			confirmation.budget = c.matchBudget
+			_, _, err := confirmation.run(ctx)
+			// A match outlasts its key.
+			var refusal *Error
+			if errors.As(err, &refusal) && refusal.Reason == "UNKNOWN_KEY" && name.MatchUID != "" && source.has("matches") {
+				rest, cancel := context.WithDeadline(ctx, confirmation.deadline)
+				defer cancel()
+				if second := c.Confirm(rest, name); !errors.Is(second, ErrMatchNotFound) {
+					return second
+				}
+			}
 			return err
 		}
 	}
@@ -140,7 +157,7 @@ func (c *Client) newCall(ctx context.Context, p plan, endpoints []*endpoint, sam
 	now, wait := time.Now(), min(p.wait, maxTimeout)
 	deadline := c.deadline(ctx, wait+maxLoads*min(p.load, maxTimeout))
 	call := &call{
-		plan: p, client: c, endpoints: endpoints, sameCluster: sameCluster, open: slices.Clone(endpoints),
+		plan: p, budget: c.budget, endpoints: endpoints, sameCluster: sameCluster, open: slices.Clone(endpoints),
 		timeout: deadline.Sub(now), deadline: deadline, waitEnd: now.Add(wait),
 		errors: map[*endpoint]*Error{}, unknown: map[*endpoint]*Error{}, passed: map[string]int{},
 	}

@@ -26,8 +26,10 @@ type endpoint struct {
 	transport *transport
 	// allocations leaves out refusals, because an allocator that cannot write still gives them.
 	allocations activity
-	// A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.
+	// One failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.
 	lookupPause atomic.Pointer[lookupPause]
+	// isSilent says that it has failed repeatedly since its last response. A call that has found its match elsewhere leaves it out.
+	isSilent atomic.Bool
 
 	mu sync.Mutex
 	// features is from the header Stadion-Features. It is empty for Agones, and before the first response.
@@ -79,6 +81,9 @@ func (e *endpoint) send(ctx context.Context, body []byte, path, call string, lim
 	r, failure := e.transport.send(ctx, body, path, call, limit)
 	if failure == nil && strings.HasPrefix(path, allocationPath) && r.status == 200 && r.body.GameServerName != "" {
 		e.allocations.record()
+	}
+	if failure == nil && (r.status < 500 || r.status == 501) {
+		e.isSilent.Store(false)
 	}
 	// A proxy's own error says nothing about the allocator behind it.
 	if failure == nil && (r.features != "" || r.status == 200 || r.status == 501) {
@@ -155,5 +160,21 @@ func (e *endpoint) recheck() {
 		}
 		e.failedAt = time.Now()
 		e.recheckAt = e.failedAt.Add(recheckInterval)
+		e.isSilent.Store(e.down)
 	}()
+}
+
+// atOnce calls ask for all endpoints concurrently, and returns the results in their order.
+func atOnce[T any](endpoints []*endpoint, ask func(*endpoint) T) []T {
+	results := make([]T, len(endpoints))
+	var running sync.WaitGroup
+	for i, e := range endpoints {
+		running.Add(1)
+		go func() {
+			defer running.Done()
+			results[i] = ask(e)
+		}()
+	}
+	running.Wait()
+	return results
 }

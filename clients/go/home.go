@@ -8,7 +8,10 @@ import (
 )
 
 const (
-	lookupLimit    = 500 * time.Millisecond
+	// lookupLimit is enough for a new TLS connection with a round-trip time of 350 ms.
+	lookupLimit    = 1500 * time.Millisecond
+	minLookup      = 500 * time.Millisecond
+	quickLookup    = 250 * time.Millisecond
 	maxLookupPause = 10 * time.Second
 	// briefOutage is the time after which an outage may have taken the game with it, so that the players get another.
 	briefOutage = 2 * time.Second
@@ -35,7 +38,7 @@ func (c *call) startAtHome(ctx context.Context, request Request, last *endpoint)
 	}
 	id := cmp.Or(request.MatchID, labels["match"])
 	// A call with less time needs it all for the allocation. A context's deadline leaves a little less than its timeout.
-	if id == "" || c.sameCluster || c.isMultiCluster || c.isWorld || len(c.open) < 2 || c.timeout.Round(lookupLimit/5) < 4*lookupLimit {
+	if id == "" || c.sameCluster || c.isMultiCluster || c.isWorld || len(c.open) < 2 || c.timeout.Round(minLookup/5) < 4*minLookup {
 		return
 	}
 	match := encode(map[string]any{
@@ -45,11 +48,9 @@ func (c *call) startAtHome(ctx context.Context, request Request, last *endpoint)
 	started, generations := time.Now(), map[*endpoint]int{}
 	var best responseBody
 	var source *endpoint
-	for _, e := range c.open {
-		if isCanceled(ctx) || time.Since(started) > c.timeout/3 {
-			break
-		}
-		found := lookUp(ctx, e, match)
+	replies := atOnce(c.open, func(e *endpoint) *responseBody { return lookUp(ctx, e, match, min(lookupLimit, c.timeout/4)) })
+	for i, e := range c.open {
+		found := replies[i]
 		if found == nil {
 			continue
 		}
@@ -94,7 +95,7 @@ func (b *responseBody) runningGeneration() int {
 }
 
 // lookUp returns nil if the cluster does not say.
-func lookUp(ctx context.Context, e *endpoint, match []byte) *responseBody {
+func lookUp(ctx context.Context, e *endpoint, match []byte, limit time.Duration) *responseBody {
 	if e.hasKeys() && !e.has("current-server") {
 		return nil
 	}
@@ -102,18 +103,43 @@ func lookUp(ctx context.Context, e *endpoint, match []byte) *responseBody {
 	if pause := e.lookupPause.Load(); pause != nil && (started.Before(pause.until) || e.isDown()) {
 		return nil
 	}
-	// A missed match would get a second server, so a quick failure is tried once more.
-	for _, limit := range []time.Duration{lookupLimit, lookupLimit / 2} {
-		r, failure := e.send(ctx, match, "/matches/resolve", "", limit)
+	// A missed match would get a second server, so a failure is tried once more.
+	for tries := 0; tries < 2 && time.Since(started) < limit-quickLookup; tries++ {
+		r, failure := e.send(ctx, match, "/matches/resolve", "", limit-time.Since(started))
 		if failure == nil && r.status < 500 && r.status != 429 {
 			e.lookupPause.Store(nil)
 			return &r.body
 		}
-		if time.Since(started) >= lookupLimit/2 && !isCanceled(ctx) {
-			// The pause grows with the silence, so that one lost request causes none.
-			since := cmp.Or(e.lookupPause.Load(), &lookupPause{since: started}).since
-			e.lookupPause.Store(&lookupPause{since, started.Add(min(maxLookupPause, 4*started.Sub(since)))})
-			break
+	}
+	if time.Since(started) < quickLookup || isCanceled(ctx) {
+		return nil
+	}
+	// The pause grows with the silence, so that one lost request causes none.
+	since := cmp.Or(e.lookupPause.Load(), &lookupPause{since: started}).since
+	e.lookupPause.Store(&lookupPause{since, started.Add(min(maxLookupPause, 4*started.Sub(since)))})
+	// After a second timeout, checks in the background take over, so that no more players wait.
+	if min(started.Sub(since), time.Since(started)) > lookupLimit-quickLookup {
+		e.markDown(started)
+	}
+	return nil
+}
+
+// silentHome takes the place of a "no server" for a returning player, if a cluster that may have the match has not responded.
+func (c *call) silentHome(err *Error) *Error {
+	const message = "the match may be in a cluster that is unavailable"
+	if !err.is(ErrNoServer) {
+		return nil
+	}
+	if err.Reason == "UNAVAILABLE" {
+		unavailable := *err
+		unavailable.Kind, unavailable.Message = ErrUnavailable, message
+		return &unavailable
+	}
+	onlyRejoins := c.isSearch() && !c.isMultiCluster && c.readySelectors == nil
+	for _, e := range c.endpoints {
+		mayBeHome := (e == c.home.endpoint && len(c.replaces) == 0) || (c.home.endpoint == nil && onlyRejoins)
+		if last := c.errors[e]; mayBeHome && (last == nil || last.is(ErrUnavailable, ErrOverloaded)) {
+			return &Error{Kind: ErrUnavailable, Reason: "UNAVAILABLE", Message: message, Endpoint: e.url}
 		}
 	}
 	return nil

@@ -3,7 +3,9 @@ package allocator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -23,7 +25,7 @@ type question struct {
 
 type answer struct {
 	*responseBody
-	url string
+	source *endpoint
 }
 
 // doubts keep a match from being called ended or unknown while a cluster that may have it has not said so.
@@ -45,81 +47,181 @@ func (a *answer) rank() int {
 	return rankRunning
 }
 
-func (c *Client) ask(ctx context.Context, q question) (*answer, error) {
-	deadline, open, errors := cmp.Or(q.deadline, c.deadline(ctx, 0)), slices.Clone(q.endpoints), map[*endpoint]*Error{}
-	isFair := time.Until(deadline) >= fairTimeout
-	var best *answer
-	isRead := q.method != "confirm" && q.method != "end"
-	isDone := func() bool { return best.rank() == rankRunning && isRead }
-	for round := 0; len(open) > 0 && !isDone(); round++ {
-		if round > 0 && !c.budget.pause(ctx, round, open, errors, deadline) {
+// isFound says whether the answer stands without the clusters that are unreachable. After a crash, the match may go on in one of them.
+func (a *answer) isFound() bool {
+	return a.rank() == rankRunning || (a.Result == AlreadyEnded && (a.EndReason == "MatchEnded" || a.EndReason == "Completed"))
+}
+
+// bestFirst lets the highest generation win, because a replacement may run beside a lost server in another cluster.
+func bestFirst(a, b *answer) int {
+	return cmp.Or(b.rank()-a.rank(), b.Generation-a.Generation, parseTime(b.StartedAt).Compare(parseTime(a.StartedAt)))
+}
+
+func (e *Error) isOutage() bool { return e.is(ErrUnavailable, ErrOutcomeUnknown, ErrOverloaded) }
+
+func (q question) asksAll() bool { return !q.isExact && !q.sameCluster && len(q.endpoints) > 1 }
+
+// with sets the bodies. current has the servers with the highest generation.
+func (q question) with(fields map[string]any, current []*answer) question {
+	q.body = encode(fields)
+	if len(current) > 0 && current[0].Generation > 0 {
+		fields = maps.Clone(fields)
+		fields["generation"], fields["nonce"] = current[0].Generation, current[0].Nonce
+		q.withGeneration = encode(fields)
+	}
+	return q
+}
+
+// askForMatch succeeds without an unreachable cluster, unless that is known to have the match.
+// own is the server that this client got for the ID, or nil.
+func (c *Client) askForMatch(ctx context.Context, q question, fields map[string]any, own *knownServer) (*answer, error) {
+	q.deadline = c.deadline(ctx, 0)
+	var current []*answer
+	var known []knownServer
+	if q.method == "confirm" && q.asksAll() {
+		// Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.
+		lookup := q.with(fields, nil)
+		lookup.method, lookup.hasOthers, lookup.deadline = "resolve", true, time.Now().Add(min(time.Until(q.deadline)/2, 2*firstAttempt))
+		found, _ := c.ask(ctx, lookup)
+		for _, a := range found {
+			if a.isFound() && a.Generation == found[0].Generation {
+				current, known = append(current, a), append(known, knownServer{name: a.GameServerName, endpoint: a.source})
+			}
+		}
+	}
+	answers, err := c.ask(ctx, q.with(fields, current))
+	if err != nil {
+		return nil, err
+	}
+	isReplaced := slices.Concat(current, answers)[0].Generation >= replacement
+	if own != nil && !isReplaced && (q.method != "get" || own.followsFailover) {
+		known = append(known, *own)
+	}
+	for _, server := range known {
+		if slices.ContainsFunc(answers, func(a *answer) bool { return a.GameServerName == server.name }) {
+			continue
+		}
+		atHome := q
+		atHome.sameCluster = true
+		if server.region != "" {
+			fields["region"] = server.region
+		} else if !q.sameCluster {
+			atHome.endpoints = []*endpoint{server.endpoint}
+		}
+		more, err := c.ask(ctx, atHome.with(fields, current))
+		var failure *Error
+		if err != nil && (!errors.As(err, &failure) || failure.isOutage()) {
+			return nil, err
+		}
+		answers = append(answers, more...)
+	}
+	return slices.MinFunc(answers, bestFirst), nil
+}
+
+// ask returns the best answer first.
+func (c *Client) ask(ctx context.Context, q question) ([]*answer, error) {
+	deadline, open, failures := cmp.Or(q.deadline, c.deadline(ctx, 0)), slices.Clone(q.endpoints), map[*endpoint]*Error{}
+	isFair, isDone := time.Until(deadline) >= fairTimeout, false
+	var answers []*answer
+	for round := 0; len(open) > 0 && !isDone; round++ {
+		if round > 0 && !c.matchBudget.pause(ctx, round, open, failures, deadline) {
 			break
 		}
-		queue := preferring(open, func(e *endpoint) bool { return !e.isDown() })
-		for i, e := range queue {
-			if e.isDown() {
-				if e.recheck(); isDone() {
-					continue
-				}
-			}
-			started, limit := time.Now(), max(time.Millisecond, time.Until(deadline))
-			if round == 0 || i < len(queue)-1 {
+		for _, e := range q.endpoints {
+			e.recheck()
+		}
+		for groups := q.groups(open); len(groups) > 0 && !isDone; groups = groups[1:] {
+			limit := max(time.Millisecond, time.Until(deadline))
+			if isLastChance := round > 0 && len(groups) == 1 && len(groups[0]) == 1; !isLastChance {
 				limit = min(limit/2, firstAttempt<<min(round, 16))
 			}
-			a, err := q.send(ctx, e, limit)
-			// One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
-			mayMissCurrent := isRead && !q.isExact && !q.sameCluster && len(q.endpoints) > 1
-			if (mayMissCurrent || q.hasOthers) && !e.isDown() && err.is(ErrUnavailable, ErrOverloaded) && time.Since(started) < limit/2 {
-				a, err = q.send(ctx, e, limit/2)
-			}
-			hasFailed := err.is(ErrUnavailable, ErrOutcomeUnknown)
-			isOpen := (hasFailed && !q.hasOthers) || err.is(ErrOverloaded)
-			if !isOpen {
-				open = slices.DeleteFunc(open, func(each *endpoint) bool { return each == e })
-			}
-			if !isOpen || !errors[e].is(ErrOutcomeUnknown) {
-				errors[e] = err
-			}
-			switch {
-			case err == nil:
-				c.budget.earn()
-				if q.sameCluster || (q.isExact && a.rank() > rankUnknown) {
-					return a, nil
+			for i, o := range atOnce(groups[0], func(e *endpoint) outcome { return q.attempt(ctx, e, limit, round, isFair) }) {
+				e, err := groups[0][i], o.err
+				isOpen := (err.isOutage() && !q.hasOthers) || err.is(ErrOverloaded)
+				if !isOpen {
+					open = slices.DeleteFunc(open, func(each *endpoint) bool { return each == e })
 				}
-				// A replacement may run beside a lost server in another cluster, so the highest generation wins.
-				if best == nil || cmp.Or(a.rank()-best.rank(), a.Generation-best.Generation, parseTime(a.StartedAt).Compare(parseTime(best.StartedAt))) > 0 {
-					best = a
+				if !isOpen || !failures[e].is(ErrOutcomeUnknown) {
+					failures[e] = err
 				}
-			case isCanceled(ctx), err.is(ErrServerEnded) && (q.sameCluster || q.isExact), err.is(ErrMatchNotFound) && q.sameCluster:
-				return nil, withContext(ctx, err)
-			case hasFailed && err.Reason == "" && isFair: // With a reason, the failure is behind the allocator.
-				e.markDown(started)
+				switch {
+				case err == nil:
+					c.matchBudget.earn()
+					answers = append(answers, o.answer)
+					slices.SortStableFunc(answers, bestFirst)
+					isDone = answers[0].isFound() || q.sameCluster || (!q.asksAll() && o.answer.rank() > rankUnknown)
+				case isCanceled(ctx), err.is(ErrServerEnded) && (q.sameCluster || q.isExact), err.is(ErrMatchNotFound) && q.sameCluster:
+					return nil, withContext(ctx, err)
+				}
 			}
 		}
 	}
-	for e, err := range errors {
-		if best.rank() == rankRunning && err != nil && (err.is(ErrServerEnded) || err.Reason == "UNSUPPORTED") {
-			delete(errors, e)
-		}
-	}
+	// A cluster that refuses a write would refuse every later one too, so the caller must learn of it.
+	needsAll := q.asksAll() && (q.method == "confirm" || q.method == "end")
+	maps.DeleteFunc(failures, func(_ *endpoint, err *Error) bool {
+		return err == nil || (isDone && (!needsAll || err.isOutage() || err.is(ErrServerEnded) || err.Reason == "UNSUPPORTED"))
+	})
 	first := func(kinds ...error) *Error {
 		for _, kind := range kinds {
 			for _, e := range q.endpoints {
-				if errors[e].is(kind) && errors[e].Reason != "UNKNOWN_REGION" {
-					return errors[e]
+				if failures[e].is(kind) && failures[e].Reason != "UNKNOWN_REGION" {
+					return failures[e]
 				}
 			}
 		}
 		return nil
 	}
-	if doubt := first(doubts...); doubt != nil && !isDone() {
+	if doubt := first(doubts...); doubt != nil {
 		return nil, withContext(ctx, doubt)
-	} else if best != nil {
-		return best, nil
-	} else if err := first(ErrMatchNotFound); err != nil {
-		return nil, err
+	} else if len(answers) > 0 {
+		return answers, nil
 	}
-	return nil, errors[q.endpoints[0]]
+	return nil, cmp.Or(first(ErrMatchNotFound), failures[q.endpoints[0]])
+}
+
+// groups orders the endpoints. Those of a group are asked at once.
+func (q question) groups(open []*endpoint) (groups [][]*endpoint) {
+	if !q.asksAll() {
+		for _, e := range preferring(open, func(e *endpoint) bool { return !e.isDown() }) {
+			groups = append(groups, []*endpoint{e})
+		}
+		return groups
+	}
+	var responsive, silent []*endpoint
+	for _, e := range open {
+		if e.isSilent.Load() {
+			silent = append(silent, e)
+		} else {
+			responsive = append(responsive, e)
+		}
+	}
+	return slices.DeleteFunc([][]*endpoint{responsive, silent}, func(group []*endpoint) bool { return len(group) == 0 })
+}
+
+type outcome struct {
+	answer *answer
+	err    *Error
+}
+
+func (q question) attempt(ctx context.Context, e *endpoint, limit time.Duration, round int, isFair bool) outcome {
+	started, wasDown := time.Now(), e.isDown()
+	a, err := q.send(ctx, e, limit)
+	isBrief := !wasDown && time.Since(started) < limit/2
+	// One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
+	asksTwice := (q.asksAll() && !e.isSilent.Load()) || (isBrief && q.hasOthers)
+	if asksTwice && round == 0 && err.isOutage() {
+		if second, secondErr := q.send(ctx, e, limit/2); !(err.is(ErrOutcomeUnknown) && secondErr.isOutage()) {
+			a, err = second, secondErr
+		}
+	}
+	// With a reason, the allocator has responded, and the failure is behind it.
+	if err.is(ErrUnavailable, ErrOutcomeUnknown) && err.Reason == "" && isFair && !isCanceled(ctx) {
+		e.markDown(started)
+		if q.asksAll() && !isBrief {
+			e.isSilent.Store(e.isDown())
+		}
+	}
+	return outcome{a, err}
 }
 
 func (q question) send(ctx context.Context, e *endpoint, limit time.Duration) (*answer, *Error) {
@@ -147,7 +249,7 @@ func (q question) send(ctx context.Context, e *endpoint, limit time.Duration) (*
 	}
 	// Without one of these fields, the response is not the allocator's.
 	if b := &r.body; r.status == 200 && (b.GameServerName != "" || b.State != "" || b.Result != "" || b.Matches != nil) {
-		return &answer{b, e.url}, nil
+		return &answer{b, e}, nil
 	}
 	if r.status != 200 && !e.has("matches") {
 		return nil, refusal

@@ -81,7 +81,7 @@ func (c *Client) GetMatch(ctx context.Context, match MatchName) (*Match, error) 
 	if err != nil {
 		return nil, err
 	}
-	return a.toMatch(cmp.Or(match.Namespace, c.namespace), a.url), nil
+	return a.toMatch(cmp.Or(match.Namespace, c.namespace), a.source.url), nil
 }
 
 // EndMatch shuts a match's server down, unless it hosts other matches too. It needs the permission "end".
@@ -112,19 +112,20 @@ func (c *Client) ListMatches(ctx context.Context, filter MatchFilter) (matches [
 			PageToken string `json:"pageToken"`
 		}{MatchFilter: filter}
 		for hasMore := true; hasMore; hasMore = request.PageToken != "" {
-			page, err := c.ask(ctx, question{method: "list", body: encode(request), endpoints: endpoints, sameCluster: true, hasOthers: len(clusters) > 1})
+			pages, err := c.ask(ctx, question{method: "list", body: encode(request), endpoints: endpoints, sameCluster: true, hasOthers: len(clusters) > 1})
 			if err != nil {
 				failure = cmp.Or(failure, err)
 				break
 			}
+			page := pages[0]
 			if missing := page.Unreachable; len(missing) > 0 && failure == nil {
 				message := "the list lacks the matches of cluster " + missing[0]
-				failure = &Error{Kind: ErrUnavailable, Reason: "UNAVAILABLE", Message: message, Endpoint: page.url, Cluster: missing[0]}
+				failure = &Error{Kind: ErrUnavailable, Reason: "UNAVAILABLE", Message: message, Endpoint: page.source.url, Cluster: missing[0]}
 			}
 			for _, each := range page.Matches {
 				if !seen[each.MatchUID] {
 					seen[each.MatchUID] = true
-					matches = append(matches, each.toMatch(filter.Namespace, page.url))
+					matches = append(matches, each.toMatch(filter.Namespace, page.source.url))
 				}
 			}
 			request.PageToken = page.NextPageToken
@@ -151,18 +152,12 @@ func (c *Client) askAbout(ctx context.Context, method string, m MatchName) (*ans
 		"namespace": cmp.Or(m.Namespace, c.namespace), "fleet": m.Fleet, "matchId": m.MatchID, "world": m.World,
 		"region": m.Region, "gameServerName": m.Name, "matchUid": m.MatchUID,
 	}
-	q.body = encode(fields)
-	if method == "confirm" && !q.sameCluster && !q.isExact && len(q.endpoints) > 1 {
-		// Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.
-		q.deadline = c.deadline(ctx, 0)
-		lookup := q
-		lookup.method, lookup.hasOthers, lookup.deadline = "resolve", true, time.Now().Add(min(time.Until(q.deadline)/3, firstAttempt))
-		if found, err := c.ask(ctx, lookup); err == nil && found.Generation > 0 {
-			fields["generation"], fields["nonce"] = found.Generation, found.Nonce
-			q.withGeneration = encode(fields)
-		}
+	var own *knownServer
+	last := c.matches.get(identityOf(cmp.Or(m.Namespace, c.namespace), m.Fleet, m.MatchID))
+	if last != nil && !q.isExact && m.World == "" && m.Region == "" {
+		own = last.server
 	}
-	return c.ask(ctx, q)
+	return c.askForMatch(ctx, q, fields, own)
 }
 
 // parseTime returns the zero time for empty text.

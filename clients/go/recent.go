@@ -12,6 +12,19 @@ type placement struct {
 	key       string
 	// isUnknown says that the match only may have a server there.
 	isUnknown bool
+	server    *knownServer
+}
+
+// knownServer may have a match's players.
+type knownServer struct {
+	name, region string
+	endpoint     *endpoint
+	// followsFailover says that the call that took it may have leaked another.
+	followsFailover bool
+}
+
+func identityOf(namespace, fleet, matchID string) string {
+	return namespace + "\n" + fleet + "\n" + matchID
 }
 
 // recentMatches knows where matches got their servers. Starting elsewhere, a repeat could take a second one.

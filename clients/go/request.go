@@ -110,7 +110,7 @@ func (r Request) plan(defaultNamespace string) (plan, error) {
 		return plan{}, err
 	}
 	r.Namespace = cmp.Or(r.Namespace, defaultNamespace)
-	p := plan{body: r.selection(), identity: r.Namespace + "\n" + r.Fleet + "\n" + r.MatchID, isDryRun: r.DryRun}
+	p := plan{body: r.selection(), identity: identityOf(r.Namespace, r.Fleet, r.MatchID), isDryRun: r.DryRun}
 	lost := append([]string{r.Replaces}, r.AlsoReplaces...)
 	slices.Sort(lost)
 	p.replaces = slices.DeleteFunc(slices.Compact(lost), func(name string) bool { return name == "" })

@@ -115,7 +115,11 @@ func (r *response) toError(endpoint string) *Error {
 	}
 	if e.Cluster != "" && r.body.Message == noServerMessage {
 		// The cluster that the key is pinned to has responded, and has no server for it.
-		e.Kind, e.Reason = ErrNoServer, "NO_SERVER"
+		// With UNAVAILABLE, it is a silent one that may have the match. The call reports that once its wait is over.
+		e.Kind = ErrNoServer
+		if e.Reason != "UNAVAILABLE" {
+			e.Reason = "NO_SERVER"
+		}
 	}
 	return e
 }

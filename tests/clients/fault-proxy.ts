@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, request, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 
 /** `lost` and `unanswered` reach the allocator, and `dropped` does not. An object is the proxy's own response. */
 export type Fault =
@@ -31,6 +32,7 @@ export class FaultProxy {
   always: Fault | undefined;
   /** For the next lookups of a match, which the other faults leave alone. */
   readonly lookupFaults: Fault[] = [];
+  lookupDelayMs = 0;
   /** Accepts connections, and neither forwards nor responds. */
   isSilent = false;
   /** Hides Stadion's headers and ignores its additions to a request, as Agones does. */
@@ -92,7 +94,7 @@ export class FaultProxy {
       if (this.isAgones) body = body.replace(new RegExp(`"(${STADION_FIELDS.join("|")})"`, "g"), '"ignored-$1"');
       if (this.is030) body = body.replace('"excludeServers"', '"unknown-excludeServers"');
       await this.gate;
-    }
+    } else if (method === "POST" && this.lookupDelayMs) await sleep(this.lookupDelayMs);
     if (this.isSilent) return;
     if (fault === "dropped") return void socket.destroy();
     if (typeof fault === "object") return void response.writeHead(fault.status, fault.headers).end(fault.body);

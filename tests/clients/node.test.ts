@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { freePort } from "#tests/process-harness/free-port.ts";
-import { AllocatorClient, InvalidRequestError, NoServerError } from "../../clients/node/src/index.ts";
+import { AllocatorClient, InvalidRequestError, NoServerError, UnavailableError } from "../../clients/node/src/index.ts";
 import { RetryBudget } from "../../clients/node/src/retry-budget.ts";
 import { Cluster } from "./clusters.ts";
 import { testClient } from "./scenarios.ts";
@@ -44,7 +44,7 @@ test("a call that names a match does not wait for a cluster in a long outage", a
   using _later = vi.spyOn(performance, "now").mockImplementation(() => now() + 5000);
   using pause = vi.spyOn(RetryBudget.prototype, "pause");
   const selectors = [{ gameServerState: "Allocated", matchLabels: { match: "m" } }] as const;
-  await expect(client.allocate({ fleet: "arena", selectors })).rejects.toBeInstanceOf(NoServerError);
+  await expect(client.allocate({ fleet: "arena", selectors })).rejects.toBeInstanceOf(UnavailableError);
   expect(pause).not.toHaveBeenCalled();
 });
 

@@ -11,6 +11,7 @@ import { FAILURES, SLOW_FAILURES } from "./scenarios/failures.ts";
 import { LOADS, SLOW_LOADS } from "./scenarios/loads.ts";
 import { MATCH_CALLS } from "./scenarios/match-calls.ts";
 import { MATCHES } from "./scenarios/matches.ts";
+import { OUTAGES } from "./scenarios/outages.ts";
 import { REPLACEMENTS } from "./scenarios/replacements.ts";
 import { REQUESTS, SLOW_REQUESTS } from "./scenarios/requests.ts";
 import { WORLDS } from "./scenarios/worlds.ts";
@@ -46,6 +47,7 @@ export function testClient(build: () => Promise<Command>, slowTags: readonly str
     ...SLOW_LOADS,
     ...SLOW_FAILURES,
     ...CURRENT_SERVER,
+    ...OUTAGES,
   }))
     test(name, { tags: [...slowTags] }, () => scenario(open));
 }

@@ -13,6 +13,8 @@ public sealed class AllocatorClient : IDisposable
     private readonly ClientOptions options;
     private readonly Endpoint[] endpoints;
     private readonly RetryBudget budget = new();
+    /// <summary>Calls for the matches of a dead cluster must not use up the retries of allocations.</summary>
+    private readonly RetryBudget matchBudget = new();
     /// <summary>Where recent matches got their servers, or may have. Starting elsewhere, a repeat could take a second one.</summary>
     private readonly Dictionary<string, Trail> matches = [];
     private readonly Queue<string> matchesByAge = new();
@@ -43,7 +45,7 @@ public sealed class AllocatorClient : IDisposable
         var allowed = plan.IsWorld && !sameCluster ? FirstEndpoint() : endpoints;
         var context = Context(allowed, sameCluster, request.Timeout, cancellationToken, plan.WaitMs + Call.MaxLoads * plan.LoadMs);
         Call call;
-        lock (matches) call = new(plan, context, matches.GetValueOrDefault(plan.Identity));
+        lock (matches) call = new(plan, context with { Budget = budget }, matches.GetValueOrDefault(plan.Identity));
         Result? result = null;
         try
         {
@@ -51,20 +53,24 @@ public sealed class AllocatorClient : IDisposable
         }
         finally
         {
-            Remember(plan, result is null ? call.Trail : new([result.Endpoint], result.Key, IsUnknown: false));
+            KnownServer? server = result is null ? null : new(result.Body.GameServerName, result.Endpoint, result.Body.Region, call.Trail is not null);
+            Remember(plan, result is null ? call.Trail : new([result.Endpoint], result.Key, IsUnknown: false, server));
         }
         var (body, endpoint, key) = result;
         var confirmation = plan with { Key = key, Confirms = body.GameServerName, Needs = ["confirm"], Replaces = [], WaitMs = 0, LoadMs = 0 };
-        return body.ToAllocation(endpoint.Url) with
+        var allocation = body.ToAllocation(endpoint.Url) with
         {
             Namespace = request.Namespace ?? options.Namespace,
             MatchId = request.MatchId ?? "",
             World = request.World ?? "",
+        };
+        return allocation with
+        {
             Confirm = async (timeout, cancellation) =>
             {
                 if (!plan.Needs.Contains("claim") || plan.IsDryRun) return;
                 var replicas = options.SameCluster ? endpoints : [endpoint];
-                await new Call(confirmation, Context(replicas, sameCluster, timeout, cancellation)).RunAsync().ConfigureAwait(false);
+                await ConfirmResultAsync(allocation, endpoint, confirmation, Context(replicas, sameCluster, timeout, cancellation)).ConfigureAwait(false);
             },
         };
     }
@@ -148,6 +154,27 @@ public sealed class AllocatorClient : IDisposable
         foreach (var endpoint in endpoints) endpoint.Dispose();
     }
 
+    private async Task ConfirmResultAsync(Allocation result, Endpoint source, Plan confirmation, CallContext context)
+    {
+        var deadline = Clock.NowMs + context.TimeoutMs;
+        try
+        {
+            await new Call(confirmation, context).RunAsync().ConfigureAwait(false);
+        }
+        catch (AllocatorException error) when (error.Reason == "UNKNOWN_KEY" && result.MatchUid != "" && source.Has("matches"))
+        {
+            // A match outlasts its key.
+            try
+            {
+                await ConfirmAsync(result, TimeSpan.FromMilliseconds(Math.Max(1, deadline - Clock.NowMs)), context.Cancellation).ConfigureAwait(false);
+            }
+            catch (MatchNotFoundException)
+            {
+                throw error;
+            }
+        }
+    }
+
     /// <summary>The allocator checks that the fields name one match.</summary>
     private async Task<(Body Body, Endpoint Endpoint)> AskAsync(string method, MatchName match, TimeSpan? timeout, CancellationToken cancellationToken)
     {
@@ -167,7 +194,11 @@ public sealed class AllocatorClient : IDisposable
         var request = Json.Object(
             ("namespace", @namespace), ("fleet", fleet), ("matchId", matchId), ("world", world), ("region", region),
             ("gameServerName", match.Name), ("matchUid", match.MatchUid));
-        return await new MatchCall(method, request, context) { IsExact = isExact || match.Name is not null }.RunAsync().ConfigureAwait(false);
+        var namesServer = isExact || match.Name is not null;
+        Trail? trail;
+        lock (matches) trail = matches.GetValueOrDefault(Plan.IdentityOf(@namespace, fleet, matchId));
+        var own = namesServer || world is not null || region is not null ? null : trail?.Server;
+        return await new MatchCall(method, request, context) { IsExact = namesServer }.RunAsync(own).ConfigureAwait(false);
     }
 
     private CallContext Context(Endpoint[] allowed, bool sameCluster, TimeSpan? timeout, CancellationToken cancellationToken, double extraMs = 0)
@@ -175,7 +206,7 @@ public sealed class AllocatorClient : IDisposable
         ObjectDisposedException.ThrowIf(isDisposed, this);
         var timeoutMs = timeout?.TotalMilliseconds ?? options.Timeout.TotalMilliseconds + extraMs;
         CheckTimeout(timeoutMs);
-        return new(allowed, sameCluster, budget, timeoutMs, cancellationToken);
+        return new(allowed, sameCluster, matchBudget, timeoutMs, cancellationToken);
     }
 
     private void Remember(Plan plan, Trail? trail)

@@ -7,7 +7,10 @@ namespace Stadion.Client;
 internal sealed record CallContext(IReadOnlyList<Endpoint> Endpoints, bool SameCluster, RetryBudget Budget, double TimeoutMs, CancellationToken Cancellation);
 
 /// <summary>Where a match has a server, or may have one, and under which key.</summary>
-internal sealed record Trail(IReadOnlyList<Endpoint> Endpoints, string Key, bool IsUnknown);
+internal sealed record Trail(IReadOnlyList<Endpoint> Endpoints, string Key, bool IsUnknown, KnownServer? Server = null);
+
+/// <summary>A server that may have a match's players. With FollowsFailover, the call that took it may have leaked another.</summary>
+internal sealed record KnownServer(string? Name, Endpoint Endpoint, string? Region = null, bool FollowsFailover = false);
 
 internal sealed record Result(Body Body, Endpoint Endpoint, string Key);
 
@@ -70,7 +73,22 @@ internal sealed class Call(Plan plan, CallContext context, Trail? trail = null)
         }
         // That the game does not load says more than another cluster's shortage.
         var ranked = Precedence.SelectMany(kind => errors.Values.Where(kind.IsInstanceOfType)).OrderBy(each => each.Reason != "LOAD_TIMEOUT");
-        throw unknown.Select(each => each.Error).Concat(ranked).FirstOrDefault() ?? new UnavailableException("the deadline passed before any attempt");
+        var first = unknown.Select(each => each.Error).Concat(ranked).FirstOrDefault();
+        throw SilentHome(first) ?? first ?? new UnavailableException("the deadline passed before any attempt");
+    }
+
+    /// <summary>Takes the place of a "no server" for a returning player, if a cluster that may have the match has not responded.</summary>
+    private UnavailableException? SilentHome(AllocatorException? error)
+    {
+        const string Message = "the match may be in a cluster that is unavailable";
+        if (error is not NoServerException || error.Reason == "LOAD_TIMEOUT") return null;
+        if (error.Reason == "UNAVAILABLE")
+            return new(Message) { Reason = error.Reason, Endpoint = error.Endpoint, Cluster = error.Cluster, RetryAfter = error.RetryAfter };
+        var onlyRejoins = IsSearch && !plan.IsMultiCluster && plan.ReadyBody is null;
+        var silent = context.Endpoints.FirstOrDefault(each =>
+            (home.Endpoint is null ? onlyRejoins : each == home.Endpoint && plan.Replaces.Count == 0)
+            && errors.GetValueOrDefault(each) is null or UnavailableException or OverloadedException);
+        return silent is null ? null : new(Message) { Reason = "UNAVAILABLE", Endpoint = silent.Url };
     }
 
     private bool StaysAt(Endpoint endpoint) =>

@@ -28,7 +28,10 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
     /// <summary>Calls try an endpoint last while it is down.</summary>
     public bool IsDown => isDown;
 
-    /// <summary>A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.</summary>
+    /// <summary>It has failed repeatedly since its last response. A call that has found its match elsewhere leaves it out.</summary>
+    public bool IsSilent { get; set; }
+
+    /// <summary>One failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.</summary>
     public Home.Pause? LookupPause { get; set; }
 
     public bool FailedRecently => isDown && Clock.NowMs - Volatile.Read(ref failedAt) < RecentMs;
@@ -44,6 +47,7 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
     {
         var response = await transport.SendAsync(exchange, cancellationToken).ConfigureAwait(false);
         if (response.HasServer && exchange.Path.StartsWith(Exchange.AllocationPath, StringComparison.Ordinal)) allocations.Record();
+        if (response.Status is < 500 or 501) IsSilent = false;
         // A proxy's own error says nothing about the allocator behind it.
         if (response.Features is not null || response.Status is 200 or 501)
             features = response.Features?.Split(',', StringSplitOptions.TrimEntries) ?? [];
@@ -110,7 +114,7 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
         {
             isRechecking = false;
             if (error is null) isDown = false;
-            else (failedAt, recheckAt) = (Clock.NowMs, Clock.NowMs + RecheckIntervalMs);
+            else (failedAt, recheckAt, IsSilent) = (Clock.NowMs, Clock.NowMs + RecheckIntervalMs, isDown);
         }
     }
 

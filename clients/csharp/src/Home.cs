@@ -5,7 +5,10 @@ internal sealed class Home(Plan plan, CallContext context)
 {
     /// <summary>Each replacement adds this to a server's generation.</summary>
     public const int Replacement = 2;
-    private const double LookupMs = 500;
+    /// <summary>Enough for a new TLS connection with a round-trip time of 350 ms.</summary>
+    private const double LookupMs = 1500;
+    private const double MinLookupMs = 500;
+    private const double QuickMs = 250;
     private const double MaxPauseMs = 10_000;
     /// <summary>A longer outage may have taken the game with it, so the players then get another.</summary>
     private const double BriefOutageMs = 2000;
@@ -23,11 +26,13 @@ internal sealed class Home(Plan plan, CallContext context)
     /// <summary>These clusters would offer a server that no longer counts.</summary>
     public List<Endpoint> Superseded { get; } = [];
 
+    private double LimitMs => Math.Min(LookupMs, context.TimeoutMs / 4);
+
     /// <summary>The last endpoint gave this process the match's server.</summary>
     public async Task FindAsync(List<Endpoint> endpoints, Endpoint? last)
     {
         // A call with less time needs it all for the allocation.
-        if (plan.Lookup is null || context.SameCluster || endpoints.Count < 2 || context.TimeoutMs < 4 * LookupMs) return;
+        if (plan.Lookup is null || context.SameCluster || endpoints.Count < 2 || LimitMs < MinLookupMs) return;
         var outageEnd = Clock.NowMs + Math.Min(BriefOutageMs, context.TimeoutMs / 3);
         var found = await Task.WhenAll(endpoints.Select(LookUpAsync)).ConfigureAwait(false);
         var best = found.MaxBy(each => (GenerationOf(each), Body.Time(each?.StartedAt)));
@@ -59,11 +64,12 @@ internal sealed class Home(Plan plan, CallContext context)
         if (endpoint.HasKeys && !endpoint.Has("current-server")) return null;
         var started = Clock.NowMs;
         if (endpoint.LookupPause is { } pause && (started < pause.Until || endpoint.IsDown)) return null;
-        foreach (var limitMs in new[] { LookupMs, LookupMs / 2 })
+        double ElapsedMs() => Clock.NowMs - started;
+        for (var tries = 0; tries < 2 && ElapsedMs() < LimitMs - QuickMs; tries++)
         {
             try
             {
-                var response = await endpoint.SendAsync(new(limitMs, "/matches/resolve", plan.Lookup), context.Cancellation).ConfigureAwait(false);
+                var response = await endpoint.SendAsync(new(LimitMs - ElapsedMs(), "/matches/resolve", plan.Lookup), context.Cancellation).ConfigureAwait(false);
                 if (response.Status is < 500 and not 429)
                 {
                     endpoint.LookupPause = null;
@@ -72,14 +78,15 @@ internal sealed class Home(Plan plan, CallContext context)
             }
             catch (TransportException)
             {
-                // A missed match would get a second server, so a quick failure is tried once more.
+                // A missed match would get a second server, so a failure is tried once more.
             }
-            if (Clock.NowMs - started < LookupMs / 2) continue;
-            // The pause grows with the silence, so that one lost request causes none.
-            var since = endpoint.LookupPause?.Since ?? started;
-            endpoint.LookupPause = new(since, started + Math.Min(MaxPauseMs, 4 * (started - since)));
-            break;
         }
+        if (ElapsedMs() < QuickMs) return null;
+        // The pause grows with the silence, so that one lost request causes none.
+        var since = endpoint.LookupPause?.Since ?? started;
+        endpoint.LookupPause = new(since, started + Math.Min(MaxPauseMs, 4 * (started - since)));
+        // After a second timeout, checks in the background take over, so that no more players wait.
+        if (Math.Min(started - since, ElapsedMs()) > LookupMs - QuickMs) endpoint.MarkDown(started);
         return null;
     }
 }

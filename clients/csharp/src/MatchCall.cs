@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Answer = (Stadion.Client.Body Body, Stadion.Client.Endpoint Endpoint);
 
 namespace Stadion.Client;
 
@@ -16,6 +17,12 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         typeof(InvalidRequestException),
     ];
 
+    private readonly double deadline = Clock.NowMs + context.TimeoutMs;
+    /// <summary>The endpoints that are worth another attempt.</summary>
+    private readonly List<Endpoint> open = [.. context.Endpoints];
+    private readonly Dictionary<Endpoint, AllocatorException> errors = [];
+    private readonly List<Answer> answers = [];
+    private bool isDone;
     /// <summary>For a confirmation: the server with the highest generation in any cluster.</summary>
     private Body? current;
 
@@ -29,67 +36,123 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
 
     private bool IsWrite => method is "confirm" or "end";
 
-    public async Task<(Body Body, Endpoint Endpoint)> RunAsync()
+    private bool AsksAll => !IsExact && !context.SameCluster && context.Endpoints.Count > 1;
+
+    /// <summary>A replacement may run beside a lost server in another cluster, so the highest generation wins.</summary>
+    private Answer Best => answers.MaxBy(each => (RankOf(each.Body), each.Body.Generation, Body.Time(each.Body.StartedAt)));
+
+    /// <summary>Succeeds without an unreachable cluster, unless that is known to have the match. Own is the server that this client got for the ID.</summary>
+    public async Task<Answer> RunAsync(KnownServer? own = null)
     {
-        var (endpoints, sameCluster, budget, timeoutMs, cancellation) = context;
-        var deadline = Clock.NowMs + timeoutMs;
-        var open = endpoints.ToList();
-        var errors = new Dictionary<Endpoint, AllocatorException>();
-        (Body Body, Endpoint Endpoint)? best = null;
-        bool IsFound() => best is { } answer && RankOf(answer.Body) == Rank.Running;
-        bool IsDone() => IsFound() && !IsWrite;
-        if (method == "confirm" && !sameCluster && !IsExact && open.Count > 1) current = await ResolveAsync().ConfigureAwait(false);
-        // One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
-        var asksTwice = !RetriesUnavailable || (!IsWrite && !IsExact && !sameCluster && open.Count > 1);
-        for (var round = 0; open.Count > 0 && !IsDone(); round++)
+        var known = method == "confirm" && AsksAll ? await ResolveAsync().ConfigureAwait(false) : [];
+        await AskClustersAsync().ConfigureAwait(false);
+        var isReplaced = (current ?? Best.Body).Generation >= Home.Replacement;
+        if (own is not null && !isReplaced && (method != "get" || own.FollowsFailover)) known.Add(own);
+        foreach (var (name, endpoint, region, _) in known)
         {
-            if (round > 0 && !await budget.PauseAsync(round, open.Select(errors.GetValueOrDefault), deadline, cancellation).ConfigureAwait(false)) break;
-            foreach (var endpoint in endpoints) _ = endpoint.RecheckAsync();
-            var queue = open.OrderBy(each => each.IsDown).ToList();
-            foreach (var endpoint in queue.Where(each => !(IsDone() && each.IsDown)))
+            if (answers.Exists(each => each.Body.GameServerName == name)) continue;
+            var hasRegion = !string.IsNullOrEmpty(region);
+            if (hasRegion) request["region"] = region;
+            var endpoints = hasRegion || context.SameCluster ? context.Endpoints : [endpoint];
+            var rest = context with { Endpoints = endpoints, SameCluster = true, TimeoutMs = deadline - Clock.NowMs };
+            try
             {
-                var started = Clock.NowMs;
-                var remainingMs = Math.Max(1, deadline - started);
-                var limitMs = endpoint == queue[^1] && round > 0 ? remainingMs : Math.Min(remainingMs / 2, Call.FirstAttemptMs * Math.Pow(2, round));
-                var outcome = await AskAsync(endpoint, started + limitMs).ConfigureAwait(false);
-                if (asksTwice && !endpoint.IsDown && outcome is UnavailableException or OverloadedException && Clock.NowMs - started < limitMs / 2)
-                    outcome = await AskAsync(endpoint, started + limitMs).ConfigureAwait(false);
-                if (outcome is Body body)
-                {
-                    budget.Earn();
-                    if (sameCluster || (IsExact && RankOf(body) > Rank.Unknown)) return (body, endpoint);
-                    if (best is not { } other || IsBetter(body, other.Body)) best = (body, endpoint);
-                    errors.Remove(endpoint);
-                    open.Remove(endpoint);
-                    continue;
-                }
-                var error = (AllocatorException)outcome;
-                if (error is ServerEndedException ? sameCluster || IsExact : sameCluster && error is MatchNotFoundException) throw error;
-                var hasFailed = error is UnavailableException or OutcomeUnknownException;
-                // With a reason, the allocator has responded, and the failure is behind it.
-                if (hasFailed && error.Reason is null && timeoutMs >= Call.FairTimeoutMs) endpoint.MarkDown(started);
-                if (hasFailed ? !RetriesUnavailable : error is not OverloadedException) open.Remove(endpoint);
-                if (!open.Contains(endpoint) || errors.GetValueOrDefault(endpoint) is not OutcomeUnknownException) errors[endpoint] = error;
+                answers.Add(await new MatchCall(method, request, rest) { current = current }.RunAsync().ConfigureAwait(false));
+            }
+            catch (AllocatorException error) when (!IsOutage(error))
+            {
+                // The match is no longer there.
             }
         }
-        var failures = errors.Values.Where(each => !(IsFound() && (each is ServerEndedException || each.Reason == "UNSUPPORTED")));
-        var doubt = Precedence.SelectMany(kind => failures.Where(kind.IsInstanceOfType)).FirstOrDefault(each => each.Reason != "UNKNOWN_REGION");
-        if (best is { } found && (IsDone() || doubt is null)) return found;
-        throw doubt ?? errors.Values.FirstOrDefault(each => each is MatchNotFoundException) ?? errors.Values.First();
+        return Best;
     }
 
     /// <summary>Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.</summary>
-    private async Task<Body?> ResolveAsync()
+    private async Task<List<KnownServer>> ResolveAsync()
     {
+        var brief = context with { TimeoutMs = Math.Min(context.TimeoutMs / 2, 2 * Call.FirstAttemptMs) };
+        var lookup = new MatchCall("resolve", request, brief) { RetriesUnavailable = false };
         try
         {
-            var brief = context with { TimeoutMs = Math.Min(context.TimeoutMs / 3, Call.FirstAttemptMs) };
-            return (await new MatchCall("resolve", request, brief) { RetriesUnavailable = false }.RunAsync().ConfigureAwait(false)).Body;
+            var (best, _) = await lookup.RunAsync().ConfigureAwait(false);
+            if (IsFound(best)) current = best;
+            var highest = lookup.answers.Where(each => IsFound(each.Body) && each.Body.Generation == best.Generation);
+            return [.. highest.Select(each => new KnownServer(each.Body.GameServerName, each.Endpoint))];
         }
         catch (AllocatorException)
         {
-            return null;
+            return [];
         }
+    }
+
+    /// <summary>Throws unless it has an answer.</summary>
+    private async Task AskClustersAsync()
+    {
+        for (var round = 0; open.Count > 0 && !isDone; round++)
+        {
+            var lastErrors = open.Select(errors.GetValueOrDefault);
+            if (round > 0 && !await context.Budget.PauseAsync(round, lastErrors, deadline, context.Cancellation).ConfigureAwait(false)) break;
+            foreach (var endpoint in context.Endpoints) _ = endpoint.RecheckAsync();
+            var groups = Groups().ToList();
+            foreach (var group in groups.TakeWhile(_ => !isDone))
+            {
+                var remainingMs = Math.Max(1, deadline - Clock.NowMs);
+                var isLastChance = group == groups[^1] && group.Length == 1 && round > 0;
+                var limitMs = isLastChance ? remainingMs : Math.Min(remainingMs / 2, Call.FirstAttemptMs * Math.Pow(2, round));
+                var outcomes = await Task.WhenAll(group.Select(each => AttemptAsync(each, limitMs, round))).ConfigureAwait(false);
+                foreach (var (endpoint, outcome) in group.Zip(outcomes)) Note(endpoint, outcome);
+            }
+        }
+        // A cluster that refuses a write would refuse every later one too, so the caller must learn of it.
+        var failures = errors.Values.Where(each =>
+            !isDone || (AsksAll && IsWrite && !IsOutage(each) && each is not ServerEndedException && each.Reason != "UNSUPPORTED"));
+        var doubt = Precedence.SelectMany(kind => failures.Where(kind.IsInstanceOfType)).FirstOrDefault(each => each.Reason != "UNKNOWN_REGION");
+        if (answers.Count > 0 && doubt is null) return;
+        throw doubt ?? errors.Values.FirstOrDefault(each => each is MatchNotFoundException) ?? errors.Values.First();
+    }
+
+    /// <summary>The endpoints of a group are asked at once.</summary>
+    private IEnumerable<Endpoint[]> Groups() => AsksAll
+        ? open.GroupBy(each => each.IsSilent).OrderBy(group => group.Key).Select(group => group.ToArray())
+        : open.OrderBy(each => each.IsDown).Chunk(1);
+
+    private async Task<object> AttemptAsync(Endpoint endpoint, double limitMs, int round)
+    {
+        var (started, wasDown) = (Clock.NowMs, endpoint.IsDown);
+        var outcome = await AskAsync(endpoint, started + limitMs).ConfigureAwait(false);
+        var isBrief = !wasDown && Clock.NowMs - started < limitMs / 2;
+        // One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
+        var asksTwice = AsksAll ? !endpoint.IsSilent : isBrief && !RetriesUnavailable;
+        if (asksTwice && round == 0 && IsOutage(outcome))
+        {
+            var second = await AskAsync(endpoint, Clock.NowMs + limitMs / 2).ConfigureAwait(false);
+            if (!(outcome is OutcomeUnknownException && IsOutage(second))) outcome = second;
+        }
+        // With a reason, the allocator has responded, and the failure is behind it.
+        if (outcome is UnavailableException { Reason: null } or OutcomeUnknownException { Reason: null } && context.TimeoutMs >= Call.FairTimeoutMs)
+        {
+            endpoint.MarkDown(started);
+            if (AsksAll && !isBrief) endpoint.IsSilent = endpoint.IsDown;
+        }
+        return outcome;
+    }
+
+    /// <summary>Throws an error that no other endpoint can change.</summary>
+    private void Note(Endpoint endpoint, object outcome)
+    {
+        if (outcome is Body body)
+        {
+            context.Budget.Earn();
+            answers.Add((body, endpoint));
+            isDone = AsksAll ? IsFound(Best.Body) : context.SameCluster || RankOf(body) > Rank.Unknown;
+            errors.Remove(endpoint);
+            open.Remove(endpoint);
+            return;
+        }
+        var error = (AllocatorException)outcome;
+        if (error is ServerEndedException ? context.SameCluster || IsExact : context.SameCluster && error is MatchNotFoundException) throw error;
+        if (!(RetriesUnavailable ? IsOutage(error) : error is OverloadedException)) open.Remove(endpoint);
+        if (!open.Contains(endpoint) || errors.GetValueOrDefault(endpoint) is not OutcomeUnknownException) errors[endpoint] = error;
     }
 
     /// <summary>Returns a Body or an AllocatorException.</summary>
@@ -137,7 +200,9 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         _ => Rank.Running,
     };
 
-    /// <summary>A replacement may run beside a lost server in another cluster, so the highest generation wins.</summary>
-    private static bool IsBetter(Body a, Body b) =>
-        (RankOf(a), a.Generation, Body.Time(a.StartedAt)).CompareTo((RankOf(b), b.Generation, Body.Time(b.StartedAt))) > 0;
+    /// <summary>Whether it stands without the clusters that are unreachable. After a crash, the match may go on in one of them.</summary>
+    private static bool IsFound(Body body) =>
+        RankOf(body) == Rank.Running || body is { Result: EndResult.AlreadyEnded, EndReason: "MatchEnded" or "Completed" };
+
+    private static bool IsOutage(object outcome) => outcome is UnavailableException or OutcomeUnknownException or OverloadedException;
 }

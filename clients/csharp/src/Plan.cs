@@ -68,7 +68,7 @@ internal sealed record Plan
 
         // Players may come back to a world, and a replay would not admit them again.
         IsMatch = matchId is not null && world is null && !request.DryRun;
-        Identity = IsMatch ? $"{@namespace}\n{fleet}\n{matchId}" : Guid.NewGuid().ToString();
+        Identity = IsMatch ? IdentityOf(@namespace, fleet, matchId) : Guid.NewGuid().ToString();
         Key = Digest(Identity);
         (IsWorld, IsDryRun) = (world is not null, request.DryRun);
         NamesMatch = tried.Any(each => StateOf(each) == "ALLOCATED"
@@ -132,6 +132,8 @@ internal sealed record Plan
     public bool IsWorld { get; }
     public bool IsMultiCluster { get; }
     public bool IsDryRun { get; }
+
+    public static string IdentityOf(string @namespace, string? fleet, string? matchId) => $"{@namespace}\n{fleet}\n{matchId}";
 
     public static string Digest(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 16).ToLowerInvariant();
 

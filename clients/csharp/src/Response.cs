@@ -28,9 +28,11 @@ internal sealed class Response(int status, TimeSpan? retryAfter, string? feature
         // An allocator can be set to report "no server" with any status, or as an empty result.
         var message = Body?.Message ?? (status == 200 && Body is not null ? NoServer : $"unexpected response: HTTP {status}");
         // The cluster that the key is pinned to has responded, and has no server for it.
-        if (cluster is not null && message == NoServer) reason = "NO_SERVER";
+        // With UNAVAILABLE, it is a silent one that may have the match. The call reports that once its wait is over.
+        var isEmpty = cluster is not null && message == NoServer;
+        if (isEmpty && reason != "UNAVAILABLE") reason = "NO_SERVER";
         var shown = redact(info?.Metadata?.GetValueOrDefault("message") ?? (reason == "KEY_REUSED" ? KeyReused : message));
-        AllocatorException error = reason switch
+        AllocatorException error = (isEmpty ? "NO_SERVER" : reason) switch
         {
             "NO_SERVER" or "WORLD_FULL" or "WORLD_UNAVAILABLE" or "WORLD_NOT_FOUND" or "LOAD_TIMEOUT" => new NoServerException(shown),
             "OVERLOADED" or "CONTENTION" => new OverloadedException(shown),

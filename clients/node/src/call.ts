@@ -47,6 +47,16 @@ export interface Trail {
   readonly endpoints: readonly Endpoint[];
   readonly key: string;
   readonly isUnknown: boolean;
+  readonly server?: KnownServer;
+}
+
+/** A server that may have a match's players. */
+export interface KnownServer {
+  readonly name: string | undefined;
+  readonly endpoint: Endpoint;
+  readonly region?: string | undefined;
+  /** The call that took it may have leaked another. */
+  readonly followsFailover?: boolean;
 }
 
 export interface Result {
@@ -123,7 +133,28 @@ export class Call {
     const [unknown] = this.#unknown.values();
     // That the game does not load says more than another cluster's shortage.
     const failedLoad = errors.find(({ reason }) => reason === "LOAD_TIMEOUT");
-    throw unknown?.error ?? failedLoad ?? ranked[0] ?? new UnavailableError("the deadline passed before any attempt");
+    throw (
+      unknown?.error ??
+      failedLoad ??
+      this.#silentHome(ranked[0]) ??
+      ranked[0] ??
+      new UnavailableError("the deadline passed before any attempt")
+    );
+  }
+
+  /** Takes the place of a "no server" for a returning player, if a cluster that may have the match has not responded. */
+  #silentHome(error: AllocatorError | undefined): AllocatorError | undefined {
+    if (!(error instanceof NoServerError)) return undefined;
+    const message = "the match may be in a cluster that is unavailable";
+    if (error.reason === "UNAVAILABLE") return new UnavailableError(message, error);
+    const { readySelectors, isMultiCluster, replaces } = this.#plan;
+    const onlyRejoins = this.#isSearch && !isMultiCluster && readySelectors.length === 0;
+    const silent = this.#context.endpoints.find((each) => {
+      const last = this.#errors.get(each);
+      const mayBeHome = this.#home.endpoint ? each === this.#home.endpoint && replaces.length === 0 : onlyRejoins;
+      return mayBeHome && (!last || isOneOf(last, UnavailableError, OverloadedError));
+    });
+    return silent && new UnavailableError(message, { reason: "UNAVAILABLE", endpoint: silent.url });
   }
 
   async #startAtHome(): Promise<void> {

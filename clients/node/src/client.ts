@@ -2,10 +2,10 @@ import { isIPv4 } from "node:net";
 import { Call, type CallContext, MAX_LOADS, type Trail } from "./call.ts";
 import { type CredentialOptions, Credentials } from "./credentials.ts";
 import { Endpoint } from "./endpoint.ts";
-import { AllocatorError, UnavailableError } from "./errors.ts";
-import { type Answer, askClusters, confirmCurrent, type Question } from "./match-call.ts";
+import { AllocatorError, MatchNotFoundError, UnavailableError } from "./errors.ts";
+import { type Answer, askClusters, askForMatch, type Question } from "./match-call.ts";
 import { toListRequest, toMatch, toMatchRequest } from "./matches.ts";
-import { check, type Plan, refuseUnknown, toPlan } from "./request.ts";
+import { check, identityOf, type Plan, refuseUnknown, toPlan } from "./request.ts";
 import { toAllocation } from "./response.ts";
 import { RetryBudget } from "./retry-budget.ts";
 import type {
@@ -39,6 +39,8 @@ export class AllocatorClient {
   readonly #namespace: string;
   readonly #timeoutMs: number;
   readonly #budget = new RetryBudget();
+  /** Calls for the matches of a dead cluster must not use up the retries of allocations. */
+  readonly #matchBudget = new RetryBudget();
   /** Where recent matches got their servers, or may have, oldest first. Starting elsewhere, a repeat could take a second one. */
   readonly #matches = new Map<string, Trail>();
   #hasWarned = false;
@@ -68,15 +70,16 @@ export class AllocatorClient {
     const extraMs = (plan.waitSeconds + MAX_LOADS * plan.loadSeconds) * 1000;
     const call = new Call(
       plan,
-      this.#context(endpoints, sameCluster, request, extraMs),
+      { ...this.#context(endpoints, sameCluster, request, extraMs), budget: this.#budget },
       this.#matches.get(plan.identity),
     );
     const { body, endpoint, key } = await call.run().catch((error: unknown) => {
       this.#remember(plan, call.trail);
       throw error;
     });
-    this.#remember(plan, { endpoints: [endpoint], key, isUnknown: false });
-    return toAllocation(body, endpoint.url, plan, async (options = {}) => {
+    const server = { name: body.gameServerName, endpoint, region: body.region, followsFailover: Boolean(call.trail) };
+    this.#remember(plan, { endpoints: [endpoint], key, isUnknown: false, server });
+    const result: Allocation = toAllocation(body, endpoint.url, plan, async (options = {}) => {
       if (!plan.needs.includes("claim") || plan.isDryRun) return;
       const changes = {
         key,
@@ -87,8 +90,17 @@ export class AllocatorClient {
         loadSeconds: 0,
       };
       const context = this.#context(this.#sameCluster ? this.#endpoints : [endpoint], sameCluster, options);
-      await new Call({ ...plan, ...changes }, context).run();
+      const deadline = performance.now() + context.timeoutMs;
+      await new Call({ ...plan, ...changes }, context).run().catch(async (error: unknown) => {
+        // A match outlasts its key.
+        const hasExpired = error instanceof AllocatorError && error.reason === "UNKNOWN_KEY";
+        if (!hasExpired || !result.matchUid || !endpoint.features.includes("matches")) throw error;
+        await this.confirm(result, { ...options, timeoutMs: Math.max(1, deadline - performance.now()) }).catch(
+          (cause: unknown) => Promise.reject(cause instanceof MatchNotFoundError ? error : cause),
+        );
+      });
     });
+    return result;
   }
 
   /** Stops a match's claim timeout, from any process. Rejects with `ServerEndedError` or `MatchNotFoundError` if it is too late. */
@@ -128,7 +140,7 @@ export class AllocatorClient {
           failure ??= error;
         });
         if (!page) break;
-        const { body, endpoint } = page;
+        const { body, endpoint } = page[0];
         const [cluster] = body.unreachable ?? [];
         if (cluster)
           failure ??= new UnavailableError(`the list lacks the matches of cluster ${cluster}`, {
@@ -180,15 +192,15 @@ export class AllocatorClient {
     check(method !== "end" || !isAmbiguous, "with several clusters, ending a match by its ID needs its fleet");
     const endpoints = [...new Set([...allowed.filter(({ url }) => url === match.endpoint), ...allowed])];
     const namesServer = isExact || Boolean(match.name);
-    const ask =
-      method === "confirm" && !sameCluster && !namesServer && endpoints.length > 1 ? confirmCurrent : askClusters;
-    return ask({ method, body, isExact: namesServer }, this.#context(endpoints, sameCluster, options));
+    const identity = identityOf(match.namespace || this.#namespace, match.fleet, match.matchId);
+    const own = namesServer || match.world || match.region ? undefined : this.#matches.get(identity)?.server;
+    return askForMatch({ method, body, isExact: namesServer }, this.#context(endpoints, sameCluster, options), own);
   }
 
   #context(endpoints: readonly Endpoint[], sameCluster: boolean, options: CallOptions, extraMs = 0): CallContext {
     const timeoutMs = options.timeoutMs ?? this.#timeoutMs + extraMs;
     checkTimeout(timeoutMs);
-    return { endpoints, sameCluster, budget: this.#budget, timeoutMs, signal: options.signal };
+    return { endpoints, sameCluster, budget: this.#matchBudget, timeoutMs, signal: options.signal };
   }
 }
 

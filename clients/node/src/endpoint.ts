@@ -19,7 +19,9 @@ export class Endpoint {
   features: readonly string[] = [];
   /** Calls try an endpoint last while it is down. */
   isDown = false;
-  /** A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers. */
+  /** It has failed repeatedly since its last response. A call that has found its match elsewhere leaves it out. */
+  isSilent = false;
+  /** One failed lookup only pauses the lookups, because a distant or busy cluster can still give servers. */
   lookupPause: { readonly since: number; readonly until: number } | undefined;
   readonly #transport: Transport;
   readonly #credentials: Credentials;
@@ -65,6 +67,7 @@ export class Endpoint {
     const outcome = await this.#transport.send(exchange);
     if (outcome instanceof TransportError) return outcome;
     const { features, status } = outcome;
+    if (status < 500 || status === 501) this.isSilent = false;
     if (status === 200 && exchange.path?.startsWith(ALLOCATION_PATH) && outcome.body?.gameServerName)
       this.#allocations.record();
     // A proxy's own error says nothing about the allocator behind it.
@@ -121,6 +124,7 @@ export class Endpoint {
     void this.probe(RECHECK_LIMIT_MS, this.#recheck.signal).then((error) => {
       this.#recheck = undefined;
       if (error) {
+        this.isSilent = this.isDown;
         this.#failedAt = performance.now();
         this.#recheckAt = this.#failedAt + RECHECK_INTERVAL_MS;
       } else this.isDown = false;

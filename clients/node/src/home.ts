@@ -4,7 +4,10 @@ import type { Plan } from "./request.ts";
 import type { Body } from "./response.ts";
 import { TransportError } from "./transport.ts";
 
-const LOOKUP_MS = 500;
+/** Enough for a new TLS connection with a round-trip time of 350 ms. */
+const LOOKUP_MS = 1500;
+const MIN_LOOKUP_MS = 500;
+const QUICK_MS = 250;
 const MAX_PAUSE_MS = 10_000;
 /** A longer outage may have taken the game with it, so the players then get another. */
 const BRIEF_OUTAGE_MS = 2000;
@@ -33,12 +36,13 @@ export class Home {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<void> {
+    const limitMs = Math.min(LOOKUP_MS, timeoutMs / 4);
     // A call with less time needs it all for the allocation.
-    if (!lookup || endpoints.length < 2 || timeoutMs < 4 * LOOKUP_MS) return;
+    if (!lookup || endpoints.length < 2 || limitMs < MIN_LOOKUP_MS) return;
     signal?.throwIfAborted();
     const outageEnd = performance.now() + Math.min(BRIEF_OUTAGE_MS, timeoutMs / 3);
     const body = JSON.stringify({ ...lookup, forwarded: { cacheOnly: true } });
-    const found = await Promise.all(endpoints.map((each) => lookUp(each, body, signal)));
+    const found = await Promise.all(endpoints.map((each) => lookUp(each, body, limitMs, signal)));
     const [best] = [...found].sort((a, b) => generationOf(b) - generationOf(a) || startOf(b) - startOf(a));
     const highest = generationOf(best);
     if (last && !found[endpoints.indexOf(last)] && highest < REPLACEMENT) {
@@ -58,23 +62,30 @@ export class Home {
 }
 
 /** Undefined if the cluster does not say. */
-async function lookUp(endpoint: Endpoint, body: string, signal: AbortSignal | undefined): Promise<Body | undefined> {
+async function lookUp(
+  endpoint: Endpoint,
+  body: string,
+  limitMs: number,
+  signal: AbortSignal | undefined,
+): Promise<Body | undefined> {
   if (endpoint.hasKeys && !endpoint.hasGenerations) return undefined;
   const started = performance.now();
   if (endpoint.lookupPause && (started < endpoint.lookupPause.until || endpoint.isDown)) return undefined;
-  // A missed match would get a second server, so a quick failure is tried once more.
-  for (const limitMs of [LOOKUP_MS, LOOKUP_MS / 2]) {
-    const outcome = await endpoint.send({ path: "/matches/resolve", body, limitMs, signal });
+  const elapsedMs = (): number => performance.now() - started;
+  // A missed match would get a second server, so a failure is tried once more.
+  for (let tries = 0; tries < 2 && elapsedMs() < limitMs - QUICK_MS; tries++) {
+    const outcome = await endpoint.send({ path: "/matches/resolve", body, limitMs: limitMs - elapsedMs(), signal });
     signal?.throwIfAborted();
     if (!(outcome instanceof TransportError) && outcome.status < 500 && outcome.status !== 429) {
       endpoint.lookupPause = undefined;
       return outcome.body ?? {};
     }
-    if (performance.now() - started < LOOKUP_MS / 2) continue;
-    // The pause grows with the silence, so that one lost request causes none.
-    const since = endpoint.lookupPause?.since ?? started;
-    endpoint.lookupPause = { since, until: started + Math.min(MAX_PAUSE_MS, 4 * (started - since)) };
-    break;
   }
+  if (elapsedMs() < QUICK_MS) return undefined;
+  // The pause grows with the silence, so that one lost request causes none.
+  const since = endpoint.lookupPause?.since ?? started;
+  endpoint.lookupPause = { since, until: started + Math.min(MAX_PAUSE_MS, 4 * (started - since)) };
+  // After a second timeout, checks in the background take over, so that no more players wait.
+  if (Math.min(started - since, elapsedMs()) > LOOKUP_MS - QUICK_MS) endpoint.markDown(started);
   return undefined;
 }

@@ -1,5 +1,5 @@
 /** One call of the match service. Every request is safe to repeat, so a call only has to combine what its clusters say. */
-import { type CallContext, FAIR_TIMEOUT_MS, FIRST_ATTEMPT_MS, isOneOf, unsupported } from "./call.ts";
+import { type CallContext, FAIR_TIMEOUT_MS, FIRST_ATTEMPT_MS, isOneOf, type KnownServer, unsupported } from "./call.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
   AllocatorError,
@@ -11,6 +11,7 @@ import {
   ServerEndedError,
   UnavailableError,
 } from "./errors.ts";
+import { REPLACEMENT } from "./home.ts";
 import { type Body, toError } from "./response.ts";
 import { TransportError } from "./transport.ts";
 
@@ -49,85 +50,165 @@ function rankOf({ state, result }: Body): number {
   return state === "Ended" || result === "AlreadyEnded" ? RANK.ended : RANK.running;
 }
 
+const generationOf = ({ body }: Answer): number => body.generation ?? 0;
+
 /** A replacement may run beside a lost server in another cluster, so the highest generation wins. */
-const isBetter = (a: Body, b: Body): boolean =>
-  (rankOf(a) - rankOf(b) ||
-    (a.generation ?? 0) - (b.generation ?? 0) ||
-    Date.parse(a.startedAt ?? "") - Date.parse(b.startedAt ?? "")) > 0;
+const bestFirst = (a: Answer, b: Answer): number =>
+  rankOf(b.body) - rankOf(a.body) ||
+  generationOf(b) - generationOf(a) ||
+  Date.parse(b.body.startedAt ?? "") - Date.parse(a.body.startedAt ?? "");
+
+/** Whether it stands without the clusters that are unreachable. After a crash, the match may go on in one of them. */
+const isFound = ({ body }: Answer): boolean =>
+  rankOf(body) === RANK.running ||
+  (body.result === "AlreadyEnded" && ["MatchEnded", "Completed"].includes(body.endReason ?? ""));
+
+const isOutage = (outcome: unknown): boolean =>
+  outcome instanceof AllocatorError && isOneOf(outcome, UnavailableError, OutcomeUnknownError, OverloadedError);
 
 const hasNoCurrent = (error: AllocatorError): boolean =>
   error instanceof ServerEndedError || error.reason === "UNSUPPORTED";
 
-const isBrief = (outcome: Body | AllocatorError, started: number, limitMs: number): boolean =>
-  outcome instanceof AllocatorError &&
-  isOneOf(outcome, UnavailableError, OverloadedError) &&
-  performance.now() - started < limitMs / 2;
-
 const isElsewhere = (error: AllocatorError): boolean =>
   error instanceof MatchNotFoundError || error.reason === "UNKNOWN_REGION";
 
-/** Separate clusters do not know each other's servers. Without the highest generation, each confirms its own. */
-export async function confirmCurrent(question: Question, context: CallContext): Promise<Answer> {
-  const deadline = performance.now() + context.timeoutMs;
-  const brief = { ...context, timeoutMs: Math.min(context.timeoutMs / 3, FIRST_ATTEMPT_MS) };
-  const found = await askClusters({ ...question, method: "resolve", retriesUnavailable: false }, brief).catch(
-    () => undefined,
-  );
-  return askClusters({ ...question, current: found?.body }, { ...context, timeoutMs: deadline - performance.now() });
-}
+const asksAll = ({ isExact }: Question, { sameCluster, endpoints }: CallContext): boolean =>
+  !isExact && !sameCluster && endpoints.length > 1;
 
-// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: split this function when you rewrite it
-export async function askClusters(question: Question, context: CallContext): Promise<Answer> {
-  const { isExact, retriesUnavailable = true } = question;
-  const { endpoints, sameCluster, budget, timeoutMs, signal } = context;
-  const deadline = performance.now() + timeoutMs;
-  const open = new Set(endpoints);
-  const errors = new Map<Endpoint, AllocatorError>();
-  let best: Answer | undefined;
-  const isFound = () => best !== undefined && rankOf(best.body) === RANK.running;
-  const needsAll = question.method === "confirm" || question.method === "end";
-  // One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
-  const asksTwice = !retriesUnavailable || (!needsAll && !isExact && !sameCluster && endpoints.length > 1);
-  const isDone = () => isFound() && !needsAll;
-  for (let round = 0; open.size > 0 && !isDone(); round++) {
-    const lastErrors = [...open].map((each) => errors.get(each));
-    if (round > 0 && !(await budget.pause(round, lastErrors, deadline, signal))) break;
-    for (const endpoint of endpoints) endpoint.recheck();
-    const queue = [...open].sort((a, b) => Number(a.isDown) - Number(b.isDown));
-    for (const endpoint of queue) {
-      if (isDone() && endpoint.isDown) continue;
-      const started = performance.now();
-      const remainingMs = Math.max(1, deadline - started);
-      const isLastChance = endpoint === queue.at(-1) && round > 0;
-      const limitMs = isLastChance ? remainingMs : Math.min(remainingMs / 2, FIRST_ATTEMPT_MS * 2 ** round);
-      let outcome = await ask(endpoint, question, limitMs, signal);
-      if (asksTwice && !endpoint.isDown && isBrief(outcome, started, limitMs))
-        outcome = await ask(endpoint, question, limitMs / 2, signal);
-      if (!(outcome instanceof AllocatorError)) {
-        budget.earn();
-        if (sameCluster || (isExact && rankOf(outcome) > RANK.unknown)) return { body: outcome, endpoint };
-        if (!best || isBetter(outcome, best.body)) best = { body: outcome, endpoint };
-        errors.delete(endpoint);
-        open.delete(endpoint);
-        continue;
-      }
-      if (
-        outcome instanceof ServerEndedError
-          ? sameCluster || isExact
-          : sameCluster && outcome instanceof MatchNotFoundError
-      )
-        throw outcome;
-      const hasFailed = isOneOf(outcome, UnavailableError, OutcomeUnknownError);
-      // With a reason, the allocator has responded, and the failure is behind it.
-      if (hasFailed && !outcome.reason && timeoutMs >= FAIR_TIMEOUT_MS) endpoint.markDown(started);
-      if (hasFailed ? !retriesUnavailable : !(outcome instanceof OverloadedError)) open.delete(endpoint);
-      if (!open.has(endpoint) || !(errors.get(endpoint) instanceof OutcomeUnknownError)) errors.set(endpoint, outcome);
+/** Succeeds without an unreachable cluster, unless that is known to have the match. `own` is the server that this client got for the ID. */
+export async function askForMatch(question: Question, context: CallContext, own?: KnownServer): Promise<Answer> {
+  const deadline = performance.now() + context.timeoutMs;
+  const rest = (): CallContext => ({ ...context, timeoutMs: deadline - performance.now() });
+  const resolves = question.method === "confirm" && asksAll(question, context);
+  const current = resolves ? await currentServers(question, context) : [];
+  const ranked = { ...question, current: current[0]?.body };
+  const answers = await askClusters(ranked, resolves ? rest() : context);
+  const known = current.map(({ body, endpoint }): KnownServer => ({ name: body.gameServerName, endpoint }));
+  const isReplaced = generationOf(current[0] ?? answers[0]) >= REPLACEMENT;
+  if (own && !isReplaced && (question.method !== "get" || own.followsFailover)) known.push(own);
+  for (const { name, endpoint, region } of known) {
+    if (answers.some(({ body }) => body.gameServerName === name)) continue;
+    const endpoints = region || context.sameCluster ? context.endpoints : [endpoint];
+    const atHome = region ? { ...ranked, body: { ...question.body, region } } : ranked;
+    try {
+      answers.push(...(await askClusters(atHome, { ...rest(), endpoints, sameCluster: true })));
+    } catch (error) {
+      if (isOutage(error) || !(error instanceof AllocatorError)) throw error;
     }
   }
-  const all = [...errors.values()].filter((each) => !(isFound() && hasNoCurrent(each)));
-  const [doubt] = PRECEDENCE.flatMap((kind) => all.filter((each) => each instanceof kind && !isElsewhere(each)));
-  if (best && (isDone() || !doubt)) return best;
-  throw doubt ?? all.find((each) => each instanceof MatchNotFoundError) ?? all[0];
+  return answers.sort(bestFirst)[0];
+}
+
+/** Separate clusters do not know each other's servers. Without the highest generation, each confirms its own. */
+async function currentServers(question: Question, context: CallContext): Promise<Answer[]> {
+  const brief = { ...context, timeoutMs: Math.min(context.timeoutMs / 2, 2 * FIRST_ATTEMPT_MS) };
+  return askClusters({ ...question, method: "resolve", retriesUnavailable: false }, brief).then(
+    (all) => all.filter((each) => isFound(each) && generationOf(each) === generationOf(all[0])),
+    () => [],
+  );
+}
+
+/** Resolves with the best answer first. */
+export const askClusters = (question: Question, context: CallContext): Promise<[Answer, ...Answer[]]> =>
+  new MatchCall(question, context).run();
+
+class MatchCall {
+  readonly #question: Question;
+  readonly #context: CallContext;
+  readonly #asksAll: boolean;
+  /** The endpoints that are worth another attempt. */
+  readonly #open: Set<Endpoint>;
+  readonly #errors = new Map<Endpoint, AllocatorError>();
+  readonly #answers: Answer[] = [];
+  #isDone = false;
+
+  constructor(question: Question, context: CallContext) {
+    this.#question = question;
+    this.#context = context;
+    this.#asksAll = asksAll(question, context);
+    this.#open = new Set(context.endpoints);
+  }
+
+  async run(): Promise<[Answer, ...Answer[]]> {
+    const { endpoints, budget, timeoutMs, signal } = this.#context;
+    const deadline = performance.now() + timeoutMs;
+    for (let round = 0; this.#open.size > 0 && !this.#isDone; round++) {
+      const lastErrors = [...this.#open].map((each) => this.#errors.get(each));
+      if (round > 0 && !(await budget.pause(round, lastErrors, deadline, signal))) break;
+      for (const endpoint of endpoints) endpoint.recheck();
+      const groups = this.#groups();
+      for (const group of groups) {
+        const remainingMs = Math.max(1, deadline - performance.now());
+        const isLastChance = group === groups.at(-1) && group.length === 1 && round > 0;
+        const limitMs = isLastChance ? remainingMs : Math.min(remainingMs / 2, FIRST_ATTEMPT_MS * 2 ** round);
+        const attempts = group.map(async (each) => [each, await this.#attempt(each, limitMs, round)] as const);
+        for (const [endpoint, outcome] of await Promise.all(attempts)) this.#note(endpoint, outcome);
+        if (this.#isDone) break;
+      }
+    }
+    return this.#result();
+  }
+
+  /** The endpoints of a group are asked at once. */
+  #groups(): Endpoint[][] {
+    const open = [...this.#open];
+    if (!this.#asksAll) return open.sort((a, b) => Number(a.isDown) - Number(b.isDown)).map((each) => [each]);
+    const groups = [open.filter((each) => !each.isSilent), open.filter((each) => each.isSilent)];
+    return groups.filter((group) => group.length > 0);
+  }
+
+  async #attempt(endpoint: Endpoint, limitMs: number, round: number): Promise<Body | AllocatorError> {
+    const { timeoutMs, signal } = this.#context;
+    const [started, wasDown] = [performance.now(), endpoint.isDown];
+    let outcome = await ask(endpoint, this.#question, limitMs, signal);
+    const isBrief = !wasDown && performance.now() - started < limitMs / 2;
+    // One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
+    const asksTwice = this.#asksAll ? !endpoint.isSilent : isBrief && this.#question.retriesUnavailable === false;
+    if (asksTwice && round === 0 && isOutage(outcome)) {
+      const second = await ask(endpoint, this.#question, limitMs / 2, signal);
+      if (!(outcome instanceof OutcomeUnknownError && isOutage(second))) outcome = second;
+    }
+    // With a reason, the allocator has responded, and the failure is behind it.
+    const isUnreachable =
+      (outcome instanceof UnavailableError || outcome instanceof OutcomeUnknownError) && !outcome.reason;
+    if (isUnreachable && timeoutMs >= FAIR_TIMEOUT_MS) {
+      endpoint.markDown(started);
+      if (this.#asksAll && !isBrief) endpoint.isSilent = endpoint.isDown;
+    }
+    return outcome;
+  }
+
+  /** Throws an error that no other endpoint can change. */
+  #note(endpoint: Endpoint, outcome: Body | AllocatorError): void {
+    const { isExact, retriesUnavailable = true } = this.#question;
+    const { sameCluster, budget } = this.#context;
+    if (!(outcome instanceof AllocatorError)) {
+      budget.earn();
+      this.#answers.push({ body: outcome, endpoint });
+      const [best] = this.#answers.sort(bestFirst);
+      this.#isDone = this.#asksAll ? isFound(best as Answer) : sameCluster || rankOf(outcome) > RANK.unknown;
+      this.#errors.delete(endpoint);
+      this.#open.delete(endpoint);
+      return;
+    }
+    if (outcome instanceof ServerEndedError && (sameCluster || isExact)) throw outcome;
+    if (outcome instanceof MatchNotFoundError && sameCluster) throw outcome;
+    const isOpen = retriesUnavailable ? isOutage(outcome) : outcome instanceof OverloadedError;
+    if (!isOpen) this.#open.delete(endpoint);
+    if (!isOpen || !(this.#errors.get(endpoint) instanceof OutcomeUnknownError)) this.#errors.set(endpoint, outcome);
+  }
+
+  #result(): [Answer, ...Answer[]] {
+    const [best, ...others] = this.#answers;
+    // A cluster that refuses a write would refuse every later one too, so the caller must learn of it.
+    const needsAll = this.#asksAll && ["confirm", "end"].includes(this.#question.method);
+    const all = [...this.#errors.values()].filter(
+      (each) => !this.#isDone || (needsAll && !isOutage(each) && !hasNoCurrent(each)),
+    );
+    const [doubt] = PRECEDENCE.flatMap((kind) => all.filter((each) => each instanceof kind && !isElsewhere(each)));
+    if (best && !doubt) return [best, ...others];
+    throw doubt ?? all.find((each) => each instanceof MatchNotFoundError) ?? all[0];
+  }
 }
 
 async function ask(

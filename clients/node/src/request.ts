@@ -44,6 +44,9 @@ const LABEL_VALUE = /^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$/;
 
 export const digest = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 32);
 
+export const identityOf = (namespace: string, fleet?: string, matchId?: string): string =>
+  `${namespace}\n${fleet ?? ""}\n${matchId}`;
+
 export function check(holds: unknown, message: string): asserts holds {
   if (!holds) throw new InvalidRequestError(message);
 }
@@ -119,7 +122,7 @@ export function toPlan(request: AllocateRequest, defaultNamespace: string): Plan
   };
   // Players may come back to a world, and a replay would not admit them again.
   const isMatch = Boolean(matchId && !world && !dryRun);
-  const identity = isMatch ? `${namespace}\n${fleet ?? ""}\n${matchId}` : randomUUID();
+  const identity = isMatch ? identityOf(namespace, fleet, matchId) : randomUUID();
   const uses = {
     holds: Object.values(body.lists ?? {}).some((list) => "holdSeconds" in list),
     "exclusive-key": world,

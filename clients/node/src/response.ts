@@ -88,7 +88,9 @@ export function toError({ status, retryAfter, body }: Response, endpoint: string
     parameters: metadata?.parameters?.split(","),
   };
   // The cluster that the key is pinned to has responded, and has no server for it.
-  if (details.cluster && message === NO_SERVER) return new NoServerError(message, { ...details, reason: "NO_SERVER" });
+  // With UNAVAILABLE, it is a silent one that may have the match. The call reports that once its wait is over.
+  if (details.cluster && message === NO_SERVER)
+    return new NoServerError(message, { ...details, reason: reason === "UNAVAILABLE" ? reason : "NO_SERVER" });
   const kind = BY_REASON.get(reason) ?? errorClass(status, body?.code, message);
   return new kind(metadata?.message ?? (reason === "KEY_REUSED" ? KEY_REUSED : message), details);
 }

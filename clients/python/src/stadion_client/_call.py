@@ -63,12 +63,24 @@ class Context:
 
 
 @dataclass(frozen=True)
+class KnownServer:
+    """A server that may have a match's players."""
+
+    name: str
+    endpoint: Endpoint
+    region: str = ""
+    follows_failover: bool = False
+    """The call that took it may have leaked another."""
+
+
+@dataclass(frozen=True)
 class Trail:
     """Where a match has a server, or may have one, and under which key."""
 
     endpoints: Sequence[Endpoint]
     key: str
     is_unknown: bool
+    server: KnownServer | None = None
 
 
 class Call:
@@ -122,7 +134,24 @@ class Call:
             *sorted(ranked, key=lambda error: error.reason != "LOAD_TIMEOUT"),
             UnavailableError("the deadline passed before any attempt"),
         ]
-        raise errors[0]
+        raise self._silent_home(errors[0]) or errors[0]
+
+    def _silent_home(self, error: AllocatorError) -> AllocatorError | None:
+        """Replaces a "no server" for a returning player, if a cluster that may have the match has not responded."""
+        if not isinstance(error, NoServerError) or error.reason == "LOAD_TIMEOUT":
+            return None
+        message = "the match may be in a cluster that is unavailable"
+        if error.reason == "UNAVAILABLE":
+            return UnavailableError(
+                message, error.endpoint, reason=error.reason, cluster=error.cluster, retry_after=error.retry_after
+            )
+        plan, home = self._plan, self._home.endpoint
+        only_rejoins = self._is_search and not plan.is_multi_cluster and not plan.ready_selectors
+        for each in self._endpoints:
+            may_be_home = each is home and not plan.replaces if home else only_rejoins
+            if may_be_home and isinstance(self._errors.get(each), UnavailableError | OverloadedError | None):
+                return UnavailableError(message, each.url, reason="UNAVAILABLE")
+        return None
 
     def _stays_at(self, endpoint: Endpoint) -> bool:
         is_home = endpoint is self._home.endpoint and time.monotonic() < self._home.stays_until

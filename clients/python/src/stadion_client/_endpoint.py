@@ -30,12 +30,14 @@ class Endpoint:
         """From the header Stadion-Features. Empty for Agones, and before the first response."""
         self.is_down = False
         """Calls try an endpoint last while it is down."""
+        self.is_silent = False
+        """It has failed repeatedly since its last response. A call that has found its match elsewhere leaves it out."""
         # Refusals do not count, because an allocator that cannot write still gives them.
         self._allocations = Activity()
         self._lock = threading.Lock()
         self._avoid = FIRST_AVOID
         self._failed_at = self._down_since = self._recheck_at = 0.0
-        # A failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.
+        # One failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.
         self.lookups_silent_since = self.lookups_resume_at = 0.0
         self._is_rechecking = False
 
@@ -65,6 +67,8 @@ class Endpoint:
         response = await self.transport.send(body, path, limit, cancel, call)
         if path.startswith(PATH) and response.status == 200 and response.body and response.body.get("gameServerName"):
             self._allocations.record()
+        if response.status < 500 or response.status == 501:
+            self.is_silent = False
         # A proxy's own error says nothing about the allocator behind it.
         if response.features is not None or response.status in (200, 501):
             self.features = (response.features or "").replace(",", " ").split()
@@ -133,5 +137,6 @@ class Endpoint:
             if error is None:
                 self.is_down = False
             else:
+                self.is_silent = self.is_down
                 self._failed_at = time.monotonic()
                 self._recheck_at = self._failed_at + RECHECK_INTERVAL

@@ -10,10 +10,12 @@ from typing import Any
 from ._endpoint import Endpoint
 from ._request import Plan
 from ._transport import TransportError
-from .cancellation import Cancellation
+from .cancellation import Cancellation, at_once
 
-# Times are in seconds.
-LOOKUP = 0.5
+# Times are in seconds. This is enough for a new TLS connection with a round-trip time of 350 ms.
+LOOKUP = 1.5
+MIN_LOOKUP = 0.5
+QUICK = 0.25
 MAX_PAUSE = 10.0
 # A longer outage may have taken the game with it, so the players then get another.
 BRIEF_OUTAGE = 2.0
@@ -40,18 +42,15 @@ class Home:
         """`last` gave this process the match's server."""
         labels = plan.body["gameServerSelectors"][0].get("matchLabels") or {}
         match_id = plan.body["metadata"]["annotations"]["match"] if plan.is_match else labels.get("match")
+        limit = min(LOOKUP, timeout / 4)
         # A call with less time needs it all for the allocation.
-        if not match_id or plan.is_multi_cluster or plan.is_world or len(endpoints) < 2 or timeout < 4 * LOOKUP:
+        if not match_id or plan.is_multi_cluster or plan.is_world or len(endpoints) < 2 or limit < MIN_LOOKUP:
             return
         match = {"namespace": plan.body["namespace"], "fleet": labels.get("agones.dev/fleet"), "matchId": match_id}
         body = json.dumps({**match, "forwarded": {"cacheOnly": True}}).encode()
         started = time.monotonic()
-        found: dict[Endpoint, dict[str, Any]] = {}
-        for endpoint in endpoints:
-            if time.monotonic() - started > timeout / 3:
-                break
-            if (reply := await self._look_up(endpoint, body)) is not None:
-                found[endpoint] = reply
+        replies = await at_once([self._look_up(each, body, limit) for each in endpoints], self._cancel)
+        found = {each: reply for each, reply in zip(endpoints, replies, strict=True) if reply is not None}
         best = max(found, key=lambda each: (_generation(found[each]), found[each].get("startedAt", "")), default=None)
         highest = _generation(found[best]) if best else NOT_RUNNING
         if last and last not in found and highest < REPLACEMENT:
@@ -67,23 +66,29 @@ class Home:
                 self.stays_until = math.inf
             self.superseded = [each for each in found if NOT_RUNNING < _generation(found[each]) < highest]
 
-    async def _look_up(self, endpoint: Endpoint, body: bytes) -> dict[str, Any] | None:
+    async def _look_up(self, endpoint: Endpoint, body: bytes, limit: float) -> dict[str, Any] | None:
         """None if the cluster does not say."""
         if endpoint.has_keys and "current-server" not in endpoint.features:
             return None
         started = time.monotonic()
         if endpoint.lookups_silent_since and (started < endpoint.lookups_resume_at or endpoint.is_down):
             return None
-        # A missed match would get a second server, so a quick failure is tried once more.
-        for limit in (LOOKUP, LOOKUP / 2):
+        # A missed match would get a second server, so a failure is tried once more.
+        elapsed = 0.0
+        for _ in range(2):
             with suppress(TransportError):
-                response = await endpoint.send(body, "/matches/resolve", limit, self._cancel)
+                response = await endpoint.send(body, "/matches/resolve", limit - elapsed, self._cancel)
                 if response.status < 500 and response.status != 429:
                     endpoint.lookups_silent_since = 0
                     return response.body or {}
-            if time.monotonic() - started >= LOOKUP / 2:
-                # The pause grows with the silence, so that one lost request causes none.
-                since = endpoint.lookups_silent_since = endpoint.lookups_silent_since or started
-                endpoint.lookups_resume_at = started + min(MAX_PAUSE, 4 * (started - since))
+            if (elapsed := time.monotonic() - started) >= limit - QUICK:
                 break
+        if elapsed < QUICK:
+            return None
+        # The pause grows with the silence, so that one lost request causes none.
+        since = endpoint.lookups_silent_since = endpoint.lookups_silent_since or started
+        endpoint.lookups_resume_at = started + min(MAX_PAUSE, 4 * (started - since))
+        # After a second timeout, checks in the background take over, so that no more players wait.
+        if min(started - since, elapsed) > LOOKUP - QUICK:
+            endpoint.mark_down(started)
         return None

@@ -6,10 +6,11 @@ import time
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from ._call import FAIR_TIMEOUT, FIRST_ATTEMPT, Body, Context, unsupported
+from ._call import FAIR_TIMEOUT, FIRST_ATTEMPT, Body, Context, KnownServer, unsupported
 from ._endpoint import Endpoint
+from ._home import REPLACEMENT
 from ._transport import TransportError
-from .cancellation import Cancellation
+from .cancellation import Cancellation, at_once
 from .errors import (
     AllocatorError,
     InvalidRequestError,
@@ -33,6 +34,9 @@ PRECEDENCE = (
 # Without this field, a response with the status 200 is not the allocator's.
 PROOF = {"get": "state", "list": "matches", "confirm": "gameServerName", "end": "result", "resolve": "state"}
 UNKNOWN, ENDED, RUNNING = range(3)
+OUTAGES = (UnavailableError, OutcomeUnknownError, OverloadedError)
+
+Answer = tuple[Body, Endpoint]
 
 
 @dataclass(frozen=True)
@@ -53,73 +57,147 @@ def _rank(body: Body) -> int:
     return ENDED if body.get("state") == "Ended" or body.get("result") == "AlreadyEnded" else RUNNING
 
 
-def _precedence(body: Body) -> tuple[int, int, str]:
+def _precedence(answer: Answer) -> tuple[int, int, str]:
     """A replacement may run beside a lost server in another cluster, so the highest generation wins."""
+    body, _ = answer
     return _rank(body), body.get("generation", 0), body.get("startedAt", "").removesuffix("Z")
 
 
-async def ask_clusters(question: Question, context: Context) -> tuple[Body, Endpoint]:
-    deadline, pending, number = time.monotonic() + context.timeout, list(context.endpoints), 0
-    errors: dict[Endpoint, AllocatorError] = {}
-    answers: list[tuple[Body, Endpoint]] = []
-    if question.method == "confirm" and not context.same_cluster and not question.is_exact and len(pending) > 1:
+def _is_found(body: Body) -> bool:
+    """Whether it stands without the unreachable clusters. After a crash, the match may go on in one of them."""
+    is_over = body.get("result") == "AlreadyEnded" and body.get("endReason") in ("MatchEnded", "Completed")
+    return _rank(body) == RUNNING or is_over
+
+
+def _asks_all(question: Question, context: Context) -> bool:
+    return not question.is_exact and not context.same_cluster and len(context.endpoints) > 1
+
+
+async def ask_for_match(question: Question, context: Context, own: KnownServer | None) -> Answer:
+    """Succeeds without an unreachable cluster, unless that is known to have the match.
+
+    `own` is the server that this client got for the ID.
+    """
+    deadline = time.monotonic() + context.timeout
+    current: list[Answer] = []
+    if question.method == "confirm" and _asks_all(question, context):
         # Separate clusters do not know each other's servers. Without the highest generation, each confirms its own.
         with suppress(*PRECEDENCE, MatchNotFoundError):
-            brief = replace(context, timeout=min(context.timeout / 3, FIRST_ATTEMPT))
-            found, _ = await ask_clusters(replace(question, method="resolve", retries_unavailable=False), brief)
-            question = replace(question, current=found)
-    is_found = is_done = False
-    is_read = question.method not in ("confirm", "end")
-    # One failure must not let another cluster's leaked server pass for the current one.
-    may_miss_current = is_read and not question.is_exact and not context.same_cluster and len(pending) > 1
-    asks_twice = may_miss_current or not question.retries_unavailable
-    while pending and not is_done:
-        if number and not await context.budget.pause(number, map(errors.get, pending), deadline, context.cancel):
-            break
-        for endpoint in context.endpoints:
-            endpoint.recheck(context.cancel)
-        queue = sorted(pending, key=lambda each: each.is_down)
-        for endpoint in queue:
-            if is_done and endpoint.is_down:
-                continue
-            started = time.monotonic()
-            limit = max(0.001, deadline - started)
-            if not (number and endpoint is queue[-1]):
-                limit = min(limit / 2, math.ldexp(FIRST_ATTEMPT, min(number, 16)))
-            outcome = await _ask(endpoint, question, limit, context.cancel)
-            is_brief = not endpoint.is_down and time.monotonic() - started < limit / 2
-            if asks_twice and is_brief and isinstance(outcome, UnavailableError | OverloadedError):
-                outcome = await _ask(endpoint, question, limit / 2, context.cancel)
-            if isinstance(outcome, dict):
-                context.budget.earn()
-                if context.same_cluster or (question.is_exact and _rank(outcome) > UNKNOWN):
-                    return outcome, endpoint
-                answers.append((outcome, endpoint))
-                is_found |= _rank(outcome) == RUNNING
-                is_done = is_found and is_read
-                errors.pop(endpoint, None)
-                pending.remove(endpoint)
-                continue
-            if isinstance(outcome, ServerEndedError) and (context.same_cluster or question.is_exact):
-                raise outcome
-            if isinstance(outcome, MatchNotFoundError) and context.same_cluster:
-                raise outcome
-            has_failed = isinstance(outcome, UnavailableError | OutcomeUnknownError)
-            # With a reason, the allocator has responded, and the failure is behind it.
-            if has_failed and not outcome.reason and context.timeout >= FAIR_TIMEOUT:
-                endpoint.mark_down(started)
-            if not (question.retries_unavailable if has_failed else isinstance(outcome, OverloadedError)):
-                pending.remove(endpoint)
-            if endpoint not in pending or not isinstance(errors.get(endpoint), OutcomeUnknownError):
-                errors[endpoint] = outcome
-        number += 1
-    failures = list(errors.values())
-    if is_found:
-        failures = [it for it in failures if not isinstance(it, ServerEndedError) and it.reason != "UNSUPPORTED"]
-    doubts = [it for kind in PRECEDENCE for it in failures if isinstance(it, kind) and it.reason != "UNKNOWN_REGION"]
-    if answers and (is_done or not doubts):
-        return max(answers, key=lambda each: _precedence(each[0]))
-    raise [*doubts, *(it for it in failures if isinstance(it, MatchNotFoundError)), *failures][0]
+            brief = replace(context, timeout=min(context.timeout / 2, 2 * FIRST_ATTEMPT))
+            found = await ask_clusters(replace(question, method="resolve", retries_unavailable=False), brief)
+            highest = found[0][0].get("generation")
+            current = [each for each in found if _is_found(each[0]) and each[0].get("generation") == highest]
+        question = replace(question, current=current[0][0] if current else None)
+        context = replace(context, timeout=deadline - time.monotonic())
+    answers = await ask_clusters(question, context)
+    known = [KnownServer(body.get("gameServerName", ""), endpoint) for body, endpoint in current]
+    is_replaced = (current or answers)[0][0].get("generation", 0) >= REPLACEMENT
+    if own and not is_replaced and (question.method != "get" or own.follows_failover):
+        known.append(own)
+    for server in known:
+        if any(body.get("gameServerName") == server.name for body, _ in answers):
+            continue
+        endpoints = context.endpoints if server.region or context.same_cluster else [server.endpoint]
+        at_home = replace(question, body={**question.body, "region": server.region}) if server.region else question
+        rest = replace(context, endpoints=endpoints, same_cluster=True, timeout=deadline - time.monotonic())
+        with suppress(NotAuthorizedError, ServerEndedError, InvalidRequestError, MatchNotFoundError):
+            answers += await ask_clusters(at_home, rest)
+    return max(answers, key=_precedence)
+
+
+async def ask_clusters(question: Question, context: Context) -> list[Answer]:
+    """Returns the best answer first."""
+    return await _MatchCall(question, context).run()
+
+
+class _MatchCall:
+    def __init__(self, question: Question, context: Context) -> None:
+        self._question, self._context, self._asks_all = question, context, _asks_all(question, context)
+        # The endpoints that are worth another attempt.
+        self._open = list(context.endpoints)
+        self._errors: dict[Endpoint, AllocatorError] = {}
+        self._answers: list[Answer] = []
+        self._is_done = False
+
+    async def run(self) -> list[Answer]:
+        context = self._context
+        deadline, number = time.monotonic() + context.timeout, 0
+        while self._open and not self._is_done:
+            last_errors = map(self._errors.get, self._open)
+            if number and not await context.budget.pause(number, last_errors, deadline, context.cancel):
+                break
+            for endpoint in context.endpoints:
+                endpoint.recheck(context.cancel)
+            groups = self._groups()
+            for group in groups:
+                limit = max(0.001, deadline - time.monotonic())
+                if not (number and group is groups[-1] and len(group) == 1):
+                    limit = min(limit / 2, math.ldexp(FIRST_ATTEMPT, min(number, 16)))
+                outcomes = await at_once([self._attempt(each, limit, number) for each in group], context.cancel)
+                for endpoint, outcome in zip(group, outcomes, strict=True):
+                    self._note(endpoint, outcome)
+                if self._is_done:
+                    break
+            number += 1
+        return self._result()
+
+    def _groups(self) -> list[list[Endpoint]]:
+        """The endpoints of a group are asked at once."""
+        if not self._asks_all:
+            return [[each] for each in sorted(self._open, key=lambda each: each.is_down)]
+        silent = [each for each in self._open if each.is_silent]
+        return [group for group in ([each for each in self._open if each not in silent], silent) if group]
+
+    async def _attempt(self, endpoint: Endpoint, limit: float, number: int) -> Body | AllocatorError:
+        question, context = self._question, self._context
+        started, was_down = time.monotonic(), endpoint.is_down
+        outcome = await _ask(endpoint, question, limit, context.cancel)
+        is_brief = not was_down and time.monotonic() - started < limit / 2
+        # One failure must not let another cluster's leaked server pass for the current one.
+        asks_twice = not endpoint.is_silent if self._asks_all else is_brief and not question.retries_unavailable
+        if asks_twice and number == 0 and isinstance(outcome, OUTAGES):
+            second = await _ask(endpoint, question, limit / 2, context.cancel)
+            if not (isinstance(outcome, OutcomeUnknownError) and isinstance(second, OUTAGES)):
+                outcome = second
+        # With a reason, the allocator has responded, and the failure is behind it.
+        is_unreachable = isinstance(outcome, UnavailableError | OutcomeUnknownError) and not outcome.reason
+        if is_unreachable and context.timeout >= FAIR_TIMEOUT:
+            endpoint.mark_down(started)
+            if self._asks_all and not is_brief:
+                endpoint.is_silent = endpoint.is_down
+        return outcome
+
+    def _note(self, endpoint: Endpoint, outcome: Body | AllocatorError) -> None:
+        """Raises an error that no other endpoint can change."""
+        same_cluster = self._context.same_cluster
+        if isinstance(outcome, dict):
+            self._context.budget.earn()
+            self._answers = sorted([*self._answers, (outcome, endpoint)], key=_precedence, reverse=True)
+            best, _ = self._answers[0]
+            self._is_done = _is_found(best) if self._asks_all else same_cluster or _rank(outcome) > UNKNOWN
+            self._errors.pop(endpoint, None)
+            self._open.remove(endpoint)
+            return
+        if isinstance(outcome, ServerEndedError) and (same_cluster or self._question.is_exact):
+            raise outcome
+        if isinstance(outcome, MatchNotFoundError) and same_cluster:
+            raise outcome
+        if not isinstance(outcome, OUTAGES if self._question.retries_unavailable else OverloadedError):
+            self._open.remove(endpoint)
+        if endpoint not in self._open or not isinstance(self._errors.get(endpoint), OutcomeUnknownError):
+            self._errors[endpoint] = outcome
+
+    def _result(self) -> list[Answer]:
+        errors = list(self._errors.values())
+        if self._is_done:
+            # A cluster that refuses a write would refuse every later one too, so the caller must learn of it.
+            needs_all = self._asks_all and self._question.method in ("confirm", "end")
+            excused = (*OUTAGES, ServerEndedError)
+            errors = [it for it in errors if needs_all and not isinstance(it, excused) and it.reason != "UNSUPPORTED"]
+        doubts = [it for kind in PRECEDENCE for it in errors if isinstance(it, kind) and it.reason != "UNKNOWN_REGION"]
+        if self._answers and not doubts:
+            return self._answers
+        raise [*doubts, *(it for it in errors if isinstance(it, MatchNotFoundError)), *errors][0]
 
 
 async def _ask(

@@ -53,6 +53,10 @@ def digest(text: str) -> str:
     return hashlib.sha256(text.encode(errors="surrogatepass")).hexdigest()[:32]
 
 
+def identity_of(namespace: str, fleet: str, match_id: str | None) -> str:
+    return f"{namespace}\n{fleet}\n{match_id}"
+
+
 def to_plan(request: Request, default_namespace: str) -> Plan:
     _validate(request)
     match_id, replaces, world = request.get("match_id"), sorted(set(_lost(request))), request.get("world")
@@ -91,7 +95,7 @@ def to_plan(request: Request, default_namespace: str) -> Plan:
     )
     # Players may come back to a world, and a replay would not admit them again.
     is_match = bool(match_id and not world and not is_dry_run)
-    identity = f"{namespace}\n{fleet}\n{match_id}" if is_match else uuid.uuid4().hex
+    identity = identity_of(namespace, fleet, match_id) if is_match else uuid.uuid4().hex
     policies = _to_json(request.get("policy_selector"))
     if region := request.get("region"):
         policies = policies or {}

@@ -52,9 +52,11 @@ class Response:
         is_empty = self.status == 200 and self.body is not None
         message = body.get("message") or (NO_SERVER if is_empty else f"unexpected response: HTTP {self.status}")
         # The cluster that the key is pinned to has responded, and has no server for it.
+        # With UNAVAILABLE, it is a silent one that may have the match. The call reports that once its wait is over.
         if metadata.get("cluster") and message == NO_SERVER:
-            reason = "NO_SERVER"
-        kind = BY_REASON.get(reason) or _error_class(self.status, body.get("code"), message)
+            kind, reason = BY_REASON["NO_SERVER"], reason if reason == "UNAVAILABLE" else "NO_SERVER"
+        else:
+            kind = BY_REASON.get(reason) or _error_class(self.status, body.get("code"), message)
         return kind(
             metadata.get("message", KEY_REUSED if reason == "KEY_REUSED" else message),
             endpoint,

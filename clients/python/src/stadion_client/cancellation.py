@@ -1,8 +1,10 @@
 """Ends calls from another thread."""
 
+import asyncio
 import threading
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Sequence
 from concurrent.futures import Future
+from functools import partial
 from typing import Any, TypeVar, cast
 
 from .errors import CancelledError
@@ -64,3 +66,11 @@ def run_blocking(call: Coroutine[Any, Any, T]) -> T:
     except StopIteration as stop:
         return cast(T, stop.value)
     raise AssertionError("a blocking call was suspended")
+
+
+async def at_once(calls: Sequence[Coroutine[Any, Any, T]], cancel: Cancellation | None) -> list[T]:
+    """Runs the calls concurrently: on threads if they block, and otherwise on asyncio."""
+    if not cancel:
+        return await asyncio.gather(*calls)
+    others = [start_thread(partial(run_blocking, call)) for call in calls[1:]]
+    return [await calls[0], *(future.result() for future in others)]

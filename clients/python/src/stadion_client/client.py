@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import sys
 import threading
+import time
 import warnings
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -13,13 +14,13 @@ from typing import TYPE_CHECKING, Any, cast
 from urllib.parse import urlsplit
 
 from ._budget import RetryBudget
-from ._call import MAX_LOADS, Body, Call, Context, Trail
+from ._call import MAX_LOADS, Body, Call, Context, KnownServer, Trail
 from ._credentials import Credentials, File
 from ._endpoint import Endpoint
-from ._match_call import Question, ask_clusters
-from ._request import Plan, to_list_request, to_match_request, to_plan
+from ._match_call import Question, ask_clusters, ask_for_match
+from ._request import Plan, identity_of, to_list_request, to_match_request, to_plan
 from .cancellation import Cancellation, run_blocking
-from .errors import AllocatorError, CancelledError, UnavailableError, check
+from .errors import AllocatorError, CancelledError, MatchNotFoundError, UnavailableError, check
 from .model import MatchFilter, MatchName, Request
 from .results import Allocation, EndResult, Match, Server, to_allocation, to_match
 
@@ -72,6 +73,8 @@ class AllocatorClient:
         self._endpoints = [Endpoint(each, credentials) for each in urls]
         self._same_cluster, self._namespace, self._timeout = same_cluster, namespace, timeout
         self._budget = RetryBudget()
+        # Calls for the matches of a dead cluster must not use up the retries of allocations.
+        self._match_budget = RetryBudget()
         # Where recent matches got their servers, oldest first. Starting elsewhere, a repeat could take a second one.
         self._matches: dict[str, Trail] = {}
         self._has_warned = False
@@ -190,13 +193,14 @@ class AllocatorClient:
         context = self._context(
             endpoints, same_cluster, timeout, cancel, plan.wait_seconds + MAX_LOADS * plan.load_seconds
         )
-        call = Call(plan, context, self._matches.get(plan.identity))
+        call = Call(plan, replace(context, budget=self._budget), self._matches.get(plan.identity))
         try:
             body, source = await call.run()
         except BaseException:
             self._remember(plan, call.trail)
             raise
-        self._remember(plan, Trail([source], call.key.value, False))
+        server = KnownServer(body["gameServerName"], source, body.get("region", ""), call.trail is not None)
+        self._remember(plan, Trail([source], call.key.value, False, server))
 
         async def confirm(timeout: float | None, cancel: Cancellation | None) -> None:
             if "claim" in plan.needs and not plan.is_dry_run:
@@ -210,12 +214,23 @@ class AllocatorClient:
                     load_seconds=0,
                 )
                 allowed = endpoints if self._same_cluster else [source]
-                await Call(confirmation, self._context(allowed, same_cluster, timeout, cancel)).run()
+                context = self._context(allowed, same_cluster, timeout, cancel)
+                deadline = time.monotonic() + context.timeout
+                try:
+                    await Call(confirmation, context).run()
+                except AllocatorError as error:
+                    # A match outlasts its key.
+                    if error.reason == "UNKNOWN_KEY" and result.match_uid and "matches" in source.features:
+                        with suppress(MatchNotFoundError):
+                            await self._ask("confirm", result, {}, max(0.001, deadline - time.monotonic()), cancel)
+                            return
+                    raise
 
         match_id, world = request.get("match_id") or "", request.get("world") or ""
-        return to_allocation(
+        result = to_allocation(
             body, source.url, confirm, namespace=plan.body["namespace"], match_id=match_id, world=world
         )
+        return result
 
     def _remember(self, plan: Plan, trail: Trail | None) -> None:
         if plan.is_match and trail:
@@ -238,7 +253,9 @@ class AllocatorClient:
         endpoints = sorted(allowed, key=lambda each: each.url != name.get("endpoint", fields.get("endpoint")))
         context = self._context(endpoints, same_cluster, timeout, cancel)
         question = Question(method, body, is_exact or bool(body["gameServerName"]))
-        answer, source = await ask_clusters(question, context)
+        trail = self._matches.get(identity_of(body["namespace"], body["fleet"], body["matchId"]))
+        own = trail.server if trail and not (question.is_exact or body["world"] or body["region"]) else None
+        answer, source = await ask_for_match(question, context, own)
         return answer, body["namespace"], source.url
 
     async def _list(
@@ -254,7 +271,7 @@ class AllocatorClient:
             while True:
                 question = Question("list", {**request, "pageToken": token}, retries_unavailable=len(clusters) == 1)
                 try:
-                    page, source = await ask_clusters(question, context)
+                    page, source = (await ask_clusters(question, context))[0]
                 except CancelledError:
                     raise
                 except AllocatorError as error:
@@ -282,7 +299,7 @@ class AllocatorClient:
     ) -> Context:
         timeout = self._timeout + extra if timeout is None else timeout
         _check_timeout(timeout)
-        return Context(endpoints, same_cluster, self._budget, timeout, cancel)
+        return Context(endpoints, same_cluster, self._match_budget, timeout, cancel)
 
 
 def _check_timeout(seconds: float) -> None:

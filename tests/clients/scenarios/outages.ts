@@ -1,0 +1,100 @@
+/** A cluster that is dead or distant affects only its own matches. */
+import { expect } from "vitest";
+import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
+import { readMatch } from "#rules/match/read.ts";
+import { editServer } from "#tests/controller-harness/matches.ts";
+import { freePort } from "#tests/process-harness/free-port.ts";
+import { Cluster } from "../clusters.ts";
+import type { Request } from "../driver.ts";
+import type { Scenarios } from "../scenarios.ts";
+
+const match = { fleet: "arena", matchId: "m" };
+const CLAIMED = { ...match, claimTimeoutSeconds: 60 };
+const REJOIN: Request = { fleet: "arena", selectors: [{ gameServerState: "Allocated", matchLabels: { match: "m" } }] };
+const BRIEFLY = { timeoutMs: 600 };
+const UNAVAILABLE = { kind: "Unavailable" };
+
+const isConfirmed = async (cluster: Cluster, name: string) => !readMatch(await cluster.get(name)).pendingClaim;
+
+async function twoClusters() {
+  const [eu, us] = [await Cluster.open("eu-1", "eu-2"), await Cluster.open("us-1")];
+  const [near, far] = [await eu.endpoint(), await us.endpoint()];
+  return { eu, us, near, far, url: [near.url, far.url] };
+}
+
+export const OUTAGES: Scenarios = {
+  async "a new client confirms and ends by ID while another cluster is dead"(open) {
+    const { us, near, url } = await twoClusters();
+    near.close();
+    await (await open({ url })).allocate(CLAIMED);
+    await (await open({ url })).confirm(match);
+    expect(await isConfirmed(us, "us-1")).toBe(true);
+    for (const result of ["Ended", "AlreadyEnded"]) expect(await (await open({ url })).endMatch(match)).toBe(result);
+  },
+
+  async "a crashed match is not called ended while its replacement may be in a dead cluster"(open) {
+    const { us, near, url } = await twoClusters();
+    near.close();
+    const client = await open({ url });
+    await client.allocate(match);
+    await editServer(us.api.client, "us-1", { state: "Unhealthy" });
+    await expect(client.endMatch(match, BRIEFLY)).rejects.toMatchObject(UNAVAILABLE);
+  },
+
+  async "a leaked server does not stand in for the client's own in a dead cluster, but a replacement does"(open) {
+    const { near, far, url } = await twoClusters();
+    const client = await open({ url });
+    near.faults.push("lost", "lost");
+    expect((await client.allocate(CLAIMED)).name).toBe("us-1");
+    far.close();
+    for (const method of ["getMatch", "confirm", "endMatch"] as const)
+      await expect(client[method](match, BRIEFLY)).rejects.toMatchObject(UNAVAILABLE);
+    await (await open({ url })).allocate({ ...CLAIMED, replaces: "us-1" });
+    await client.confirm(match);
+    expect(await client.endMatch(match)).toBe("Ended");
+  },
+
+  async "a confirmation keeps trying a cluster that has said that it runs the match"(open) {
+    const { us, far, url } = await twoClusters();
+    for (const each of url.toReversed()) await (await open({ url: each })).allocate(CLAIMED);
+    far.faults.push(...Array(3).fill({ status: 503, body: "no healthy upstream" }));
+    await (await open({ url })).confirm(match);
+    expect(await isConfirmed(us, "us-1")).toBe(true);
+  },
+
+  async "a returning player's match is unavailable, unless it was found and is full"(open) {
+    const [eu, dead] = [await Cluster.open("eu-1"), `127.0.0.1:${await freePort()}`];
+    await eu.forwardTo({ eu, us: dead });
+    const client = await open({ url: [await eu.serve(), `http://${dead}`], timeoutMs: 4000 });
+    const expectRefusal = (request: Request, kind: string) =>
+      Promise.all(
+        [false, true].map((multiCluster) =>
+          expect(client.allocate({ ...request, multiCluster })).rejects.toMatchObject({ kind }),
+        ),
+      );
+    await expectRefusal(REJOIN, "Unavailable");
+    await client.allocate({ ...match, seats: { players: ["a", "b", "c", "d"] } });
+    await expectRefusal({ ...REJOIN, seats: { players: ["e"] } }, "NoServer");
+  },
+
+  async "a repeat waits for the lookup in a distant cluster"(open) {
+    const { far, url } = await twoClusters();
+    await (await open({ url: far.url })).allocate(match);
+    far.lookupDelayMs = 600;
+    expect((await (await open({ url })).allocate(match)).name).toBe("us-1");
+  },
+
+  async "a result confirms its match after its key has expired"(open) {
+    const cluster = await Cluster.open("a", "b");
+    const client = await open({ url: await cluster.serve() });
+    const results = [await client.allocate(CLAIMED), await client.allocate({ claimTimeoutSeconds: 60 })];
+    for (const { metadata } of (await cluster.api.client.list(ALLOCATIONKEYS)).items)
+      await cluster.api.client.delete(ALLOCATIONKEYS, "default", metadata.name ?? "");
+    for (const result of results) {
+      await result.confirm();
+      expect(await isConfirmed(cluster, result.name)).toBe(true);
+      await client.endMatch(result);
+      await expect(result.confirm()).rejects.toMatchObject({ kind: "ServerEnded" });
+    }
+  },
+};
