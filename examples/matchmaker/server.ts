@@ -6,7 +6,7 @@
  *   POST /confirm?match=ID&server=NAME  a player has reached that server
  *   POST /rejoin?match=ID               responds with the server of a running match
  *   POST /replace?match=ID&server=NAME  responds with another server; name every one that has crashed
- *   POST /end?match=ID                  ends the match
+ *   POST /end?match=ID                  ends the match, on every server that it has had
  *   GET  /matches                       a server browser
  */
 import { randomUUID } from "node:crypto";
@@ -84,6 +84,7 @@ async function replace(matchId: string, servers: string[]): Promise<Reply> {
 
 async function serveMatch(route: string, matchId: string, servers: string[]): Promise<Reply> {
   const match = { fleet: FLEET, matchId };
+  // A confirmation that names its server stops at the first cluster that has it.
   if (route === "POST /confirm") return stadion.confirm({ ...match, name: servers[0] }).then(() => [200, {}]);
   if (route === "POST /end") return [200, { result: await stadion.endMatch(match) }];
   if (route === "POST /replace") return replace(matchId, servers);
