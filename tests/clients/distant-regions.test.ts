@@ -153,6 +153,18 @@ test("simultaneous reports of a crash, through two regions of equal priority, ge
     }
   }));
 
+test("a confirmation also reaches a region that still counts as dark", () =>
+  inRegions("hub", TWO, 150, async (context) => {
+    for (const region of ["us", "eu"]) await clientOf(region).allocate({ ...named("m"), claimTimeoutSeconds: 15 });
+    kill(context, "us", "refused");
+    await context.timeline.sleep(6000);
+    context.deadRegions.clear();
+    for (const peer of context.home.peers.values()) peer.faults = {};
+    await clientOf("eu").confirm(named("m"));
+    await context.timeline.sleep(30_000);
+    expect(await clientOf("us").getMatch(named("m"))).toMatchObject({ state: "Running" });
+  }));
+
 test("getMatch waits for a slow region that has the current server", () =>
   inRegions("hub", TWO, 150, async ({ home }) => {
     const lost = await clientOf("eu").allocate(named("m"));

@@ -11,6 +11,13 @@ const takesServer = ({ call }: Called): boolean => call === "allocate" || call =
 export const isHindered = ({ via, since, at }: Called, region: string | undefined, facts: Facts): boolean =>
   [region, via ?? region].some((each) => facts.isImpaired(["network", "allocator"], { region: each }, since, at));
 
+/** Whether a write by ID may have succeeded on a server in another region, because it could not reach `server`. */
+export function mayHaveMissed(entry: Called, server: string, facts: Facts): boolean {
+  const home = facts.regionOf(server);
+  const taken = select(between(facts.ofMatch(entry.match), 0, entry.at), "became", { state: "Allocated" });
+  return !entry.server && taken.some(({ region }) => region !== home) && isHindered(entry, home, facts);
+}
+
 function wrongServer(entry: Called, facts: Facts): Finding {
   const { call, match, server, since, at, result } = entry;
   const playing = facts.playing(match, since, at);
@@ -38,6 +45,7 @@ function deniedMatch(entry: Called, facts: Facts): Finding {
     ),
     excused:
       facts.hasLostData(playing.server, playing.at, at) ||
+      (result === "AlreadyEnded" && mayHaveMissed(entry, playing.server, facts)) ||
       (call === "list" && isHindered(entry, facts.regionOf(playing.server), facts)),
   };
 }

@@ -1,4 +1,5 @@
 /** Rules about what players and their games see. */
+import { mayHaveMissed } from "./call-rules.ts";
 import { type Facts, isEnding, LAG_MS } from "./facts.ts";
 import { between, type Entry, type EntryOf, select } from "./history.ts";
 import { type Check, each, type Finding } from "./rule.ts";
@@ -30,7 +31,7 @@ function mayBeEnded({ server = "", match, at }: Entry, since: number, facts: Fac
   // A party without an ID becomes part of the match that it joins.
   if (calls.some((call) => call.call === "end" && (call.match === match || !facts.request(match)?.hasId))) return true;
   const limitMs = present.map((name) => facts.request(name)?.claimMs).find(Boolean);
-  const returned = calls.filter((call) => call.at <= at);
+  const returned = calls.filter((call) => call.at <= at && !mayHaveMissed(call, server, facts));
   return limitMs !== undefined && !isConfirmed(server, returned, taken?.at ?? 0, limitMs, facts);
 }
 

@@ -290,6 +290,8 @@ export const CURRENT_SERVER: Scenarios = {
       expect((await client.allocate(request)).name).toBe("eu-1");
       us.losesResponses = false;
       await (confirms === "result" ? first?.confirm() : client.confirm(match));
+      // The call does not wait for a cluster that counts as dark.
+      if (first) await expect.poll(() => isConfirmed(us, "us-1"), POLL).toBe(true);
       return isConfirmed(us, "us-1");
     };
     expect(await Promise.all([isKept("leak"), isKept("id"), isKept("result")])).toEqual([false, true, true]);

@@ -78,45 +78,15 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     shows: ({ ofServer }) => select(ofServer, "stored", { state: "Shutdown", by: "sidecar" }).length,
   },
   {
-    name: "confirm and endMatch by ID fail while another region is unreachable",
-    rules: ["a call fails only because of a fault"],
-    features: ["keys"],
-    shows: ofCall(
-      (entry, _, { facts }) =>
-        ["confirm", "end"].includes(entry.call) && !entry.server && isHindered(entry, undefined, facts),
-    ),
-  },
-  {
-    name: "a lookup on a new connection does not find a distant region",
-    rules: [SPLIT],
-    features: ["distant"],
-    shows: ofCall((_, home, evidence) =>
-      callsThatTook(evidence, home).some(({ call, backend }) => call !== "allocate" && !backend.startsWith(`${home}`)),
-    ),
-  },
-  {
-    name: "two reports of a crash through two regions of a mesh get two servers",
-    rules: ["two reports of one crash get one server", SPLIT],
-    features: ["mesh", "double-reports"],
-    shows: ({ entry, facts }) => {
-      const reports = select(facts.ofMatch(entry.match), "called", { call: "replace" });
-      const own = reports.find(({ server }) => server === entry.server);
-      return reports.some(
-        ({ since, backend, server }) =>
-          since === own?.since &&
-          backend.slice(0, 2) !== own.backend.slice(0, 2) &&
-          facts.regionOf(server) !== facts.regionOf(own.server),
-      );
-    },
-  },
-  {
-    name: "a returning player is told that there is no server while the match's region is silent",
+    name: "a repeat is told that there is no server while the match's region is silent",
     rules: [REFUSED],
     features: ["keys"],
-    shows: ofCall((entry, home, { facts }) => entry.via !== home && isHindered(entry, home, facts)),
+    shows: ofCall(
+      (entry, home, { facts }) => entry.call === "repeat" && entry.via !== home && isHindered(entry, home, facts),
+    ),
   },
   {
-    name: "a lookup returns a leaked server while the match's region is slow or silent",
+    name: "a lookup returns a leaked server while the match's region is silent",
     rules: [SPLIT],
     features: ["keys"],
     shows: ofCall(
