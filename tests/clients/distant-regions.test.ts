@@ -4,6 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { names } from "#tests/controller-harness/allocation.ts";
+import { editServer } from "#tests/controller-harness/matches.ts";
 import { Context } from "#tests/fault-simulation/explore/context.ts";
 import { callerRegion, carryRequests, urlOf } from "#tests/fault-simulation/explore/http.ts";
 import { createPolicy, createPool } from "#tests/fault-simulation/fleets.ts";
@@ -142,10 +143,11 @@ test("a silent URL soon stops delaying new matches", () =>
   }));
 
 test("simultaneous reports of a crash, through two regions of equal priority, get one server", () =>
-  inRegions("mesh", TWO, 150, async () => {
+  inRegions("mesh", TWO, 150, async ({ clusters }) => {
     for (const id of names(6)) {
       const request = { ...named(id), multiCluster: true };
       const replaces = (await clientOf("eu").allocate(request)).name;
+      await editServer((clusters.get(replaces.slice(0, 2)) as Simulation).client, replaces, { state: "Unhealthy" });
       const reports = TWO.map((region) =>
         callerRegion.run(region, () => clientOf(region).allocate({ ...request, replaces })),
       );

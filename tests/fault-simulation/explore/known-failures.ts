@@ -78,6 +78,24 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     shows: ({ ofServer }) => select(ofServer, "stored", { state: "Shutdown", by: "sidecar" }).length,
   },
   {
+    name: "two reports of a crash through two regions get two servers if a full region gains a server meanwhile",
+    rules: ["two reports of one crash get one server", SPLIT],
+    features: ["mesh", "double-reports"],
+    shows: ({ entry, facts }) => {
+      const reports = select(facts.ofMatch(entry.match), "called", { call: "replace" });
+      const own = reports.find(({ server }) => server === entry.server);
+      const isNew = ({ server, since, at }: EntryOf<"called">): boolean =>
+        select(between(facts.ofServer(server), since - 1000, at), "became", { state: "Ready" }).length > 0;
+      return reports.some(
+        (other) =>
+          other.since === own?.since &&
+          other.backend.slice(0, 2) !== own.backend.slice(0, 2) &&
+          facts.regionOf(other.server) !== facts.regionOf(own.server) &&
+          (isNew(own) || isNew(other)),
+      );
+    },
+  },
+  {
     name: "a repeat is told that there is no server while the match's region is silent",
     rules: [REFUSED],
     features: ["keys"],
