@@ -8,7 +8,7 @@ import { warnOfKeptSeats } from "#controllers/allocation/seat-warnings.ts";
 import { warnOfSplitWorlds } from "#controllers/allocation/split-worlds.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
-import { annotateDisruptedMatches } from "#controllers/endings/disrupted-matches.ts";
+import { followDisruptedMatches } from "#controllers/endings/disrupted-matches.ts";
 import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
@@ -109,13 +109,13 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
   warnOfKeptSeats({ ...shared, recorder: claimRecorder });
   warnOfSplitWorlds({ ...shared, recorder: claimRecorder });
   const endings = new EndingTracker(shared);
-  annotateDisruptedMatches(endings, shared);
   const controllers = [
     ...createGameServerControllers({
       ...shared,
       ports,
       ...portSetting,
       pod: { ...pod, vacatedNode: () => consolidator?.node },
+      finalUpdateOf: followDisruptedMatches(endings, informers.gameServers),
       recorder: recorderFor("gameserver-controller"),
     }),
     ...createPodFollowers({ ...shared, product, recorderFor }),

@@ -27,6 +27,8 @@ export class IdleRemoval {
     const { current, gone } = this.#newest;
     if (!current || !(gone || hasEnded(current))) return false;
     const reason = storedEndReason(current);
+    // The last state that was seen may be older than a return to Ready.
+    if (reason === "ScaledDown") return true;
     if (reason ? reason === "MatchEnded" : this.#isOwnEnd) return false;
     return this.#lastState ? this.#lastState !== "Allocated" : readMatch(current).startedAt === undefined;
   }

@@ -152,6 +152,17 @@ describe("a plain game", () => {
     expect(await game.values()).toEqual(TAKEN);
   });
 
+  test.each([
+    [4n, 3n],
+    [0n, 0n],
+  ])("keeps the decrement of an empty counter that it had set to %i", async (count, left) => {
+    const game = await readyGame();
+    await game.delayWrites();
+    await game.count({ count });
+    game.allocate({ counters: { score: { action: "Decrement", amount: 1n } } });
+    expect((await game.values())[2]).toBe(left);
+  });
+
   test("keeps an allocation's capacities and deletions", async () => {
     const game = await readyGame();
     await game.delayWrites();
@@ -209,6 +220,14 @@ describe.each([
       await expect(game.call(call)).rejects.toMatchObject({ code: "FailedPrecondition" });
     },
   );
+
+  test("fails after a scale-down, even if the return to Ready was never seen", async () => {
+    const game = await readyGame();
+    game.allocate();
+    await game.pass();
+    game.api.create(endedBy(game.stored, "Shutdown", "ScaledDown"));
+    await expect(game.call(call)).rejects.toMatchObject({ code: "FailedPrecondition" });
+  });
 
   test("is stored when it returns, without waiting for the interval", async () => {
     const game = await readyGame();

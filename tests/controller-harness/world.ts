@@ -12,7 +12,7 @@ import { createScheduler } from "#cluster/scheduler/scheduler.ts";
 import { createLoadController } from "#controllers/allocation/load-controller.ts";
 import { Consolidator } from "#controllers/drain/consolidator.ts";
 import { createDrainController } from "#controllers/drain/controller.ts";
-import { annotateDisruptedMatches } from "#controllers/endings/disrupted-matches.ts";
+import { followDisruptedMatches } from "#controllers/endings/disrupted-matches.ts";
 import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
@@ -104,7 +104,7 @@ export class World {
     const consolidator = idleMs ? new Consolidator({ ...shared, idleMs, nodeCounts, pod }) : undefined;
     const endings = new EndingTracker(shared);
     const records = new RecordKeeper(shared);
-    annotateDisruptedMatches(endings, shared);
+    const finalUpdateOf = followDisruptedMatches(endings, informers.gameServers);
     endings.onEnding((ended) => {
       if (!this.#options.endings) return;
       this.ended.push(ended);
@@ -118,7 +118,12 @@ export class World {
       createReuseController(shared),
       ...(consolidator ? [consolidator] : []),
       createDrainController({ ...shared, consolidator }),
-      ...createGameServerControllers({ ...shared, ports, pod: { ...pod, vacatedNode: () => consolidator?.node } }),
+      ...createGameServerControllers({
+        ...shared,
+        ports,
+        finalUpdateOf,
+        pod: { ...pod, vacatedNode: () => consolidator?.node },
+      }),
       ...createPodFollowers({ ...shared, recorderFor: () => recorder }),
       createGameServerSetController({ ...shared, nodeCounts, ports, ...(creationMetrics && { creationMetrics }) }),
       createFleetController({

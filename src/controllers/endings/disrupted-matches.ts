@@ -1,49 +1,35 @@
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { GAMESERVERS } from "#api/agones/resources.ts";
-import { isConflict, unlessNotFound } from "#api/meta/status.ts";
-import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
-import type { Client } from "#kube/client.ts";
+import type { EndingTracker, ServerEnd } from "#kube/caches/endings/tracker.ts";
+import type { Informer } from "#kube/runtime/informer.ts";
 import { disruptionOf } from "#rules/match/decide-match.ts";
 import { DISRUPTED_MATCH_ANNOTATION } from "#rules/match/keys.ts";
-import type { Logger } from "#runtime/logger.ts";
-
-/** The server's deletion changes it a few times. */
-const MAX_ATTEMPTS = 5;
-
-interface Options {
-  readonly client: Pick<Client, "get" | "update">;
-  readonly log: Logger;
-}
 
 /**
- * Annotates a server whose game called Shutdown because its Pod was evicted or deleted. Allocators do not watch Pods, and
- * would report the match as completed. A normal match costs no request.
+ * Follows the matches whose game called Shutdown because its Pod was evicted or deleted. Allocators do not watch Pods, and
+ * would report those as completed. The returned function gives the update that tells them, if a server still needs it.
  */
-export function annotateDisruptedMatches(endings: Pick<EndingTracker, "onFirstSeen">, { client, log }: Options): void {
+export function followDisruptedMatches(
+  endings: Pick<EndingTracker, "onFirstSeen">,
+  gameServers: Informer<GameServer>,
+): (server: GameServer) => GameServer | undefined {
+  /** By UID, the ends that are disruptions or may still turn out to be. */
+  const ends = new Map<string | undefined, ServerEnd>();
   endings.onFirstSeen((end) => {
-    const annotate = (value: string): void =>
-      void write(client, end.before, value).catch((error: unknown) =>
-        log.warn({ error, gameServer: end.before.metadata.name }, "cannot record why a match was disrupted"),
-      );
-    const known = disruptionOf(end.current());
-    if (known) return annotate(known);
+    const { uid } = end.before.metadata;
+    ends.set(uid, end);
     void end.settled.then(() => {
-      const late = disruptionOf(end.current());
-      if (late) annotate(late);
+      if (ends.get(uid) === end && !disruptionOf(end.current())) ends.delete(uid);
     });
   });
-}
+  gameServers.addHandler({ delete: ({ metadata }) => void ends.delete(metadata.uid) });
 
-async function write(client: Options["client"], { metadata }: GameServer, value: string): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    const server = await unlessNotFound(client.get(GAMESERVERS, metadata.namespace ?? "", metadata.name ?? ""));
-    if (!server || server.metadata.uid !== metadata.uid) return;
-    const annotations = { ...server.metadata.annotations, [DISRUPTED_MATCH_ANNOTATION]: value };
-    try {
-      await unlessNotFound(client.update(GAMESERVERS, { ...server, metadata: { ...server.metadata, annotations } }));
-      return;
-    } catch (error) {
-      if (!isConflict(error) || attempt === MAX_ATTEMPTS) throw error;
-    }
-  }
+  return ({ metadata, ...server }) => {
+    const end = ends.get(metadata.uid);
+    const value = end && disruptionOf(end.current());
+    if (!value || metadata.annotations?.[DISRUPTED_MATCH_ANNOTATION]) return undefined;
+    return {
+      ...server,
+      metadata: { ...metadata, annotations: { ...metadata.annotations, [DISRUPTED_MATCH_ANNOTATION]: value } },
+    };
+  };
 }

@@ -45,6 +45,8 @@ export interface GameServerOptions {
   readonly workers: number;
   /** The user-facing name of the host port setting, for messages. */
   readonly portSetting?: string;
+  /** An update that must be stored before an ended server is removed, if there is one. */
+  readonly finalUpdateOf?: (server: GameServer) => GameServer | undefined;
 }
 
 /** Guards against an infinite loop caused by a bug in `decideStep`. No server needs this many steps. */
@@ -96,7 +98,7 @@ export class GameServerReconciler {
       const node = own?.spec.nodeName ? informers.nodes.lister.get(own.spec.nodeName) : undefined;
       const expectedForMs = (progress.podExpectedUntil ?? 0) - clock.monotonic();
       const createdPod = progress.podExpectedUntil === undefined ? undefined : expectedForMs > 0 ? "expected" : "lost";
-      const step = decideStep({ gameServer, pod: own, node, createdPod }, this.#rules);
+      const step = this.#decide({ gameServer, pod: own, node, createdPod });
       switch (step.type) {
         case "done":
           return;
@@ -125,6 +127,11 @@ export class GameServerReconciler {
           written = await this.#markPod(step.pod, step.containerId);
       }
     }
+  }
+
+  #decide(snapshot: Parameters<typeof decideStep>[0]): ReturnType<typeof decideStep> {
+    const gameServer = this.#options.finalUpdateOf?.(snapshot.gameServer);
+    return gameServer ? { type: "write", gameServer, notes: [] } : decideStep(snapshot, this.#rules);
   }
 
   /** Returns undefined if the server no longer exists. */

@@ -10,7 +10,7 @@ import { KEYS, REQUESTED_ANNOTATION } from "./keys.ts";
 
 /**
  * - `counter`, `list`: the capacity.
- * - `excess`: the part of an increment that did not fit.
+ * - `excess`: the part of an increment that did not fit, or of a decrement, as a negative number.
  * - `kept`: an added value that was in the list already.
  * - `deleted`: a deleted list value.
  */
@@ -67,9 +67,10 @@ function countEntries({ metadata, status }: GameServer, { counters, lists }: Gam
     const counter = status?.counters?.[key];
     if (!counter) continue;
     if (capacity != null) entries.push([version, "counter", key]);
-    const added = action === "Increment" ? (amount ?? 0n) : 0n;
-    const excess = (counter.count ?? 0n) + added - (capacity ?? counter.capacity ?? 0n);
-    if (excess > 0n) entries.push([version, "excess", key, String(excess)]);
+    const sign = action === "Increment" ? 1n : action === "Decrement" ? -1n : 0n;
+    const wanted = (counter.count ?? 0n) + sign * (amount ?? 0n);
+    const over = wanted - (capacity ?? counter.capacity ?? 0n);
+    if (wanted < 0n || over > 0n) entries.push([version, "excess", key, String(wanted < 0n ? wanted : over)]);
   }
   for (const [key, { addValues, deleteValues, capacity, holdSeconds }] of Object.entries(lists ?? {})) {
     const list = status?.lists?.[key];

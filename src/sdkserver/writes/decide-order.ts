@@ -37,7 +37,7 @@ const valuesOf = (entries: readonly Requested[], wanted: RequestedType): string[
   entries.flatMap(([, type, , ...values]) => (type === wanted ? values : []));
 
 const sumOf = (amounts: readonly string[]): bigint =>
-  amounts.reduce((sum, amount) => (/^\d+$/.test(amount) ? sum + BigInt(amount) : sum), 0n);
+  amounts.reduce((sum, amount) => (/^-?\d+$/.test(amount) ? sum + BigInt(amount) : sum), 0n);
 
 function counterBefore(change: CounterChange, now: bigint, excess: bigint): CounterChange {
   const { count, ceiling, diff, from = now } = change;
