@@ -176,11 +176,14 @@ describe("a fleet's sets", () => {
     expect((await world.sets()).map(({ spec }) => spec.replicas)).toEqual([0]);
   });
 
-  test("try a build that dies at start fewer than 20 times in an hour", async () => {
+  test("try a release that dies at start fewer than 20 times in an hour, while the old build serves", async () => {
     const made: string[] = [];
-    const world = await withFleet(undefined, { wrapClient: counting(made) });
+    const world = await withFleet(fleetOf("arena", 1), { wrapClient: counting(made) });
     world.nodes.gamesEnd = "Failed";
-    await world.api.client.create(FLEETS, fleetOf("arena", 1));
+    await world.changeFleet("arena", (fleet) => ({
+      ...fleet,
+      spec: { ...fleet.spec, ...fleetOf("arena", 1, "2").spec },
+    }));
     await world.pass(3_600_000, 5000);
     const count = made.filter((call) => call === "create gameservers").length;
     expect(count).toBeGreaterThan(3);

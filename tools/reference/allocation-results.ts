@@ -38,6 +38,7 @@ const CASES: Readonly<Record<Reason, readonly Case[]>> = {
     ["The deadline passed before any write.", statusFailure("Timeout", "")],
     ["The write was rejected.", notUpdated(undefined)],
     ["Another cluster is unreachable.", failure("Unavailable", "")],
+    ["The selected match [may be in an unreachable cluster](matches.md#with-several-clusters).", UNALLOCATED],
   ],
   OUTCOME_UNKNOWN: [
     [

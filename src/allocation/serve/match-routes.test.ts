@@ -36,7 +36,13 @@ test("a match is made, loaded, found and ended with a plain ID, over REST and gR
   const { getMatch, listMatches, endMatch } = MatchService.method;
   expect(await grpc.call(listMatches, { namespace: "default" })).toMatchObject({ matches: [{ matchId: "m-1" }] });
   expect(await grpc.call(endMatch, match)).toMatchObject({ result: "Ended" });
-  expect((await post("/matches/end", match)).body).toEqual({ result: "AlreadyEnded", gameServerName: "a" });
+  expect((await post("/matches/end", match)).body).toEqual({
+    result: "AlreadyEnded",
+    gameServerName: "a",
+    endReason: "MatchEnded",
+    generation: 0,
+    unreachable: [],
+  });
   const unknown = { ...match, matchId: "m-2" };
   await expect(grpc.call(getMatch, unknown)).rejects.toMatchObject({ code: 5 });
   expect(await post("/matches/get", unknown)).toMatchObject({

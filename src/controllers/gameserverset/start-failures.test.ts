@@ -24,7 +24,7 @@ describe("StartFailures", () => {
     expect(delays.at(-1)).toBe(600000);
   });
 
-  test("a build that dies at start is tried fewer than 20 times in an hour", () => {
+  test("a build that players do not need is tried fewer than 20 times in an hour", () => {
     const failures = new StartFailures();
     let made = 0;
     for (let now = 0; now < 3_600_000; now += 250)

@@ -6,7 +6,7 @@ import { retired, withDrainWarning } from "./drain.ts";
 import { ELIGIBILITY, eligibilityOf } from "./eligibility.ts";
 import type { NodeAvailability } from "./leaving-node.ts";
 
-const server = { metadata: {} } as GameServer;
+const server = { metadata: {}, spec: {} } as GameServer;
 const expiring = withDrainWarning(server, "lifetime", { reason: "MaxAllocatedSeconds", deadline: 9000 });
 const warnedTwice = withDrainWarning(expiring, "node", { reason: "NodeLeaving", deadline: 1000 });
 const deleted = { metadata: { deletionTimestamp: "2030-01-01T00:00:00Z" } } as GameServer;

@@ -116,8 +116,8 @@ test.each(UPGRADES)(
   },
 );
 
-test("runners and SDK servers of 0.4.0 work with new ones, through an upgrade and a rollback", async () => {
-  const from = PREVIOUS_RELEASES.find(({ version }) => version === "0.4.0");
+test.each(["0.5.0", "0.4.0"])("runners and SDK servers of %s survive an upgrade and a rollback", async (old) => {
+  const from = PREVIOUS_RELEASES.find(({ version }) => version === old);
   const cluster = await PodCluster.connect();
   await cluster.reset();
   onTestFinished(() => cluster.reset());
