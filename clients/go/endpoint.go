@@ -16,6 +16,8 @@ const (
 	recent          = 3 * time.Second
 	recheckInterval = time.Second
 	recheckLimit    = 2 * time.Second
+	// skipTime is longer than the time between two failed checks, so that a busy client does not wait for a dead endpoint.
+	skipTime = 5 * time.Second
 	// A longer outage may have taken the cluster's matches with it.
 	longOutage = 5 * time.Second
 )
@@ -28,7 +30,7 @@ type endpoint struct {
 	allocations activity
 	// One failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.
 	lookupPause atomic.Pointer[lookupPause]
-	// isSilent says that it has failed repeatedly since its last response. A call that has found its match elsewhere leaves it out.
+	// isSilent says that it has failed repeatedly since its last response.
 	isSilent atomic.Bool
 
 	mu sync.Mutex
@@ -65,6 +67,13 @@ func (e *endpoint) failedRecently() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.down && time.Since(e.failedAt) < recent
+}
+
+// isSkipped says that a call that has found its match elsewhere leaves it out. This expires, because an idle client runs no checks.
+func (e *endpoint) isSkipped() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.isSilent.Load() && time.Since(e.failedAt) < skipTime
 }
 
 func (e *endpoint) isInLongOutage() bool {

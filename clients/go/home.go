@@ -13,6 +13,8 @@ const (
 	minLookup      = 500 * time.Millisecond
 	quickLookup    = 250 * time.Millisecond
 	maxLookupPause = 10 * time.Second
+	// A lookup takes more than a quarter of the timeout only if this much is left for the allocation.
+	lookupReserve = 2500 * time.Millisecond
 	// briefOutage is the time after which an outage may have taken the game with it, so that the players get another.
 	briefOutage = 2 * time.Second
 	notRunning  = -1
@@ -48,7 +50,8 @@ func (c *call) startAtHome(ctx context.Context, request Request, last *endpoint)
 	started, generations := time.Now(), map[*endpoint]int{}
 	var best responseBody
 	var source *endpoint
-	replies := atOnce(c.open, func(e *endpoint) *responseBody { return lookUp(ctx, e, match, min(lookupLimit, c.timeout/4)) })
+	limit := min(lookupLimit, max(c.timeout/4, c.timeout-lookupReserve))
+	replies := atOnce(c.open, func(e *endpoint) *responseBody { return lookUp(ctx, e, match, limit) })
 	for i, e := range c.open {
 		found := replies[i]
 		if found == nil {

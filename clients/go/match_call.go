@@ -189,7 +189,7 @@ func (q question) groups(open []*endpoint) (groups [][]*endpoint) {
 	}
 	var responsive, silent []*endpoint
 	for _, e := range open {
-		if e.isSilent.Load() {
+		if e.isSkipped() {
 			silent = append(silent, e)
 		} else {
 			responsive = append(responsive, e)
@@ -206,9 +206,11 @@ type outcome struct {
 func (q question) attempt(ctx context.Context, e *endpoint, limit time.Duration, round int, isFair bool) outcome {
 	started, wasDown := time.Now(), e.isDown()
 	a, err := q.send(ctx, e, limit)
-	isBrief := !wasDown && time.Since(started) < limit/2
+	isQuick := time.Since(started) < limit/2
+	// A player may be waiting for a get, so it is not repeated after a timeout.
+	waitsAgain := !isQuick && !e.isSilent.Load() && q.method != "get"
 	// One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
-	asksTwice := (q.asksAll() && !e.isSilent.Load()) || (isBrief && q.hasOthers)
+	asksTwice := (q.asksAll() && (isQuick || waitsAgain)) || (isQuick && !wasDown && q.hasOthers)
 	if asksTwice && round == 0 && err.isOutage() {
 		if second, secondErr := q.send(ctx, e, limit/2); !(err.is(ErrOutcomeUnknown) && secondErr.isOutage()) {
 			a, err = second, secondErr
@@ -217,7 +219,7 @@ func (q question) attempt(ctx context.Context, e *endpoint, limit time.Duration,
 	// With a reason, the allocator has responded, and the failure is behind it.
 	if err.is(ErrUnavailable, ErrOutcomeUnknown) && err.Reason == "" && isFair && !isCanceled(ctx) {
 		e.markDown(started)
-		if q.asksAll() && !isBrief {
+		if q.asksAll() && (wasDown || waitsAgain) {
 			e.isSilent.Store(e.isDown())
 		}
 	}

@@ -3,6 +3,8 @@
  * @module-tag slow
  */
 import { expect, test } from "vitest";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { readMatch } from "#rules/match/read.ts";
 import { names } from "#tests/controller-harness/allocation.ts";
 import { editServer } from "#tests/controller-harness/matches.ts";
 import { Context } from "#tests/fault-simulation/explore/context.ts";
@@ -70,6 +72,16 @@ function kill({ clusters, deadRegions }: Context, region: string, how: "refused"
   }
 }
 
+function recover({ clusters, deadRegions }: Context): void {
+  deadRegions.clear();
+  for (const { peers } of clusters.values()) for (const peer of peers.values()) peer.faults = {};
+}
+
+async function isPending({ clusters }: Context, name: string): Promise<boolean> {
+  const { client } = clusters.get(name.slice(0, 2)) as Simulation;
+  return Boolean(readMatch(await client.get(GAMESERVERS, "default", name)).pendingClaim);
+}
+
 async function duration({ timeline }: Context, call: () => Promise<unknown>): Promise<number> {
   const started = timeline.now;
   await call();
@@ -127,11 +139,20 @@ test.for(["URLs", "mesh"] as const)("a repeat on a new connection finds its matc
   inRegions(layout, TWO, 350, async () => {
     const { name } = await clientOf("us").allocate(named("m"));
     const region = layout === "mesh" ? "eu" : undefined;
-    expect(await clientOf(...TWO).allocate({ ...named("m"), region })).toMatchObject({ name });
+    for (const timeoutMs of [undefined, 4000])
+      expect(await clientOf(...TWO).allocate({ ...named("m"), region, timeoutMs })).toMatchObject({ name });
     expect(await clientOf(...TWO).getMatch(named("m"))).toMatchObject({ name });
     await clientOf(...TWO).confirm(named("m"));
   }),
 );
+
+test("a lookup at a silent URL leaves time to allocate 350 ms away", () =>
+  inRegions("URLs", SIX.slice(0, 3), 350, async (context) => {
+    kill(context, "ap", "silent");
+    const inUs = { name: expect.stringMatching(/^us/) };
+    expect(await clientOf("us", "ap").allocate({ ...named("a"), timeoutMs: 3000 })).toMatchObject(inUs);
+    expect(await clientOf("ap", "us").allocate({ ...named("b"), timeoutMs: 4000 })).toMatchObject(inUs);
+  }));
 
 test("a silent URL soon stops delaying new matches", () =>
   inRegions("URLs", TWO, 150, async (context) => {
@@ -141,6 +162,33 @@ test("a silent URL soon stops delaying new matches", () =>
     await context.timeline.sleep(15_000);
     expect(await duration(context, () => client.allocate(named("later")))).toBeLessThan(150);
   }));
+
+test("an idle client confirms a replacement in a region that has recovered", () =>
+  inRegions("URLs", TWO, 150, async (context) => {
+    const client = clientOf(...TWO);
+    const lost = await clientOf("eu").allocate(named("m"));
+    kill(context, "us", "silent");
+    await client.confirm(named("m"));
+    await context.timeline.sleep(5000);
+    recover(context);
+    const { name } = await clientOf("us").allocate({ ...named("m"), replaces: lost.name, claimTimeoutSeconds: 15 });
+    await context.timeline.sleep(5000);
+    expect(await isPending(context, name)).toBe(true);
+    await client.confirm(named("m"));
+    expect(await isPending(context, name)).toBe(false);
+  }));
+
+test.for([300, 900, 2000, 4000])("a silent URL delays only the first reads, with %i ms between them", (pauseMs) =>
+  inRegions("URLs", TWO, 150, async (context) => {
+    const client = clientOf(...TWO);
+    await clientOf("eu").allocate(named("m"));
+    kill(context, "us", "silent");
+    for (let call = 0; call < 20; call++) {
+      expect(await duration(context, () => client.getMatch(named("m")))).toBeLessThan(call < 2 ? 2100 : 600);
+      await context.timeline.sleep(pauseMs);
+    }
+  }),
+);
 
 test("simultaneous reports of a crash, through two regions of equal priority, get one server", () =>
   inRegions("mesh", TWO, 150, async ({ clusters }) => {
@@ -160,11 +208,11 @@ test("a confirmation also reaches a region that still counts as dark", () =>
     for (const region of ["us", "eu"]) await clientOf(region).allocate({ ...named("m"), claimTimeoutSeconds: 15 });
     kill(context, "us", "refused");
     await context.timeline.sleep(6000);
-    context.deadRegions.clear();
-    for (const peer of context.home.peers.values()) peer.faults = {};
+    recover(context);
     await clientOf("eu").confirm(named("m"));
     await context.timeline.sleep(30_000);
-    expect(await clientOf("us").getMatch(named("m"))).toMatchObject({ state: "Running" });
+    const { name, state } = await clientOf("us").getMatch(named("m"));
+    expect([state, await isPending(context, name)]).toEqual(["Running", false]);
   }));
 
 test("getMatch waits for a slow region that has the current server", () =>

@@ -8,6 +8,8 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
     private const double FirstAvoidMs = 2000;
     private const double MaxAvoidMs = 30_000;
     private const double RecentMs = 3000;
+    /// <summary>Longer than the time between two failed checks, so that a busy client does not wait for a dead endpoint.</summary>
+    private const double SkipMs = 5000;
     private const double RecheckIntervalMs = 1000;
     private const double RecheckLimitMs = 2000;
 
@@ -28,8 +30,11 @@ internal sealed class Endpoint(string url, Credentials credentials) : IDisposabl
     /// <summary>Calls try an endpoint last while it is down.</summary>
     public bool IsDown => isDown;
 
-    /// <summary>It has failed repeatedly since its last response. A call that has found its match elsewhere leaves it out.</summary>
+    /// <summary>It has failed repeatedly since its last response.</summary>
     public bool IsSilent { get; set; }
+
+    /// <summary>A call that has found its match elsewhere leaves it out. This expires, because an idle client runs no checks.</summary>
+    public bool IsSkipped => IsSilent && Clock.NowMs - Volatile.Read(ref failedAt) < SkipMs;
 
     /// <summary>One failed lookup only pauses the lookups, because a distant or busy cluster can still give servers.</summary>
     public Home.Pause? LookupPause { get; set; }

@@ -8,6 +8,8 @@ internal sealed class Home(Plan plan, CallContext context)
     /// <summary>Enough for a new TLS connection with a round-trip time of 350 ms.</summary>
     private const double LookupMs = 1500;
     private const double MinLookupMs = 500;
+    /// <summary>A lookup takes more than a quarter of the timeout only if this much is left for the allocation.</summary>
+    private const double ReserveMs = 2500;
     private const double QuickMs = 250;
     private const double MaxPauseMs = 10_000;
     /// <summary>A longer outage may have taken the game with it, so the players then get another.</summary>
@@ -26,7 +28,7 @@ internal sealed class Home(Plan plan, CallContext context)
     /// <summary>These clusters would offer a server that no longer counts.</summary>
     public List<Endpoint> Superseded { get; } = [];
 
-    private double LimitMs => Math.Min(LookupMs, context.TimeoutMs / 4);
+    private double LimitMs => Math.Min(LookupMs, Math.Max(context.TimeoutMs / 4, context.TimeoutMs - ReserveMs));
 
     /// <summary>The last endpoint gave this process the match's server.</summary>
     public async Task FindAsync(List<Endpoint> endpoints, Endpoint? last)

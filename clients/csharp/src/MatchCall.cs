@@ -113,16 +113,18 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
 
     /// <summary>The endpoints of a group are asked at once.</summary>
     private IEnumerable<Endpoint[]> Groups() => AsksAll
-        ? open.GroupBy(each => each.IsSilent).OrderBy(group => group.Key).Select(group => group.ToArray())
+        ? open.GroupBy(each => each.IsSkipped).OrderBy(group => group.Key).Select(group => group.ToArray())
         : open.OrderBy(each => each.IsDown).Chunk(1);
 
     private async Task<object> AttemptAsync(Endpoint endpoint, double limitMs, int round)
     {
         var (started, wasDown) = (Clock.NowMs, endpoint.IsDown);
         var outcome = await AskAsync(endpoint, started + limitMs).ConfigureAwait(false);
-        var isBrief = !wasDown && Clock.NowMs - started < limitMs / 2;
+        var isQuick = Clock.NowMs - started < limitMs / 2;
+        // A player may be waiting for a get, so it is not repeated after a timeout.
+        var waitsAgain = !isQuick && !endpoint.IsSilent && method != "get";
         // One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
-        var asksTwice = AsksAll ? !endpoint.IsSilent : isBrief && !RetriesUnavailable;
+        var asksTwice = AsksAll ? isQuick || waitsAgain : isQuick && !wasDown && !RetriesUnavailable;
         if (asksTwice && round == 0 && IsOutage(outcome))
         {
             var second = await AskAsync(endpoint, Clock.NowMs + limitMs / 2).ConfigureAwait(false);
@@ -132,7 +134,7 @@ internal sealed class MatchCall(string method, JsonObject request, CallContext c
         if (outcome is UnavailableException { Reason: null } or OutcomeUnknownException { Reason: null } && context.TimeoutMs >= Call.FairTimeoutMs)
         {
             endpoint.MarkDown(started);
-            if (AsksAll && !isBrief) endpoint.IsSilent = endpoint.IsDown;
+            if (AsksAll && (wasDown || waitsAgain)) endpoint.IsSilent = endpoint.IsDown;
         }
         return outcome;
     }

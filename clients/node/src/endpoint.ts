@@ -10,6 +10,8 @@ const MAX_AVOID_MS = 30_000;
 /** A longer outage may have taken the cluster's matches with it. */
 export const LONG_OUTAGE_MS = 5000;
 const RECENT_MS = 3000;
+/** Longer than the time between two failed checks, so that a busy client does not wait for a dead endpoint. */
+const SKIP_MS = 5000;
 const RECHECK_INTERVAL_MS = 1000;
 const RECHECK_LIMIT_MS = 2000;
 
@@ -19,7 +21,7 @@ export class Endpoint {
   features: readonly string[] = [];
   /** Calls try an endpoint last while it is down. */
   isDown = false;
-  /** It has failed repeatedly since its last response. A call that has found its match elsewhere leaves it out. */
+  /** It has failed repeatedly since its last response. */
   isSilent = false;
   /** One failed lookup only pauses the lookups, because a distant or busy cluster can still give servers. */
   lookupPause: { readonly since: number; readonly until: number } | undefined;
@@ -57,6 +59,11 @@ export class Endpoint {
 
   get failedRecently(): boolean {
     return this.isDown && performance.now() - this.#failedAt < RECENT_MS;
+  }
+
+  /** A call that has found its match elsewhere leaves it out. This expires, because an idle client runs no checks. */
+  get isSkipped(): boolean {
+    return this.isSilent && performance.now() - this.#failedAt < SKIP_MS;
   }
 
   get isInLongOutage(): boolean {

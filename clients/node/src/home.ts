@@ -7,6 +7,8 @@ import { TransportError } from "./transport.ts";
 /** Enough for a new TLS connection with a round-trip time of 350 ms. */
 const LOOKUP_MS = 1500;
 const MIN_LOOKUP_MS = 500;
+/** A lookup takes more than a quarter of the timeout only if this much is left for the allocation. */
+const RESERVE_MS = 2500;
 const QUICK_MS = 250;
 const MAX_PAUSE_MS = 10_000;
 /** A longer outage may have taken the game with it, so the players then get another. */
@@ -36,7 +38,7 @@ export class Home {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const limitMs = Math.min(LOOKUP_MS, timeoutMs / 4);
+    const limitMs = Math.min(LOOKUP_MS, Math.max(timeoutMs / 4, timeoutMs - RESERVE_MS));
     // A call with less time needs it all for the allocation.
     if (!lookup || endpoints.length < 2 || limitMs < MIN_LOOKUP_MS) return;
     signal?.throwIfAborted();

@@ -153,17 +153,21 @@ class MatchCall {
   #groups(): Endpoint[][] {
     const open = [...this.#open];
     if (!this.#asksAll) return open.sort((a, b) => Number(a.isDown) - Number(b.isDown)).map((each) => [each]);
-    const groups = [open.filter((each) => !each.isSilent), open.filter((each) => each.isSilent)];
+    const skipped = open.filter((each) => each.isSkipped);
+    const groups = [open.filter((each) => !skipped.includes(each)), skipped];
     return groups.filter((group) => group.length > 0);
   }
 
   async #attempt(endpoint: Endpoint, limitMs: number, round: number): Promise<Body | AllocatorError> {
     const { timeoutMs, signal } = this.#context;
+    const { method, retriesUnavailable = true } = this.#question;
     const [started, wasDown] = [performance.now(), endpoint.isDown];
     let outcome = await ask(endpoint, this.#question, limitMs, signal);
-    const isBrief = !wasDown && performance.now() - started < limitMs / 2;
+    const isQuick = performance.now() - started < limitMs / 2;
+    // A player may be waiting for a get, so it is not repeated after a timeout.
+    const waitsAgain = !isQuick && !endpoint.isSilent && method !== "get";
     // One failure must not let another cluster's leaked server pass for the current one, or leave a cluster out of a list.
-    const asksTwice = this.#asksAll ? !endpoint.isSilent : isBrief && this.#question.retriesUnavailable === false;
+    const asksTwice = this.#asksAll ? isQuick || waitsAgain : isQuick && !wasDown && !retriesUnavailable;
     if (asksTwice && round === 0 && isOutage(outcome)) {
       const second = await ask(endpoint, this.#question, limitMs / 2, signal);
       if (!(outcome instanceof OutcomeUnknownError && isOutage(second))) outcome = second;
@@ -173,7 +177,7 @@ class MatchCall {
       (outcome instanceof UnavailableError || outcome instanceof OutcomeUnknownError) && !outcome.reason;
     if (isUnreachable && timeoutMs >= FAIR_TIMEOUT_MS) {
       endpoint.markDown(started);
-      if (this.#asksAll && !isBrief) endpoint.isSilent = endpoint.isDown;
+      if (this.#asksAll && (wasDown || waitsAgain)) endpoint.isSilent = endpoint.isDown;
     }
     return outcome;
   }

@@ -1,4 +1,5 @@
 /** A cluster that is dead or distant affects only its own matches. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { ALLOCATIONKEYS } from "#api/allocation/coordination.ts";
 import { readMatch } from "#rules/match/read.ts";
@@ -59,6 +60,30 @@ export const OUTAGES: Scenarios = {
     for (const each of url.toReversed()) await (await open({ url: each })).allocate(CLAIMED);
     far.faults.push(...Array(3).fill({ status: 503, body: "no healthy upstream" }));
     await (await open({ url })).confirm(match);
+    expect(await isConfirmed(us, "us-1")).toBe(true);
+  },
+
+  async "an idle client ends a replacement in a cluster that has recovered"(open) {
+    const { near, far, url } = await twoClusters();
+    const lost = await (await open({ url: near.url })).allocate(match);
+    const [client, direct] = [await open({ url }), await open({ url: far.url })];
+    far.always = { status: 503, body: "no healthy upstream" };
+    for (const _ of ["down", "silent"]) await client.getMatch(match);
+    far.always = undefined;
+    await direct.allocate({ ...match, replaces: lost.name });
+    await sleep(5000);
+    await client.endMatch(match);
+    expect(await direct.endMatch(match)).toBe("AlreadyEnded");
+  },
+
+  async "a read that times out is not repeated, and does not hide its cluster from a confirmation"(open) {
+    const { us, far, url } = await twoClusters();
+    for (const each of url) await (await open({ url: each })).allocate(CLAIMED);
+    const client = await open({ url });
+    far.faults.push("unanswered");
+    await client.getMatch(match, { timeoutMs: 2000 });
+    expect(far.posts.filter((post) => post.url === "/matches/get")).toHaveLength(1);
+    await client.confirm(match);
     expect(await isConfirmed(us, "us-1")).toBe(true);
   },
 

@@ -15,6 +15,8 @@ from .errors import AllocatorError, NotAuthorizedError, OutcomeUnknownError, Una
 FIRST_AVOID = 2
 MAX_AVOID = 30
 RECENT = 3
+# Longer than the time between two failed checks, so that a busy client does not wait for a dead endpoint.
+SKIP = 5.0
 RECHECK_INTERVAL = 1
 RECHECK_LIMIT = 2
 # A longer outage may have taken the cluster's matches with it.
@@ -31,7 +33,7 @@ class Endpoint:
         self.is_down = False
         """Calls try an endpoint last while it is down."""
         self.is_silent = False
-        """It has failed repeatedly since its last response. A call that has found its match elsewhere leaves it out."""
+        """It has failed repeatedly since its last response."""
         # Refusals do not count, because an allocator that cannot write still gives them.
         self._allocations = Activity()
         self._lock = threading.Lock()
@@ -56,6 +58,12 @@ class Endpoint:
     @property
     def failed_recently(self) -> bool:
         return self.is_down and time.monotonic() - self._failed_at < RECENT
+
+    @property
+    def is_skipped(self) -> bool:
+        """A call that has found its match elsewhere leaves it out."""
+        # This expires, because an idle client runs no checks.
+        return self.is_silent and time.monotonic() - self._failed_at < SKIP
 
     @property
     def is_in_long_outage(self) -> bool:

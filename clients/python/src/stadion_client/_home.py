@@ -15,6 +15,8 @@ from .cancellation import Cancellation, at_once
 # Times are in seconds. This is enough for a new TLS connection with a round-trip time of 350 ms.
 LOOKUP = 1.5
 MIN_LOOKUP = 0.5
+# A lookup takes more than a quarter of the timeout only if this much is left for the allocation.
+RESERVE = 2.5
 QUICK = 0.25
 MAX_PAUSE = 10.0
 # A longer outage may have taken the game with it, so the players then get another.
@@ -42,7 +44,7 @@ class Home:
         """`last` gave this process the match's server."""
         labels = plan.body["gameServerSelectors"][0].get("matchLabels") or {}
         match_id = plan.body["metadata"]["annotations"]["match"] if plan.is_match else labels.get("match")
-        limit = min(LOOKUP, timeout / 4)
+        limit = min(LOOKUP, max(timeout / 4, timeout - RESERVE))
         # A call with less time needs it all for the allocation.
         if not match_id or plan.is_multi_cluster or plan.is_world or len(endpoints) < 2 or limit < MIN_LOOKUP:
             return

@@ -145,16 +145,19 @@ class _MatchCall:
         """The endpoints of a group are asked at once."""
         if not self._asks_all:
             return [[each] for each in sorted(self._open, key=lambda each: each.is_down)]
-        silent = [each for each in self._open if each.is_silent]
+        silent = [each for each in self._open if each.is_skipped]
         return [group for group in ([each for each in self._open if each not in silent], silent) if group]
 
     async def _attempt(self, endpoint: Endpoint, limit: float, number: int) -> Body | AllocatorError:
         question, context = self._question, self._context
         started, was_down = time.monotonic(), endpoint.is_down
         outcome = await _ask(endpoint, question, limit, context.cancel)
-        is_brief = not was_down and time.monotonic() - started < limit / 2
+        is_quick = time.monotonic() - started < limit / 2
+        is_brief = is_quick and not was_down
+        # A player may be waiting for a get, so it is not repeated after a timeout.
+        waits_again = not is_quick and not endpoint.is_silent and question.method != "get"
         # One failure must not let another cluster's leaked server pass for the current one.
-        asks_twice = not endpoint.is_silent if self._asks_all else is_brief and not question.retries_unavailable
+        asks_twice = (is_quick or waits_again) if self._asks_all else is_brief and not question.retries_unavailable
         if asks_twice and number == 0 and isinstance(outcome, OUTAGES):
             second = await _ask(endpoint, question, limit / 2, context.cancel)
             if not (isinstance(outcome, OutcomeUnknownError) and isinstance(second, OUTAGES)):
@@ -163,7 +166,7 @@ class _MatchCall:
         is_unreachable = isinstance(outcome, UnavailableError | OutcomeUnknownError) and not outcome.reason
         if is_unreachable and context.timeout >= FAIR_TIMEOUT:
             endpoint.mark_down(started)
-            if self._asks_all and not is_brief:
+            if self._asks_all and (was_down or waits_again):
                 endpoint.is_silent = endpoint.is_down
         return outcome
 
