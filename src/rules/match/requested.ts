@@ -36,7 +36,11 @@ export function requestedSince({ metadata }: GameServer, version = "0"): Request
 /** The record after the request. Undefined if it adds nothing. */
 export function requestedRecord(server: GameServer, request: GameServerAllocationSpec): Changes | undefined {
   if (!request.metadata && !request.counters && !request.lists) return undefined;
-  const added = [...countEntries(server, request), ...metadataEntries(server, request)];
+  const added = [
+    ...counterEntries(server, request),
+    ...listEntries(server, request),
+    ...metadataEntries(server, request),
+  ];
   if (added.length === 0) return undefined;
   const isReplaced = ([, type, key, value]: Requested): boolean =>
     value === undefined && added.some((entry) => entry[1] === type && entry[2] === key);
@@ -60,7 +64,7 @@ function metadataEntries(server: GameServer, { metadata }: GameServerAllocationS
   return entries;
 }
 
-function countEntries({ metadata, status }: GameServer, { counters, lists }: GameServerAllocationSpec): Requested[] {
+function counterEntries({ metadata, status }: GameServer, { counters }: GameServerAllocationSpec): Requested[] {
   const { resourceVersion: version = "0" } = metadata;
   const entries: Requested[] = [];
   for (const [key, { action, amount, capacity }] of Object.entries(counters ?? {})) {
@@ -72,6 +76,12 @@ function countEntries({ metadata, status }: GameServer, { counters, lists }: Gam
     const over = wanted - (capacity ?? counter.capacity ?? 0n);
     if (wanted < 0n || over > 0n) entries.push([version, "excess", key, String(wanted < 0n ? wanted : over)]);
   }
+  return entries;
+}
+
+function listEntries({ metadata, status }: GameServer, { lists }: GameServerAllocationSpec): Requested[] {
+  const { resourceVersion: version = "0" } = metadata;
+  const entries: Requested[] = [];
   for (const [key, { addValues, deleteValues, capacity, holdSeconds }] of Object.entries(lists ?? {})) {
     const list = status?.lists?.[key];
     if (list && capacity != null) entries.push([version, "list", key]);
