@@ -46,6 +46,10 @@ export class Network {
   losesRequest = (_request: TransportRequest): boolean => false;
   /** Chooses requests whose connection is reset first, and which arrive later. */
   delaysRequest = (_request: TransportRequest): boolean => false;
+  /** The same happens once to each of these, even during an outage. */
+  readonly lateRequests = new Set<TransportRequest>();
+  /** Chooses requests that an admission policy refuses. */
+  deniesRequest = (_sender: Process, _request: TransportRequest): boolean => false;
   readonly seats: Seats;
   readonly #server: Transport;
   /** Requests in progress, by the value of `#work` at which each finishes. */
@@ -189,6 +193,7 @@ export class Link {
     const serverError = (): void => fail(statusError("InternalError", "etcd request timed out"));
     if (!failure) arrive(0, (value) => respond(() => resolve(value)), fail);
     else if (failure === "throttled") fail(statusError("TooManyRequests", "slow down"));
+    else if (failure === "denied") fail(statusError("Forbidden", "denied by an admission policy"));
     else if (failure === "lost request") reset();
     else if (failure === "lost response") arrive(0, reset, reset);
     else if (failure === "error after commit") arrive(0, serverError, serverError);
@@ -202,11 +207,13 @@ export class Link {
     });
   }
 
-  #chooseFailure(request: TransportRequest): (typeof FAILURES)[number] | "dropped" | undefined {
+  #chooseFailure(request: TransportRequest): (typeof FAILURES)[number] | "dropped" | "denied" | undefined {
     const { timeline, downUntil } = this.#network;
     if (this.#process.role === "cluster") return undefined;
     if (timeline.now < this.droppedUntil) return "dropped";
+    if (this.#network.lateRequests.delete(request)) return "late arrival";
     if (timeline.now < downUntil || this.#network.losesRequest(request)) return "lost request";
+    if (this.#network.deniesRequest(this.#process, request)) return "denied";
     if (this.#network.delaysRequest(request)) return "late arrival";
     return timeline.chance(this.#failureRate) ? timeline.pick(FAILURES) : undefined;
   }

@@ -6,6 +6,8 @@ export interface PlantedBug {
   readonly file: string;
   readonly from: string;
   readonly to: string;
+  /** One of these rules must fail. A bug also shifts the rest of a run, which can bring out an unrelated failure. */
+  readonly breaks?: readonly string[];
   /** Seeds with all of these are tried first, which only saves time. */
   readonly likelyWith?: readonly Feature[];
   /** For a bug that the simulation cannot show: the test file that must fail instead. */
@@ -27,6 +29,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/controllers/gameserverset/server-requests.ts",
     from: "const send = () => client.update(GAMESERVERS, { ...ended, status",
     to: "const send = async () => client.update(GAMESERVERS, { ...ended, metadata: { ...ended.metadata, resourceVersion: (await client.get(GAMESERVERS, server.metadata.namespace, server.metadata.name)).metadata.resourceVersion }, status",
+    breaks: ["a server in use is not removed"],
     likelyWith: ["rushes"],
   },
   "late-commit": {
@@ -34,6 +37,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/allocation/write/guarded-write.ts",
     from: 'return inDoubt ? undefined : { type: "conflict", current };',
     to: 'return { type: "conflict", current };',
+    breaks: ["a request takes at most one server in a cluster", "a refused request takes no server"],
     likelyWith: ["late-commits"],
   },
   "unseen-allocation": {
@@ -41,6 +45,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/sdkserver/writes/decide-state.ts",
     from: "if (hasUnseenAllocation(gameServer, seenAllocation))",
     to: "if (false)",
+    breaks: ["only a game that has seen an allocation undoes it"],
     likelyWith: ["racing-calls"],
   },
   "kept-lists": {
@@ -48,6 +53,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/rules/match/reset.ts",
     from: "...(status.lists && { lists: spec.lists ?? {} }),",
     to: "",
+    breaks: ["a run starts with the template's values"],
     likelyWith: ["reuse"],
   },
   "reuse-with-seats": {
@@ -55,6 +61,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/rules/gameserver/reuse.ts",
     from: " || readMatch(server).holds.length > 0",
     to: "",
+    breaks: ["a player keeps a seat that is held or taken"],
     likelyWith: ["reuse", "seats"],
   },
   "silent-claim": {
@@ -62,6 +69,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/controllers/allocation/claim-controller.ts",
     from: 'result === "replied" || isDevelopment(server)',
     to: "result",
+    breaks: ["no match is cut short"],
     likelyWith: ["claims", "partitions"],
   },
   "silent-load": {
@@ -69,6 +77,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/controllers/allocation/load-controller.ts",
     from: 'result !== "silent" || reason === "MaxLoadSeconds"',
     to: "true",
+    breaks: ["no match is cut short"],
     likelyWith: ["load-seconds", "restore"],
   },
   "forgotten-ports": {
@@ -76,6 +85,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/controllers/ports/port-allocator.ts",
     from: "add: (server) => this.observe(server),",
     to: "add: () => {},",
+    breaks: ["invariant 1: no port is given out twice while others are free"],
     likelyWith: ["leader-changes"],
   },
   "deposed-leader": {
@@ -91,6 +101,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/rules/match/decide-match.ts",
     from: "found.running.filter((match) => !markOf(match).replaced)",
     to: "found.running",
+    breaks: ["a server that was reported as lost is not returned"],
     likelyWith: ["keys", "replaces", "freezes"],
   },
   "kept-confirmation": {
@@ -98,6 +109,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/rules/match/keys.ts",
     from: '[CLAIMED_ANNOTATION]: { lasts: "match"',
     to: '[CLAIMED_ANNOTATION]: { lasts: "run"',
+    breaks: ["a game inherits nothing from the last match"],
     likelyWith: ["claims", "ready-again"],
   },
   "unsaved-run": {
@@ -105,6 +117,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/sdkserver/runs/game-runs.ts",
     from: "Promise.all([keep?.(next), this",
     to: "Promise.all([this",
+    breaks: ["a game is stopped only when its run is over"],
     likelyWith: ["reuse", "sidecar-kills"],
   },
   "expiring-seats": {
@@ -112,6 +125,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "src/sdkserver/seats/decide-seats.ts",
     from: "    const isPresent =",
     to: '    return expire.includes(id) ? "expired" : "first";\n    const isPresent =',
+    breaks: ["a player keeps a seat that is held or taken"],
     likelyWith: ["seats"],
   },
   "no-lookup": {
@@ -119,6 +133,87 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: "clients/node/src/home.ts",
     from: "if (!lookup || endpoints.length < 2",
     to: "if (true || endpoints.length < 2",
+    breaks: ["all players of a match meet on one server"],
     likelyWith: ["failover", "repeats"],
+  },
+  "old-lifetime": {
+    effect: "a lifetime period keeps the start of the last one",
+    file: "src/controllers/lifetime/controller.ts",
+    from: "hasBegun ? clock.monotonic() : (known?.startedBy ?? estimateStart(server, period, clock))",
+    to: "known?.startedBy ?? (hasBegun ? clock.monotonic() : estimateStart(server, period, clock))",
+    breaks: ["a server in use is not removed"],
+    likelyWith: ["lifetime"],
+  },
+  "false-success": {
+    effect: "any newer version confirms a write in doubt",
+    file: "src/allocation/write/guarded-write.ts",
+    from: 'type: applied ? "applied" : "conflict"',
+    to: 'type: applied || inDoubt ? "applied" : "conflict"',
+    breaks: ["a caller gets a server that was allocated to its match"],
+    likelyWith: ["outage-during-write"],
+  },
+  "dropped-server": {
+    effect: "a failed write drops its server from the cache",
+    file: "src/allocation/write/committer.ts",
+    from: 'if (outcome.type === "gone") cache.delete(base);',
+    to: 'if (!("current" in outcome)) cache.delete(base);',
+    breaks: ["each request is served once the faults have stopped", "no request is refused while a server is Ready"],
+    likelyWith: ["rejected-writes"],
+  },
+  "discarded-journal": {
+    effect: "the journal check requires an optional field",
+    file: "src/sdkserver/writes/stored-changes.ts",
+    from: "isSerial(value.addedAt ?? 0)",
+    to: "isSerial(value.addedAt)",
+    breaks: ["the scenario completes"],
+    likelyWith: ["sidecar-kills", "seats"],
+  },
+  "unranked-rejection": {
+    effect: "a set's update is compared with itself",
+    file: "src/allocation/write/engine.ts",
+    from: "update: (set, old) => reweigh(set, old, set),",
+    to: "update: (set) => reweigh(set, set, set),",
+    breaks: ["a rejected build is a last resort"],
+    likelyWith: ["canary", "undo"],
+  },
+  "no-fence": {
+    effect: "a slow attempt is replaced without a fence",
+    file: "src/allocation/keys/key-record.ts",
+    from: 'await this.updateServer(transition(state.server, { type: "Fence" }));',
+    to: 'if (state.type === "stale") await this.updateServer(transition(state.server, { type: "Fence" }));',
+    breaks: ["a request takes at most one server in a cluster", "a world has one game at a time"],
+    likelyWith: ["worlds", "slow-writes"],
+  },
+  "partial-seats": {
+    effect: "one free seat counts as room for a party",
+    file: "src/rules/allocation/hold-seats.ts",
+    from: "return others.length + seats <= (",
+    to: "return others.length < (",
+    breaks: ["an allocation sets its seats, counters, lists and labels once"],
+    likelyWith: ["backfill"],
+  },
+  "false-refusal": {
+    effect: "a write with an unknown outcome leaves no doubt",
+    file: "src/allocation/write/committer.ts",
+    from: "{ taken, isInDoubt: true }",
+    to: '{ taken, isInDoubt: outcome.type === "applied" }',
+    breaks: ["a refused request takes no server"],
+    likelyWith: ["plain", "outage-during-write"],
+  },
+  "same-match": {
+    effect: "any match UID counts as the same match",
+    file: "src/rules/match/read.ts",
+    from: "uid === undefined || uid === readMatch(current).uid",
+    to: "uid === undefined || readMatch(current).uid !== undefined",
+    breaks: ["a caller gets a server that was allocated to its match"],
+    likelyWith: ["keys", "reuse"],
+  },
+  "kept-metadata": {
+    effect: "a join overwrites the record of original metadata",
+    file: "src/rules/match/reset.ts",
+    from: "{ ...Object.fromEntries(keys.map((key) => [key, before.get(key) ?? null])), ...kept }",
+    to: "{ ...kept, ...Object.fromEntries(keys.map((key) => [key, before.get(key) ?? null])) }",
+    breaks: ["a run starts with the template's values"],
+    likelyWith: ["reuse"],
   },
 };

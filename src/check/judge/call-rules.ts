@@ -24,7 +24,10 @@ function wrongServer(entry: Called, facts: Facts): Finding {
   if (!["repeat", "rejoin", "get"].includes(call) || !playing || !server || result === "Ended") return undefined;
   const [wrong, region] = [server !== playing.server, facts.regionOf(playing.server)];
   // A repeat that cannot reach its match's cluster looks like a new match. Nothing then shows which server has the players.
-  const takenAt = select(facts.ofServer(server, at), "became", { state: "Allocated", match }).at(-1)?.at ?? 0;
+  const takenAt =
+    select(facts.ofServer(server, at), "became", { state: "Allocated", match }).at(-1)?.at ??
+    select(facts.ofServer(server, at), "stored", { request: match })[0]?.at ??
+    0;
   const wasCutOff = select(facts.ofMatch(match), "called", { call: "repeat" }).some(
     (repeat) =>
       (repeat === entry || (repeat.since <= takenAt && takenAt <= repeat.at)) &&
@@ -167,14 +170,30 @@ function leakyRefusal(entry: Called, facts: Facts): Finding {
 function secondServer(entry: Called, facts: Facts): Finding {
   const { match, server, since, at } = entry;
   if (!takesServer(entry) || !server || facts.request(match)?.kind !== "private") return undefined;
-  const held = takenBy(entry, facts).filter(
-    (taken) => taken.at <= at + LAG_MS / 10 && facts.stateAt(taken.server, Math.max(at, taken.at)) === taken,
-  );
+  const all = takenBy(entry, facts).filter((taken) => taken.at <= at + LAG_MS / 3);
+  const until = Math.max(at, all.at(-1)?.at ?? 0);
+  const held = all.filter((taken) => facts.stateAt(taken.server, until) === taken);
   return {
     wrong: new Set(held.map(({ region }) => region)).size < held.length,
     excused: held.some(
-      (taken) => facts.hasLostData(taken.server, since, at) || facts.hasFailed(taken.server, since, at),
+      (taken) => facts.hasLostData(taken.server, since, at) || facts.hasFailed(taken.server, since, until),
     ),
+  };
+}
+
+/** The server that a response names was allocated to that match at some time during the call. */
+function foreignServer(entry: Called, facts: Facts): Finding {
+  const { call, match, server, since, at } = entry;
+  if (!(takesServer(entry) || call === "repeat") || facts.request(match)?.kind !== "private") return undefined;
+  const versions = facts.versions(server, at);
+  if (versions.length === 0) return undefined;
+  const taken = versions.findLast(
+    ({ by, state, request }) => by === "allocator" && state === "Allocated" && request === match,
+  );
+  const end = taken && versions.find((version) => version.at > taken.at && version.state !== "Allocated");
+  return {
+    wrong: !taken || (end && end.at < since),
+    excused: facts.hasLostData(server, taken?.at ?? since, at),
   };
 }
 
@@ -213,6 +232,7 @@ export const CALL_RULES = {
   }),
   "a game that is reported as loaded has loaded": each("called", notLoaded),
   "no request is refused while a server is Ready": each("called", overlookedServer),
+  "a caller gets a server that was allocated to its match": each("called", foreignServer),
   "a refused request takes no server": each("called", leakyRefusal),
   "a request takes at most one server in a cluster": each("called", secondServer),
   "a call fails only because of a fault": each("called", failedCall),

@@ -23,12 +23,14 @@ interface Place {
 /** Indexes a history, so that a rule reads only the entries of one match or server. */
 export class Facts {
   readonly history: History;
+  readonly maxAllocatedMs: number;
   readonly #byMatch: Map<string | undefined, Entry[]>;
   readonly #byServer: Map<string | undefined, Entry[]>;
   readonly #faults: readonly EntryOf<"fault">[];
 
   constructor(history: History) {
     this.history = history;
+    this.maxAllocatedMs = select(history, "operated").find((each) => each.maxAllocatedMs)?.maxAllocatedMs ?? Infinity;
     this.#byMatch = Map.groupBy(history, ({ match }) => match);
     this.#byServer = Map.groupBy(history, ({ server }) => server);
     this.#faults = select(history, "fault", { server: undefined });
@@ -91,13 +93,13 @@ export class Facts {
     return select(this.ofServer(server, to), "fault").some(({ at, losesData }) => losesData || at >= startedAt);
   }
 
-  /** Whether the server was Ready throughout this period, and long enough before for every cache to show it. */
-  wasAvailable(server: string, from: number, to: number): boolean {
+  /** Whether the server had the state throughout this period, and long enough before for every cache to show it. */
+  wasAvailable(server: string, from: number, to: number, wanted = "Ready"): boolean {
     const last = this.stateAt(server, to);
-    if (last?.state !== "Ready" || last.at >= from - LAG_MS || this.hasFailed(server, to, to)) return false;
+    if (last?.state !== wanted || last.at >= from - LAG_MS || this.hasFailed(server, to, to)) return false;
     // A repeated Ready() passes through RequestReady.
     const recent = this.versions(server, to).slice(Math.max(0, this.versions(server, from - LAG_MS).length - 1));
-    return recent.every(({ state }) => state === "Ready");
+    return recent.every(({ state }) => state === wanted);
   }
 
   /** Where the match's players were throughout this period, if its server stayed Allocated. */

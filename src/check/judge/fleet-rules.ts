@@ -58,15 +58,20 @@ function lostIdleServer({ server, state, at }: EntryOf<"became">, facts: Facts):
 
 function rejectedBuild({ call, match, server, since, at }: EntryOf<"called">, facts: Facts): Finding {
   const region = facts.regionOf(server);
-  const undo = select(facts.history, "operated", { region }).find((each) => each.rejected && each.at < since - LAG_MS);
+  const undo = select(facts.history, "operated", { region }).find(
+    (each) => each.rejected && each.at < since - LAG_MS / 2,
+  );
   const request = facts.request(match);
-  if (!undo || !server || call !== "allocate" || request?.kind === "world" || request?.at !== since) return undefined;
+  const isFirstCall = call === "allocate" && request?.kind !== "world" && request?.at === since;
+  if (!undo || !server || !(isFirstCall || call === "preview")) return undefined;
+  // A server near its time limit is an even worse choice.
+  const states = call === "preview" && facts.maxAllocatedMs === Infinity ? ["Ready", "Allocated"] : ["Ready"];
   const isRejected = (name: string): boolean => facts.versions(name)[0]?.build === undo.rejected;
   const hasChoice = facts.servers.some(
     (other) =>
       facts.regionOf(other) === region &&
       !isRejected(other) &&
-      facts.wasAvailable(other, since, other === server ? since : at),
+      states.some((state) => facts.wasAvailable(other, since, other === server ? since : at, state)),
   );
   if (!hasChoice) return undefined;
   return { wrong: isRejected(server), excused: facts.isImpaired(["allocator", "controller"], { region }, undo.at, at) };

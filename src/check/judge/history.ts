@@ -28,7 +28,8 @@ interface Requested {
 /** A backend's call has returned. */
 interface Called {
   readonly type: "called";
-  readonly call: "allocate" | "repeat" | "replace" | "rejoin" | "get" | "list" | "confirm" | "end";
+  /** `preview` is a dry run that accepts any Ready or Allocated server. */
+  readonly call: "preview" | "allocate" | "repeat" | "replace" | "rejoin" | "get" | "list" | "confirm" | "end";
   readonly match: string;
   readonly backend: string;
   readonly since: number;
@@ -171,6 +172,8 @@ interface Operated {
   /** No player may get this build until it is `allowed`. */
   readonly held?: string | undefined;
   readonly allowed?: string;
+  /** The fleet's limit on the length of a match. */
+  readonly maxAllocatedMs?: number;
   /** From now on, this build is a last resort in the region. */
   readonly rejected?: string | undefined;
   readonly region?: string;

@@ -144,6 +144,10 @@ const CASES: Record<Rule, { readonly wrong: Observation[]; readonly excuses?: Ob
   "an evicted match is not reported as completed": {
     wrong: [{ ...crash, fault: "eviction", match }, cut, { ...called, server, result: "Ended", reason: "Completed" }],
   },
+  "a caller gets a server that was allocated to its match": {
+    wrong: [taken, outage, { ...called, call: "allocate", server }],
+    excuses: [{ ...taken, request: match }],
+  },
   "a refused request takes no server": {
     wrong: [{ ...called, call: "allocate", error: "NoServerError", since: 25_000 }],
     excuses: [{ ...became, state: "Shutdown" }],
@@ -162,7 +166,12 @@ const CASES: Record<Rule, { readonly wrong: Observation[]; readonly excuses?: Ob
   },
   "a server in use is not removed": {
     wrong: [taken, outage, { ...ready, state: "Shutdown" }],
-    excuses: [crash, quit, { ...party, claimMs: 10_000 }],
+    excuses: [
+      crash,
+      quit,
+      { type: "operated", change: "limits", maxAllocatedMs: 10_000 },
+      { ...party, claimMs: 10_000 },
+    ],
   },
   "only a game that has seen an allocation undoes it": {
     wrong: [{ ...asked, call: "Ready" }, taken, quit, { ...written, state: "RequestReady" }],

@@ -19,9 +19,10 @@ function isConfirmed(
   );
 }
 
-/** A backend has ended a match on the server, or the match that took the server has a claim that nobody confirmed. */
+/** Whether the match may rightly end: by its time limit, at a backend's request, or by a claim that nobody confirmed. */
 function mayBeEnded({ server = "", match, at }: Entry, since: number, facts: Facts): boolean {
   const taken = select(facts.ofServer(server, since), "became", { state: "Allocated" }).at(-1);
+  if (taken && at - taken.at >= facts.maxAllocatedMs - LAG_MS) return true;
   const present = between(facts.ofServer(server), taken?.at ?? since, at)
     .filter(({ type }) => type !== "called")
     .map((entry) => entry.match);

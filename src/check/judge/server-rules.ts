@@ -43,7 +43,11 @@ const hasQuit = ({ server, at }: Entry, since: number, facts: Facts): boolean =>
 /** Whether a backend has asked to end one of the server's matches, or a limit of the first has passed. */
 function isDue({ old, next, streak }: Write, facts: Facts): boolean {
   const { claimMs = Infinity, loadMs = Infinity } = facts.request(streak[0].request) ?? {};
-  const limitMs = Math.min(old.values.claimed ? Infinity : claimMs, old.values.loaded ? Infinity : loadMs);
+  const limitMs = Math.min(
+    old.values.claimed ? Infinity : claimMs,
+    old.values.loaded ? Infinity : loadMs,
+    facts.maxAllocatedMs,
+  );
   const calls = streak.flatMap(({ request }) => select(facts.ofMatch(request), "called", { call: "end" }));
   return (
     next.at - streak[0].at >= limitMs - LAG_MS ||
@@ -127,7 +131,11 @@ function keptSeat(write: Write, facts: Facts): Finding {
   // A hold does not run while the game loads.
   const awaitsLoad = (loadMs || settings) && !next.values.loaded;
   const start = awaitsLoad ? facts.versions(server).find((version) => version.at > at && version.values.loaded) : next;
-  const due = (start?.at ?? Infinity) + holdMs + LAG_MS;
+  // A retry or a repeat renews it.
+  const renewals = select(facts.ofMatch(next.request), "called").filter(({ call }) =>
+    /allocate|repeat|replace/.test(call),
+  );
+  const due = Math.max(start?.at ?? Infinity, renewals.at(-1)?.at ?? 0) + holdMs + LAG_MS;
   if (due > (facts.history.at(-1)?.at ?? 0) || askedIn(server, at, due, facts).some(({ key }) => key === seat))
     return undefined;
   const later = select(between(facts.ofServer(server), at, due), "stored");
@@ -217,7 +225,10 @@ function cancelledShutdown({ call, server, since, at, error }: EntryOf<"asked">,
 
 export const SERVER_RULES = {
   "a server that is ending never comes back": eachWrite(({ old, next }) =>
-    isEnding(old.state) ? { wrong: !isEnding(next.state) } : undefined,
+    // A creation that arrives late can give a new server the name of one that is gone.
+    isEnding(old.state) && !(old.state === "Deleted" && next.state === "Scheduled" && !old.build)
+      ? { wrong: !isEnding(next.state) }
+      : undefined,
   ),
   "a server in use is not removed": eachWrite(removal),
   "only a game that has seen an allocation undoes it": eachWrite(undoneAllocation),

@@ -31,6 +31,9 @@ const MAX_REPLACEMENTS = 2;
 type Called = EntryOf<"called">;
 type Kind = EntryOf<"requested">["kind"];
 
+/** What a party asks for, in place of its own choice. */
+export type Wish = Partial<Pick<EntryOf<"requested">, "kind" | "world">>;
+
 interface Backend {
   readonly name: string;
   /** The regions whose URLs it has, with its own first. */
@@ -67,11 +70,26 @@ export class Backends {
   }
 
   /** A final party asks for a private match with valid settings, waits for it and plays briefly. */
-  async serveParty(isFinal = false): Promise<void> {
+  async serveParty(isFinal = false, wish: Wish = {}): Promise<void> {
     const id = `match-${++this.#parties}`;
     this.unfinished.add(id);
-    await new Match(this, id, isFinal).run();
+    await new Match(this, id, isFinal, wish).run();
     this.unfinished.delete(id);
+  }
+
+  /** Asks which server a party would get that prefers a running match on the new build. */
+  async preview(region: string): Promise<void> {
+    const { timeline, record } = this.context;
+    const { client, name: backend } = backendOf("preview", [region]);
+    const running = { gameServerState: "Allocated" } as const;
+    const request = {
+      fleet: FLEET,
+      dryRun: true,
+      selectors: [{ ...running, matchLabels: { updated: "true" } }, running, {}],
+    };
+    const since = timeline.now;
+    const result = await callerRegion.run(region, () => client.allocate(request)).catch(() => undefined);
+    record({ type: "called", call: "preview", match: "", backend, since, server: result?.name });
   }
 }
 
@@ -85,7 +103,7 @@ class Match {
   readonly #request: AllocateRequest;
   readonly #calls: Promise<unknown>[] = [];
 
-  constructor(backends: Backends, id: string, isFinal: boolean) {
+  constructor(backends: Backends, id: string, isFinal: boolean, wish: Wish) {
     const { has, record } = backends.context;
     this.#backends = backends;
     this.#context = backends.context;
@@ -93,9 +111,13 @@ class Match {
     this.#dice = backends.context.dice(id);
     this.#isFinal = isFinal;
     const [isWorld, isBackfill] = [this.#sometimes(0.25) && has("worlds"), this.#sometimes(0.3) && has("backfill")];
-    this.#kind = isWorld ? "world" : isBackfill ? "backfill" : "private";
+    this.#kind = wish.kind ?? (isWorld ? "world" : isBackfill ? "backfill" : "private");
     const echoes = this.#sometimes(0.5) && has("echoes") && this.#kind === "private";
-    this.#request = { ...this.#commonFields(), ...this.#ownFields(echoes) };
+    this.#request = {
+      ...this.#commonFields(),
+      ...this.#ownFields(echoes),
+      ...(wish.world && { world: wish.world, scheduling: this.#dice.pick(["Packed", "Distributed"] as const) }),
+    };
     const { world, parameters, claimTimeoutSeconds, loadSeconds, seats, labels, counters } = this.#request;
     record({
       type: "requested",
@@ -194,6 +216,9 @@ class Match {
     // Two players report the loss at once, through backends in different regions.
     const [first, , second] = replaces && has("double-reports") && this.#request.matchId ? this.#backends.all : [];
     if (second) this.#calls.push(ask(second));
+    // In one cluster, two calls for a match agree even if the first one's write is slow.
+    else if (lost.length === 0 && has("slow-writes") && this.#request.matchId && this.#context.clusters.size === 1)
+      this.#calls.push(this.#allocate("repeat", this.#request));
     const server = (await ask(first)) ?? (has("repeats") ? await timeline.sleep(1000).then(() => ask()) : undefined);
     if (server && has("rejoins") && this.#sometimes(0.5)) this.#calls.push(this.#get(server));
     if (server && this.#kind === "private") this.#backends.lastResponse = server;
@@ -236,6 +261,8 @@ class Match {
     finish("finished");
     void game.leave(party);
     if (has("late-calls") && this.#kind === "private" && !this.#isFinal) await this.#callLate(allocation);
+    if (this.#sometimes(0.5) && has("keys") && has("reuse", "ready-again") && this.#kind === "private")
+      await this.#repeatLate(allocation);
     return true;
   }
 
@@ -245,6 +272,22 @@ class Match {
       await this.#context.timeline.sleep(this.#dice.between(0, 8000));
       await Promise.all([this.#get(allocation), this.#write(call, allocation)]);
     }
+  }
+
+  /** Repeats the request without a client, once its server hosts another match. If that starts a new match, the backend ends it. */
+  async #repeatLate({ name }: Allocation): Promise<void> {
+    const context = this.#context;
+    const hostsOther = (): boolean =>
+      (context.podOf(name)?.record.stored?.metadata.annotations?.[TICKET] ?? this.#id) !== this.#id;
+    if (!(await context.waitUntil(10_000, hostsOther))) return;
+    const send = () => allocateOnce(urlOf(HOME), this.#request);
+    const again = await this.#call(
+      { call: "repeat" },
+      send,
+      (result) => ({ server: result.name }),
+      this.#backends.forWorlds,
+    );
+    if (again) await this.#write("end", again);
   }
 
   async #connect(server: string, party: Party): Promise<AwkwardGame | undefined> {

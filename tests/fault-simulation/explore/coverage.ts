@@ -22,7 +22,7 @@ export class Coverage {
       const counts = this.#counts.getOrInsert(rule, { cases: 0, judged: 0, requests: 0 });
       counts.cases += cases.length;
       counts.judged += judged.length;
-      counts.requests += new Set(requests).size;
+      counts.requests += new Set(requests.filter(Boolean)).size;
     }
   }
 

@@ -8,7 +8,7 @@ import { REQUEST_TIMEOUT_MS } from "../network.ts";
 import type { Simulation } from "../simulation.ts";
 import type { Dice } from "../timeline.ts";
 import { AwkwardGame } from "./awkward-game.ts";
-import { type Context, FAR, TRAFFIC_MS } from "./context.ts";
+import { type Context, FAR, HOME, TRAFFIC_MS } from "./context.ts";
 import type { Feature } from "./features.ts";
 
 interface Target {
@@ -29,6 +29,8 @@ const LEASE_MS = 17_000;
 interface ClusterFault {
   readonly everyMs: number;
   readonly longestMs: number;
+  /** It matters most while several servers are Ready, as when the traffic starts. */
+  readonly strikesAtStart?: true;
   /** Returns what it impairs, or undefined if it found nothing to strike. */
   start(target: Target): Damage | undefined;
   stop?(target: Target): unknown;
@@ -54,6 +56,19 @@ const commitLate = ({ cluster, dice }: Target, rate: number): Damage =>
   changeApi(cluster.network, {
     delaysRequest: ({ method, path }) => method !== "GET" && path.includes("/gameservers") && dice.chance(rate),
   });
+
+/** Delays updates of GameServers, as a slow webhook would. */
+const delayWrites = ({ cluster, dice }: Target, maxMs: number): Damage =>
+  changeApi(cluster.network, {
+    admissionDelayMs: ({ method, path }) =>
+      method === "PUT" && path.includes("/gameservers/") ? dice.between(0.3, 1) * maxMs : 0,
+  });
+
+function rejectAllocations({ cluster }: Target, rejects: boolean): Damage {
+  cluster.network.deniesRequest = ({ role }, { method, path }) =>
+    rejects && role === "allocator" && method === "PUT" && path.includes("/gameservers/");
+  return { impairs: ["allocator"] };
+}
 
 /** Holds back one program's watches, or drops all of its traffic. */
 function stall({ cluster: { allocators, processors, leader, games }, dice, until }: Target): Damage | undefined {
@@ -98,6 +113,20 @@ const CLUSTER_FAULTS: Partial<Record<Feature, ClusterFault>> = {
     longestMs: 20_000,
     start: (target) => commitLate(target, 0.4),
     stop: (target) => commitLate(target, 0),
+  },
+  "rejected-writes": {
+    strikesAtStart: true,
+    everyMs: 60_000,
+    longestMs: 5000,
+    start: (target) => rejectAllocations(target, true),
+    stop: (target) => rejectAllocations(target, false),
+  },
+  "slow-writes": {
+    strikesAtStart: true,
+    everyMs: 40_000,
+    longestMs: 15_000,
+    start: (target) => delayWrites(target, 1000),
+    stop: (target) => delayWrites(target, 0),
   },
   "api-errors": {
     everyMs: 15_000,
@@ -152,6 +181,26 @@ async function partition(context: Context, server: string, ms: number, losesData
   partitioned.delete(server);
 }
 
+/** The API server goes down just as an allocator takes a server. The write may still arrive, but the allocator gives up before it knows. */
+async function interruptWrite(context: Context): Promise<void> {
+  const { timeline, home, record } = context;
+  const { network, records } = home;
+  const dice = context.dice("outage during a write");
+  await timeline.sleep(dice.between(0, 0.2) * TRAFFIC_MS);
+  let isArmed = true;
+  timeline.after(0.3 * TRAFFIC_MS, () => {
+    isArmed = false;
+  });
+  network.onWriteSent.push(({ role }, write) => {
+    const server = records.servers.get(/\/gameservers\/(.+)/.exec(write.path)?.[1] ?? "")?.stored;
+    if (!isArmed || role !== "allocator" || server?.status?.state !== "Ready") return;
+    isArmed = false;
+    network.downUntil = Math.max(network.downUntil, timeline.now + (context.has("plain") ? 33_000 : 12_000));
+    if (dice.chance(0.7)) network.lateRequests.add(write);
+    record({ type: "fault", fault: "outage-during-write", region: HOME, impairs: PROGRAMS, until: network.downUntil });
+  });
+}
+
 /** The far region cannot be reached for the rest of the run. */
 async function loseRegion(context: Context): Promise<void> {
   const dice = context.dice("dead region");
@@ -169,14 +218,17 @@ async function loseRegion(context: Context): Promise<void> {
 export async function injectFaults(context: Context): Promise<void> {
   const { has, timeline, clusters, record } = context;
   const ends: Promise<unknown>[] = [];
-  for (const [name, fault] of Object.entries(CLUSTER_FAULTS).filter(([name]) => has(name as Feature)))
-    context.during(name, fault.everyMs, (dice) => {
+  for (const [name, fault] of Object.entries(CLUSTER_FAULTS).filter(([name]) => has(name as Feature))) {
+    const strike = (dice: Dice): void => {
       const [[region, cluster], ms] = [dice.pick([...clusters]), dice.between(0.2, 1) * fault.longestMs];
       const target = { context, region, cluster, dice, until: timeline.now + ms };
       const damage = fault.start(target);
       if (damage) record({ type: "fault", fault: name, region, until: target.until, ...damage });
       ends.push(timeline.sleep(ms).then(() => fault.stop?.(target)));
-    });
+    };
+    context.during(name, fault.everyMs, strike);
+    if (fault.strikesAtStart) strike(context.dice(`first of ${name}`));
+  }
   const games = (): AwkwardGame[] =>
     [...clusters.values()]
       .flatMap((cluster) => [...cluster.games.values()])
@@ -198,6 +250,7 @@ export async function injectFaults(context: Context): Promise<void> {
     timeline.sleep(TRAFFIC_MS),
     has("node-loss") && loseNode(context),
     has("dead-region") && clusters.has(FAR) && loseRegion(context),
+    has("outage-during-write") && interruptWrite(context),
     has("restore") && restoreEtcd(context),
   ]);
   await Promise.all(ends);

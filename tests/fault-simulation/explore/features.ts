@@ -36,8 +36,8 @@ const CHOICES = table({
 
   // Operators
   scaling: { chance: 0.3, excludes: ["autoscaler"] },
-  release: { chance: 0.45 },
-  canary: { chance: 0.5, isExtension: true, needs: ["release"] },
+  release: { chance: 0.55 },
+  canary: { chance: 0.6, isExtension: true, needs: ["release"] },
   recreate: { chance: 0.3, needs: ["release"], excludes: ["canary"] },
   pause: { chance: 0.3, isExtension: true, needs: ["release"] },
   "broken-build": { chance: 0.3, needs: ["release"] },
@@ -89,11 +89,15 @@ const CHOICES = table({
   crashes: { chance: 0.45 },
   "failed-loads": { chance: 0.5, needs: ["load-seconds"] },
   "node-loss": { chance: 0.15 },
-  evictions: { chance: 0.25, needs: ["racing-calls"] },
+  // A real runner prevents the reuse of an evicted server. The simulated one learns of it too late.
+  evictions: { chance: 0.25, needs: ["racing-calls"], excludes: ["reuse"] },
   freezes: { chance: 0.3 },
   "lost-responses": { chance: 0.25 },
   "dead-region": { chance: 0.2 },
   "late-commits": { chance: 0.25 },
+  "rejected-writes": { chance: 0.3 },
+  "slow-writes": { chance: 0.3 },
+  "outage-during-write": { chance: 0.2 },
   partitions: { chance: 0.3 },
   "api-errors": { chance: 0.15 },
   "api-outages": { chance: 0.15 },

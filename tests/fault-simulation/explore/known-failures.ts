@@ -131,6 +131,16 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       select(facts.history, "fault", { sidecarOf: entry.server, losesData: true }).length > 0,
   },
   {
+    name: "endMatch on a shared server reports another region's outage, instead of SERVER_SHARED",
+    rules: ["a call fails only because of a fault"],
+    features: ["backfill"],
+    shows: ofCall((entry, _, { ofMatch, facts }) => {
+      const { server } = select(ofMatch, "joined").at(-1) ?? {};
+      const isShared = facts.versions(server, entry.since).at(-1)?.request !== entry.match;
+      return entry.call === "end" && isShared && isHindered(entry, undefined, facts);
+    }),
+  },
+  {
     name: "getMatch returns the lost server just after its replacement",
     rules: [SPLIT],
     features: ["keys", "replaces"],

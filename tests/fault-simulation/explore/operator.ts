@@ -20,6 +20,8 @@ import { type Context, FLEET, TRAFFIC_MS } from "./context.ts";
 
 const PORT = 7777;
 const BUFFER = 3;
+/** Longer than most matches, and shorter than the life of many servers. */
+const MAX_ALLOCATED_MS = 60_000;
 /** In all clusters together. */
 const REPLICAS = 8;
 
@@ -51,7 +53,7 @@ function serverOf(context: Context): GameServerSpec {
     ...(has("counters") && {
       counters: { rooms: { count: 0n, capacity: 100n }, score: { count: INITIAL_SCORE, capacity: 2n ** 63n - 1n } },
     }),
-    ...(has("lifetime") && { lifetime: { maxReadySeconds: 90, maxAllocatedSeconds: 3600 } }),
+    ...(has("lifetime") && { lifetime: { maxReadySeconds: 90, maxAllocatedSeconds: MAX_ALLOCATED_MS / 1000 } }),
   };
 }
 
@@ -78,7 +80,7 @@ export class Operator {
       metadata: { name: RESTORE_MARKER, namespace: "default" },
     });
     const fleet = fleetOf(FLEET, this.#replicas, "1", {
-      template: { spec: serverOf(this.#context) },
+      template: { metadata: { labels: { updated: "false" } }, spec: serverOf(this.#context) },
       scheduling: dice.pick(["Packed", "Distributed"] as const),
       ...(has("recreate") && { strategy: { type: "Recreate" } }),
       ...(has("canary") && {
@@ -86,8 +88,9 @@ export class Operator {
       }),
     });
     await client.create(FLEETS, fleet);
-    if (has("autoscaler", "lifetime")) record({ type: "operated", change: "installs an autoscaler or a lifetime" });
+    if (has("lifetime")) record({ type: "operated", change: "sets a lifetime", maxAllocatedMs: MAX_ALLOCATED_MS });
     if (!has("autoscaler")) return;
+    record({ type: "operated", change: "installs an autoscaler" });
     await client.create(FLEETAUTOSCALERS, {
       apiVersion: "autoscaling.agones.dev/v1",
       kind: "FleetAutoscaler",
@@ -180,13 +183,16 @@ export class Operator {
     const template = podOf(this.#context, build) as unknown as JsonObject;
     return patchFleet(this.#cluster, FLEET, {
       ...(this.#context.has("pause") && { paused }),
-      template: { spec: { template } },
+      template: { metadata: { labels: { updated: `${build !== "1"}` } }, spec: { template } },
     });
   }
 
   /** Going back before a release is complete rejects its build. */
   async #undo(): Promise<void> {
-    await this.#context.timeline.sleep(8000);
+    const hasMatch = (): boolean =>
+      this.#servers().some((server) => versionOf(server) === "2" && stateOf(server) === "Allocated");
+    await this.#context.waitUntil(20_000, hasMatch);
+    await this.#context.timeline.sleep(1500);
     const { revision, stableRevision } = this.#cluster.stored<Fleet>("agones.dev/fleets")[0]?.status?.rollout ?? {};
     if (stableRevision && stableRevision !== revision)
       this.#context.record({ type: "operated", change: "undoes the release", region: this.#region, rejected: "2" });

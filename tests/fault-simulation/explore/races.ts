@@ -1,7 +1,7 @@
 /** Makes games and parties act while a write is on its way, which they would rarely do by chance. */
 import { stateOf } from "../server-oracle.ts";
 import { AwkwardGame } from "./awkward-game.ts";
-import type { Backends } from "./backends.ts";
+import type { Backends, Wish } from "./backends.ts";
 import { type Context, TRAFFIC_MS } from "./context.ts";
 
 /** Each party costs CPU time. */
@@ -11,13 +11,21 @@ export function startRaces(context: Context, backends: Backends): void {
   const { has, timeline, home, clusters } = context;
   const dice = context.dice("races");
   const endsAt = timeline.now + TRAFFIC_MS;
+  const send = (delayMs: number, wish?: Wish): void =>
+    void timeline.after(delayMs, () => home.supervise("a party", backends.serveParty(false, wish)));
   let rushes = 0;
   const rush = (): void => {
     if (++rushes > MAX_RUSHES) return;
-    for (const delayMs of [0, dice.around(home.settings.watchLagMs)])
-      timeline.after(delayMs, () => home.supervise("a party", backends.serveParty()));
+    for (const delayMs of [0, dice.around(home.settings.watchLagMs)]) send(delayMs);
   };
   if (has("rushes")) context.during("rushes", 30_000, rush);
+  context.onEntry((entry) => {
+    // Several parties open one world while writes are slow.
+    if (entry.type === "fault" && entry.fault === "slow-writes" && has("worlds"))
+      for (const delayMs of [0, 50, 100]) send(delayMs, { kind: "world", world: `new-${Math.round(entry.at)}` });
+    if (entry.type === "operated" && entry.rejected)
+      timeline.after(1600, () => home.supervise("a preview", backends.preview(`${entry.region}`)));
+  });
   if (has("self-allocation"))
     context.during("self-allocation", 6000, () => {
       const { game } = dice.pick([...dice.pick([...clusters.values()]).games.values()]) ?? {};
