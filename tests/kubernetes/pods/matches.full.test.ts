@@ -80,7 +80,7 @@ test("one client waits for the load, and others confirm, find and end the match 
 });
 
 test("a game that calls Shutdown because its Pod is deleted has not completed its match", async () => {
-  const client = await clientWithToken("observer --allow allocate,read");
+  const client = await clientWithToken("observer --allow read");
   const { spec } = (await serversOf(cluster, "arena"))[0]?.spec.template ?? expect.unreachable();
   const containers = [{ ...spec.containers[0], args: ["--gracefulTerminationDelaySec=2"] }];
   await cluster.apply(fleet("evicted", 1, { template: { spec: { containers } } } as never));
