@@ -12,7 +12,13 @@ function isConfirmed(
   limitMs: number,
   facts: Facts,
 ): boolean {
-  const asked = select(between(facts.ofServer(server), takenAt, takenAt + limitMs - LAG_MS), "asked");
+  const past = facts.ofServer(server);
+  // A later call counts once it is stored.
+  const first = select(between(past, takenAt, Infinity), "stored").find(
+    ({ state, values }) => state !== "Allocated" || values.claimed,
+  );
+  if (first?.state === "Allocated" && first.by === "sidecar") return true;
+  const asked = select(between(past, takenAt, takenAt + limitMs - LAG_MS), "asked");
   return (
     calls.some(({ call, error, since }) => call === "confirm" && !error && since >= takenAt) ||
     asked.some(({ call, key, error }) => !error && (call === "TakeSeat" || key === "claimed"))

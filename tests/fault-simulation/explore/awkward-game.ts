@@ -29,6 +29,10 @@ const PATIENCE_MS = 35_000;
 /** The longest time from a process's start until it has loaded. */
 export const loadMsOf = ({ has }: Context): number => (has("startup-probe") ? 20_000 : has("slow-load") ? 8000 : 1000);
 
+/** Whether games confirm their matches, in place of backends. A partition then holds the confirmation back. */
+export const gameConfirms = ({ has }: Context): boolean =>
+  has("claims") && has("game-confirms", "partitions") && !has("no-sdk");
+
 export interface Party {
   readonly match: string;
   readonly world?: string | undefined;
@@ -181,7 +185,7 @@ export class AwkwardGame implements GameProcess {
     this.#parties.add(party);
     this.#context.record({ type: "joined", ...this.#names, match, build: this.#build, settings: this.#settings });
     for (const seat of seats) void this.#sdk.changeSeat("TakeSeat", seat, () => this.#parties.has(party));
-    if (this.#context.has("game-confirms")) void this.#sdk.annotate("claimed", "true");
+    if (gameConfirms(this.#context)) void this.#sdk.annotate("claimed", "true");
     void this.#sdk.addToScore();
     return true;
   }

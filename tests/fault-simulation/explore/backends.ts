@@ -12,6 +12,7 @@ import type { Dice } from "../timeline.ts";
 import {
   AwkwardGame,
   DEFAULT_SETTINGS,
+  gameConfirms,
   HAS_CLAIM,
   loadMsOf,
   MISSING_MAP,
@@ -245,7 +246,7 @@ class Match {
       record({ type: "stranded", ...names, since });
       return false;
     }
-    if (this.#request.claimTimeoutSeconds && !has("game-confirms"))
+    if (this.#request.claimTimeoutSeconds && !gameConfirms(this.#context))
       this.#calls.push(this.#write("confirm", allocation));
     const endsAt = timeline.now + (this.#isFinal ? 1000 : this.#dice.pick([3000, 6000, 9000, 25_000]));
     while (timeline.now < endsAt) {

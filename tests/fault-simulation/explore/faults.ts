@@ -280,22 +280,43 @@ const RESTORE_PAUSE_MS = 65_000;
 const isLoading = ({ metadata, status }: GameServer): boolean =>
   status?.state === "Allocated" && !metadata.annotations?.["agones.dev/sdk-loaded"];
 
+interface Snapshot {
+  readonly restore: () => Promise<void>;
+  readonly saved: ReadonlyMap<string | undefined, GameServer>;
+  readonly running: ReadonlySet<string>;
+}
+
+const snapshotOf = (cluster: Simulation): Snapshot => ({
+  restore: cluster.snapshot(),
+  saved: new Map(cluster.stored<GameServer>("agones.dev/gameservers").map((server) => [server.metadata.name, server])),
+  running: new Set(cluster.games.keys()),
+});
+
+/** Takes a snapshot while a match loads, and waits for its players. After the restore, that match looks overdue. */
+async function snapshotDuringLoad(
+  { timeline }: Context,
+  cluster: Simulation,
+): Promise<(Snapshot & { readonly server: string }) | undefined> {
+  const snapshots = new Map<string, Snapshot>();
+  for (const until = timeline.now + TRAFFIC_MS / 2; timeline.now < until; await timeline.sleep(100))
+    for (const [server, { game, record }] of cluster.games) {
+      const snapshot = snapshots.get(server);
+      if (record.stored?.status?.state !== "Allocated") snapshots.delete(server);
+      else if (isLoading(record.stored)) snapshots.set(server, snapshot ?? snapshotOf(cluster));
+      else if (snapshot && game instanceof AwkwardGame && game.hasPlayers) return { ...snapshot, server };
+    }
+  return undefined;
+}
+
 async function restoreEtcd(context: Context): Promise<void> {
   const { timeline, record } = context;
   const dice = context.dice("restore");
   const [region, cluster] = dice.pick([...context.clusters]);
   await timeline.sleep(dice.between(0.2, 0.6) * TRAFFIC_MS);
-  const findLoading = (): string | undefined =>
-    cluster.stored<GameServer>("agones.dev/gameservers").find(isLoading)?.metadata.name;
-  // A match that was loading at the snapshot looks overdue after the restore. Only its sidecar knows better.
-  const loading = context.has("load-seconds") && (await context.waitUntil(10_000, findLoading, 100)) && findLoading();
-  const restore = cluster.snapshot();
-  const saved = new Map(
-    cluster.stored<GameServer>("agones.dev/gameservers").map((server) => [server.metadata.name, server]),
-  );
-  const running = new Set(cluster.games.keys());
-  await timeline.sleep(loading ? 2500 : dice.between(1000, 15_000));
-  const silence = loading && partition(context, loading, 2 * RESTORE_PAUSE_MS, true);
+  const ofLoad = context.has("load-seconds") ? await snapshotDuringLoad(context, cluster) : undefined;
+  const { restore, saved, running } = ofLoad ?? snapshotOf(cluster);
+  await timeline.sleep(ofLoad ? 1500 : dice.between(1000, 15_000));
+  const silence = ofLoad && partition(context, ofLoad.server, 2 * RESTORE_PAUSE_MS, true);
   record({
     type: "fault",
     fault: "restore",
