@@ -39,7 +39,7 @@ export default defineConfig({
           // Of configurations of their own: they need more than npm brings.
           exclude: ["tests/{kubernetes,conformance,package,platforms,wire}/**"],
           globalSetup: ["tests/process-harness/run-folder.ts"],
-          setupFiles: ["tools/tests/no-bare-patterns.ts"],
+          setupFiles: ["tools/tests/property-seed.ts", "tools/tests/no-bare-patterns.ts"],
           testTimeout: 120_000,
           hookTimeout: 60_000,
         },

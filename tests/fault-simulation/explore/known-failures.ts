@@ -72,10 +72,14 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     shows: wasResetAfterReady,
   },
   {
-    name: "an evicted match whose game calls Shutdown() is Completed",
+    name: "a match is Completed if the controller sees its Shutdown() before its Pod's deletion",
     rules: ["an evicted match is not reported as completed"],
     features: ["evictions"],
-    shows: ({ ofServer }) => select(ofServer, "stored", { state: "Shutdown", by: "sidecar" }).length,
+    shows: ({ ofServer }) => {
+      const [deletion] = select(ofServer, "fault", { fault: "eviction" });
+      const [shutdown] = select(ofServer, "stored", { state: "Shutdown", by: "sidecar" });
+      return deletion && shutdown && shutdown.at - deletion.at < LAG_MS;
+    },
   },
   {
     name: "two reports of a crash through two regions get two servers if a full region gains a server meanwhile",

@@ -102,5 +102,22 @@ test("the dashboard and the engine agree on whether a request gets a server, on 
   };
   const specs = fc.array(spec, { minLength: 40, maxLength: 40 });
   await fc.assert(fc.asyncProperty(fc.array(traits, { minLength: 1, maxLength: 7 }), specs, agree), { numRuns: 20 });
+  // Random cases rarely name a match on a terminating node.
+  const labels = { match: "m1" };
+  await agree(
+    [
+      {
+        state: "Allocated",
+        nodeName: "terminating",
+        fleet: "arena",
+        labels,
+        rooms: 0n,
+        players: [],
+        world: undefined,
+        isRetired: false,
+      },
+    ],
+    [{ selectors: [{ gameServerState: "Allocated", matchLabels: labels }] }],
+  );
   expect([...seen].sort()).toEqual(["LastResort", "Never", "Normal", "no server", "refused world"]);
 });
