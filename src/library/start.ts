@@ -8,7 +8,7 @@ import { StadionError } from "#operations/errors.ts";
 import { findNode } from "#runtime/pinned-node.mjs";
 import { checkValueLimits, InputLimitError, MAX_FILE_VALUES } from "../api/meta/input-limits.ts";
 import { messageOf } from "../runtime/describe-error.ts";
-import type { Match } from "./match-types.ts";
+import type { EndMatchResult, Match } from "./match-types.ts";
 import { decode, encode, type HostRequest, type HostResponse } from "./protocol.ts";
 import type { ClusterEndpoints, LocalCluster, StartOptions } from "./types.ts";
 
@@ -40,8 +40,21 @@ export async function start(options: StartOptions = {}): Promise<LocalCluster> {
       allocate: (options = {}) => host.call("allocate", { options }),
       getMatch: (options) => host.call("callMatches", { call: "getMatch", options }),
       listMatches: (options = {}) => listMatches(host, options),
-      confirm: (options) => host.call("callMatches", { call: "confirmMatch", options }),
-      endMatch: (options) => host.call("callMatches", { call: "endMatch", options }),
+      // The responses have more fields, which only clients of several clusters need.
+      confirm: async (options) => {
+        const { gameServerName } = await host.call<{ gameServerName: string }>("callMatches", {
+          call: "confirmMatch",
+          options,
+        });
+        return { gameServerName };
+      },
+      endMatch: async (options) => {
+        const { result, gameServerName } = await host.call<EndMatchResult>("callMatches", {
+          call: "endMatch",
+          options,
+        });
+        return { result, gameServerName };
+      },
       createToken: (name, options = {}) => host.call("createToken", { name, options }),
       // A name that is undefined by mistake must not turn into a list.
       get: (kind: string, ...rest: unknown[]) =>

@@ -58,7 +58,13 @@ test("the CLI waits for a load, finds and ends the match, and why names the call
 
   const port = Number(new URL((await readEndpoints(cluster.dataDir))?.allocatorUrl ?? "").port);
   const ended = await postAllocation(port, { namespace: "default", matchId: "m-1" }, { path: "/matches/end" });
-  expect(ended.body).toEqual({ result: "Ended", gameServerName: server });
+  expect(ended.body).toEqual({
+    result: "Ended",
+    gameServerName: server,
+    endReason: "",
+    generation: 0,
+    unreachable: [],
+  });
   expect(await cluster.stadion("match get m-1 --fleet arena")).toMatch(/Ended .* MatchEnded by anonymous/);
   expect(await cluster.stadion("match end m-1")).toContain("had already ended");
   await expect(cluster.stadion("match end typo")).rejects.toThrow("nothing was ended");
