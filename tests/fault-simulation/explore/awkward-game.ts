@@ -64,6 +64,8 @@ export class AwkwardGame implements GameProcess {
   #awaitsReady: boolean;
   /** A launched game that sets initial values does so before it reads its GameServer. */
   #isInitializing: boolean;
+  /** Its own `Allocate()` has not returned. A `Ready()` or `Reserve()` would rightly undo that. */
+  #isAllocating = false;
   #lastAllocated: string | undefined;
   #seen: GameServer | undefined;
   #stopWaiting = (): void => {};
@@ -154,13 +156,19 @@ export class AwkwardGame implements GameProcess {
     const { has, timeline } = this.#context;
     if (has("launch") || !this.#isIdle()) return;
     const call = timeline.pick(["Ready", "Reserve", "Set"] as const);
+    if (this.#isAllocating && call !== "Set") return;
     void (call === "Set" ? this.#sdk.resetValues(this.#isIdle) : this.#sdk.changeState(call, this.#isIdle));
   }
 
   /** Takes its own server, as for players who come through a server browser. */
   allocateItself(): void {
     if (this.#round > 1 || !/^(Ready|Shutdown)$/.test(this.#seen?.status?.state ?? "")) return;
-    void this.#sdk.changeState(this.#context.timeline.pick(["Allocate", "Reserve"]), this.#isIdle);
+    const call = this.#context.timeline.pick(["Allocate", "Reserve"] as const);
+    if (this.#isAllocating) return;
+    this.#isAllocating = call === "Allocate";
+    void this.#sdk.changeState(call, this.#isIdle).finally(() => {
+      if (call === "Allocate") this.#isAllocating = false;
+    });
   }
 
   async watch({ runs, process }: Sidecar): Promise<void> {

@@ -145,6 +145,22 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     }),
   },
   {
+    name: "the processor takes up to 20 s to serve again after an API outage that outlasts its lease",
+    rules: ["a call fails only because of a fault", "no request is refused while a server is Ready"],
+    features: ["processor"],
+    shows: ofCall(
+      ({ call, since }, _, { facts }) =>
+        ["allocate", "repeat", "replace"].includes(call) &&
+        select(facts.history, "fault").some(
+          ({ fault, at, until = at }) =>
+            ["api-outages", "outage-during-write"].includes(fault) &&
+            until - at >= 8000 &&
+            until <= since &&
+            since < until + 20_000,
+        ),
+    ),
+  },
+  {
     name: "getMatch returns the lost server just after its replacement",
     rules: [SPLIT],
     features: ["keys", "replaces"],
