@@ -40,7 +40,7 @@ export class MatchEnds {
   }
 
   /** The set's matches that have ended, and were not passed on yet. */
-  waitingIn(set: GameServerSet | undefined): readonly ServerEnd[] {
-    return [...((set && this.#waiting.get(set.metadata.uid)) ?? [])];
+  waitingIn(set: GameServerSet | undefined): ReadonlySet<ServerEnd> {
+    return (set && this.#waiting.get(set.metadata.uid)) ?? new Set();
   }
 }

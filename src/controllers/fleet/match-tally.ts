@@ -48,7 +48,7 @@ export class MatchTally {
     const failedStops = stored && stored.failedStops === undefined ? undefined : most("failedStops");
     const total = { completed: most("completed"), failed: most("failed"), failedStops };
     this.#totals.set(uid, total);
-    return { ...total, waiting: this.#ends.waitingIn(set).length };
+    return { ...total, waiting: this.#ends.waitingIn(set).size };
   }
 
   #add(set: string | undefined, field: keyof EndedMatches): void {

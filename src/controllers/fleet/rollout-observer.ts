@@ -183,7 +183,10 @@ export class RolloutObserver {
       running: this.#runningIn(current) + (period?.counts.matches ?? 0),
       hasRecentFailures:
         !!period?.counts.failures ||
-        this.#ends.waitingIn(current).some((end) => matchOutcome(end.current()) === "Failed"),
+        this.#ends
+          .waitingIn(current)
+          .values()
+          .some((end) => matchOutcome(end.current()) === "Failed"),
     };
   }
 
@@ -265,7 +268,7 @@ export class RolloutObserver {
 
   /** The set's matches that have no outcome yet. */
   #runningIn(set: GameServerSet | undefined): number {
-    return (set?.status?.allocatedReplicas ?? 0) + this.#ends.waitingIn(set).length;
+    return (set?.status?.allocatedReplicas ?? 0) + this.#ends.waitingIn(set).size;
   }
 
   /** Applies the end of a match or a server of the current revision to its probation. */
