@@ -184,7 +184,7 @@ describe("a lobby on a cordoned node", () => {
     expect(given).toEqual(["normal", "normal", "cordoned", "cordoned", "cordoned", "new"]);
   });
 
-  test("is still passed over if its version is rejected, or its node is NotReady", async () => {
+  test("is still skipped if its version is rejected, or its node is NotReady", async () => {
     const { world, client, allocate } = await open(0, [
       shared("rejected", { node: "cordoned", set: "new" }),
       shared("not-ready", { node: "not-ready" }),
@@ -240,7 +240,7 @@ describe("a match on a terminating node", () => {
     expect(await allocate({ ...withRoom, metadata: { labels } })).toBe("new");
   });
 
-  test("is passed over once the match has another server", async () => {
+  test("is skipped once the match has another server", async () => {
     const { allocate } = await open(0, [
       match(),
       shared("moved", { node: "leaving", labels: { match: "m1", room: "k7" } }),

@@ -19,7 +19,7 @@ export interface Eligibility {
 /** From best to worst. Compare the values by identity. */
 export const ELIGIBILITY = {
   normal: { rank: "Normal", reason: "" },
-  /** Unlike the other last resorts, it is not passed over for a later selector. */
+  /** Unlike the other last resorts, it is not skipped for a later selector. */
   nodeCordoned: { rank: "LastResort", reason: "node is leaving" },
   nodeLeaving: { rank: "LastResort", reason: "node is leaving" },
   nodeNotReady: { rank: "LastResort", reason: "node is NotReady" },
