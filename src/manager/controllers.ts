@@ -46,8 +46,8 @@ export interface ControllersOptions {
   readonly portSetting?: string;
   /** The files that a game writes outlast its Pod even without a volume, as on the local cluster. */
   readonly keepsFiles?: boolean | undefined;
-  /** A match outlasts a change of its node's address, which on the local cluster is only a setting. */
-  readonly keepsMatches?: boolean | undefined;
+  /** True on the local cluster, where a new node address does not mean that a game has moved. */
+  readonly addressIsSetting?: boolean | undefined;
   readonly workers: number;
   readonly pod: Omit<PodOptions, "gates">;
   readonly resolveService?: ResolveService;
@@ -120,7 +120,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       finalUpdateOf: followDisruptedMatches(endings, informers.gameServers),
       recorder: recorderFor("gameserver-controller"),
     }),
-    ...createPodFollowers({ ...shared, product, recorderFor, keepsMatches: options.keepsMatches }),
+    ...createPodFollowers({ ...shared, product, recorderFor, addressIsSetting: options.addressIsSetting }),
     createGameServerSetController({
       ...shared,
       nodeCounts,

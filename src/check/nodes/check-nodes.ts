@@ -7,7 +7,7 @@ import { type Problem, SPECIFIC_STEPS } from "../reasons.ts";
 import { Coverage, type Target } from "./coverage.ts";
 import { type Cluster, decideFleetPlacement, decideGameNodes, type GameNode, type GameNodes } from "./decide-nodes.ts";
 import { HOSTNAME_LABEL } from "./decide-pools.ts";
-import { decidePriority, type Priority } from "./decide-priority.ts";
+import { findPriority, type Priority } from "./find-priority.ts";
 import { hasLeft } from "./read-cluster.ts";
 import { type Preview, SERVER_LABEL, SingleServers, type Start } from "./single-servers.ts";
 
@@ -49,7 +49,7 @@ export class NodeCheck {
     const where = sample ? "in each pool and zone of the game nodes" : "on each game node";
     if (all) progress(`Playing a match ${where} (${nodes.length} of the cluster's ${all.length})`);
     else results.cannotCheck("start", { reason: "NodesUnreadable", cause: "you may not list the nodes" });
-    this.#priority = await decidePriority(workloads, async (priorityClassName) => {
+    this.#priority = await findPriority(workloads, async (priorityClassName) => {
       const preview = await this.#servers.preview({ ...anywhere, priorityClassName });
       if (!priorityClassName) this.#preview = preview;
       return preview.pod;

@@ -7,7 +7,7 @@ import { offNodes, onNodes, type Placement, placementOf, podFields } from "../de
 import type { Workload } from "./decide-nodes.ts";
 import { decideFleetPlacement, decideGameNodes } from "./decide-nodes.ts";
 import { groupByPool } from "./decide-pools.ts";
-import { decidePriority } from "./decide-priority.ts";
+import { findPriority } from "./find-priority.ts";
 
 const node = (name: string, labels = {}, spec = {}, ready = "True"): Node => ({
   apiVersion: "v1",
@@ -125,6 +125,6 @@ test.each([
     const workloads = values.map((priority) =>
       serverOn(`node${priority}`, { priority, priorityClassName: priority ? `class${priority}` : undefined }),
     );
-    expect(await decidePriority(workloads, preview)).toEqual({ priorityClassName, unsafe: new Set(unsafe) });
+    expect(await findPriority(workloads, preview)).toEqual({ priorityClassName, unsafe: new Set(unsafe) });
   },
 );

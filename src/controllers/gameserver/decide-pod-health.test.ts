@@ -90,7 +90,7 @@ describe("migration", () => {
     const [idle, playing] = (["Ready", "Allocated"] as const).map((state) =>
       decideMigration(
         { gameServer: server(state, at("10.0.0.1")), pod: pod(), node: node("10.0.0.2"), owner },
-        { keepsMatches: true },
+        { addressIsSetting: true },
       ),
     );
     expect(stateOf(idle)).toBe("Unhealthy");
@@ -106,9 +106,9 @@ describe("migration", () => {
     const around = { pod: pod(), node: { ...node(""), status: { addresses } }, owner };
     for (const state of ["Ready", "Allocated"] as const) {
       const gameServer = server(state, at("127.0.0.1"));
-      const moved = decideMigration({ ...around, gameServer }, { keepsMatches: true })?.gameServer ?? gameServer;
+      const moved = decideMigration({ ...around, gameServer }, { addressIsSetting: true })?.gameServer ?? gameServer;
       expect(moved.status).toMatchObject({ state, address: "203.0.113.7" });
-      expect(decideMigration({ ...around, gameServer: moved }, { keepsMatches: true })).toBeUndefined();
+      expect(decideMigration({ ...around, gameServer: moved }, { addressIsSetting: true })).toBeUndefined();
       expect(decideMigration({ ...around, gameServer })).toBeUndefined();
     }
   });

@@ -59,11 +59,11 @@ export function decideMissingPod(snapshot: PodSnapshot): PodVerdict {
 
 /**
  * Handles a Pod that moved to another node, or a node whose addresses changed. Before Ready the address is updated;
- * afterwards the server becomes Unhealthy. With `keepsMatches`, that happens only to an idle server that may be moved.
+ * afterwards the server becomes Unhealthy. With `addressIsSetting`, that happens only to an idle server that may be moved.
  */
 export function decideMigration(
   snapshot: PodSnapshot,
-  { keepsMatches }: Pick<PodRules, "keepsMatches"> = {},
+  { addressIsSetting }: Pick<PodRules, "addressIsSetting"> = {},
 ): PodVerdict {
   const { gameServer, node, owner } = snapshot;
   const pod = ownPod(snapshot);
@@ -73,9 +73,9 @@ export function decideMigration(
   if (!node || node.metadata.deletionTimestamp || addressOf(node).primary === undefined) return undefined;
   const isNodeAddress = node.status?.addresses?.some(({ address }) => address === gameServer.status?.address);
   // A local node still lists loopback once it has a public address, which is the one that players need.
-  const isCurrent = keepsMatches ? addressOf(node).primary === gameServer.status?.address : isNodeAddress;
+  const isCurrent = addressIsSetting ? addressOf(node).primary === gameServer.status?.address : isNodeAddress;
   if (pod.spec.nodeName === known && isCurrent) return undefined;
-  const isKept = keepsMatches && (isNodeAddress || !(isDeletable(gameServer) && owner && allowsMoves(owner)));
+  const isKept = addressIsSetting && (isNodeAddress || !(isDeletable(gameServer) && owner && allowsMoves(owner)));
   if (!isBeforeReady(gameServer) && !isKept) return unhealthy(gameServer, "Node migration occurred");
   return {
     // Host ports assigned by a cloud product are already in the spec.

@@ -52,8 +52,8 @@ export interface StepSnapshot {
 export interface PodRules {
   readonly gates: Pick<FeatureGates, "SidecarContainers">;
   readonly product: CloudProduct;
-  /** A match outlasts a change of its node's address, which on the local cluster is only a setting. */
-  readonly keepsMatches?: boolean | undefined;
+  /** True on the local cluster, where a new node address does not mean that a game has moved. */
+  readonly addressIsSetting?: boolean | undefined;
 }
 
 const normal = (reason: string, message: string): Note => ({ type: "Normal", reason, message });

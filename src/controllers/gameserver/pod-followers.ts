@@ -27,7 +27,7 @@ import { decideMigration, decideMissingPod, type PodSnapshot, type PodVerdict } 
 import type { PodRules } from "./decide-step.ts";
 import { decideWorldEnd } from "./decide-world-end.ts";
 
-export interface PodFollowerOptions extends Pick<PodRules, "keepsMatches"> {
+export interface PodFollowerOptions extends Pick<PodRules, "addressIsSetting"> {
   readonly client: Client;
   readonly informers: ControllerInformers;
   readonly gates: FeatureGates;
@@ -115,7 +115,7 @@ function createFollower(
   own: OwnWrites<GameServer>,
 ): Controller {
   const { client, informers, gates, product = generic, clock, log, metrics, workers } = options;
-  const rules: PodRules = { gates, product, keepsMatches: options.keepsMatches };
+  const rules: PodRules = { gates, product, addressIsSetting: options.addressIsSetting };
   const recorder = options.recorderFor(component);
   const caches = Object.values(informers);
 

@@ -75,7 +75,7 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
     // Named in error messages: the flag of `stadion start`.
     portSetting: "--game-ports",
     keepsFiles: true,
-    keepsMatches: true,
+    addressIsSetting: true,
     resolveService: localServiceResolver(client),
     workers: config.numWorkers,
     metrics: {

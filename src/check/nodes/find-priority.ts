@@ -15,7 +15,7 @@ const priorityOf = (pod: PodSpec | undefined): number => pod?.priority ?? 0;
  * `preview` resolves with the check's Pod as admitted with a class, or with undefined if none appears, as for a deleted class.
  * The priority is never raised above the default, because the Pod could then preempt other work.
  */
-export async function decidePriority(
+export async function findPriority(
   workloads: readonly Workload[],
   preview: (priorityClassName?: string) => Promise<PodSpec | undefined>,
 ): Promise<Priority> {
