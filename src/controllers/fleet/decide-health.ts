@@ -33,6 +33,8 @@ export interface Observation extends Pick<CanarySnapshot, "ended" | "running" | 
   readonly hasSurvived: boolean;
   /** Servers that were allocated too recently for their replacements to be Ready. */
   readonly replacing: number;
+  /** Servers that have been starting for too long. */
+  readonly stuck: number;
   /** The time since a server last became Ready. */
   readonly sinceLastStart: number;
   /** The time since a node with idle servers of the fleet, or every node, was out of service. */
@@ -55,7 +57,7 @@ export interface Observation extends Pick<CanarySnapshot, "ended" | "running" | 
   readonly hasNewNode: boolean;
 }
 
-export interface Health extends Pick<Observation, "stranded" | "isEvacuating"> {
+export interface Health extends Pick<Observation, "stuck" | "stranded" | "isEvacuating"> {
   /** Why the current revision's servers are failing, if they are. */
   readonly trouble: string | undefined;
   /** What they lack in order to start. */
@@ -94,6 +96,7 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
       started: !trouble && (!!rollout.started || ready + busy > 0),
       shortage: undefined,
       isDraining: false,
+      stuck: 0,
       stranded: 0,
       isEvacuating: false,
       probationPassed: true,
@@ -131,6 +134,7 @@ export function decideHealth(fleet: Fleet, sets: Sets, observation: Observation 
     trouble,
     shortage: shortageOf(current, fits),
     isDraining: drainMs > 0,
+    stuck: observation.stuck,
     stranded: observation.stranded,
     isEvacuating: observation.isEvacuating,
     probationPassed,

@@ -71,7 +71,8 @@ export function decideRollout(input: RolloutSnapshot): RolloutPlan {
   const sizing = decideSizing(stage, snapshot, rejected);
   const waits = [...health.waits, stepWait(fleet, rollout, now)].filter((ms) => ms > 0);
   const makingRoom = decideMakingRoom({ ...snapshot, sizing }, observation, now);
-  if (isReopening(fleet, rollout) || (makingRoom ? !makingRoom.done : lacksRoom(fleet, revisions))) waits.push(POLL_MS);
+  const needsRoom = makingRoom ? !makingRoom.done : lacksRoom(fleet, revisions);
+  if (isReopening(fleet, rollout) || needsRoom || stage === "Straggling") waits.push(POLL_MS);
   const state = describeStage(stage, snapshot);
   return {
     ...revisions,

@@ -5,7 +5,7 @@ import type { RolloutStatus } from "#api/agones/fleet/fleet-rollout.ts";
 import { lacksNodes } from "#rules/fleet/diagnose.ts";
 import { isInCanary, type RolloutState } from "#rules/fleet/rollout.ts";
 import { isManual, stepOf } from "./decide-canary.ts";
-import { type Health, isServing, probationMs, troubleOf } from "./decide-health.ts";
+import { failureOf, type Health, isServing, probationMs, troubleOf } from "./decide-health.ts";
 import { earlierRevisionOf } from "./decide-outcomes.ts";
 import type { Revisions } from "./decide-revision.ts";
 import { replicaCounts } from "./decide-shrink.ts";
@@ -29,6 +29,8 @@ export const STAGES = {
   Failing: { isCarried: true, isRejected: true },
   /** Servers fail after the probation, or there is nothing to fall back on. */
   Stalled: { isCarried: true, isRejected: false },
+  /** The old servers are gone, and a few new ones hang. That is no reason to start the old build again. */
+  Straggling: { isCarried: false, isRejected: false },
   Aborted: { isCarried: true, isRejected: true },
 } as const;
 
@@ -50,7 +52,8 @@ export function decideStage(snapshot: StageSnapshot): Stage {
   const wantsServers = (fleet.spec.replicas ?? 0) > 0;
   const wantsOldServers = old.some(({ spec }) => spec > 0);
   if (rollout.abort) return "Aborted";
-  if (fallback && trouble) return probationPassed ? "Stalled" : "Failing";
+  if (fallback && trouble && !probationPassed) return "Failing";
+  if (fallback && trouble) return !wantsOldServers && hasOnlyStragglers(snapshot) ? "Straggling" : "Stalled";
   if (isInCanary(rollout)) return "Canary";
   if (fleet.spec.paused && (wantsOldServers || !current)) return trouble ? "Stalled" : "Paused";
   if (fallback && !rollout.started && wantsServers && !rollout.fromZero) return "Starting";
@@ -63,6 +66,10 @@ export function decideStage(snapshot: StageSnapshot): Stage {
   if (fallback ? probationPassed : up > 0) return "Complete";
   return fallback && wantsServers ? "Verifying" : "Untried";
 }
+
+/** True if no server fails, and fewer than half of the idle ones hang. A canary keeps its share regardless. */
+const hasOnlyStragglers = ({ current, rollout, health, needed }: StageSnapshot): boolean =>
+  !failureOf(current) && !isInCanary(rollout) && 2 * health.stuck < needed - replicaCounts(current).busy;
 
 /** The modes in which an old set, the carrier, provides every idle server that the current set does not. */
 export type CarriedSizing = {

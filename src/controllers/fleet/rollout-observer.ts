@@ -9,6 +9,7 @@ import { byAge } from "#api/meta/object-order.ts";
 import type { EndingTracker } from "#kube/caches/endings/tracker.ts";
 import { type MatchEnd, matchOutcome } from "#rules/endings/classify.ts";
 import { isInCanary } from "#rules/fleet/rollout.ts";
+import { podEvidence, startingServers, timeLeft } from "#rules/fleet/start-problems.ts";
 import type { NodeTaints } from "#rules/gameserver/leaving-node.ts";
 import { runStart } from "#rules/gameserver/reuse.ts";
 import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
@@ -142,18 +143,21 @@ export class RolloutObserver {
         .filter(({ status }) => (status?.state === "Ready") === isReady)
         .map(({ metadata }) => now - (watch.upSince.get(metadata.name) ?? now));
     const { completed, earlyFailure } = watch;
+    const podOf = (server: GameServer): Pod | undefined => this.#informers.pods.lister.get(objectKey(server));
+    const timing = { ...podEvidence(podOf), now: this.#clock.now() };
     return {
       readyFor: upFor(true),
       busyFor: upFor(false),
       completed,
       hasSurvived: hasSurvived(watch, now),
       replacing: watch.allocatedAt.length,
+      stuck: startingServers(living).filter((server) => timeLeft(server, timing) <= 0).length,
       sinceLastStart: now - watch.lastStart,
       ...watch.drains.observe(fleet, revisions, now),
       earlyFailure,
       candidates: rollout.fromZero ? watch.candidates.observe(living, current) : [],
       ...watch.room.observe(fleet, revisions),
-      isPlaced: living.some((server) => this.#informers.pods.lister.get(objectKey(server))?.spec.nodeName),
+      isPlaced: living.some((server) => podOf(server)?.spec.nodeName),
       ...matches,
     };
   }

@@ -126,6 +126,7 @@ function observationOf({ ready = 0, allocated = 0 }: SetState = {}, { upSeconds 
     hasSurvived: ready + allocated > 0 && upSeconds >= PROBATION_SECONDS,
     completed: 0,
     replacing: 0,
+    stuck: 0,
     sinceLastStart: Number.POSITIVE_INFINITY,
     sinceDrain: Number.POSITIVE_INFINITY,
     sinceShortage: Number.POSITIVE_INFINITY,
