@@ -17,7 +17,8 @@ import type { ResolveService } from "#controllers/fleetautoscaler/policy-server.
 import { openReviewers } from "#controllers/fleetautoscaler/policy-state.ts";
 import { createGameServerControllers } from "#controllers/gameserver/controller.ts";
 import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
-import { createGameServerSetController, type GameServerSetLimits } from "#controllers/gameserverset/controller.ts";
+import { createGameServerSetController } from "#controllers/gameserverset/controller.ts";
+import type { GameServerSetLimits } from "#controllers/gameserverset/options.ts";
 import { type ControllerInformers, createControllerInformers } from "#controllers/informers.ts";
 import { createLifetimeController } from "#controllers/lifetime/controller.ts";
 import { createReuseController } from "#controllers/lifetime/reuse-controller.ts";
@@ -128,6 +129,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       ...portSetting,
       ...(limits && { limits }),
       ...(metrics && { creationMetrics: metrics.creations }),
+      keepsFiles: options.keepsFiles,
       recorder: recorderFor("gameserverset-controller"),
     }),
     createFleetController({

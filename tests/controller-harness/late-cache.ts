@@ -1,6 +1,6 @@
 import { onTestFinished } from "vitest";
 import type { FleetOptions } from "#controllers/fleet/controller.ts";
-import type { GameServerSetOptions } from "#controllers/gameserverset/controller.ts";
+import type { GameServerSetOptions } from "#controllers/gameserverset/options.ts";
 import { createControllerInformers } from "#controllers/informers.ts";
 import { PortAllocator } from "#controllers/ports/port-allocator.ts";
 import { portRanges } from "#controllers/ports/port-range.ts";

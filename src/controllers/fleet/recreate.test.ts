@@ -1,7 +1,7 @@
-/** Recreate in an autoscaled fleet whose old servers are slow to stop, under the real controllers. */
+/** Recreate in a fleet whose servers are slow to stop, under the real controllers. */
 import { expect, test } from "vitest";
 import { templateOf } from "#tests/controller-harness/changes.ts";
-import { autoscaled, times } from "#tests/controller-harness/release-fleets.ts";
+import { autoscaled, fixed, times } from "#tests/controller-harness/release-fleets.ts";
 
 test.each<[string, number, object, number, string?]>([
   ["refills at once", 9, { emptyDir: {} }, 3],
@@ -32,3 +32,63 @@ test.each<[string, number, object, number, string?]>([
   await traffic.idle(6000);
   expect(await traffic.ready()).toEqual(times(3, "good2"));
 });
+
+const SAVES = { persistentVolumeClaim: { claimName: "saves" } };
+
+/** A fleet whose Pods stop only when `exit` is called. */
+async function slowToStop({ type = "Recreate", replicas = 1, source = SAVES as object, waits = "false" } = {}) {
+  const { spec } = templateOf("good");
+  const pod = { ...spec.template.spec, volumes: [{ name: "data", ...source }] };
+  const template = { spec: { ...spec, template: { spec: pod } } };
+  const { world, traffic } = await fixed(replicas, {
+    spec: { strategy: { type: type as "Recreate" }, template },
+    turnMs: 1000,
+    matchMs: 2000,
+  });
+  const annotations = { "stadion.dev/always-wait-for-exit": waits };
+  await world.changeFleet("arena", (fleet) => ({ ...fleet, metadata: { ...fleet.metadata, annotations } }));
+  const pods = world.nodes.pods.bind(world.nodes);
+  let isExiting = false;
+  world.nodes.pods = async () => (await pods()).filter(({ metadata }) => isExiting || !metadata.deletionTimestamp);
+  const readyAfter = async (ms: number) => {
+    await traffic.idle(ms);
+    return (await traffic.ready()).length;
+  };
+  const exit = async () => {
+    isExiting = true;
+    await traffic.idle(1000);
+    isExiting = false;
+  };
+  return { world, traffic, readyAfter, exit };
+}
+
+test.each([{}, { source: { emptyDir: {} }, waits: "true" }])(
+  "a fleet of one starts its next game only after the last one has saved: %j",
+  async (options) => {
+    const { world, traffic, readyAfter, exit } = await slowToStop(options);
+    const fail = async () => {
+      for (const server of await world.servers()) await world.nodes.setState(server, "Unhealthy");
+    };
+    for (const end of [() => traffic.request(), fail, () => traffic.request()]) {
+      await end();
+      expect(await readyAfter(20_000)).toBe(0);
+      await exit();
+      expect(await readyAfter(5000)).toBe(1);
+    }
+  },
+);
+
+test("a game that never exits, as on a lost node, delays its successor by 30 s beyond its grace period", async () => {
+  const { traffic, readyAfter } = await slowToStop();
+  await traffic.request();
+  expect([await readyAfter(55_000), await readyAfter(15_000)]).toEqual([0, 1]);
+});
+
+test.each([{ type: "RollingUpdate" }, { replicas: 2 }, { source: { emptyDir: {} } }])(
+  "any other fleet replaces a stopping game at once: %j",
+  async (options) => {
+    const { traffic, readyAfter } = await slowToStop(options);
+    await traffic.request();
+    expect(await readyAfter(8000)).toBe(options.replicas ?? 1);
+  },
+);

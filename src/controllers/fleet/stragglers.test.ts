@@ -24,7 +24,7 @@ test("the old build stays retired through a restart of the controller, and when 
   expect(await versions()).toEqual(times(18, "good2"));
 });
 
-test.each(["hangs", "exits"])("the old build returns if every later start %s", async (build) => {
+test.each(["hangs", "exits"] as const)("the old build returns if every later start %s", async (build) => {
   const { world, traffic } = await released();
   traffic.behavesAs = (server) =>
     versionOf(server) === "good2" && server.status?.state === "Scheduled" ? build : undefined;

@@ -1,4 +1,3 @@
-import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isStarting } from "#api/agones/gameserver/predicates.ts";
@@ -8,10 +7,7 @@ import { changedConditions } from "#api/meta/conditions.ts";
 import { deepEqual } from "#api/meta/equality.ts";
 import { controllerOf, objectKey } from "#api/meta/object.ts";
 import { isForbidden, isInvalid } from "#api/meta/status.ts";
-import type { NodeCounts } from "#kube/caches/node-counts.ts";
-import type { Client } from "#kube/client.ts";
 import { type Controller, createController, type Outcome } from "#kube/runtime/controller.ts";
-import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
 import { fastLimiter } from "#kube/runtime/rate-limiter.ts";
 import { describeProblem, isFailedStart } from "#rules/fleet/start-messages.ts";
 import { type FailedStart, type PodEvidence, podEvidence, stuckAfter, timeLeft } from "#rules/fleet/start-problems.ts";
@@ -20,13 +16,10 @@ import { restartsSlowly, runStart, SLOW_RESTART } from "#rules/gameserver/reuse.
 import { endedWithNode, heldUpBy } from "#rules/gameserver/why-not-ready.ts";
 import { LAST_RUN_ANNOTATION } from "#rules/match/keys.ts";
 import { transition } from "#rules/match/transition.ts";
-import type { Clock } from "#runtime/clock.ts";
-import type { Logger } from "#runtime/logger.ts";
-import type { CreationMetrics, WorkQueueMetrics } from "#runtime/metrics.ts";
+import { decidePredecessors } from "../decide-old-servers.ts";
 import { forEachConcurrently } from "../for-each-concurrently.ts";
-import { BY_NODE, BY_OWNER, type ControllerInformers } from "../informers.ts";
+import { BY_NODE, BY_OWNER } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
-import type { PortAllocator } from "../ports/port-allocator.ts";
 import { neededReplicas, SHORT_DELAY_MS } from "./back-off.ts";
 import { decideConditions } from "./decide-conditions.ts";
 import { decideOverflow } from "./decide-overflow.ts";
@@ -34,48 +27,11 @@ import { decideUnlinks, isReplacement, replacementSurge, withoutSurge } from "./
 import { decideScale } from "./decide-scale.ts";
 import { decideStatus } from "./decide-status.ts";
 import { makesRoom, ReplacementHold } from "./making-room.ts";
+import { DEFAULT_LIMITS, type GameServerSetOptions } from "./options.ts";
 import { PassPacer } from "./pass-pacer.ts";
 import { ServerRequests } from "./server-requests.ts";
 import { type StartFailure, StartFailures } from "./start-failures.ts";
 import { hasFailedRestart, type TestPlan, TestRuns } from "./test-runs.ts";
-
-export interface GameServerSetLimits {
-  /** The maximum creations and deletions per pass. */
-  readonly maxCreations: number;
-  readonly maxDeletions: number;
-  /** Requests in flight at once. */
-  readonly creationParallelism: number;
-  readonly deletionParallelism: number;
-  /** The maximum number of starting servers per set. */
-  readonly maxPending: number;
-}
-
-/** The defaults of Agones. */
-export const DEFAULT_LIMITS: GameServerSetLimits = {
-  maxCreations: 64,
-  maxDeletions: 64,
-  creationParallelism: 16,
-  deletionParallelism: 64,
-  maxPending: 5000,
-};
-
-export interface GameServerSetOptions {
-  readonly client: Client;
-  readonly informers: ControllerInformers;
-  readonly nodeCounts: NodeCounts;
-  readonly ports: PortAllocator;
-  readonly gates: FeatureGates;
-  readonly recorder: EventRecorder;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly metrics?: WorkQueueMetrics;
-  readonly creationMetrics?: CreationMetrics;
-  readonly workers: number;
-  readonly limits?: GameServerSetLimits;
-  /** The user-facing name of the host port setting, for messages. */
-  readonly portSetting?: string;
-  readonly random?: () => number;
-}
 
 /** Per-set state kept between passes. Safe to lose on restart. */
 interface Memory {
@@ -211,7 +167,7 @@ class SetReconciler {
     const servers = this.#servers.ownedBy(set);
     pacer.passed(servers.length);
 
-    const { portSetting } = this.#options;
+    const { portSetting, keepsFiles = false } = this.#options;
     const podOf = (server: GameServer): Pod | undefined => informers.pods.lister.get(objectKey(server));
     const why = podEvidence(podOf, portSetting);
     const isExempt = (server: GameServer): boolean => endedWithNode(server, podOf(server));
@@ -238,13 +194,15 @@ class SetReconciler {
     const isMakingRoom = makesRoom(set, fleet, fleetSets);
     const availabilityOf = nodeCounts.availabilityOf.bind(nodeCounts);
     const isHeld = isMakingRoom && memory.hold.isHeld(servers, availabilityOf, clock.monotonic());
+    const current = test.finished.length > 0 || test.restart ? this.#servers.ownedBy(set) : servers;
+    const predecessors = decidePredecessors(fleet, current, keepsFiles, now);
     const decision = decideScale({
       set,
-      servers: test.finished.length > 0 || test.restart ? this.#servers.ownedBy(set) : servers,
+      servers: current,
       nodes: nodeCounts.counts,
       limits,
       now,
-      creationBudget: Math.min(failures.budget(now), test.budget),
+      creationBudget: predecessors.awaited > 0 ? 0 : Math.min(failures.budget(now), test.budget),
       surge: isHeld ? 0 : replacementSurge(set, fleet, fleetSets),
       isMakingRoom,
       availabilityOf,
@@ -279,6 +237,7 @@ class SetReconciler {
     const waits = [
       decision.recheckAfterMs,
       test.recheckAfterMs,
+      predecessors.recheckAfterMs,
       // These depend on the fleet's other sets, whose changes cause no pass of this one.
       isMakingRoom || failures.delay(now) > 0 ? SHORT_DELAY_MS : undefined,
       failures.retryAfter(now),

@@ -1,8 +1,10 @@
 /** With Recreate, an old server keeps its place in the fleet until its game has exited, because it may still be saving. */
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
+import { isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
 import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
 import { isJsonObject } from "#api/meta/json.ts";
+import { alwaysAwaitsExits } from "#rules/fleet/awaiting-exits.ts";
 
 /** Time to delete the Pod and to report its end. A server that takes longer is stuck, as on a lost node. */
 const SLACK_SECONDS = 30;
@@ -31,6 +33,24 @@ export function decideOldServers(servers: readonly GameServer[], spare: number, 
     awaited: running.length - Math.min(spare, mayOverlap.length),
     recheckAfterMs: first < Infinity ? Math.min(first, MAX_RECHECK_MS) : undefined,
   };
+}
+
+/**
+ * Counts the ended servers of a set that its next server must wait for, so that it loads what they save. Only a fleet
+ * of one waits, because the games of a larger one run side by side anyway.
+ *
+ * @param keepsFiles a game's files outlast its Pod even without a volume.
+ */
+export function decidePredecessors(
+  fleet: Fleet | undefined,
+  servers: readonly GameServer[],
+  keepsFiles: boolean,
+  now: number,
+): OldServers {
+  const isSingle = fleet?.spec.strategy?.type === "Recreate" && fleet.spec.replicas === 1;
+  if (!isSingle) return { awaited: 0, recheckAfterMs: undefined };
+  const ended = servers.filter((server) => isBeingDeleted(server) || isTerminal(server));
+  return decideOldServers(keepsFiles || alwaysAwaitsExits(fleet) ? ended : ended.filter(hasPersistentVolume), 0, now);
 }
 
 /** True if the game can save to a volume that outlasts its Pod. A volume that names no source is an `emptyDir`. */
