@@ -53,7 +53,7 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   if (wasReady && exit.cause !== "Crashed") await sdk.shutdown();
   await game.flush();
   const ending = exit.signal ? `was killed by ${exit.signal}` : `exited with code ${exit.code}`;
-  log(`the game ${ending}${wasReady ? "" : " before it was ready"}`);
+  log(`the game command ${ending}${wasReady ? "" : " before it was ready"}`);
   // A failed container could be seen before the Shutdown, and would count as a crash.
   const isNormal = exit.cause === "Drained" || (exit.cause === "Completed" && (wasReady || game.isStopping));
   return isNormal ? 0 : exit.code;

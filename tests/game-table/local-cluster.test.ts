@@ -127,7 +127,7 @@ test.concurrent("why warns of a trap and its game that were both signalled, and 
     [{}, { command, spec: { launch: undefined } }, { launch: { stopTarget: "Game" as const } }].map(play),
   );
   for (const what of [guessed, wrapped, `--match-id a --fleet ${guessed}`])
-    await prints(`why ${what}`, /Warning: .*trap.*stopTarget to Game.*background.*--stop-target/);
+    await prints(`why ${what}`, /Warning: .*trap.*stop target Game.*background.*--stop-target/);
   expect(await stadionOn(options, `why ${declared}`)).not.toContain("Warning");
   await prints(
     `logs --match-id a --fleet ${declared}`,
@@ -140,7 +140,7 @@ test.concurrent("a test run that needs SIGKILL causes a warning, and its revisio
   const spec = { reuse: undefined, launch: { when: "Allocated", readyOnPort: "game" } };
   const { fleet } = await start(cleanup, BLOCKED_TRAP, { spec, graceSeconds: 2 });
   await allocate(options, fleet, "a");
-  await prints(`why ${fleet}`, /No failures.*Warning: .*test run.*SIGKILL.*check launch.stopTarget/s);
+  await prints(`why ${fleet}`, /No failures.*Warning: .*test run.*SIGKILL.*check the stop target/s);
 });
 
 test.concurrent("an idle server whose game has died fails, although its launcher works on", async () => {

@@ -105,13 +105,13 @@ export function lastRunOutput(output: string, run?: number): string {
 export const BOTH_SIGNALLED = "TrapAndGameSignalled";
 export const TEST_RUN_KILLED = "TestRunKilled";
 
-const WRAPPER_ADVICE =
-  "With the wrapper, the choice belongs in its --stop-target, and launch.stopTarget must not be Game.";
+const WHERE_TO_SET =
+  'If "stadion run" made the fleet, or its command is the wrapper, use only the flag --stop-target. Otherwise, set launch.stopTarget.';
 
 /** It holds with any target or none, because a record does not say which one its server had. */
-export const STOP_TARGET_ADVICE = `If the game never began to stop, check launch.stopTarget: Game signals it directly, while Command needs a script that runs it in the background (& and wait) and passes the signal on. ${WRAPPER_ADVICE}`;
+export const STOP_TARGET_ADVICE = `If the game never began to stop, check the stop target: Game signals it directly, while Command needs a script that runs it in the background (& and wait) and passes the signal on. ${WHERE_TO_SET}`;
 
 export const STOP_WARNINGS = {
-  [BOTH_SIGNALLED]: `Both a script's trap and its game got the stop signal. That is harmless unless the trap also signals the game. To signal the game once and run the trap afterwards, set launch.stopTarget to Game. Command needs the game in the background (& and wait). ${WRAPPER_ADVICE}`,
+  [BOTH_SIGNALLED]: `Both a script's trap and its game got the stop signal. That is harmless unless the trap also signals the game. To signal the game once and run the trap afterwards, choose the stop target Game. Command needs the game in the background (& and wait). ${WHERE_TO_SET}`,
   [TEST_RUN_KILLED]: `The test run did not stop in time, and needed SIGKILL. A slow save can cause this, because a test run may get less time than a match. ${STOP_TARGET_ADVICE}`,
 } as const;

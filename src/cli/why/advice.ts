@@ -51,7 +51,7 @@ const BY_SIGNAL: ReadonlyMap<string | undefined, string> = new Map([
 const BY_STOP_FAILURE: Record<StopFailure, string> = {
   Crashed:
     "Read the game's output, and check its save. If this exit code is normal, list it in launch.normalExitCodes or the wrapper's --normal-exit-codes.",
-  Killed: `Check that the game exits on SIGTERM. If it needs longer to save, raise terminationGracePeriodSeconds. ${STOP_TARGET_ADVICE}`,
+  Killed: `Check that the game exits on SIGTERM. If it needs longer to save, raise terminationGracePeriodSeconds in the Fleet's Pod template. ${STOP_TARGET_ADVICE}`,
 };
 
 type Failure = Pick<Ending, "reason"> & Partial<Pick<Ending, "inMatch" | "signal" | "stopFailure" | "parameters">>;

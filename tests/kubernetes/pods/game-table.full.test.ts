@@ -22,8 +22,8 @@ describe("Debian's games", () => playDebianGames(options));
 describe("a Pod", () => runTable("Pod", inCluster(options)));
 
 test.concurrent.for([
-  ["trap exit TERM\n./game", /Warning: .*trap and its game.*stopTarget to Game/],
-  ["./game --hang", /Warning: .*test run.*SIGKILL.*check launch.stopTarget/],
+  ["trap exit TERM\n./game", /Warning: .*trap and its game.*stop target Game/],
+  ["./game --hang", /Warning: .*test run.*SIGKILL.*check the stop target/],
 ] as const)("why suggests a stopTarget after a test run of %j", async ([script, warning]) => {
   await using cleanup = new AsyncDisposableStack();
   const folder = writeFiles({ script }, cleanup);
