@@ -58,7 +58,7 @@ test.runIf(canUnshare)("the README's local commands and code work in order", asy
   }
   expect(output).toContain("Welcome to dunes");
   // The manifest's servers replace those of `run`, and serve the same matchmaker.
-  expect(await succeeds(beside("npx stadion rollout status arena; node matchmaker/match.mjs"))).toContain(
+  expect(await succeeds(beside("npx stadion rollout status my-game; node matchmaker/match.mjs"))).toContain(
     "Welcome to dunes",
   );
   expect((await beside("npx stadion stop").ended).code).toBe(0);
