@@ -2,9 +2,11 @@
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isTerminal } from "#api/agones/gameserver/predicates.ts";
+import type { Node } from "#api/core/node.ts";
 import { DEFAULT_GRACE_SECONDS } from "#api/core/pod.ts";
 import { isJsonObject } from "#api/meta/json.ts";
 import { alwaysAwaitsExits } from "#rules/fleet/awaiting-exits.ts";
+import { isUnreachable } from "#rules/gameserver/leaving-node.ts";
 
 /** Time to delete the Pod and to report its end. A server that takes longer is stuck, as on a lost node. */
 const SLACK_SECONDS = 30;
@@ -35,21 +37,36 @@ export function decideOldServers(servers: readonly GameServer[], spare: number, 
   };
 }
 
+interface SetSnapshot {
+  readonly fleet: Fleet | undefined;
+  readonly servers: readonly GameServer[];
+  /** A game's files outlast its Pod even without a volume. */
+  readonly keepsFiles?: boolean | undefined;
+  /** The size to which an autoscaler may grow a fleet, if it has one. */
+  readonly maxReplicasOf?: ((fleet: Fleet) => number | undefined) | undefined;
+  readonly nodeOf: (server: GameServer) => Node | undefined;
+  readonly now: number;
+}
+
 /**
  * Counts the ended servers of a set that its next server must wait for, so that it loads what they save. Only a fleet
  * of one waits, because the games of a larger one run side by side anyway.
- *
- * @param keepsFiles a game's files outlast its Pod even without a volume.
  */
-export function decidePredecessors(
-  fleet: Fleet | undefined,
-  servers: readonly GameServer[],
-  keepsFiles: boolean,
-  now: number,
-): OldServers {
+export function decidePredecessors({
+  fleet,
+  servers,
+  keepsFiles,
+  maxReplicasOf,
+  nodeOf,
+  now,
+}: SetSnapshot): OldServers {
   const isSingle = fleet?.spec.strategy?.type === "Recreate" && fleet.spec.replicas === 1;
-  if (!isSingle) return { awaited: 0, recheckAfterMs: undefined };
-  const ended = servers.filter((server) => isBeingDeleted(server) || isTerminal(server));
+  if (!isSingle || (maxReplicasOf?.(fleet) ?? 1) > 1) return { awaited: 0, recheckAfterMs: undefined };
+  const ended = servers.filter((server) => {
+    // A lost node reports no exit, so the fleet would stay empty for the whole grace period.
+    const node = nodeOf(server);
+    return node && !isUnreachable(node) && (isBeingDeleted(server) || isTerminal(server));
+  });
   return decideOldServers(keepsFiles || alwaysAwaitsExits(fleet) ? ended : ended.filter(hasPersistentVolume), 0, now);
 }
 

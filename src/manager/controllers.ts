@@ -130,6 +130,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       ...(limits && { limits }),
       ...(metrics && { creationMetrics: metrics.creations }),
       keepsFiles: options.keepsFiles,
+      maxReplicasOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now())?.maxReplicas(),
       recorder: recorderFor("gameserverset-controller"),
     }),
     createFleetController({

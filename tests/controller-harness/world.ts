@@ -125,7 +125,13 @@ export class World {
         pod: { ...pod, vacatedNode: () => consolidator?.node },
       }),
       ...createPodFollowers({ ...shared, recorderFor: () => recorder }),
-      createGameServerSetController({ ...shared, nodeCounts, ports, ...(creationMetrics && { creationMetrics }) }),
+      createGameServerSetController({
+        ...shared,
+        nodeCounts,
+        ports,
+        maxReplicasOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now())?.maxReplicas(),
+        ...(creationMetrics && { creationMetrics }),
+      }),
       createFleetController({
         ...shared,
         endings,

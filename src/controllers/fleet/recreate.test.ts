@@ -1,5 +1,7 @@
 /** Recreate in a fleet whose servers are slow to stop, under the real controllers. */
 import { expect, test } from "vitest";
+import { FLEETAUTOSCALERS } from "#api/autoscaling/resources.ts";
+import { NODES } from "#api/core/resources.ts";
 import { templateOf } from "#tests/controller-harness/changes.ts";
 import { autoscaled, fixed, times } from "#tests/controller-harness/release-fleets.ts";
 
@@ -78,7 +80,7 @@ test.each([{}, { source: { emptyDir: {} }, waits: "true" }])(
   },
 );
 
-test("a game that never exits, as on a lost node, delays its successor by 30 s beyond its grace period", async () => {
+test("a game that never exits delays its successor by 30 s beyond its grace period", async () => {
   const { traffic, readyAfter } = await slowToStop();
   await traffic.request();
   expect([await readyAfter(55_000), await readyAfter(15_000)]).toEqual([0, 1]);
@@ -92,3 +94,33 @@ test.each([{ type: "RollingUpdate" }, { replicas: 2 }, { source: { emptyDir: {} 
     expect(await readyAfter(8000)).toBe(options.replicas ?? 1);
   },
 );
+
+test("a fleet of one does not wait for a game on an unreachable node", async () => {
+  const { world, traffic, readyAfter } = await slowToStop();
+  const [server] = await world.servers();
+  await world.nodes.add("spare");
+  await traffic.request();
+  expect(await readyAfter(8000)).toBe(0);
+  const taints = [{ key: "node.kubernetes.io/unreachable", effect: "NoExecute" }];
+  await world.api.client.patch(NODES, "", server?.status?.nodeName ?? "", {
+    type: "merge",
+    patch: { spec: { taints } },
+  });
+  expect(await readyAfter(8000)).toBe(1);
+});
+
+test.each([
+  [1, 0],
+  [9, 1],
+])("with an autoscaler's maximum of %i, %i servers replace a stopping game", async (maxReplicas, ready) => {
+  const { world, readyAfter } = await slowToStop();
+  await world.api.client.create(FLEETAUTOSCALERS, {
+    apiVersion: "autoscaling.agones.dev/v1",
+    kind: "FleetAutoscaler",
+    metadata: { name: "arena", namespace: "default" },
+    spec: { fleetName: "arena", policy: { type: "Buffer", buffer: { bufferSize: 1, maxReplicas } } },
+  } as never);
+  await readyAfter(2000);
+  for (const server of await world.servers()) await world.nodes.setState(server, "Unhealthy");
+  expect(await readyAfter(8000)).toBe(ready);
+});

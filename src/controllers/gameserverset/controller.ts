@@ -2,6 +2,7 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted, isStarting } from "#api/agones/gameserver/predicates.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
+import type { Node } from "#api/core/node.ts";
 import type { Pod } from "#api/core/pod.ts";
 import { changedConditions } from "#api/meta/conditions.ts";
 import { deepEqual } from "#api/meta/equality.ts";
@@ -167,7 +168,7 @@ class SetReconciler {
     const servers = this.#servers.ownedBy(set);
     pacer.passed(servers.length);
 
-    const { portSetting, keepsFiles = false } = this.#options;
+    const { portSetting, keepsFiles, maxReplicasOf } = this.#options;
     const podOf = (server: GameServer): Pod | undefined => informers.pods.lister.get(objectKey(server));
     const why = podEvidence(podOf, portSetting);
     const isExempt = (server: GameServer): boolean => endedWithNode(server, podOf(server));
@@ -195,7 +196,8 @@ class SetReconciler {
     const availabilityOf = nodeCounts.availabilityOf.bind(nodeCounts);
     const isHeld = isMakingRoom && memory.hold.isHeld(servers, availabilityOf, clock.monotonic());
     const current = test.finished.length > 0 || test.restart ? this.#servers.ownedBy(set) : servers;
-    const predecessors = decidePredecessors(fleet, current, keepsFiles, now);
+    const nodeOf = ({ status }: GameServer): Node | undefined => informers.nodes.lister.get(status?.nodeName ?? "");
+    const predecessors = decidePredecessors({ fleet, servers: current, keepsFiles, maxReplicasOf, nodeOf, now });
     const decision = decideScale({
       set,
       servers: current,

@@ -1,5 +1,6 @@
 /** The dependencies and limits of the GameServerSet controller. */
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { NodeCounts } from "#kube/caches/node-counts.ts";
 import type { Client } from "#kube/client.ts";
 import type { EventRecorder } from "#kube/runtime/event-recorder.ts";
@@ -46,5 +47,7 @@ export interface GameServerSetOptions {
   readonly portSetting?: string;
   /** The files that a game writes outlast its Pod even without a volume, as on the local cluster. */
   readonly keepsFiles?: boolean | undefined;
+  /** The size to which an autoscaler may grow a fleet, if it has one. */
+  readonly maxReplicasOf?: (fleet: Fleet) => number | undefined;
   readonly random?: () => number;
 }

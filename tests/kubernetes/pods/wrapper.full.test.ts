@@ -1,10 +1,11 @@
 /** A game without an SDK, with the wrapper as its container's first process. */
+import { mkdtempSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { DRAIN_REASON_ANNOTATION } from "#api/agones/constants.ts";
 import { PODS } from "#api/core/resources.ts";
 import { PodCluster } from "../pod-cluster/cluster.ts";
 import { retry } from "../pod-cluster/commands.ts";
-import { fleet, send } from "../pod-cluster/games.ts";
+import { apiAllocator, fleet, send } from "../pod-cluster/games.ts";
 
 const cluster = await PodCluster.connect();
 beforeAll(() => cluster.reset());
@@ -67,4 +68,29 @@ describe.each([true, false])("with SidecarContainers=%s", (gate) => {
       expect(game?.state?.terminated?.exitCode).toBe(0);
     }).finally(() => setFinalizers([]));
   });
+});
+
+/** Replies with the number of its match. It saves that number more slowly than a Pod starts. */
+const SAVING_GAME = `
+  const match = String(fs.readdirSync("/saves").length + 1);
+  process.on("SIGTERM", () => setTimeout(() => fs.writeFile("/saves/" + match, "", () => process.exit(0)), 15_000));
+  const socket = dgram.createSocket("udp4", (_, { port, address }) => socket.send(match, port, address)).bind(7654);`;
+
+test("each match of a Recreate fleet of one loads the last one's save", async () => {
+  await cluster.install();
+  const world = JSON.parse(JSON.stringify(fleet("world", 1)));
+  const pod = world.spec.template.spec.template.spec;
+  world.spec.strategy = { type: "Recreate" };
+  pod.volumes = [{ name: "saves", hostPath: { path: mkdtempSync(cluster.sandbox.path("saves-")) } }];
+  Object.assign(pod.containers[0], {
+    command: ["node", "/app/wrap.mjs", "--ready-on-port=7654", "--", "node", "--eval", SAVING_GAME],
+    volumeMounts: [{ name: "saves", mountPath: "/saves" }],
+    securityContext: { runAsUser: 0 },
+  });
+  await cluster.apply(world);
+  for (const number of ["1", "2", "3"]) {
+    const match = await retry(() => apiAllocator(cluster)("world", { waitSeconds: 45 }));
+    expect(await send(match, "hello")).toBe(number);
+    await cluster.kubectl("delete", "gameserver", match.gameServerName, "--wait=false");
+  }
 });
