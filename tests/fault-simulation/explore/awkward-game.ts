@@ -66,6 +66,7 @@ export class AwkwardGame implements GameProcess {
   #isInitializing: boolean;
   /** Its own `Allocate()` has not returned. A `Ready()` or `Reserve()` would rightly undo that. */
   #isAllocating = false;
+  #hasCalledAllocate = false;
   #lastAllocated: string | undefined;
   #seen: GameServer | undefined;
   #stopWaiting = (): void => {};
@@ -166,6 +167,7 @@ export class AwkwardGame implements GameProcess {
     const call = this.#context.timeline.pick(["Allocate", "Reserve"] as const);
     if (this.#isAllocating) return;
     this.#isAllocating = call === "Allocate";
+    this.#hasCalledAllocate ||= this.#isAllocating;
     void this.#sdk.changeState(call, this.#isIdle).finally(() => {
       if (call === "Allocate") this.#isAllocating = false;
     });
@@ -280,8 +282,9 @@ export class AwkwardGame implements GameProcess {
     if (has("launch") && this.#round > 1) this.crash("it was launched for another match");
     // A game that calls Ready() again is still shown the caller's annotations of earlier matches.
     if (!hasClaim || this.#round > 1 || has("backfill")) this.#awaitPlayers();
-    // A rejoin without `loadSeconds` makes Stadion keep a server that has not loaded.
-    if (has("failed-loads") && !hasSettled && timeline.chance(0.15)) this.freeze(has("seats") && has("rejoins"));
+    // Stadion keeps a server that has not loaded after its game's `Allocate()`, or a rejoin without `loadSeconds`.
+    const needsWatchdog = (this.#hasCalledAllocate && this.#round === 1) || (has("seats") && has("rejoins"));
+    if (has("failed-loads") && !hasSettled && timeline.chance(0.15)) this.freeze(needsWatchdog);
     else if (has("load-seconds") && !has("launch"))
       this.process.after(timeline.between(100, 1000), () => this.#announceMap());
   }

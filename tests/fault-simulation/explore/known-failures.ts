@@ -40,6 +40,28 @@ function wasResetAfterReady({ entry, ofServer, facts }: Evidence): boolean {
   return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
 }
 
+const apiOutages = ({ history }: Facts): EntryOf<"fault">[] =>
+  select(history, "fault").filter(({ fault }) => ["api-outages", "outage-during-write"].includes(fault));
+
+/** The API outages that can have cost a leader its lease, and after which there may be no new leader yet at `time`. */
+const outagesBeforeElection = (facts: Facts, time: number): EntryOf<"fault">[] =>
+  apiOutages(facts).filter(({ at, until = at }) => until - at >= 8000 && until <= time && time < until + 20_000);
+
+/** Whether each value that the sidecar has just erased was reset by a call that waited, after a restart, for an API outage to end. */
+function wasResetByWaitingCall({ entry: { server }, ofServer, facts }: Evidence): boolean {
+  const [old, next] = select(ofServer, "stored").slice(-2);
+  const taken = select(ofServer, "became", { state: "Allocated" }).at(-1);
+  if (!old || next?.by !== "sidecar" || !taken) return false;
+  const kills = select(facts.history, "fault", { fault: "sidecar-kills", sidecarOf: server });
+  const outages = apiOutages(facts).filter(({ region }) => region === taken.region);
+  const resets = select(between(ofServer, taken.at, next.at), "asked", { call: "Set" }).filter(
+    ({ since }) =>
+      since < taken.at &&
+      outages.some(({ at, until = at }) => since < until && between(kills, at - LAG_MS, since).length > 0),
+  );
+  return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
+}
+
 /** For a failure of a backend's call. `home` is the region in which the match's players are. */
 const ofCall =
   (shows: (call: EntryOf<"called">, home: string | undefined, evidence: Evidence) => unknown) =>
@@ -61,6 +83,9 @@ function callsThatTook(
   );
 }
 
+/** An allocator notices a restore within 20 s, and then pauses for at most 90 s. */
+const LONGEST_RESTORE_MS = 110_000;
+
 const SPLIT = "all players of a match meet on one server";
 const REFUSED = "a returning player is not told that there is no server";
 
@@ -70,6 +95,28 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     rules: ["a match keeps what its allocation has set"],
     features: ["launch", "initial-values"],
     shows: wasResetAfterReady,
+  },
+  {
+    name: "initial values that wait for a restarted sidecar's first read erase an allocation's",
+    rules: ["a match keeps what its allocation has set"],
+    features: ["counters", "sidecar-kills"],
+    shows: wasResetByWaitingCall,
+  },
+  {
+    name: "a server whose game has exited is allocated until a controller leads again after an API outage",
+    rules: ["players reach the game that they were given"],
+    features: [],
+    shows: ({ entry, ofServer, facts }) => {
+      const taken = select(ofServer, "stored", { by: "allocator", request: entry.match }).at(-1);
+      const exit = ofServer.findLast(({ type }) => ["started", "asked", "closed"].includes(type));
+      if (!taken || exit?.type !== "closed" || exit.at > taken.at) return false;
+      const region = facts.regionOf(entry.server);
+      const writes = select(between(facts.history, exit.at, taken.at), "stored", { by: "controller" });
+      return (
+        outagesBeforeElection(facts, taken.at).some((outage) => outage.region === region) &&
+        !writes.some(({ server }) => facts.regionOf(server) === region)
+      );
+    },
   },
   {
     name: "a match is Completed if the controller sees its Shutdown() before its Pod's deletion",
@@ -131,6 +178,22 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     ),
   },
   {
+    name: "a rejoin confirms the second server that a repeat took while the match's region was silent",
+    rules: ["no server leaks"],
+    features: ["keys", "claims", "repeats", "rejoins"],
+    shows: (evidence) => {
+      const { entry, ofMatch, facts } = evidence;
+      const home = facts.regionOf(select(ofMatch, "joined").at(-1)?.server);
+      return (
+        home &&
+        select(ofMatch, "called", { call: "rejoin", server: entry.server }).length > 0 &&
+        callsThatTook(evidence, home).some(
+          ({ call, since, at }) => call === "repeat" && facts.isImpaired(["network"], { region: home }, since, at),
+        )
+      );
+    },
+  },
+  {
     name: "a call that gives up on a slow cluster is routed there again, and leaks a server",
     rules: ["a request takes at most one server in a cluster"],
     features: ["regions"],
@@ -148,6 +211,34 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       select(facts.history, "fault", { sidecarOf: entry.server, losesData: true }).length > 0,
   },
   {
+    name: "the pause after a restore starts again when the controller changes",
+    rules: ["a call fails only because of a fault"],
+    features: ["restore"],
+    shows: ofCall(({ message, since }, _, { facts }) => {
+      const [restore] = select(facts.history, "fault", { fault: "restore" });
+      if (!restore?.until || !message?.includes("etcd was restored")) return false;
+      const changes = [...select(facts.history, "fault", { fault: "leader-changes" }), ...apiOutages(facts)];
+      return (
+        since < restore.at + LONGEST_RESTORE_MS &&
+        select(between(changes, restore.at, restore.until), "fault", { region: restore.region }).length > 0
+      );
+    }),
+  },
+  {
+    name: "a client waits for its silent last URL until the deadline, although the first has recovered",
+    rules: ["each request is served once the faults have stopped"],
+    features: ["dead-region", "restore"],
+    shows: ofCall(({ call, via, message, since, at }, _, { facts }) => {
+      const [restore] = select(facts.history, "fault", { fault: "restore" });
+      if (!restore || call !== "allocate" || via || !message?.includes("etcd was restored")) return false;
+      const served = select(between(facts.history, since, at), "stored", { by: "allocator", state: "Allocated" });
+      return (
+        since < restore.at + LONGEST_RESTORE_MS &&
+        served.some(({ server }) => facts.regionOf(server) === restore.region)
+      );
+    }),
+  },
+  {
     name: "endMatch on a shared server reports another region's outage, instead of SERVER_SHARED",
     rules: ["a call fails only because of a fault"],
     features: ["backfill"],
@@ -163,14 +254,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     features: ["processor"],
     shows: ofCall(
       ({ call, since }, _, { facts }) =>
-        ["allocate", "repeat", "replace"].includes(call) &&
-        select(facts.history, "fault").some(
-          ({ fault, at, until = at }) =>
-            ["api-outages", "outage-during-write"].includes(fault) &&
-            until - at >= 8000 &&
-            until <= since &&
-            since < until + 20_000,
-        ),
+        ["allocate", "repeat", "replace"].includes(call) && outagesBeforeElection(facts, since).length > 0,
     ),
   },
   {
@@ -186,6 +270,20 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
             (at > since - 1000 || facts.isImpaired(["allocator"], { server }, since, since)),
         ),
     ),
+  },
+  {
+    name: "getMatch returns a server that failed to load, just after the allocation has tried another",
+    rules: [SPLIT],
+    features: ["keys", "load-seconds"],
+    shows: ofCall(({ call, match, server, result, since }, _, { ofServer, facts }) => {
+      const states = select(ofServer, "became");
+      const taken = states.findLastIndex((each) => each.match === match);
+      const end = states[taken + 1];
+      if (call !== "get" || result !== "Loading" || taken < 0 || !end) return false;
+      return facts
+        .faults(["allocator"], { server }, since, since)
+        .some(({ fault, at }) => fault === "stalls" && at <= end.at);
+    }),
   },
 ];
 
