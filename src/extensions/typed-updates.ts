@@ -33,8 +33,9 @@ export function restoreFields(request: AdmissionRequest, object: JsonObject): Re
   const { oldObject: old, resource, subResource, options } = request;
   const fields = STADION_FIELDS[resource.resource];
   if (!old || !fields) return { object, warnings: [] };
-  // The Pod was built for `launch`, so its removal is never taken as deliberate.
-  const dropsLaunch = hasAny(old, [["spec", "launch"]]) && !hasAny(object, fields);
+  // The Pod was built for `launch`, so a write that could be typed never removes it.
+  const mayBeTyped = !KUBECTL_PATCHES.has(options?.fieldManager ?? "");
+  const dropsLaunch = mayBeTyped && hasAny(old, [["spec", "launch"]]) && !hasAny(object, fields);
   if (!dropsLaunch && !isJsonObject(object.status)) return { object, warnings: [] };
   if (hasAny(object, fields)) return { object: hasAny(old, fields) ? object : withoutNullStatus(object), warnings: [] };
   const dropped = fields.filter((path) => hasAny(old, [path]));
@@ -49,10 +50,13 @@ export function restoreFields(request: AdmissionRequest, object: JsonObject): Re
   return {
     object: withOwnersOf(old, [...dropped, ...unchanged], restored),
     warnings: kept
-      ? [`kept ${kept}, which Agones' types omit; ${dropsLaunch ? "a GameServer cannot lose spec.launch" : advice}`]
+      ? [`kept ${kept}, which Agones' types omit; ${dropsLaunch ? "to remove spec.launch, use kubectl patch" : advice}`]
       : [],
   };
 }
+
+/** The field managers of `kubectl apply`, `patch` and `edit`, which send only what their user has changed. */
+const KUBECTL_PATCHES = new Set(["kubectl", "kubectl-client-side-apply", "kubectl-patch", "kubectl-edit"]);
 
 /** A running server can lose these and keep its match. A `lifetime` that is kept by mistake would end the match. */
 const SAFE_TO_REMOVE = new Set(["spec.lifetime", "spec.reuse"]);

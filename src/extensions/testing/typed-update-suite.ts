@@ -197,6 +197,16 @@ export function testTypedUpdates(target: Target): void {
     expect((await write(requests, await requests.create())).spec).toMatchObject(standalone);
   });
 
+  test.each(["kubectl", "kubectl-patch", "kubectl-edit", "kubectl-client-side-apply"])(
+    "a server loses launch, with its other Stadion fields, through %s",
+    async (manager) => {
+      const { create, put, patch } = requestsFor(target, server);
+      await put(annotated(throughGoTypes(await create())));
+      const after = await patch({ spec: server.remove, metadata: { labels: { plain: "true" } } }, manager);
+      expect(Object.keys(after.spec).filter((field) => field in standalone)).toEqual([]);
+    },
+  );
+
   test("a typed update can add an empty selector, and remove it", async () => {
     const { create, full, put } = requestsFor(target, samples[2] as Sample);
     const withTerm = (fleet: Stored, more: JsonObject): Stored => {
