@@ -10,7 +10,11 @@ import { podMatchLog } from "./pod-match-log.ts";
 const uid = "11111111-1111-4111-8111-111111111111";
 const time = "2026-01-01T10:00:00Z";
 const annotations = { "agones.dev/last-allocated": time, "stadion.dev/match-id": `${uid}/1` };
-const server = { metadata: { uid, annotations }, spec: { container: "game" }, status: { state: "Allocated" } };
+const server = {
+  metadata: { uid, annotations },
+  spec: { container: "game", reuse: {} },
+  status: { state: "Allocated" },
+};
 const pod = {
   metadata: { ownerReferences: [{ uid, controller: true }] },
   status: { containerStatuses: [{ name: "game" }, { name: "agones-gameserver-sidecar" }] },
@@ -68,4 +72,11 @@ test("a kubelet's error in the first read is reported after the lines", async ()
 
 test("neither the rest of a long line nor an unfinished last line is an error", async () => {
   expect(await read(`the rest\n${START}${GOAL.trimEnd()}`)).toEqual({ lines: ["start", "goal"] });
+});
+
+test("the line breaks that ended the last run are left out, even if they were stamped late", async () => {
+  const log = (...lines: string[]) => lines.map((line) => `2026-01-01T10:00:01Z ${line}\n`).join("");
+  const run = ["stadion-runner: run 1", "", "start"];
+  expect(await read(log("", "", ...run, "", ""))).toEqual({ lines: run });
+  expect(await read(log("", "banner", "", ...run))).toEqual({ lines: ["", "banner", "", ...run] });
 });

@@ -43,7 +43,7 @@ export async function* podMatchLog(
   const { lines, failure } = read;
   const finder = new RangeFinder(source, match, pod, server);
   const range = await finder.after(lines);
-  const trim = server.spec.reuse || server.spec.launch ? trimmer() : (own: Buffer[]) => own;
+  const trim = server.spec.reuse || server.spec.launch ? trimmer(range.run) : (own: Buffer[]) => own;
   const own = trim(within(range, lines));
   const oldest = lines[0]?.time ?? Number.POSITIVE_INFINITY;
   if (range.isOver && oldest >= (range.until ?? Number.POSITIVE_INFINITY)) throw new NoMatchLog("rotated");
@@ -80,12 +80,19 @@ async function readUntilFailure(stream: AsyncIterable<TimedLine>): Promise<{ lin
   }
 }
 
-/** Holds back empty lines until text follows them, because the runner ends each run with a line break on both streams. */
-function trimmer(): (lines: Buffer[]) => Buffer[] {
+const hasText = (line: Buffer): boolean => line.toString().trim() !== "";
+
+/**
+ * Leaves out the line breaks with which the runner ends each run, by holding back empty lines until text follows them.
+ * A busy node can stamp those of the last run so late that they precede the first line of this one.
+ */
+function trimmer(run: number): (lines: Buffer[]) => Buffer[] {
   let held: Buffer[] = [];
   return (lines) => {
     held = held.concat(lines);
-    return held.splice(0, held.findLastIndex((line) => line.toString().trim() !== "") + 1);
+    const first = held.findIndex(hasText);
+    if (held[first]?.toString().trimEnd() === runLine(run)) held.splice(0, first);
+    return held.splice(0, held.findLastIndex(hasText) + 1);
   };
 }
 
