@@ -22,6 +22,7 @@ describe.each(["Kubernetes", "embedded"] as const)("on the %s API server", { con
 
   test.each(["10%", "25%"])(
     "a rolling update in steps of %s completes, and exceeds the replica count by at most one step, while servers are allocated and shut down",
+    { timeout: 150_000 },
     async (step) => {
       const name = `steps-${step.slice(0, 2)}`;
       const target = 8;

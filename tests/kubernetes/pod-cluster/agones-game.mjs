@@ -50,10 +50,18 @@ function watch() {
   sdk.streams.at(-1).on("status", () => setTimeout(watch, 500));
 }
 
-socket.on("message", async (datagram, { address, port }) => {
-  socket.send(await reply(datagram.toString()).catch(String), port, address);
+/** The signal that follows SHUTDOWN can arrive before that command's reply has been sent. */
+let shuttingDown;
+socket.on("message", (datagram, { address, port }) => {
+  const sent = reply(datagram.toString())
+    .catch(String)
+    .then((text) => new Promise((resolve) => socket.send(text, port, address, resolve)));
+  if (datagram.toString() === "SHUTDOWN") shuttingDown = sent;
 });
-process.on("SIGTERM", () => process.exit());
+process.on("SIGTERM", async () => {
+  await shuttingDown;
+  process.exit();
+});
 
 sdk.connect().then(() => {
   watch();
