@@ -85,6 +85,8 @@ function missedMatch({ call, match, error, since, at }: Called, facts: Facts): F
   const made = select(facts.ofMatch(match), "called").findLast((each) => takesServer(each) && each.at <= since);
   const state = facts.stateAt(made?.server, at);
   if (state?.match !== match || state.at > since) return undefined;
+  // The game has ended the match with Ready(). Only the stored versions show RequestReady.
+  if (facts.versions(state.server, at).at(-1)?.state === "RequestReady") return undefined;
   return { wrong: error === "MatchNotFoundError", excused: facts.hasLostData(state.server, since, at) };
 }
 

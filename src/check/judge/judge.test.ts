@@ -278,6 +278,43 @@ test("a match that a new call restarts and a backend confirms is no leak", () =>
   expect(judge(retried).map(({ rule }) => rule)).toEqual(["no server leaks"]);
 });
 
+test("a match must be found until its game's Ready() is stored", () => {
+  const own = { ...taken, request: match };
+  const made: Observation[] = [requested, own, became, { ...called, call: "allocate", server }];
+  const ending: Observation[] = [...made, quit, { ...asked, call: "Ready" }];
+  const released = { ...own, by: "sidecar", state: "RequestReady" } as const;
+  const missed = { ...called, error: "MatchNotFoundError" };
+  expect(broken(...ending, released, missed)).toEqual([]);
+  expect(broken(...ending, missed, released)).toEqual(["a caller finds the match that it has made"]);
+});
+
+test("a game may first see an allocation as Shutdown only if it is its own", () => {
+  const own = { ...taken, request: match, allocation: "first" };
+  const ending: Observation[] = [requested, ready, own, { ...called, call: "end" }];
+  const reset = { ...ready, by: "allocator", state: "Scheduled", allocation: "first" } as const;
+  const ended = { ...own, state: "Shutdown" };
+  const late = { ...began, game: "2", state: "Shutdown" };
+  const inherited = ["a game inherits nothing from the last match"];
+  expect(broken(...ending, ended, late)).toEqual([]);
+  expect(broken(...ending, reset, ended, late)).toEqual(inherited);
+  expect(broken(...ending, began, ended, late)).toEqual(inherited);
+  expect(broken(...ending, late)).toEqual(inherited);
+  expect(broken(...ending, ended, { ...late, state: "Ready" })).toEqual(inherited);
+  expect(broken(...ending, ended, { ...late, isConfirmed: true })).toEqual(inherited);
+  // `stadion check` records no stored versions.
+  expect(broken(requested, began)).toEqual([]);
+  expect(broken(requested, late)).toEqual(inherited);
+});
+
+test.for(["Scheduled", "RequestReady"])("a new server in %s may have the name of one that is gone", (state) => {
+  const gone = { ...ready, state: "Deleted" };
+  const next = { ...ready, state, build: "1" };
+  const revived = ["a server that is ending never comes back"];
+  expect(broken(gone, next)).toEqual([]);
+  expect(broken({ ...gone, build: "1" }, next)).toEqual(revived);
+  expect(broken(gone, { ...next, allocation: "first" })).toEqual(revived);
+});
+
 test("a claim may end a match only until it is confirmed", () => {
   const claimed = [{ ...requested, claimMs: 20_000 }, became, joined];
   expect(broken(...claimed, outage, { ...called, call: "confirm", error: "UnavailableError" }, cut)).toEqual([]);

@@ -101,8 +101,21 @@ function splitWorld(began: EntryOf<"began">, facts: Facts): Finding {
   };
 }
 
-function inherits({ state, isConfirmed, match, at }: EntryOf<"began">, facts: Facts): boolean {
-  if (state !== "Allocated") return true;
+/** Whether the allocation was made after the server's last reset, and was ended before any game saw it. */
+function wasEndedUnseen({ server, state, allocation, at }: EntryOf<"began">, facts: Facts): boolean {
+  const versions = facts.versions(server, at);
+  const reset = versions.findLastIndex((version) => version.state !== "Allocated" && !isEnding(version.state));
+  return (
+    state === "Shutdown" &&
+    versions.findIndex((version) => version.allocation === allocation) > reset &&
+    versions.slice(reset + 1).some((version) => isEnding(version.state)) &&
+    select(facts.ofServer(server, at), "began", { allocation }).length === 1
+  );
+}
+
+function inherits(began: EntryOf<"began">, facts: Facts): boolean {
+  const { state, isConfirmed, match, at } = began;
+  if (state !== "Allocated" && !wasEndedUnseen(began, facts)) return true;
   const request = facts.request(match);
   const confirmations = select(facts.ofMatch(match), "called", { call: "confirm" });
   return Boolean(isConfirmed && request && !request.echoes && !confirmations.some(({ since }) => since <= at));

@@ -223,12 +223,16 @@ function cancelledShutdown({ call, server, since, at, error }: EntryOf<"asked">,
   return result && { wrong: result.state === "RequestReady", excused: facts.hasLostData(server, at, result.at) };
 }
 
+/**
+ * Whether a new server has the name of one that is gone, as after a creation that arrived late.
+ * Its sidecar can write RequestReady before the controller writes Scheduled.
+ */
+const isNewServer = ({ old, next }: Write): boolean =>
+  old.state === "Deleted" && !old.build && ["Scheduled", "RequestReady"].includes(next.state) && !next.allocation;
+
 export const SERVER_RULES = {
-  "a server that is ending never comes back": eachWrite(({ old, next }) =>
-    // A creation that arrives late can give a new server the name of one that is gone.
-    isEnding(old.state) && !(old.state === "Deleted" && next.state === "Scheduled" && !old.build)
-      ? { wrong: !isEnding(next.state) }
-      : undefined,
+  "a server that is ending never comes back": eachWrite((write) =>
+    isEnding(write.old.state) && !isNewServer(write) ? { wrong: !isEnding(write.next.state) } : undefined,
   ),
   "a server in use is not removed": eachWrite(removal),
   "only a game that has seen an allocation undoes it": eachWrite(undoneAllocation),
