@@ -178,6 +178,25 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     ),
   },
   {
+    name: "endMatch by ID ends only the second server that a repeat took while the match's region was silent",
+    rules: ["a running match is not reported as over"],
+    features: ["keys", "repeats", "end-match"],
+    shows: ofCall((entry, home, evidence) => {
+      const { facts } = evidence;
+      const isCutOff = ({ since, at }: EntryOf<"called">): boolean =>
+        facts.isImpaired(["network"], { region: home }, since, at);
+      if (entry.call !== "end" || entry.server || entry.result !== "Ended" || !isCutOff(entry)) return false;
+      return select(between(facts.history, entry.since, entry.at), "stored", { by: "allocator" }).some(
+        ({ server, state, at }) =>
+          state !== "Allocated" &&
+          facts.stateAt(server, entry.since)?.match === entry.match &&
+          callsThatTook({ ...evidence, entry: { ...entry, server }, ofServer: facts.ofServer(server, at) }, home).some(
+            (each) => each.call === "repeat" && isCutOff(each),
+          ),
+      );
+    }),
+  },
+  {
     name: "a rejoin confirms the second server that a repeat took while the match's region was silent",
     rules: ["no server leaks"],
     features: ["keys", "claims", "repeats", "rejoins"],
