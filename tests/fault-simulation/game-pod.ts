@@ -35,6 +35,8 @@ export class GamePod {
   sidecar: Sidecar;
   /** The last process that was started. */
   game: GameProcess | undefined;
+  /** Set once the container has ended for good. */
+  exitCode: number | undefined;
   readonly #simulation: Simulation;
   readonly #spec: PodSpec;
   /** The kubelet's and the runner's part. */
@@ -120,6 +122,7 @@ export class GamePod {
       const { exitCode, startsAgain } = await this.#live.ended;
       if (this.#process.killed.aborted) return;
       if (startsAgain) continue;
+      this.exitCode = exitCode;
       this.exit();
       // A kubelet keeps its reports in order.
       await reported;
