@@ -62,6 +62,24 @@ function wasResetByWaitingCall({ entry: { server }, ofServer, facts }: Evidence)
   return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
 }
 
+/** Whether a seat was held, taken and left while the sidecar was cut off, and stayed no longer than a new hold would. */
+function wasLeftBeforeHoldWasSeen({ entry, ofServer, facts }: Evidence): boolean {
+  if (entry.type !== "asked" || entry.call !== "LeaveSeat") return false;
+  const { server, key = "" } = entry;
+  const held = select(ofServer, "stored").find(({ seats }) => seats.includes(key));
+  const writes = select(facts.ofServer(server), "stored", { by: "sidecar" }).filter(({ at }) => held && at > held.at);
+  const [first] = writes;
+  if (held?.by !== "allocator" || !first || first.at < entry.at) return false;
+  const expiry = first.at + (facts.request(held.request)?.holdMs ?? 0) + LAG_MS;
+  return (
+    select(ofServer, "asked", { call: "TakeSeat", key }).length > 0 &&
+    select(facts.history, "fault", { fault: "partition", sidecarOf: server }).some(
+      ({ at, until = at }) => at <= held.at && entry.at <= until,
+    ) &&
+    !writes.some(({ at, seats }) => at > expiry && seats.includes(key))
+  );
+}
+
 /** For a failure of a backend's call. `home` is the region in which the match's players are. */
 const ofCall =
   (shows: (call: EntryOf<"called">, home: string | undefined, evidence: Evidence) => unknown) =>
@@ -83,6 +101,20 @@ function callsThatTook(
   );
 }
 
+/** Whether a repeat took the entry's server while the API server in `home` was down, for a match with a generation above zero. */
+function wasSplitInApiOutage(entry: EntryOf<"called">, home: string | undefined, evidence: Evidence): boolean {
+  const { ofMatch, facts } = evidence;
+  const isDown = (region: string | undefined, call: EntryOf<"called">): boolean =>
+    apiOutages(facts).some((each) => each.region === region && each.at <= call.at && call.since < (each.until ?? 0));
+  const [first] = select(ofMatch, "called", { server: select(ofMatch, "joined").at(-1)?.server });
+  if (!first || !callsThatTook(evidence, home).some((each) => each.call === "repeat" && isDown(home, each)))
+    return false;
+  // A replacement outranks the second server once the outage ends. After a failover, the two can rank equally.
+  if (first.call === "replace") return isDown(home, entry);
+  const preferred = first.backend.slice(0, 2);
+  return first.call === "allocate" && !first.via && preferred !== home && isDown(preferred, first);
+}
+
 /** An allocator notices a restore within 20 s, and then pauses for at most 90 s. */
 const LONGEST_RESTORE_MS = 110_000;
 
@@ -101,6 +133,12 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     rules: ["a match keeps what its allocation has set"],
     features: ["counters", "sidecar-kills"],
     shows: wasResetByWaitingCall,
+  },
+  {
+    name: "a seat stays held if its player comes and goes before the sidecar sees the hold",
+    rules: ["an acknowledged SDK call is stored"],
+    features: ["seats", "partitions"],
+    shows: wasLeftBeforeHoldWasSeen,
   },
   {
     name: "a server whose game has exited is allocated until a controller leads again after an API outage",
@@ -166,6 +204,12 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     shows: ofCall(
       (entry, home, { facts }) => entry.call === "repeat" && entry.via !== home && isHindered(entry, home, facts),
     ),
+  },
+  {
+    name: "a repeat takes a second server during an API outage, if its match was replaced or has failed over",
+    rules: [SPLIT],
+    features: ["keys", "repeats"],
+    shows: ofCall(wasSplitInApiOutage),
   },
   {
     name: "a lookup returns a leaked server while the match's region is silent",
