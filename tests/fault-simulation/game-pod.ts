@@ -43,6 +43,7 @@ export class GamePod {
   readonly #process: Process;
   readonly #stateFile: StateFile = {};
   #live: LiveContainer | undefined;
+  readonly #runningReports: Promise<boolean>[] = [];
 
   constructor(simulation: Simulation, name: string) {
     this.#simulation = simulation;
@@ -67,6 +68,13 @@ export class GamePod {
     this.game = workload?.newGame(this, launch) ?? new Game(this.#simulation, this);
     void this.game.watch(this.sidecar);
     return this.game;
+  }
+
+  /** Reports that the container runs. The report of its exit waits for this one. */
+  reportRunning(): Promise<boolean> {
+    const report = setPodStatus(this.#simulation, this.record.name);
+    this.#runningReports.push(report);
+    return report;
   }
 
   /** The Pod is being deleted. */
@@ -116,7 +124,7 @@ export class GamePod {
   }
 
   async #runGames(): Promise<void> {
-    const reported = setPodStatus(this.#simulation, this.record.name);
+    void this.reportRunning();
     for (let run = 1; ; run++) {
       this.#live = this.#startRun(run);
       const { exitCode, startsAgain } = await this.#live.ended;
@@ -125,7 +133,7 @@ export class GamePod {
       this.exitCode = exitCode;
       this.exit();
       // A kubelet keeps its reports in order.
-      await reported;
+      for (const report of this.#runningReports) await report;
       await setPodStatus(this.#simulation, this.record.name, exitCode);
       return;
     }

@@ -57,13 +57,13 @@ export async function startKubernetes(simulation: Simulation): Promise<void> {
 /** After a restore, the kubelets report what really runs. A game that exits during these reports keeps its exit code. */
 export async function reportPods(simulation: Simulation): Promise<void> {
   const running = new Map(simulation.games);
-  const exitCodeOf = (name: string): number | undefined =>
-    simulation.games.has(name) ? undefined : (running.get(name)?.exitCode ?? 137);
+  const report = (name: string): Promise<boolean> =>
+    simulation.games.get(name)?.reportRunning() ?? setPodStatus(simulation, name, running.get(name)?.exitCode ?? 137);
   for (const {
     metadata: { name = "" },
     spec,
   } of simulation.stored<Pod>("/pods"))
-    if (spec.nodeName) await setPodStatus(simulation, name, exitCodeOf(name));
+    if (spec.nodeName) await report(name);
 }
 
 /** The game's container runs, unless it has an `exitCode`. */
