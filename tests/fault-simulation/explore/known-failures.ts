@@ -4,19 +4,25 @@
  */
 import { isHindered } from "#check/judge/call-rules.ts";
 import { Facts, LAG_MS } from "#check/judge/facts.ts";
-import { between, type Entry, type EntryOf, type History, select } from "#check/judge/history.ts";
+import { between, type EntryOf, type History, select } from "#check/judge/history.ts";
 import type { Rule, Violation } from "#check/judge/judge.ts";
 import type { Feature } from "./features.ts";
-
-interface Evidence {
-  /** The entry that breaks the rule. */
-  readonly entry: Entry;
-  /** The history up to then of the entry's server, and of its match. */
-  readonly ofServer: History;
-  readonly ofMatch: History;
-  readonly facts: Facts;
-  readonly features: readonly Feature[];
-}
+import {
+  apiOutages,
+  callsThatTook,
+  type Evidence,
+  endedDuringLookup,
+  ofCall,
+  outagesBeforeElection,
+  takenAfterUnseenExit,
+  wasLeftBeforeArrivalWasStored,
+  wasLeftBeforeHoldWasSeen,
+  wasResetAfterReady,
+  wasResetByWaitingCall,
+  wasSplitByEndedSpare,
+  wasSplitByFullRegion,
+  wasSplitInApiOutage,
+} from "./known-causes.ts";
 
 interface KnownFailure {
   /** The symptom. */
@@ -25,94 +31,6 @@ interface KnownFailure {
   /** The run has all of these. */
   readonly features: readonly Feature[];
   shows(evidence: Evidence): unknown;
-}
-
-/** Whether each value that the sidecar has just erased was reset after the launched game's `Ready()`. */
-function wasResetAfterReady({ entry, ofServer, facts }: Evidence): boolean {
-  const [old, next] = select(ofServer, "stored").slice(-2);
-  const taken = select(ofServer, "became", { state: "Allocated" }).at(-1);
-  if (!old || next?.by !== "sidecar" || !taken) return false;
-  const calls = select(facts.ofServer(entry.server), "asked").filter(
-    ({ since }) => since >= taken.at && since <= entry.at,
-  );
-  const readyAt = calls.find(({ call }) => call === "Ready")?.since ?? Infinity;
-  const resets = calls.filter(({ call, at }) => call === "Set" && at >= readyAt);
-  return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
-}
-
-const apiOutages = ({ history }: Facts): EntryOf<"fault">[] =>
-  select(history, "fault").filter(({ fault }) => ["api-outages", "outage-during-write"].includes(fault));
-
-/** The API outages that can have cost a leader its lease, and after which there may be no new leader yet at `time`. */
-const outagesBeforeElection = (facts: Facts, time: number): EntryOf<"fault">[] =>
-  apiOutages(facts).filter(({ at, until = at }) => until - at >= 8000 && until <= time && time < until + 20_000);
-
-/** Whether each value that the sidecar has just erased was reset by a call that waited, after a restart, for an API outage to end. */
-function wasResetByWaitingCall({ entry: { server }, ofServer, facts }: Evidence): boolean {
-  const [old, next] = select(ofServer, "stored").slice(-2);
-  const taken = select(ofServer, "became", { state: "Allocated" }).at(-1);
-  if (!old || next?.by !== "sidecar" || !taken) return false;
-  const kills = select(facts.history, "fault", { fault: "sidecar-kills", sidecarOf: server });
-  const outages = apiOutages(facts).filter(({ region }) => region === taken.region);
-  const resets = select(between(ofServer, taken.at, next.at), "asked", { call: "Set" }).filter(
-    ({ since }) =>
-      since < taken.at &&
-      outages.some(({ at, until = at }) => since < until && between(kills, at - LAG_MS, since).length > 0),
-  );
-  return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
-}
-
-/** Whether a seat was held, taken and left while the sidecar was cut off, and stayed no longer than a new hold would. */
-function wasLeftBeforeHoldWasSeen({ entry, ofServer, facts }: Evidence): boolean {
-  if (entry.type !== "asked" || entry.call !== "LeaveSeat") return false;
-  const { server, key = "" } = entry;
-  const held = select(ofServer, "stored").find(({ seats }) => seats.includes(key));
-  const writes = select(facts.ofServer(server), "stored", { by: "sidecar" }).filter(({ at }) => held && at > held.at);
-  const [first] = writes;
-  if (held?.by !== "allocator" || !first || first.at < entry.at) return false;
-  const expiry = first.at + (facts.request(held.request)?.holdMs ?? 0) + LAG_MS;
-  return (
-    select(ofServer, "asked", { call: "TakeSeat", key }).length > 0 &&
-    select(facts.history, "fault", { fault: "partition", sidecarOf: server }).some(
-      ({ at, until = at }) => at <= held.at && entry.at <= until,
-    ) &&
-    !writes.some(({ at, seats }) => at > expiry && seats.includes(key))
-  );
-}
-
-/** For a failure of a backend's call. `home` is the region in which the match's players are. */
-const ofCall =
-  (shows: (call: EntryOf<"called">, home: string | undefined, evidence: Evidence) => unknown) =>
-  (evidence: Evidence): unknown => {
-    const { entry, ofMatch, facts } = evidence;
-    return entry.type === "called" && shows(entry, facts.regionOf(select(ofMatch, "joined").at(-1)?.server), evidence);
-  };
-
-/** The calls that were running when the entry's server was taken for its match, unless that was in the region `home`. */
-function callsThatTook(
-  { entry: { server, match }, ofServer, facts }: Evidence,
-  home: string | undefined,
-): EntryOf<"called">[] {
-  const taken = select(ofServer, "became", { state: "Allocated", match }).at(-1);
-  if (!taken || facts.regionOf(server) === home) return [];
-  return select(facts.ofMatch(match), "called").filter(
-    ({ call, since, at }) =>
-      ["allocate", "repeat", "replace"].includes(call) && since <= taken.at && taken.at <= at + LAG_MS,
-  );
-}
-
-/** Whether a repeat took the entry's server while the API server in `home` was down, for a match with a generation above zero. */
-function wasSplitInApiOutage(entry: EntryOf<"called">, home: string | undefined, evidence: Evidence): boolean {
-  const { ofMatch, facts } = evidence;
-  const isDown = (region: string | undefined, call: EntryOf<"called">): boolean =>
-    apiOutages(facts).some((each) => each.region === region && each.at <= call.at && call.since < (each.until ?? 0));
-  const [first] = select(ofMatch, "called", { server: select(ofMatch, "joined").at(-1)?.server });
-  if (!first || !callsThatTook(evidence, home).some((each) => each.call === "repeat" && isDown(home, each)))
-    return false;
-  // A replacement outranks the second server once the outage ends. After a failover, the two can rank equally.
-  if (first.call === "replace") return isDown(home, entry);
-  const preferred = first.backend.slice(0, 2);
-  return first.call === "allocate" && !first.via && preferred !== home && isDown(preferred, first);
 }
 
 /** An allocator notices a restore within 20 s, and then pauses for at most 90 s. */
@@ -141,19 +59,32 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
     shows: wasLeftBeforeHoldWasSeen,
   },
   {
+    name: "a seat stays held if its player comes before the sidecar sees the hold, and goes during an API outage",
+    rules: ["an acknowledged SDK call is stored"],
+    features: ["seats"],
+    shows: wasLeftBeforeArrivalWasStored,
+  },
+  {
     name: "a server whose game has exited is allocated until a controller leads again after an API outage",
     rules: ["players reach the game that they were given"],
     features: [],
-    shows: ({ entry, ofServer, facts }) => {
-      const taken = select(ofServer, "stored", { by: "allocator", request: entry.match }).at(-1);
-      const exit = ofServer.findLast(({ type }) => ["started", "asked", "closed"].includes(type));
-      if (!taken || exit?.type !== "closed" || exit.at > taken.at) return false;
-      const region = facts.regionOf(entry.server);
-      const writes = select(between(facts.history, exit.at, taken.at), "stored", { by: "controller" });
+    shows: (evidence) => {
+      const { entry, facts } = evidence;
+      const takenAt = takenAfterUnseenExit(evidence);
       return (
-        outagesBeforeElection(facts, taken.at).some((outage) => outage.region === region) &&
-        !writes.some(({ server }) => facts.regionOf(server) === region)
+        takenAt && outagesBeforeElection(facts, takenAt).some(({ region }) => region === facts.regionOf(entry.server))
       );
+    },
+  },
+  {
+    name: "a server whose game has exited is allocated until a lost leader's lease expires",
+    rules: ["players reach the game that they were given"],
+    features: ["leader-changes"],
+    shows: (evidence) => {
+      const { entry, facts } = evidence;
+      const takenAt = takenAfterUnseenExit(evidence);
+      const changes = select(facts.history, "fault", { fault: "leader-changes", region: facts.regionOf(entry.server) });
+      return takenAt && changes.some(({ at }) => at <= takenAt && takenAt < at + 20_000);
     },
   },
   {
@@ -196,6 +127,18 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       const [here, there] = [facts.regionOf(own.server), facts.regionOf(other.server)];
       return here !== there && (isHindered(own, there, facts) || isHindered(other, here, facts));
     },
+  },
+  {
+    name: "two reports of a crash get servers in separate clusters if the lost server's cluster is full at first",
+    rules: [SPLIT],
+    features: ["failover", "double-reports"],
+    shows: ofCall(wasSplitByFullRegion),
+  },
+  {
+    name: "two reports of a crash get servers in separate clusters if the match had a second server before",
+    rules: ["two reports of one crash get one server"],
+    features: ["failover", "double-reports"],
+    shows: wasSplitByEndedSpare,
   },
   {
     name: "a repeat is told that there is no server while the match's region is silent",
@@ -310,6 +253,12 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       const isShared = facts.versions(server, entry.since).at(-1)?.request !== entry.match;
       return entry.call === "end" && isShared && isHindered(entry, undefined, facts);
     }),
+  },
+  {
+    name: "a confirmation by ID waits for a silent URL, and reports that outage if its match ends meanwhile",
+    rules: ["a call fails only because of a fault"],
+    features: ["keys", "claims", "dead-region"],
+    shows: ofCall(endedDuringLookup),
   },
   {
     name: "the processor takes up to 20 s to serve again after an API outage that outlasts its lease",

@@ -1,0 +1,191 @@
+/** Looks in a history for the causes of the failures in `known-failures.ts`. */
+import { isHindered } from "#check/judge/call-rules.ts";
+import { type Facts, isEnding, LAG_MS } from "#check/judge/facts.ts";
+import { between, type Entry, type EntryOf, type History, select } from "#check/judge/history.ts";
+import type { Feature } from "./features.ts";
+import { urlOf } from "./http.ts";
+
+export interface Evidence {
+  /** The entry that breaks the rule. */
+  readonly entry: Entry;
+  /** The history up to then of the entry's server, and of its match. */
+  readonly ofServer: History;
+  readonly ofMatch: History;
+  readonly facts: Facts;
+  readonly features: readonly Feature[];
+}
+
+/** Whether each value that the sidecar has just erased was reset after the launched game's `Ready()`. */
+export function wasResetAfterReady({ entry, ofServer, facts }: Evidence): boolean {
+  const [old, next] = select(ofServer, "stored").slice(-2);
+  const taken = select(ofServer, "became", { state: "Allocated" }).at(-1);
+  if (!old || next?.by !== "sidecar" || !taken) return false;
+  const calls = select(facts.ofServer(entry.server), "asked").filter(
+    ({ since }) => since >= taken.at && since <= entry.at,
+  );
+  const readyAt = calls.find(({ call }) => call === "Ready")?.since ?? Infinity;
+  const resets = calls.filter(({ call, at }) => call === "Set" && at >= readyAt);
+  return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
+}
+
+export const apiOutages = ({ history }: Facts): EntryOf<"fault">[] =>
+  select(history, "fault").filter(({ fault }) => ["api-outages", "outage-during-write"].includes(fault));
+
+/** The API outages that can have cost a leader its lease, and after which there may be no new leader yet at `time`. */
+export const outagesBeforeElection = (facts: Facts, time: number): EntryOf<"fault">[] =>
+  apiOutages(facts).filter(({ at, until = at }) => until - at >= 8000 && until <= time && time < until + 20_000);
+
+/** Whether each value that the sidecar has just erased was reset by a call that waited, after a restart, for an API outage to end. */
+export function wasResetByWaitingCall({ entry: { server }, ofServer, facts }: Evidence): boolean {
+  const [old, next] = select(ofServer, "stored").slice(-2);
+  const taken = select(ofServer, "became", { state: "Allocated" }).at(-1);
+  if (!old || next?.by !== "sidecar" || !taken) return false;
+  const kills = select(facts.history, "fault", { fault: "sidecar-kills", sidecarOf: server });
+  const outages = apiOutages(facts).filter(({ region }) => region === taken.region);
+  const resets = select(between(ofServer, taken.at, next.at), "asked", { call: "Set" }).filter(
+    ({ since }) =>
+      since < taken.at &&
+      outages.some(({ at, until = at }) => since < until && between(kills, at - LAG_MS, since).length > 0),
+  );
+  return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
+}
+
+/** Whether a seat was held, taken and left while the sidecar was cut off, and stayed no longer than a new hold would. */
+export function wasLeftBeforeHoldWasSeen({ entry, ofServer, facts }: Evidence): boolean {
+  if (entry.type !== "asked" || entry.call !== "LeaveSeat") return false;
+  const { server, key = "" } = entry;
+  const held = select(ofServer, "stored").find(({ seats }) => seats.includes(key));
+  const writes = select(facts.ofServer(server), "stored", { by: "sidecar" }).filter(({ at }) => held && at > held.at);
+  const [first] = writes;
+  if (held?.by !== "allocator" || !first || first.at < entry.at) return false;
+  const expiry = first.at + (facts.request(held.request)?.holdMs ?? 0) + LAG_MS;
+  return (
+    select(ofServer, "asked", { call: "TakeSeat", key }).length > 0 &&
+    select(facts.history, "fault", { fault: "partition", sidecarOf: server }).some(
+      ({ at, until = at }) => at <= held.at && entry.at <= until,
+    ) &&
+    !writes.some(({ at, seats }) => at > expiry && seats.includes(key))
+  );
+}
+
+/** For a failure of a backend's call. `home` is the region in which the match's players are. */
+export const ofCall =
+  (shows: (call: EntryOf<"called">, home: string | undefined, evidence: Evidence) => unknown) =>
+  (evidence: Evidence): unknown => {
+    const { entry, ofMatch, facts } = evidence;
+    return entry.type === "called" && shows(entry, facts.regionOf(select(ofMatch, "joined").at(-1)?.server), evidence);
+  };
+
+/** The calls that were running when the entry's server was taken for its match, unless that was in the region `home`. */
+export function callsThatTook(
+  { entry: { server, match }, ofServer, facts }: Evidence,
+  home: string | undefined,
+): EntryOf<"called">[] {
+  const taken = select(ofServer, "became", { state: "Allocated", match }).at(-1);
+  if (!taken || facts.regionOf(server) === home) return [];
+  return select(facts.ofMatch(match), "called").filter(
+    ({ call, since, at }) =>
+      ["allocate", "repeat", "replace"].includes(call) && since <= taken.at && taken.at <= at + LAG_MS,
+  );
+}
+
+/** Whether a repeat took the entry's server while the API server in `home` was down, for a match with a generation above zero. */
+export function wasSplitInApiOutage(entry: EntryOf<"called">, home: string | undefined, evidence: Evidence): boolean {
+  const { ofMatch, facts } = evidence;
+  const isDown = (region: string | undefined, call: EntryOf<"called">): boolean =>
+    apiOutages(facts).some((each) => each.region === region && each.at <= call.at && call.since < (each.until ?? 0));
+  const [first] = select(ofMatch, "called", { server: select(ofMatch, "joined").at(-1)?.server });
+  if (!first || !callsThatTook(evidence, home).some((each) => each.call === "repeat" && isDown(home, each)))
+    return false;
+  // A replacement outranks the second server once the outage ends. After a failover, the two can rank equally.
+  if (first.call === "replace") return isDown(home, entry);
+  const preferred = first.backend.slice(0, 2);
+  return first.call === "allocate" && !first.via && preferred !== home && isDown(preferred, first);
+}
+
+/** Whether a seat was taken just as an API outage began, was left during it, and stayed no longer than its hold. */
+export function wasLeftBeforeArrivalWasStored({ entry, ofServer, facts }: Evidence): boolean {
+  if (entry.type !== "asked" || entry.call !== "LeaveSeat") return false;
+  const { server, key = "" } = entry;
+  const held = select(ofServer, "stored").find(({ seats }) => seats.includes(key));
+  const [arrival] = select(ofServer, "asked", { call: "TakeSeat", key });
+  // The call waits for the API server only if the sidecar has not seen the hold.
+  if (held?.by !== "allocator" || !arrival || arrival.at - arrival.since < 1500) return false;
+  const writes = select(facts.ofServer(server), "stored", { by: "sidecar" }).filter(({ at }) => at > held.at);
+  const [first] = writes;
+  if (!first || first.at < entry.at) return false;
+  const expiry = first.at + (facts.request(held.request)?.holdMs ?? 0) + LAG_MS;
+  return (
+    apiOutages(facts).some(
+      ({ region, at, until = at }) => region === facts.regionOf(server) && at <= arrival.at && entry.at <= until,
+    ) && !writes.some(({ at, seats }) => at > expiry && seats.includes(key))
+  );
+}
+
+/** When the entry's server was taken, if its game had exited and no controller in its region had written since. */
+export function takenAfterUnseenExit({ entry, ofServer, facts }: Evidence): number | undefined {
+  const taken = select(ofServer, "stored", { by: "allocator", request: entry.match }).at(-1);
+  const exit = ofServer.findLast(({ type }) => ["started", "asked", "closed"].includes(type));
+  if (!taken || exit?.type !== "closed" || exit.at > taken.at) return undefined;
+  const writes = select(between(facts.history, exit.at, taken.at), "stored", { by: "controller" });
+  return writes.some(({ server }) => facts.regionOf(server) === facts.regionOf(entry.server)) ? undefined : taken.at;
+}
+
+/** The report of a crash that got the entry's server, and a simultaneous one that got a server in another region. */
+function splitReports({ entry, facts }: Evidence): EntryOf<"called">[] {
+  const reports = select(facts.ofMatch(entry.match), "called", { call: "replace" }).filter(({ server }) => server);
+  const own = reports.find(({ server }) => server === entry.server);
+  const other = reports.find(
+    ({ since, server }) => since === own?.since && facts.regionOf(server) !== facts.regionOf(entry.server),
+  );
+  return own && other ? [own, other] : [];
+}
+
+/** Whether one report waited for a server in the lost one's full region, while the other went on to the players' region. */
+export function wasSplitByFullRegion(_: EntryOf<"called">, home: string | undefined, evidence: Evidence): boolean {
+  const { ofMatch, facts } = evidence;
+  const [own, other] = splitReports(evidence);
+  if (!own || !other || other.server !== select(ofMatch, "joined").at(-1)?.server) return false;
+  const full = facts.regionOf(own.server);
+  return (
+    full === facts.regionOf(own.replaces?.at(-1)) &&
+    !facts.servers.some((each) => facts.regionOf(each) === full && facts.wasAvailable(each, own.since, own.since)) &&
+    select(between(facts.ofServer(own.server), own.since, own.at), "became", { state: "Ready" }).length > 0 &&
+    // Its failed attempt there raises its server's generation above the other's.
+    isHindered(own, home, facts)
+  );
+}
+
+/** Whether the match's latest server before two reports was one that they do not name, and that had ended in another region. */
+export function wasSplitByEndedSpare(evidence: Evidence): boolean {
+  const { ofMatch, facts } = evidence;
+  const [own] = splitReports(evidence);
+  if (!own) return false;
+  const spare = select(between(ofMatch, 0, own.since), "became", { state: "Allocated" }).at(-1);
+  if (!spare || own.replaces?.includes(spare.server)) return false;
+  const lost = own.replaces?.at(-1);
+  return (
+    spare.region !== facts.regionOf(lost) &&
+    [spare.server, lost].every((server) => isEnding(facts.stateAt(server, own.since)?.state ?? ""))
+  );
+}
+
+/** How long a client looks for a match's current server before it confirms by ID. */
+const CONFIRM_LOOKUP_MS = 3000;
+
+/** Whether the match ended while a confirmation by ID waited for the dead region that its error names. */
+export function endedDuringLookup(
+  entry: EntryOf<"called">,
+  home: string | undefined,
+  { ofMatch, facts }: Evidence,
+): boolean {
+  const { call, match, server, error, message, since } = entry;
+  if (call !== "confirm" || server || error !== "UnavailableError") return false;
+  const [dead] = select(between(facts.history, 0, since), "fault", { fault: "dead-region" });
+  if (!dead?.region || dead.region === home || !message?.startsWith(`${urlOf(dead.region)}: no response`)) return false;
+  const played = facts.playing(match, since, since + 1)?.server;
+  const lookupEnd = since + CONFIRM_LOOKUP_MS;
+  // A match that timed out for lack of this confirmation is another failure.
+  const hasOtherCause = between(ofMatch, since, lookupEnd).some(({ type }) => type === "finished" || type === "fault");
+  return hasOtherCause && isEnding(facts.stateAt(played, lookupEnd)?.state ?? "");
+}
