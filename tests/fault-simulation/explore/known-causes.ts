@@ -31,9 +31,13 @@ export function wasResetAfterReady({ entry, ofServer, facts }: Evidence): boolea
 export const apiOutages = ({ history }: Facts): EntryOf<"fault">[] =>
   select(history, "fault").filter(({ fault }) => ["api-outages", "outage-during-write"].includes(fault));
 
+export const LONGEST_ELECTION_MS = 20_000;
+
 /** The API outages that can have cost a leader its lease, and after which there may be no new leader yet at `time`. */
 export const outagesBeforeElection = (facts: Facts, time: number): EntryOf<"fault">[] =>
-  apiOutages(facts).filter(({ at, until = at }) => until - at >= 8000 && until <= time && time < until + 20_000);
+  apiOutages(facts).filter(
+    ({ at, until = at }) => until - at >= 8000 && until <= time && time < until + LONGEST_ELECTION_MS,
+  );
 
 /** Whether each value that the sidecar has just erased was reset by a call that waited, after a restart, for an API outage to end. */
 export function wasResetByWaitingCall({ entry: { server }, ofServer, facts }: Evidence): boolean {
@@ -50,21 +54,41 @@ export function wasResetByWaitingCall({ entry: { server }, ofServer, facts }: Ev
   return Object.keys(old.values).every((name) => next.values[name] || resets.some(({ key }) => key === name));
 }
 
-/** Whether a seat was held, taken and left while the sidecar was cut off, and stayed no longer than a new hold would. */
-export function wasLeftBeforeHoldWasSeen({ entry, ofServer, facts }: Evidence): boolean {
-  if (entry.type !== "asked" || entry.call !== "LeaveSeat") return false;
+/**
+ * The hold and the arrival for a seat that its player left before the sidecar's next write.
+ * A seat that then stayed longer than a new hold would is another failure.
+ */
+function unwrittenVisit({ entry, ofServer, facts }: Evidence): { held: Entry; arrival: EntryOf<"asked"> } | undefined {
+  if (entry.type !== "asked" || entry.call !== "LeaveSeat") return undefined;
   const { server, key = "" } = entry;
   const held = select(ofServer, "stored").find(({ seats }) => seats.includes(key));
-  const writes = select(facts.ofServer(server), "stored", { by: "sidecar" }).filter(({ at }) => held && at > held.at);
+  const [arrival] = select(ofServer, "asked", { call: "TakeSeat", key });
+  if (held?.by !== "allocator" || !arrival) return undefined;
+  const writes = select(facts.ofServer(server), "stored", { by: "sidecar" }).filter(({ at }) => at > held.at);
   const [first] = writes;
-  if (held?.by !== "allocator" || !first || first.at < entry.at) return false;
+  if (!first || first.at < entry.at) return undefined;
   const expiry = first.at + (facts.request(held.request)?.holdMs ?? 0) + LAG_MS;
-  return (
-    select(ofServer, "asked", { call: "TakeSeat", key }).length > 0 &&
-    select(facts.history, "fault", { fault: "partition", sidecarOf: server }).some(
-      ({ at, until = at }) => at <= held.at && entry.at <= until,
-    ) &&
-    !writes.some(({ at, seats }) => at > expiry && seats.includes(key))
+  return writes.some(({ at, seats }) => at > expiry && seats.includes(key)) ? undefined : { held, arrival };
+}
+
+/** Whether a seat was held, taken and left while the sidecar was cut off. */
+export function wasLeftBeforeHoldWasSeen(evidence: Evidence): boolean {
+  const { entry, facts } = evidence;
+  const held = unwrittenVisit(evidence)?.held;
+  if (!held) return false;
+  return select(facts.history, "fault", { fault: "partition", sidecarOf: entry.server }).some(
+    ({ at, until = at }) => at <= held.at && entry.at <= until,
+  );
+}
+
+/** Whether a seat was taken just as an API outage began, and was left during it. */
+export function wasLeftBeforeArrivalWasStored(evidence: Evidence): boolean {
+  const { entry, facts } = evidence;
+  const arrival = unwrittenVisit(evidence)?.arrival;
+  // The call waits for the API server only if the sidecar has not seen the hold.
+  if (!arrival || arrival.at - arrival.since < 1500) return false;
+  return apiOutages(facts).some(
+    ({ region, at, until = at }) => region === facts.regionOf(entry.server) && at <= arrival.at && entry.at <= until,
   );
 }
 
@@ -101,25 +125,6 @@ export function wasSplitInApiOutage(entry: EntryOf<"called">, home: string | und
   if (first.call === "replace") return isDown(home, entry);
   const preferred = first.backend.slice(0, 2);
   return first.call === "allocate" && !first.via && preferred !== home && isDown(preferred, first);
-}
-
-/** Whether a seat was taken just as an API outage began, was left during it, and stayed no longer than its hold. */
-export function wasLeftBeforeArrivalWasStored({ entry, ofServer, facts }: Evidence): boolean {
-  if (entry.type !== "asked" || entry.call !== "LeaveSeat") return false;
-  const { server, key = "" } = entry;
-  const held = select(ofServer, "stored").find(({ seats }) => seats.includes(key));
-  const [arrival] = select(ofServer, "asked", { call: "TakeSeat", key });
-  // The call waits for the API server only if the sidecar has not seen the hold.
-  if (held?.by !== "allocator" || !arrival || arrival.at - arrival.since < 1500) return false;
-  const writes = select(facts.ofServer(server), "stored", { by: "sidecar" }).filter(({ at }) => at > held.at);
-  const [first] = writes;
-  if (!first || first.at < entry.at) return false;
-  const expiry = first.at + (facts.request(held.request)?.holdMs ?? 0) + LAG_MS;
-  return (
-    apiOutages(facts).some(
-      ({ region, at, until = at }) => region === facts.regionOf(server) && at <= arrival.at && entry.at <= until,
-    ) && !writes.some(({ at, seats }) => at > expiry && seats.includes(key))
-  );
 }
 
 /** When the entry's server was taken, if its game had exited and no controller in its region had written since. */

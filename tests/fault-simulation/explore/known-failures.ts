@@ -12,6 +12,7 @@ import {
   callsThatTook,
   type Evidence,
   endedDuringLookup,
+  LONGEST_ELECTION_MS,
   ofCall,
   outagesBeforeElection,
   takenAfterUnseenExit,
@@ -84,7 +85,7 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
       const { entry, facts } = evidence;
       const takenAt = takenAfterUnseenExit(evidence);
       const changes = select(facts.history, "fault", { fault: "leader-changes", region: facts.regionOf(entry.server) });
-      return takenAt && changes.some(({ at }) => at <= takenAt && takenAt < at + 20_000);
+      return takenAt && changes.some(({ at }) => at <= takenAt && takenAt < at + LONGEST_ELECTION_MS);
     },
   },
   {
