@@ -17,7 +17,7 @@ import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
 import { autoscalingOf, createFleetAutoscalerController } from "#controllers/fleetautoscaler/controller.ts";
-import { openReviewers } from "#controllers/fleetautoscaler/policy-state.ts";
+import { openReviewers, type ReviewerPorts } from "#controllers/fleetautoscaler/policy-state.ts";
 import { createGameServerControllers } from "#controllers/gameserver/controller.ts";
 import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
 import { createGameServerSetController } from "#controllers/gameserverset/controller.ts";
@@ -52,6 +52,7 @@ export interface WorldOptions {
   readonly endings?: boolean;
   readonly consolidateAfterMs?: number;
   readonly creationMetrics?: CreationMetrics;
+  readonly reviewers?: ReviewerPorts;
 }
 
 /** The duration of one turn of nodes and games. Long waits use longer turns. */
@@ -142,7 +143,7 @@ export class World {
         ...shared,
         autoscalers,
         nodeCounts,
-        reviewers: openReviewers({ clock, log: silentLogger }),
+        reviewers: this.#options.reviewers ?? openReviewers({ clock, log: silentLogger }),
       }),
     ];
     const engine = new AllocationEngine({
