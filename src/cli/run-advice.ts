@@ -2,7 +2,7 @@
 import { text } from "node:stream/consumers";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { isActive, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import { printable } from "#api/meta/printable.ts";
@@ -68,7 +68,8 @@ export async function besideOldServers(
   undo: string,
 ): Promise<string | undefined> {
   const { items } = await client.list(GAMESERVERS, { namespace, labelSelector: `${FLEET_LABEL}=${fleet}` });
-  const old = items.filter((server) => !isCurrent(server));
+  // A server of an earlier build that never became Ready is nothing to roll back to.
+  const old = items.filter((server) => !isCurrent(server) && isActive(server));
   if (old.length === 0) return undefined;
   const isRecreate = (await client.get(FLEETS, namespace, fleet)).spec.strategy?.type === "Recreate";
   const inUse = old.filter((server) => !isDeletable(server)).length;

@@ -53,7 +53,9 @@ export async function runWrapped(command: readonly string[], options: WrapperOpt
   if (wasReady && exit.cause !== "Crashed") await sdk.shutdown();
   await game.flush();
   const ending = exit.signal ? `was killed by ${exit.signal}` : `exited with code ${exit.code}`;
-  log(`the game command ${ending}${wasReady ? "" : " before it was ready"}`);
+  // With this target, a start script gets the signal only after its game has exited.
+  const isAfterGame = options.stopTarget === "Game" && exit.cause === "Stopped" && exit.signal;
+  log(`the game ${isAfterGame ? "has stopped" : `command ${ending}`}${wasReady ? "" : " before it was ready"}`);
   // A failed container could be seen before the Shutdown, and would count as a crash.
   const isNormal = exit.cause === "Drained" || (exit.cause === "Completed" && (wasReady || game.isStopping));
   return isNormal ? 0 : exit.code;

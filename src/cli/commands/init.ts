@@ -33,7 +33,8 @@ export function addInit(program: Command, session: Session, installation: Instal
     .addHelpText(
       "after",
       `
-Run it in your game's folder, with the arguments that you gave to run. It overwrites nothing. Examples:
+Run it in your game's folder, with the arguments that you gave to run. It overwrites nothing.
+Unlike run, it adds an autoscaler. For a game that saves or locks one world, give --replicas 1 --strategy Recreate. Examples:
   npx stadion init arena --image registry.example.com/arena:1 --ready-on-port -- ./MyServer --port '$(PORT)'
   npx stadion init arena --image registry.example.com/arena:1.0 -f arena.yaml
   npx stadion init`,

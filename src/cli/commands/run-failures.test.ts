@@ -108,7 +108,11 @@ test("a new version that fails beside an old server suggests --strategy Recreate
   const strategy = async () => (await client.get(FLEETS, "default", "world")).spec.strategy?.type;
   expect((await release("-- sh one")).err).not.toContain("Recreate");
   const { spec } = (await client.get(FLEETS, "default", "world")).spec.template;
-  await client.create(GAMESERVERS, { ...gameServer("old", { "agones.dev/fleet": "world" }), spec });
+  await client.create(GAMESERVERS, {
+    ...gameServer("old", { "agones.dev/fleet": "world" }),
+    spec,
+    status: { state: "Ready" },
+  });
   expect(await release("-- sh two")).toMatchObject({
     code: 5,
     err: expect.stringMatching(/rollout undo.*--strategy Recreate/s),

@@ -79,7 +79,7 @@ The game must call the SDK's Ready when it accepts players, and Health every few
 For a game without an SDK, give --ready-on-log or --ready-on-port. Apart from --stop-target, the --stop, --drain and --normal flags need one of them.
 
 Running it again with another command, --env or --parameter, or after a rebuild of the program or of a script in its arguments,
-starts a rolling update. Allocated servers finish their matches. For a game that saves or locks one world, add --strategy Recreate.
+starts a rolling update. Allocated servers finish their matches. For a game that saves or locks one world, add --replicas 1 --strategy Recreate.
 A program without a path is looked up in your current PATH. The game starts in this folder, with:
   PORT, STADION_PORT_DEFAULT                  its port (TCPUDP: STADION_PORT_DEFAULT_TCP and STADION_PORT_DEFAULT_UDP)
   AGONES_SDK_GRPC_PORT, AGONES_SDK_HTTP_PORT  the ports of its SDK server

@@ -37,6 +37,7 @@ export async function initManifest(session: Session, options: InitOptions): Prom
   const commandPrefix = kubernetes?.commandPrefix ?? localPrefix(dataDir);
   const { filename, image } = options;
   const text = manifestText({ ...options, image: image ?? EXAMPLE_IMAGE });
+  for (const warning of saveWarnings(options)) terminal.err(`Warning: ${warning}`);
   if (filename === "-") return terminal.out(text.trimEnd());
   await createAll([[filename, text]]);
   terminal.out(`Created ${filename}. Next, with a cluster running:`);
@@ -65,6 +66,7 @@ export async function initGame(
   const conflict = typeof readyOnPort === "number" && sdkPortConflict(spec.template, readyOnPort, protocol);
   const printNotes = (): void => {
     if (conflict) terminal.err(`Warning: --ready-on-port: ${conflict}.`);
+    for (const warning of saveWarnings(options)) terminal.err(`Warning: ${warning}`);
     for (const note of [...planned.notes, ...optionNotes(command, options)]) terminal.err(`Note: ${note}`);
   };
   if (filename === "-") {
@@ -113,6 +115,17 @@ function bundledWrapper({ wrapper }: Installation): Promise<string> {
   return readFile(file, "utf8").catch((cause: unknown) => {
     throw new StadionError("Refused", `cannot read ${file}: run "npm run build" in Stadion's clone`, { cause });
   });
+}
+
+/** Recreate is the strategy for a game that saves one world, but is not enough to keep its save. */
+function saveWarnings({ strategy, replicas }: InitOptions): string[] {
+  if (strategy !== "Recreate") return [];
+  return [
+    replicas === undefined &&
+      `the manifest's autoscaler runs several servers at once. If the game saves one world, they overwrite each other's save: remove the autoscaler and set "replicas: 1", as --replicas 1 does.`,
+    (replicas ?? 1) <= 1 &&
+      "the manifest has no volume, so on Kubernetes a save is deleted with its server. To keep it, mount a PersistentVolumeClaim where the game saves.",
+  ].filter((warning) => typeof warning === "string");
 }
 
 function optionNotes(command: readonly string[], options: InitOptions): string[] {

@@ -48,6 +48,7 @@ export function describeUpgrade(
     "It is replaced as soon as no game server depends on its gRPC streams.",
     ...groups,
     `If matches keep starting, run "${commandPrefix} drain". Once this notice is gone, interrupt it and run "${commandPrefix} drain --undo".`,
+    "A drained host takes no players, so first end any of these matches that would never finish, such as a world.",
     `To replace it now, which can end those matches, stop process ${pid}.`,
   ].join("\n");
 }

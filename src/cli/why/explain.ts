@@ -56,6 +56,8 @@ export interface ServerExplanation extends Explanation {
 
 export interface FleetExplanation extends Explanation, FleetState {
   readonly kind: "Fleet";
+  /** The current one. */
+  readonly revision?: number | undefined;
   /** Failures during a match first, then the newest first. */
   readonly failures: readonly Ending[];
 }
@@ -193,6 +195,7 @@ export async function explainFleet(
     namespace,
     summary,
     ...(fleet ? await explainFleetState(source, fleet) : { conditions: [], findings: [] }),
+    revision: fleet?.status?.rollout?.revision,
     failures,
     stopWarnings: fleet && (await stopWarningsOfFleet(client, fleet)),
     ...(await fleetRemedy(client, fleet, failures)),

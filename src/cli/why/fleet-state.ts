@@ -1,16 +1,20 @@
 /** What holds a fleet back now. */
 
-import { FLEET_LABEL, ROLE_GAMESERVER, ROLE_LABEL } from "#api/agones/constants.ts";
+import { FLEET_LABEL, GAMESERVERSET_LABEL, ROLE_GAMESERVER, ROLE_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet, StartProblem } from "#api/agones/fleet/fleet.ts";
 import { GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import { PODS } from "#api/core/resources.ts";
 import type { Condition } from "#api/meta/conditions.ts";
+import { byAge } from "#api/meta/object-order.ts";
 import { listAll } from "#kube/list-all.ts";
 import { diagnoseFleet, type Observed, reportsProblems } from "#rules/fleet/diagnose.ts";
 import { isBeingDrained } from "#rules/fleet/draining.ts";
 import { describeServing } from "#rules/fleet/serving.ts";
 import { describeRetry } from "#rules/fleet/start-messages.ts";
+import { startingServers } from "#rules/fleet/start-problems.ts";
+import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import { systemClock } from "#runtime/clock.ts";
+import { portAdvice } from "../run-ports.ts";
 import { optional, type Source } from "./source.ts";
 
 export interface FleetState {
@@ -47,8 +51,34 @@ export async function explainFleetState(source: Source, fleet: Fleet): Promise<F
     startProblem && !quotesProblem(state)
       ? [{ reason: startProblem.reason, message: describeRetry(startProblem) }]
       : [];
-  const findings = [...(state ? [state] : []), ...[...problem, ...distinct].map(lineOf)];
+  const starting =
+    !startProblem || startProblem.reason === "ServersStuck" ? await describeStart(source, fleet, sets) : [];
+  const findings = [...(state ? [state] : []), ...[...problem, ...distinct].map(lineOf), ...starting];
   return { conditions: notable.map(lineOf), state, startProblem, findings };
+}
+
+/** Says what the current revision is waiting for, if it has no working server. Its set reports that only after two minutes. */
+async function describeStart(source: Source, fleet: Fleet, sets: readonly GameServerSet[]): Promise<string[]> {
+  const { gameServerSet, revision } = fleet.status?.rollout ?? {};
+  const { status } = sets.find(({ metadata }) => metadata.name === gameServerSet) ?? {};
+  if (!status?.replicas || status.readyReplicas || status.allocatedReplicas || status.reservedReplicas) return [];
+  const { namespace = "" } = fleet.metadata;
+  const list = listAll(source.client, GAMESERVERS, {
+    namespace,
+    labelSelector: `${GAMESERVERSET_LABEL}=${gameServerSet}`,
+  });
+  const [server] = startingServers(await optional(source, "GameServers", list)).toSorted(byAge);
+  if (!server) return [];
+  const { name } = server.metadata;
+  const [pod] = await optional(
+    source,
+    "Pods",
+    source.client.list(PODS, { namespace, fieldSelector: `metadata.name=${name}` }),
+  );
+  const [{ hostPort, protocol = "UDP" } = {}] = server.spec.ports ?? [];
+  const advice = hostPort && portAdvice(await source.openPorts(server), hostPort, { protocol });
+  const cause = advice ? `nothing listens on ${protocol} port ${hostPort}. ${advice}` : whyNotReady(server, pod);
+  return [`Revision ${revision} is not Ready yet: ${name}: ${cause}`];
 }
 
 async function observe(source: Source, own: { namespace?: string; labelSelector: string }): Promise<Observed> {

@@ -1,6 +1,7 @@
 /** The text that `stadion why` prints. */
 
 import { FLEET_LABEL, GAMESERVERSET_LABEL } from "#api/agones/constants.ts";
+import type { Ending } from "#api/endings/record.ts";
 import { formatDuration } from "#api/meta/duration.ts";
 import { oneLine, printable } from "#api/meta/printable.ts";
 import { namespaceFlag, shellWord } from "#operations/hints.ts";
@@ -21,7 +22,9 @@ export function formatExplanation(
   const body =
     found.kind === "Fleet" ? fleetLines(found) : found.kind === "Match" ? matchLines(found) : serverLines(found);
   const warnings = (found.stopWarnings ?? []).map((each) => `Warning: ${oneLine(each)}`);
-  const hints = [...warnings, ...nodeLines(found, stadion), ...(advice ? [`Try: ${advice}`] : [])];
+  const earlier = found.kind === "Fleet" && earlierRevision(found);
+  const label = earlier ? `For revision ${earlier}` : "Try";
+  const hints = [...warnings, ...nodeLines(found, stadion), ...(advice ? [`${label}: ${advice}`] : [])];
   if (undoFleet)
     hints.push(`If the last release caused this: ${stadion} rollout undo ${undoFleet}${namespaceFlag(namespace)}`);
   if (found.kind === "GameServer" && found.hasLog)
@@ -96,20 +99,47 @@ function listFacts(facts: Readonly<Record<string, string | undefined>>): string[
   );
 }
 
-function fleetLines({ findings, failures, output }: FleetExplanation): string[] {
+/** The revision of the failure that a fleet's advice is about, unless it is the current one. */
+function earlierRevision({ failures: [first], revision }: FleetExplanation): number | undefined {
+  return revision === undefined || first?.revision === revision ? undefined : first?.revision;
+}
+
+function fleetLines(found: FleetExplanation): string[] {
+  const { findings, failures, output, revision } = found;
   const lines = findings.map((finding) => `  ${oneLine(finding)}`);
   const [first] = failures;
   if (!first) return [...lines, "", "No failures are recorded."];
-  const rows = failures
-    .slice(0, MAX_ROWS)
-    .map(({ gameServerName, reason, inMatch, signal, exitCode, endedAt, nodeName = "-" }) =>
-      [gameServerName, reason, inMatch ? "yes" : "no", `${signal ?? exitCode ?? "-"}`, second(endedAt), nodeName].map(
-        oneLine,
-      ),
-    );
   const more = failures.length > MAX_ROWS ? [`and ${failures.length - MAX_ROWS} more; -o json lists all`] : [];
-  const table = textTable(["FAILED SERVER", "REASON", "IN MATCH", "EXIT", "ENDED", "NODE"], rows);
-  return [...lines, "", table, ...more, ...outputLines(`Last output of ${oneLine(first.gameServerName)}:`, output)];
+  const table = textTable(
+    ["FAILED SERVER", "REASON", "IN MATCH", "EXIT", "ENDED", "NODE", "REVISION"],
+    failures.slice(0, MAX_ROWS).map(failureRow),
+  );
+  const current = earlierRevision(found) ? currentRevisionLines(revision, failures) : [];
+  return [...lines, "", table, ...more, ...current, ...outputLines(outputTitle(first), output)];
+}
+
+const failureRow = ({
+  gameServerName,
+  reason,
+  inMatch,
+  signal,
+  exitCode,
+  endedAt,
+  nodeName,
+  revision,
+}: Ending): string[] =>
+  [gameServerName, reason, inMatch ? "yes" : "no", signal ?? exitCode, second(endedAt), nodeName, revision].map(
+    (cell) => oneLine(`${cell ?? "-"}`),
+  );
+
+const outputTitle = ({ gameServerName, revision }: Ending): string =>
+  `Last output of ${oneLine(gameServerName)}${revision ? ` (revision ${revision})` : ""}:`;
+
+function currentRevisionLines(revision: number | undefined, failures: readonly Ending[]): string[] {
+  const own = failures.find((each) => each.revision === revision);
+  return own
+    ? outputLines(outputTitle(own), own.output)
+    : ["", `The current revision, ${revision}, has no recorded failure.`];
 }
 
 function outputLines(title: string, output: string | undefined): string[] {

@@ -1,6 +1,7 @@
 /** Reads the traces that game servers leave. One that cannot be read leaves the others intact. */
 
 import { text } from "node:stream/consumers";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { type Ending, GAMESERVERRECORDS } from "#api/endings/record.ts";
 import { isForbidden, isNotFound } from "#api/meta/status.ts";
 import type { Reader } from "#kube/client.ts";
@@ -8,6 +9,7 @@ import { listAll } from "#kube/list-all.ts";
 import type { AgentEndedPod } from "#local/agent.ts";
 import type { Connection } from "#local/connection.ts";
 import { openLog } from "#operations/logs.ts";
+import { gamePorts } from "../run-ports.ts";
 import type { Session } from "../session.ts";
 
 export const MAX_OUTPUT_LINES = 20;
@@ -22,6 +24,8 @@ export interface Source {
   readonly warn: (message: string) => void;
   /** Newest first, of all namespaces. */
   readonly keptLogs: () => Promise<readonly AgentEndedPod[]>;
+  /** Where a server's game listens, such as `TCP/7000`. Only the local cluster can tell. */
+  readonly openPorts: (server: GameServer) => Promise<readonly string[]>;
   /** The last lines of the newest Pod with this name. Undefined if it has no log. */
   readonly tail: (namespace: string, name: string, container?: string) => Promise<string | undefined>;
 }
@@ -45,6 +49,7 @@ export function sourceOf(session: Session, { client, transport }: Connection): S
       });
       return logs;
     },
+    openPorts: async (server) => (isLocal ? gamePorts(server, await session.agent.containers().catch(() => [])) : []),
     tail: (namespace, name, container) => {
       const signal = AbortSignal.any([session.signal, AbortSignal.timeout(LOG_TIMEOUT_MS)]);
       return openLog(transport, { namespace, name, container, tail: MAX_OUTPUT_LINES, includeEnded: isLocal, signal })

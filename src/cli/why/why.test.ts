@@ -231,3 +231,15 @@ test("a crash on the current revision suggests an undo, and a slow load has advi
   await record("new", { gameServerSetName: "new" });
   for (const name of ["new", "arena"]) expect((await run(`why ${name}`)).out).toMatch(/rollout undo arena$/);
 });
+
+test("a fleet's failures are labelled with their revisions, and an earlier one does not hide the current one", async () => {
+  const { run, client, record } = await open();
+  const fleet = await client.create(FLEETS, fleetOf("arena", 1));
+  await client.updateStatus(FLEETS, { ...fleet, status: { rollout: { revision: 2 } } });
+  await record("old", { revision: 1, output: "no map" });
+  expect((await run("why arena")).out).toMatch(
+    /revision, 2, has no recorded failure.*old \(revision 1\):\n {2}no map\n\nFor revision 1: /s,
+  );
+  await record("new", { revision: 2, inMatch: false, output: "no licence" });
+  expect((await run("why arena")).out).toContain("new (revision 2):\n  no licence");
+});

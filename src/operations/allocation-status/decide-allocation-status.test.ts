@@ -384,3 +384,37 @@ test.each([
     { reason },
   ]);
 });
+
+function world(replicas: number): Fleet {
+  const fleet = fleetOf("arena", replicas);
+  return { ...fleet, spec: { ...fleet.spec, strategy: { type: "Recreate" } } };
+}
+const SHOW = "get gameservers -l agones.dev/fleet=arena";
+
+test.for<[string, Scene, string]>([
+  ["in use", { servers: [busy("a")] }, SHOW],
+  ["Ready again", { servers: [serverOf("a")] }, SHOW],
+  ["starting", { servers: [] }, "why arena"],
+  ["at its autoscaler's maximum", { servers: [busy("a")], autoscalers: [autoscaler(1)] }, SHOW],
+  ["Ready again under an autoscaler", { servers: [serverOf("a")], autoscalers: [autoscaler(1)] }, SHOW],
+  ["scaled to zero during its match", { fleets: [world(0)], servers: [busy("a")] }, SHOW],
+  ["scaled to zero", { fleets: [world(0)], servers: [] }, "scale fleet arena --replicas 1"],
+])("a fleet with one world that is %s is not advised to run a second server", ([, scene, command]) => {
+  expect(decide({ fleets: [world(1)], ...scene }).causes.map((cause) => cause.command)).toEqual([command]);
+});
+
+test("other full fleets are advised to grow", () => {
+  expect(decide({ fleets: [world(2)] }).causes[0]?.command).toBe("scale fleet arena --replicas 4");
+  expect(decide({ fleets: [fleetOf("arena", 1)], servers: [busy("a")] }).causes[0]?.command).toBe(
+    "scale fleet arena --replicas 2",
+  );
+});
+
+test.for([
+  ["Blocked", "why arena"],
+  ["Stable", "rollout undo arena"],
+] as const)("after a %s revision and one that never became Ready, the advice is %s", ([outcome, command]) => {
+  const rollout = { revision: 3, gameServerSet: "new", earlierRevisions: [{ revision: 1, outcome }, { revision: 2 }] };
+  const scene = { fleets: [{ ...world(1), status: { rollout } }], servers: [], sets: [set("new", 1, 0, "StartsFail")] };
+  expect(decide(scene).causes[0]?.command).toBe(command);
+});

@@ -1,5 +1,6 @@
 /** Why a fleet has no server for a request. */
 
+import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
@@ -182,6 +183,17 @@ function failedStarts({ fleet, sets, inUse, nodeVerdict }: FleetFacts, { nodes, 
   };
 }
 
+/** True if the fleet never runs two games at once, which is how a game with one saved world is hosted. */
+const runsOneGame = ({ spec }: Fleet, maxReplicas: number): boolean =>
+  spec.strategy?.type === "Recreate" && maxReplicas <= 1;
+
+/** Takes the place of any advice to add servers. */
+const oneGameAdvice = ({ metadata }: Fleet): Pick<Finding, "advice" | "command"> => ({
+  advice:
+    "It runs one game at a time, and a second server could overwrite that game's save. Send players to the running match, or wait for it to end. To see its address",
+  command: `get gameservers -l ${FLEET_LABEL}=${metadata.name}${inNamespace(metadata.namespace)}`,
+});
+
 function autoscalerLimit({ fleet, autoscaler, inUse }: FleetFacts): Finding | undefined {
   if (!autoscaler) return undefined;
   const { status, spec } = autoscaler;
@@ -206,6 +218,7 @@ function autoscalerLimit({ fleet, autoscaler, inUse }: FleetFacts): Finding | un
     message: `Autoscaler ${nameOf(autoscaler)} may not grow fleet ${name} beyond ${counted(size, "server")}, with ${inUse} in use.`,
     advice: max ? "To raise the maximum" : "Raise the maximum in its policy. To see the policy",
     command: max ? `scale fleetautoscaler ${argumentsOf(autoscaler)} --max-replicas ${2 * max}` : describe,
+    ...(runsOneGame(fleet, size) && oneGameAdvice(fleet)),
   };
 }
 
@@ -224,17 +237,23 @@ export function decideEmptyBuffer({ fleet, autoscaler, allocatable, inUse }: Fle
       advice: "More servers would not be Ready any sooner. If this lasts, see what holds them up",
       command: `why ${argumentsOf(fleet)}`,
     };
-  if (!autoscaler)
-    return {
-      ...finding,
-      advice: "It has no autoscaler. To add servers",
-      command: `scale fleet ${argumentsOf(fleet)} --replicas ${Math.max(2 * size, inUse + Math.max(1, waiting))}`,
-    };
+  const limit = autoscaler ? (autoscaler.spec.policy.buffer?.maxReplicas ?? Infinity) : Math.max(size, inUse);
+  const isSingle = runsOneGame(fleet, limit);
+  if (isSingle && inUse + ready > 0) return { ...finding, ...oneGameAdvice(fleet) };
+  if (autoscaler) return { ...finding, ...bufferAdvice(autoscaler, inUse, ready) };
+  const replicas = isSingle ? 1 : Math.max(2 * size, inUse + Math.max(1, waiting));
+  return {
+    ...finding,
+    advice: `It has no autoscaler. ${size <= 1 && replicas > 1 ? "Unless its game saves a single world," : "To"} add servers`,
+    command: `scale fleet ${argumentsOf(fleet)} --replicas ${replicas}`,
+  };
+}
+
+function bufferAdvice(autoscaler: FleetAutoscaler, inUse: number, ready: number): Pick<Finding, "advice" | "command"> {
   const { policy, behavior } = autoscaler.spec;
   const describe = `describe fleetautoscaler ${argumentsOf(autoscaler)}`;
   if (behavior?.scaleToZero && inUse + ready === 0)
     return {
-      ...finding,
       advice:
         "It starts a server only for a request that waits, so send waitSeconds or turn off scaleToZero. For details",
       command: describe,
@@ -246,9 +265,8 @@ export function decideEmptyBuffer({ fleet, autoscaler, allocatable, inUse }: Fle
   const outran = `${ready > 0 ? "Unless a drain or a failed release explains that, requests" : "Requests"} outran its buffer`;
   return larger > Number(bufferSize)
     ? {
-        ...finding,
         advice: `${outran} of ${bufferSize}. To keep more servers Ready`,
         command: `scale fleetautoscaler ${argumentsOf(autoscaler)} --buffer-size ${larger}`,
       }
-    : { ...finding, advice: `${outran}, so make that larger. To see the policy`, command: describe };
+    : { advice: `${outran}, so make that larger. To see the policy`, command: describe };
 }

@@ -84,7 +84,11 @@ test.each<[string, string, Partial<ClusterObjects>]>([
   ["whose records name no revision", "rollout undo", crashes(9, { revision: undefined })],
   ["that were not confirmed", "why", crashes(9, { reason: "ClaimTimeout" })],
   ["that did not load", "rollout undo", crashes(9, { reason: "LoadTimeout" })],
-  ["after a quick release", "rollout undo", { ...crashes(9), ...withRollout({ earlierRevisions: [{ revision: 1 }] }) }],
+  [
+    "after a revision that was never stable",
+    "why",
+    { ...crashes(9), ...withRollout({ earlierRevisions: [{ revision: 1 }] }) },
+  ],
   ["after a release of 0.2.0", "rollout undo", { ...crashes(9), ...withRollout({ stableRevision: 2 }) }],
   ["of the first revision", "why", { ...crashes(9), ...withRollout({ revision: 1 }) }],
   ["of the last revision", "why", both(crashes(1), crashes(9, OLD))],

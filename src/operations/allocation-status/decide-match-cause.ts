@@ -75,7 +75,9 @@ export const parameterAdvice = (names: readonly string[]): string =>
   `The game did not load. Check that it accepts the caller's values of ${names.join(", ")}`;
 
 export const undoMayHelp = (fleet: Fleet, ending: Ending): boolean =>
-  outcomeOf(ending) === "Failed" && !suspectsCaller(fleet, ending) && canUndo(fleet, ending.gameServerSetName);
+  outcomeOf(ending) === "Failed" &&
+  !suspectsCaller(fleet, ending) &&
+  canUndo(fleet, ending.gameServerSetName, ending.inMatch);
 
 const areMany = ({ failed, total }: MatchCounts): boolean => failed >= MIN_FAILED && failed >= total * NOTABLE_SHARE;
 

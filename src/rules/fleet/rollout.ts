@@ -161,13 +161,17 @@ export function previousRevision(fleet: Fleet, revisions: readonly Revision[]): 
   );
 }
 
-/** True if an undo would replace this set with a revision that is not known to be bad. */
-export function canUndo({ status }: Fleet, set: string | undefined): boolean {
+/**
+ * True if an undo would replace this set with a stable revision. With Recreate, an undo to any other could empty the fleet.
+ *
+ * @param forMatches the set's servers do start, so a revision that has lost all of its matches is no better.
+ */
+export function canUndo({ status }: Fleet, set: string | undefined, forMatches = false): boolean {
   const { gameServerSet, revision = 0, earlierRevisions } = status?.rollout ?? {};
   if (set === undefined || set !== gameServerSet) return false;
   // Stadion 0.2 stored no outcomes.
   if (!earlierRevisions) return revision > 1;
-  return earlierRevisions.some((each) => (each.outcome ? each.outcome === "Stable" : !hasOnlyFailed(each)));
+  return earlierRevisions.some((each) => each.outcome === "Stable" && !(forMatches && hasOnlyFailed(each)));
 }
 
 /** A merge patch that replaces every server by starting a rollout. `now` is in milliseconds since the epoch. */

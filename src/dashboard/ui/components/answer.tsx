@@ -83,6 +83,12 @@ function Causes({ answer: { causes }, frame: { commandPrefix } }: Props): VNode 
   );
 }
 
+/** Why a fleet with requests is not in this cluster. */
+function absenceOf({ forwarded, served, failedMatches }: RequestRow): string {
+  if (forwarded > 0) return "in another cluster";
+  return served + failedMatches > 0 ? "deleted" : "not found";
+}
+
 function Requests({ answer: { fleets, state }, frame }: Props): VNode {
   const count = (title: string, of: (row: RequestRow) => number): Column<RequestRow> | false =>
     state !== "Unknown" && { title, class: "number", cell: (row) => formatNumber(of(row)) };
@@ -101,6 +107,7 @@ function Requests({ answer: { fleets, state }, frame }: Props): VNode {
               <>
                 {hasNamespaces && <span class="muted">{row.namespace}/</span>}
                 {row.exists ? <a href={fleetHref(row)}>{row.name}</a> : row.name || "None"}
+                {!row.exists && row.name && <span class="muted"> ({absenceOf(row)})</span>}
               </>
             ),
           },
