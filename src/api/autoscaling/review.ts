@@ -18,7 +18,7 @@ export interface FleetAutoscaleRequest {
 
 export interface FleetAutoscaleResponse {
   readonly uid: string;
-  /** If false, `replicas` is ignored and the Fleet keeps the size in its status. */
+  /** If false, `replicas` is ignored and the Fleet keeps its `spec.replicas`. */
   readonly scale: boolean;
   readonly replicas: number;
 }
@@ -51,6 +51,7 @@ export function reviewOf(fleet: Fleet, uid: string, gates: FeatureGates, waiting
         readyReplicas: status.readyReplicas ?? 0,
         reservedReplicas: status.reservedReplicas ?? 0,
         allocatedReplicas: status.allocatedReplicas ?? 0,
+        allocations: status.allocations ?? 0n,
         ...(gates.PlayerTracking && players && { players }),
         ...(hasMembers(counters) && { counters }),
         ...(hasMembers(lists) && { lists }),

@@ -18,7 +18,7 @@ import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { WorkQueueMetrics } from "#runtime/metrics.ts";
 import type { Autoscaling } from "../fleet/controller.ts";
-import { BY_OWNER, type ControllerInformers, serversOfFleet } from "../informers.ts";
+import type { ControllerInformers } from "../informers.ts";
 import { OwnWrites } from "../own-writes.ts";
 import type { AdaptiveDecision } from "./adaptive-buffer.ts";
 import type { FleetView } from "./decide-avoided.ts";
@@ -35,6 +35,7 @@ import { decideObstacle } from "./decide-obstacle.ts";
 import { decideStatus, type Evaluation, type Finding } from "./decide-status.ts";
 import { evaluate } from "./evaluate.ts";
 import { FleetActivity } from "./fleet-activity.ts";
+import { FleetCapacities } from "./fleet-capacities.ts";
 import { type PendingResult, PolicyState, type ReviewerPorts } from "./policy-state.ts";
 import { scaleFleet } from "./scale-fleet.ts";
 import { WaitingDemand } from "./waiting-demand.ts";
@@ -45,6 +46,8 @@ export interface FleetAutoscalerOptions {
   /** Must not be running yet, because the controller adds an index by fleet. */
   readonly autoscalers: Informer<FleetAutoscaler>;
   readonly nodeCounts: Pick<NodeCounts, "counts" | "availabilityOf">;
+  /** Pass it to share it with `autoscalingOf`. */
+  readonly capacities?: FleetCapacities;
   readonly gates: FeatureGates;
   readonly reviewers: ReviewerPorts;
   readonly recorder: EventRecorder;
@@ -60,7 +63,12 @@ export interface FleetAutoscalerOptions {
 const BY_FLEET = "fleet";
 
 /** Describes a fleet's autoscalers; undefined if it has none. Valid once the controller has been created. */
-export function autoscalingOf(informer: Informer<FleetAutoscaler>, fleet: Fleet, now: number): Autoscaling | undefined {
+export function autoscalingOf(
+  informer: Informer<FleetAutoscaler>,
+  fleet: Fleet,
+  now: number,
+  capacities?: FleetCapacities,
+): Autoscaling | undefined {
   const autoscalers = informer.lister.byIndex(BY_FLEET, objectKey(fleet));
   if (autoscalers.length === 0) return undefined;
   return {
@@ -69,7 +77,8 @@ export function autoscalingOf(informer: Informer<FleetAutoscaler>, fleet: Fleet,
       const acting = actingAutoscaler(autoscalers, now);
       const entry = acting && activeEntry(acting, now);
       if (!entry) return 0;
-      return maxReplicas(effectivePolicy(acting, "id" in entry ? entry.id : ""), fleet) ?? Infinity;
+      const policy = effectivePolicy(acting, "id" in entry ? entry.id : "");
+      return maxReplicas(policy, capacities?.reported(fleet) ?? fleet) ?? Infinity;
     },
   };
 }
@@ -123,6 +132,7 @@ export function createFleetAutoscalerController(options: FleetAutoscalerOptions)
 class FleetAutoscalerReconciler {
   readonly demand: WaitingDemand;
   readonly #activity: FleetActivity;
+  readonly #capacities: FleetCapacities;
   readonly #options: FleetAutoscalerOptions;
   readonly #enqueue: (key: string) => void;
   readonly #own: OwnWrites<FleetAutoscaler>;
@@ -136,8 +146,9 @@ class FleetAutoscalerReconciler {
     this.#options = options;
     this.#enqueue = enqueue;
     this.#activity = new FleetActivity(options, (key) => this.#hurry(key));
+    this.#capacities = options.capacities ?? new FleetCapacities(options.informers);
     this.demand = new WaitingDemand(
-      options,
+      { ...options, capacities: this.#capacities },
       (fleet) => this.wake(fleet),
       (fleet, demand) => this.#activity.refused(fleet, demand),
     );
@@ -235,6 +246,7 @@ class FleetAutoscalerReconciler {
       now: clock.now(),
       bounds: boundsOf(autoscaler, adaptive?.size),
       reviewers: state,
+      latestFleet: () => this.#ownFleets.get(objectKey(fleet)),
       waiting: usage.demand,
       uid,
       signal: state.signal,
@@ -251,13 +263,11 @@ class FleetAutoscalerReconciler {
   }
 
   #viewOf(fleet: Fleet): FleetView {
-    const { informers, nodeCounts } = this.#options;
-    const sets = informers.gameServerSets.lister.byIndex(BY_OWNER, fleet.metadata.uid ?? "");
-    const setOf = (server: GameServer) => sets.find((set) => isControlledBy(server, set));
+    const { nodeCounts } = this.#options;
+    const servers = this.#capacities.serversOf(fleet);
+    const setOf = (server: GameServer) => servers.sets?.find((set) => isControlledBy(server, set));
     return {
-      fleet,
-      sets,
-      servers: () => serversOfFleet(informers, fleet),
+      ...servers,
       nodes: nodeCounts.counts,
       eligibilityOf: (server) =>
         eligibilityOf(server, nodeCounts.availabilityOf(server.status?.nodeName ?? ""), setOf(server)),

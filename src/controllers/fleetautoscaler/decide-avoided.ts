@@ -9,11 +9,16 @@ import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { ELIGIBILITY, type Eligibility, LEAVING } from "#rules/gameserver/eligibility.ts";
 import { readMatch } from "#rules/match/read.ts";
 
-export interface FleetView {
+export interface FleetServers {
   readonly fleet: Fleet;
   /** The fleet's sets. Default: none is outdated. */
   readonly sets?: readonly GameServerSet[];
   readonly servers: () => readonly GameServer[];
+  /** The server that was Ready most recently, as it was then. */
+  readonly lastReady?: GameServer | undefined;
+}
+
+export interface FleetView extends FleetServers {
   /** By node name. */
   readonly nodes: ReadonlyMap<string, NodeServerCounts>;
   /** Default: every server is normal. */

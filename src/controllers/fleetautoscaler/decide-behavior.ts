@@ -34,6 +34,7 @@ interface Stabilized {
 }
 
 export interface FleetUsage {
+  /** With the capacities that its servers report. */
   readonly fleet: Fleet;
   /** Allocated and Reserved servers. */
   readonly inUse: () => number;
@@ -50,7 +51,7 @@ export function effectivePolicy(
   return (link?.type === "Schedule" ? link.schedule?.policy : (link ?? undefined)) as LinkPolicy | undefined;
 }
 
-/** Undefined for Webhook and Wasm policies, which declare no maximum. */
+/** Undefined for Webhook and Wasm policies, which declare no maximum. Pass the fleet with the capacities that its servers report. */
 export function maxReplicas(policy: LinkPolicy | undefined, fleet: Fleet): number | undefined {
   if (policy?.type === "Buffer") return policy.buffer?.maxReplicas;
   if (policy?.type !== "Counter" && policy?.type !== "List") return undefined;

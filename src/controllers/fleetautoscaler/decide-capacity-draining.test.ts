@@ -89,7 +89,8 @@ test.each<[keyof typeof ELIGIBILITY, onNode: number, replicas: number]>([
 test.each<[string, Situation, Size]>([
   ["counts the free slots of current matches", { servers: [match, match, match] }, { replicas: 3 }],
   ["keeps a Ready server that has players", { servers: [match, [9, 10]] }, { replicas: 4 }],
-  ["does not count an idle server twice", { servers: [match, [0, 5], [9, 10, "Scheduled"]] }, { replicas: 3 }],
+  ["does not count an idle server twice", { servers: [match, [0, 10], [9, 10, "Scheduled"]] }, { replicas: 3 }],
+  ["follows the capacity of Ready servers", { servers: [match, [0, 5], [9, 10, "Scheduled"]] }, { replicas: 4 }],
   ["assumes the smallest server that is still created", { set: { wants: 1, slots: 2 } }, { replicas: 5 }],
   ["ignores a smaller server that is no longer created", { set: { slots: 2 } }, { replicas: 3 }],
   ["reaches the minimum", { policy: { minCapacity: 50n } }, { replicas: 5, limit: "minimum" }],

@@ -83,11 +83,21 @@ test("the decision is deterministic and keeps at least one server", () => {
 
 test("a fleet within maxCapacity is never scaled beyond it, except to keep one server", () => {
   fc.assert(
-    fc.property(worlds, policies, (world, policy) => {
+    fc.property(worlds, policies, fc.option(fc.integer({ min: 1, max: 20 })), (random, policy, room) => {
+      // Every game keeps the template's capacity until it is allocated, or sets the same one before it is Ready.
+      const [count, declared] = random.fresh;
+      const own = room === null ? declared : count + room;
+      const servers = random.servers.flatMap((each): Filled[] => {
+        if (each === "none") return room === null ? [each] : [];
+        return [each[2] === "Ready" || each[2] === "Scheduled" ? [Math.min(each[0], own), own, each[2]] : each];
+      });
+      const world = { ...random, servers: room === null ? servers : [...servers, [count, own] as const] };
       const capacity = ({ servers }: World) => servers.reduce((sum, each) => sum + (each === "none" ? 0 : each[1]), 0);
       const size = decide(world, policy);
       if (!size || size.replicas === 1 || capacity(world) > policy.maxCapacity) return;
-      expect(capacity(applied(world, size.replicas))).toBeLessThanOrEqual(Number(policy.maxCapacity));
+      expect(capacity(applied({ ...world, fresh: [count, own] }, size.replicas))).toBeLessThanOrEqual(
+        Number(policy.maxCapacity),
+      );
     }),
   );
 });

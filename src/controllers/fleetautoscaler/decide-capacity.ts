@@ -1,11 +1,10 @@
 import type { AggregatedStatus, Priority } from "#api/agones/common.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
+import { isActive, isBeingDeleted, isDeletable } from "#api/agones/gameserver/predicates.ts";
 import type { CapacityPolicy } from "#api/autoscaling/policy.ts";
 import { controllerOf, isControlledBy } from "#api/meta/object.ts";
 import { deletionOrder } from "#rules/fleet/deletion-order.ts";
-import { hasTemplateOf } from "../fleet/decide-revision.ts";
 import { replicaCounts } from "../fleet/decide-shrink.ts";
 import { isMarked } from "../gameserverset/decide-overflow.ts";
 import {
@@ -18,6 +17,7 @@ import {
   strandedServers,
 } from "./decide-avoided.ts";
 import { amountOf, type FleetDemand } from "./decide-demand.ts";
+import { decideNewServer, outdatedSets } from "./decide-new-server.ts";
 import { type BufferBounds, bufferOf, ceilDiv, PolicyError, replicasOf, type Size, withBuffer } from "./decide-size.ts";
 
 /** The inputs for scaling up and down. */
@@ -26,7 +26,7 @@ interface Situation {
   /** Totals across all servers. */
   readonly count: bigint;
   readonly capacity: bigint;
-  /** The initial values of a new server. */
+  /** The values of a new server once it is Ready. */
   readonly fresh: Fill;
   /** The available capacity to maintain. */
   readonly buffer: bigint;
@@ -53,22 +53,20 @@ export function decideCapacity(
   const { fleet } = view;
   const { key, minCapacity: min = 0n, maxCapacity: max, bufferSize } = policy;
   const outdated = outdatedSets(view);
-  const fresh = freshFill(fleet, outdated, kind, key);
-  const totals = totalsOf(fleet, kind, key);
-  const { count = 0n, capacity = 0n, allocatedCount = 0n } = totals;
+  const fresh = decideNewServer(view, kind, key, max);
+  if (!fresh) throw new PolicyError(`the fleet's template has no ${kind} ${JSON.stringify(key)}`);
+  const { allocatedCount = 0n } = totalsOf(fleet, kind, key);
   const awaited = waiting ? slotsOf(waiting, kind, key, fresh) : 0n;
   const buffer = bufferOf(bufferSize, (allocatedCount > 0n ? allocatedCount : 0n) + awaited, bounds);
   if (typeof bufferSize === "string" && buffer === 0n && fresh.capacity >= min)
     return withBuffer({ replicas: 1, limit: "minimum" }, buffer, bounds);
 
-  const replicas = BigInt(fleet.status?.replicas ?? 0);
-  const leaving = () => leavingFills(kind, key, view);
   const avoided = new Set([...avoidedServers(view), ...markedServers(view)]);
   const goal = { fresh, buffer: buffer + awaited, min, max };
   const size =
     outdated.length > 0 || avoided.size > 0
       ? duringRollout({ ...inUse(kind, key, view, { outdated, avoided, fresh, buffer }), ...goal })
-      : resized({ replicas, count, capacity, leaving, ...goal });
+      : resized({ ...wholeFleet(kind, key, view, fresh), ...goal });
   return withBuffer(size, buffer, bounds);
 }
 
@@ -86,10 +84,6 @@ function resized(situation: Situation): Size {
   if (capacity > max) return downToMaximum(situation);
   return free === buffer ? { replicas: replicasOf(replicas) } : grown(situation, buffer - free);
 }
-
-/** The sets that have or want servers of another template than the fleet's. */
-const outdatedSets = ({ fleet, sets = [] }: FleetView): readonly GameServerSet[] =>
-  sets.filter((set) => set.spec.replicas + replicaCounts(set).replicas > 0 && !hasTemplateOf(fleet, set));
 
 /** Their games were asked to finish. The marks stay when a release is undone, or the fleet grows again. */
 const markedServers = ({ sets = [], servers }: FleetView): readonly GameServer[] =>
@@ -195,20 +189,33 @@ const atLeastOne = (replicas: bigint): number => replicasOf(replicas < 1n ? 1n :
 /** A server without the key. */
 const NOTHING: Fill = { count: 0n, capacity: 0n };
 
-function leavingFills(kind: CapacityKind, key: string, { fleet, servers, nodes }: FleetView): readonly Fill[] {
-  const { scheduling, priorities } = fleet.spec;
-  const candidates = servers().filter((server) => isDeletable(server) && !isBeingDeleted(server));
-  const ordered = deletionOrder(scheduling, (priorities ?? []) as readonly Priority[], candidates, nodes);
-  return ordered.map(({ status }) => fillOf(kind, status, key) ?? NOTHING);
-}
-
-/** The initial values of a new server. If several versions are creating servers, those of the smallest. */
-function freshFill(fleet: Fleet, outdated: readonly GameServerSet[], kind: CapacityKind, key: string): Fill {
-  const [fill] = [fleet, ...outdated.filter(({ spec }) => spec.replicas > 0)]
-    .flatMap(({ spec }) => fillOf(kind, spec.template.spec, key) ?? [])
-    .toSorted((a, b) => Number(a.capacity - a.count - (b.capacity - b.count)));
-  if (!fill) throw new PolicyError(`the fleet's template has no ${kind} ${JSON.stringify(key)}`);
-  return fill;
+/** The totals of all servers. One whose game has yet to set its capacity counts with the capacity that it will have. */
+function wholeFleet(
+  kind: CapacityKind,
+  key: string,
+  { fleet, servers, nodes }: FleetView,
+  fresh: Fill,
+): Pick<Situation, "replicas" | "count" | "capacity" | "leaving"> {
+  const { scheduling, priorities, template } = fleet.spec;
+  const declared = fillOf(kind, template.spec, key)?.capacity;
+  const living = () => servers().filter((server) => !isBeingDeleted(server));
+  const expected = (server: GameServer): Fill => {
+    const fill = fillOf(kind, server.status, key);
+    if (!fill) return NOTHING;
+    return fill.capacity === declared && !isActive(server) ? { ...fill, capacity: fresh.capacity } : fill;
+  };
+  const leaving = () =>
+    deletionOrder(scheduling, (priorities ?? []) as readonly Priority[], living().filter(isDeletable), nodes).map(
+      expected,
+    );
+  if (fresh.capacity === declared) {
+    const { count = 0n, capacity = 0n } = totalsOf(fleet, kind, key);
+    return { replicas: BigInt(fleet.status?.replicas ?? 0), count, capacity, leaving };
+  }
+  // The status cannot be corrected instead, because it may be older than the servers.
+  const fills = living().map(expected);
+  const sum = (of: keyof Fill): bigint => fills.reduce((total, fill) => total + fill[of], 0n);
+  return { replicas: BigInt(fills.length), count: sum("count"), capacity: sum("capacity"), leaving };
 }
 
 /** Missing totals are expected in an empty fleet, but are an error once it has servers. */

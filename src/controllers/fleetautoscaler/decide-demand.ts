@@ -13,6 +13,8 @@ import { selectorMatcher } from "#rules/allocation/selectors.ts";
 
 export interface ScalableFleet {
   readonly fleet: Fleet;
+  /** The fleet with the capacities that its servers report. Default: the template's. */
+  readonly reported?: Fleet;
   /** The maximum size minus the servers in use. */
   readonly headroom: number;
   /** Some of its servers fit on no node. */
@@ -49,9 +51,10 @@ export function decideDemand(
   fleets: readonly ScalableFleet[],
   gates: FeatureGates,
 ): ReadonlyMap<string, FleetDemand> {
-  const targets = fleets.map(({ fleet, headroom, lacksNodes }) => ({
+  const targets = fleets.map(({ fleet, reported = fleet, headroom, lacksNodes }) => ({
     name: fleet.metadata.name ?? "",
-    server: newServer(fleet),
+    // A Ready server may still have the capacity of its last match, so a request that only the template suits counts too.
+    candidates: [...new Set([reported, fleet])].map(newServer),
     headroom,
     lacksNodes,
     needed: 0,
@@ -63,8 +66,9 @@ export function decideDemand(
       .filter((selector) => validateSelector(selector, gates, "").length === 0)
       .map((selector) => selectorMatcher(forNewServer(selector), gates));
     const hasSeats = seatsMatcher({ lists: distinctLists(request, "new") }) ?? (() => true);
-    const fitting = targets.filter(({ server }) => hasSeats(server));
-    const matching = [...new Set(matchers.flatMap((matches) => fitting.filter(({ server }) => matches(server))))];
+    const suiting = (matches: (server: GameServer) => boolean) =>
+      targets.filter(({ candidates }) => candidates.some((server) => hasSeats(server) && matches(server)));
+    const matching = [...new Set(matchers.flatMap(suiting))];
     const accepts = (server: GameServer): boolean => matchers.some((matches) => matches(server)) && hasSeats(server);
     const sharing = request.exclusiveKey ? 1 : total;
     const limit = Math.min(sharing, MAX_SIMULATED, Math.max(request.count, MAX_SIMULATED / requests.length));
@@ -72,7 +76,7 @@ export function decideDemand(
     for (const target of matching) {
       if (left <= 0) break;
       let perServer = 0;
-      for (let server = target.server; perServer < limit && accepts(server); perServer++)
+      for (let server = target.candidates.find(accepts); server && perServer < limit && accepts(server); perServer++)
         server = afterRequest(server, request, perServer, gates);
       const free = target === matching.at(-1) ? Number.POSITIVE_INFINITY : Math.max(0, target.headroom - target.needed);
       const served = Math.min(left, free * perServer);

@@ -9,6 +9,14 @@ import { type Condition, conditionOf, setCondition } from "#api/meta/conditions.
 import { timeText } from "#api/meta/time.ts";
 import type { Limit, Size } from "./decide-size.ts";
 
+/** An entry of a chain that failed. An inactive schedule is no failure. */
+export interface EntryFailure {
+  /** Its index, if it has no ID. */
+  readonly id: string;
+  readonly type: string;
+  readonly message: string;
+}
+
 /** The result of evaluating a policy. */
 export type Evaluation =
   | {
@@ -17,6 +25,7 @@ export type Evaluation =
       /** The policy's type or, for a chain, the applied entry's. */
       readonly policy: string;
       readonly chainId?: string;
+      readonly failedEntries?: readonly EntryFailure[];
       readonly adaptiveBuffer?: AdaptiveBufferStatus;
     }
   | { readonly type: "inactive" }
@@ -24,6 +33,7 @@ export type Evaluation =
       readonly type: "failed";
       readonly message: string;
       readonly inChain: boolean;
+      readonly failedEntries?: readonly EntryFailure[];
       /** No schedule of the chain is active, and nothing else went wrong. */
       readonly onlyInactive: boolean;
       /** For the log. */
@@ -180,11 +190,13 @@ function effectOf(autoscaler: FleetAutoscaler, finding: Finding): Effect {
         active: { status: "False", reason: "ScheduleInactive", message: "the schedule is not active" },
       };
     case "failed": {
-      const message = `Error calculating desired fleet size on FleetAutoscaler ${name}. Error: ${finding.message}`;
+      const error = shortened(finding.message);
+      const why = describeFailures(finding.failedEntries).join("; ") || error;
+      const message = `Error calculating desired fleet size on FleetAutoscaler ${name}. Error: ${error}`;
       const chain = `FleetAutoscaler '${name}' failed to apply ChainPolicy | ID: Unknown | Type: `;
       return {
-        able: { status: "False", reason: "PolicyFailed", message: finding.message },
-        active: { status: "False", reason: "PolicyFailed", message: finding.message },
+        able: { status: "False", reason: "PolicyFailed", message: why },
+        active: { status: "False", reason: "PolicyFailed", message: why },
         members: UNABLE,
         events: [
           ...(finding.inChain
@@ -198,6 +210,16 @@ function effectOf(autoscaler: FleetAutoscaler, finding: Finding): Effect {
       return sized(autoscaler, finding);
   }
 }
+
+/** An error can quote a webhook's response, and the API server rejects a condition whose message is too long. */
+const MAX_ERROR_LENGTH = 1000;
+const MAX_FAILURES = 10;
+
+const shortened = (error: string): string =>
+  error.length > MAX_ERROR_LENGTH ? `${error.slice(0, MAX_ERROR_LENGTH).toWellFormed()}…` : error;
+
+const describeFailures = (failures: readonly EntryFailure[] = []): string[] =>
+  failures.slice(0, MAX_FAILURES).map(({ id, type, message }) => shortened(`entry ${id} (${type}) failed: ${message}`));
 
 /** `lastScaleTime` stays. */
 const UNABLE: Effect["members"] = {
@@ -213,16 +235,18 @@ function sized(
     size: { replicas, limit },
     policy,
     chainId,
+    failedEntries,
     currentReplicas,
     scaledAt,
   }: Extract<Finding, { readonly type: "sized" }>,
 ): Effect {
   const applied = chainId === undefined ? policy : `Chain:${chainId}:${policy}`;
   const chain = `FleetAutoscaler '${name}' successfully applied ChainPolicy | ID: ${chainId} | Type: ${policy}`;
+  const message = [`policy ${applied} recommends ${replicas} replicas`, ...describeFailures(failedEntries)].join("; ");
   const limited = limit && `Scaling fleet ${fleetName} was limited to ${limit} size of ${replicas}`;
   return {
     able: found(fleetName),
-    active: { status: "True", reason: "PolicyApplied", message: `policy ${applied} recommends ${replicas} replicas` },
+    active: { status: "True", reason: "PolicyApplied", message },
     limited: limited
       ? { status: "True", reason: reasons[limit], message: limited }
       : { status: "False", reason: "WithinLimits", message: "" },

@@ -84,9 +84,9 @@ describe("a single policy", () => {
     expect(evaluation).toMatchObject({ size: { replicas: 1 } });
   });
 
-  test("whose webhook responds with scale: false keeps status.replicas outside a rollout", async () => {
+  test("whose webhook responds with scale: false keeps spec.replicas outside a rollout", async () => {
     const { evaluation } = await evaluated(webhook, { 0: { scale: false, replicas: 99 } });
-    expect(evaluation).toMatchObject({ size: { replicas: 2 } });
+    expect(evaluation).toMatchObject({ size: { replicas: 1 } });
   });
 
   test("whose webhook call fails is a failure", async () => {
@@ -108,7 +108,13 @@ describe("a chain", () => {
       0: new Error("gone"),
       1: { scale: true, replicas: 7 },
     });
-    expect(evaluation).toEqual({ type: "sized", size: { replicas: 7 }, policy: "Webhook", chainId: "" });
+    expect(evaluation).toEqual({
+      type: "sized",
+      size: { replicas: 7 },
+      policy: "Webhook",
+      chainId: "",
+      failedEntries: [{ id: "a", type: "Webhook", message: "gone" }],
+    });
     expect(calls.map(({ place }) => place)).toEqual([0, 1]);
   });
 

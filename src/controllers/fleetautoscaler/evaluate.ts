@@ -5,7 +5,7 @@ import { messageOf } from "#runtime/describe-error.ts";
 import { withoutAvoidedSlots } from "./decide-avoided.ts";
 import { decidePolicy, type LinkPolicy, linksOf, type PolicyContext, type PolicyDecision } from "./decide-policy.ts";
 import type { Size } from "./decide-size.ts";
-import type { Evaluation } from "./decide-status.ts";
+import type { EntryFailure, Evaluation } from "./decide-status.ts";
 
 /** The webhook and Wasm clients of a policy, one per chain entry. */
 export interface Reviewers {
@@ -17,6 +17,8 @@ export type Asking = Extract<PolicyDecision, { readonly type: "askWebhook" | "as
 
 export interface EvaluateOptions extends PolicyContext {
   readonly reviewers: Reviewers;
+  /** Someone may scale the fleet while a webhook is deciding. Default: the view's fleet. */
+  readonly latestFleet?: () => Fleet | undefined;
   /** Generates a review's UID. */
   readonly uid: () => string;
   readonly signal: AbortSignal;
@@ -31,15 +33,17 @@ const INACTIVE = "inactive schedule, policy not applicable";
 export async function evaluate(policy: FleetAutoscalerPolicy, options: EvaluateOptions): Promise<Evaluation> {
   const inChain = policy.type === "Chain";
   let failure: unknown;
+  const failedEntries: EntryFailure[] = [];
+  const failures = () => inChain && failedEntries.length > 0 && { failedEntries };
   try {
-    let place = 0;
-    for (const link of linksOf(policy, options.gates)) {
+    for (const [place, link] of linksOf(policy, options.gates).entries()) {
+      const { id = "", type } = link as ChainEntry;
       try {
-        const size = await sizeOf(link, place++, options);
-        if (size)
-          return { type: "sized", size, policy: link.type, ...(inChain && { chainId: (link as ChainEntry).id ?? "" }) };
+        const size = await sizeOf(link, place, options);
+        if (size) return { type: "sized", size, policy: type, ...(inChain && { chainId: id }), ...failures() };
       } catch (error) {
         failure = error;
+        failedEntries.push({ id: id || String(place), type, message: messageOf(error) });
       }
     }
   } catch (error) {
@@ -47,7 +51,7 @@ export async function evaluate(policy: FleetAutoscalerPolicy, options: EvaluateO
   }
   if (failure === undefined && !inChain) return { type: "inactive" };
   const message = failure === undefined ? INACTIVE : messageOf(failure);
-  return { type: "failed", message, inChain, onlyInactive: failure === undefined, cause: failure };
+  return { type: "failed", message, inChain, onlyInactive: failure === undefined, cause: failure, ...failures() };
 }
 
 /** Undefined for a policy that does not apply now. */
@@ -59,13 +63,8 @@ async function sizeOf(link: LinkPolicy, place: number, options: EvaluateOptions)
   options.signal.throwIfAborted();
   const review: FleetAutoscaleReview = reviewOf(fleet, options.uid(), options.gates, options.waiting?.servers);
   const { scale, replicas } = await options.reviewers.of(place, decision).review(review, options.signal);
-  return { replicas: scale ? replicas : presentSize(fleet) };
-}
-
-/** During a rollout the number of servers includes the surge, and drops whenever a new one fails. */
-function presentSize({ spec, status }: Fleet): number {
-  const { revision, stableRevision = revision, outdatedReplicas } = status?.rollout ?? {};
-  return (outdatedReplicas || stableRevision !== revision ? spec.replicas : status?.replicas) ?? 0;
+  // The status is no substitute for the spec: it includes a rollout's surge, and falls while servers fail to start.
+  return { replicas: scale ? replicas : ((options.latestFleet?.() ?? fleet).spec.replicas ?? 0) };
 }
 
 /** A user-provided webhook or Wasm module that decides a fleet's size. */

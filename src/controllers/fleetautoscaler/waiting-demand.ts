@@ -21,11 +21,13 @@ import type { Logger } from "#runtime/logger.ts";
 import { BY_OWNER, type ControllerInformers } from "../informers.ts";
 import { effectivePolicy, type FleetUsage, maxReplicas } from "./decide-behavior.ts";
 import { decideDemand, type FleetDemand, type ScalableFleet } from "./decide-demand.ts";
+import type { FleetCapacities } from "./fleet-capacities.ts";
 
 export interface WaitingDemandOptions {
   readonly client: Client;
   readonly informers: Pick<ControllerInformers, "fleets" | "gameServerSets" | "gameServers">;
   readonly autoscalers: Informer<FleetAutoscaler>;
+  readonly capacities: FleetCapacities;
   readonly gates: FeatureGates;
   readonly clock: Clock;
   readonly log: Logger;
@@ -75,7 +77,8 @@ export class WaitingDemand {
   usageOf(fleet: Fleet): FleetUsage & { readonly demand: FleetDemand | undefined } {
     const { namespace, name = "" } = fleet.metadata;
     const demand = this.#needed(namespace).get(name);
-    return { fleet, inUse: () => this.#inUse(fleet), waiting: demand?.servers ?? 0, demand };
+    const reported = this.#options.capacities.reported(fleet);
+    return { fleet: reported, inUse: () => this.#inUse(fleet), waiting: demand?.servers ?? 0, demand };
   }
 
   #needed(namespace: string | undefined): ReadonlyMap<string, FleetDemand> {
@@ -106,8 +109,9 @@ export class WaitingDemand {
     const fleet = this.#options.informers.fleets.lister.get(`${metadata.namespace}/${spec.fleetName}`);
     if (!fleet || status?.ableToScale === false || conditionOf(status?.conditions, "ScalingActive")?.status === "False")
       return undefined;
-    const max = maxReplicas(effectivePolicy(autoscaler), fleet) ?? Number.POSITIVE_INFINITY;
-    return { fleet, headroom: max - this.#inUse(fleet), lacksNodes: this.#setsOf(fleet).some(lacksNodes) };
+    const reported = this.#options.capacities.reported(fleet);
+    const max = maxReplicas(effectivePolicy(autoscaler), reported) ?? Number.POSITIVE_INFINITY;
+    return { fleet, reported, headroom: max - this.#inUse(fleet), lacksNodes: this.#setsOf(fleet).some(lacksNodes) };
   }
 
   #setsOf({ metadata: { uid = "" } }: Fleet): readonly GameServerSet[] {

@@ -69,13 +69,18 @@ interface RequestCase extends ContractCase {
   readonly request: object;
 }
 
-const zero = { replicas: 0, readyReplicas: 0, reservedReplicas: 0, allocatedReplicas: 0 };
+const zero = { replicas: 0, readyReplicas: 0, reservedReplicas: 0, allocatedReplicas: 0, allocations: 0n };
 const sums = { allocatedCount: 9n, allocatedCapacity: 40n, count: 9n, capacity: 60n };
 const fleetMetadata = { labels: { tier: "gold" }, annotations: { owner: "ops" } };
 const players = { count: 0n, capacity: 0n };
 
 export const requests: readonly RequestCase[] = [
   { name: "includes missing replica counts as 0", request: { status: zero } },
+  {
+    name: "includes the exact number of allocations",
+    status: { allocations: 2n ** 53n + 1n },
+    request: { status: { ...zero, allocations: 2n ** 53n + 1n } },
+  },
   {
     name: "includes counters and lists only when they are not empty",
     status: { replicas: 6, counters: { rooms: sums }, lists: {} },
