@@ -136,3 +136,33 @@ tests:
       - expr: count(ALERTS{alertname="StadionDrainForgotten", alertstate="firing"})
         eval_time: 80m
         exp_samples: [{ labels: "{}", value: 1 }]
+  - name: a fleet without Ready servers is exhausted, unless its policy counts slots and some are free
+    input_series:
+      - { series: 'agones_fleets_replicas_count{name="roomy", type="ready"}', values: 0+0x15 }
+      - { series: 'agones_fleets_replicas_count{name="roomy", type="desired"}', values: 2+0x15 }
+      - { series: 'agones_fleets_replicas_count{name="full", type="ready"}', values: 0+0x15 }
+      - { series: 'agones_fleets_replicas_count{name="full", type="desired"}', values: 2+0x15 }
+      - { series: 'agones_fleets_replicas_count{name="duels", type="ready"}', values: 0+0x15 }
+      - { series: 'agones_fleets_replicas_count{name="duels", type="desired"}', values: 2+0x15 }
+      - { series: 'stadion_fleet_joinable_slots{name="roomy"}', values: 280+0x15 }
+      - { series: 'stadion_fleet_joinable_slots{name="full"}', values: 0+0x15 }
+      - { series: 'agones_fleet_lists{name="duels", type="allocated_count"}', values: 4+0x15 }
+      - { series: 'agones_fleet_lists{name="duels", type="allocated_capacity"}', values: 20+0x15 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (name) (ALERTS{alertname="StadionFleetExhausted", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: '{name="full"}', value: 1 }, { labels: '{name="duels"}', value: 1 }]
+  - name: an autoscaler at either maximum alerts once, and one at its minimum does not
+    input_series:
+      - { series: 'stadion_autoscaler_at_maximum{name="slots"}', values: 1+0x15 }
+      - { series: 'stadion_autoscaler_at_maximum{name="quiet"}', values: 0+0x15 }
+      - { series: 'agones_fleet_autoscalers_limited{name="quiet"}', values: 1+0x15 }
+      - { series: 'stadion_autoscaler_at_maximum{name="servers"}', values: 0+0x6 1+0x8 }
+      - { series: 'agones_fleet_autoscalers_desired_replicas_count{name="servers"}', values: 9+0x15 }
+      - { series: 'agones_fleet_autoscalers_buffer_limits{name="servers", type="max"}', values: 9+0x15 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (name) (ALERTS{alertname="StadionAutoscalerAtMaximum", alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: '{name="slots"}', value: 1 }, { labels: '{name="servers"}', value: 1 }]

@@ -10,30 +10,32 @@ import { LAST_RUN_ANNOTATION, RUN_ANNOTATION } from "#rules/match/keys.ts";
 import { silentLogger } from "#runtime/logger.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { endingMetrics } from "../metrics/ending-metrics.ts";
+import { FleetSeries } from "../metrics/fleet-series.ts";
 import { buildGameServer } from "../testing/fixtures.ts";
 
 /** A cache whose events the test orders. */
 function cache() {
   const lister = new Map<string, KubeObject>();
-  let handler: InformerHandler<KubeObject> = {};
+  const handlers: InformerHandler<KubeObject>[] = [];
   return {
-    lister,
+    lister: Object.assign(lister, { list: () => [...lister.values()] }),
     synced: true,
-    addHandler: (added: typeof handler) => {
-      handler = added;
+    addHandler: (added: InformerHandler<KubeObject>) => {
+      handlers.push(added);
       for (const object of lister.values()) added.add?.(object);
       return () => {};
     },
     put: (object: KubeObject) => {
       const old = lister.get(objectKey(object));
       lister.set(objectKey(object), object);
-      if (old) handler.update?.(object, old);
-      else handler.add?.(object);
+      for (const handler of handlers)
+        if (old) handler.update?.(object, old);
+        else handler.add?.(object);
     },
     remove: (name: string) => {
       const old = lister.get(`default/${name}`);
       lister.delete(`default/${name}`);
-      if (old) handler.delete?.(old);
+      if (old) for (const handler of handlers) handler.delete?.(old);
     },
   };
 }
@@ -62,7 +64,8 @@ function start(...existing: GameServer[]) {
   const ended: EndedServer[] = [];
   endings.onEnding((each) => ended.push(each));
   const registry = new Registry();
-  endingMetrics(registry, { endings, fleets: informers.fleets as never, clock });
+  const series = new FleetSeries({ ...informers, clock } as never);
+  endingMetrics(registry, { endings }, series);
   for (const each of existing) servers.put(each);
   const stop = new AbortController();
   void endings.run(stop.signal);
@@ -71,7 +74,7 @@ function start(...existing: GameServer[]) {
     servers.put(server(name, state));
     pods.put(pod(name));
   };
-  return { clock, servers, pods, lines, ended, registry, add };
+  return { clock, servers, pods, lines, ended, registry, add, prune: () => series.prune() };
 }
 
 test("a hung game is reported once, with its times and the exit that follows, and its output is not logged", async () => {
@@ -159,7 +162,7 @@ test("a server that ended before startup was in a match unless it had returned t
 });
 
 test("10,000 crashes give 10,000 log lines and one metric series, which expires once its fleet is gone", async () => {
-  const { clock, servers, pods, lines, registry, add } = start();
+  const { clock, servers, pods, lines, registry, add, prune } = start();
   for (let count = 0; count < 10_000; count++) {
     const name = `s${count}`;
     add(name, "Scheduled");
@@ -172,6 +175,7 @@ test("10,000 crashes give 10,000 log lines and one metric series, which expires 
   expect([lines.length, clock.pending]).toEqual([10_000, 0]);
   expect(await series()).toMatchObject([{ value: 10_000, labels: { reason: "Crashed", in_match: "false" } }]);
   await clock.advance(600_000);
+  prune();
   expect(await series()).toEqual([]);
 });
 

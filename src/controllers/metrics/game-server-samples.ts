@@ -1,45 +1,7 @@
-import { FLEET_LABEL, GROUP } from "#api/agones/constants.ts";
+import { GROUP } from "#api/agones/constants.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { Node } from "#api/core/node.ts";
-
-/** The label value for a GameServer without a Fleet. */
-const NO_FLEET = "none";
-
-/** The Fleet that a GameServer is counted under. */
-export const metricFleetOf = ({ metadata: { labels } }: GameServer): string => labels?.[FLEET_LABEL] || NO_FLEET;
-
-type CountSample = Sample<"type" | "fleet_name" | "namespace">;
-
-/**
- * Counts GameServers by state, Fleet and namespace. An empty state is reported as 0 while its Fleet has servers. After
- * the last server is deleted, the Fleet's series are reported as 0 once more and then dropped.
- */
-export class GameServerCounts {
-  #known: ReadonlyMap<string, CountSample["labels"]> = new Map();
-
-  read(servers: readonly GameServer[]): readonly CountSample[] {
-    const counts = new Map<string, { readonly labels: CountSample["labels"]; value: number }>();
-    const peopled = new Set<string>();
-    for (const server of servers) {
-      const { namespace = "" } = server.metadata;
-      const labels = { type: server.status?.state ?? "", fleet_name: metricFleetOf(server), namespace };
-      peopled.add(fleetKey(labels));
-      const counted = counts.get(seriesKey(labels)) ?? { labels, value: 0 };
-      counted.value++;
-      counts.set(seriesKey(labels), counted);
-    }
-    const emptied = [...this.#known.values()].filter((labels) => !counts.has(seriesKey(labels)));
-    const remembered = [
-      ...[...counts.values()].map(({ labels }) => labels),
-      ...emptied.filter((labels) => peopled.has(fleetKey(labels))),
-    ];
-    this.#known = new Map(remembered.map((labels) => [seriesKey(labels), labels]));
-    return [...counts.values(), ...emptied.map((labels) => ({ labels, value: 0 }))];
-  }
-}
-
-const fleetKey = ({ namespace, fleet_name }: CountSample["labels"]): string => `${namespace}/${fleet_name}`;
-const seriesKey = (labels: CountSample["labels"]): string => `${fleetKey(labels)}/${labels.type}`;
+import { fleetLabelsOf } from "./fleet-series.ts";
 
 /** Each GameServer's connected players or available player capacity. */
 export function playerSamples(
@@ -49,10 +11,10 @@ export function playerSamples(
   return servers.flatMap((server) => {
     const { players } = server.status ?? {};
     if (!players) return [];
-    const { name = "", namespace = "" } = server.metadata;
+    const { fleet_name, namespace } = fleetLabelsOf(server);
     const { count = 0n, capacity = 0n } = players;
     return {
-      labels: { fleet_name: metricFleetOf(server), name, namespace },
+      labels: { fleet_name, name: server.metadata.name ?? "", namespace },
       value: Number(which === "connected" ? count : capacity - count),
     };
   });

@@ -1,23 +1,13 @@
 import { Counter, Gauge, type Registry } from "prom-client";
-import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import { isBeingDeleted } from "#api/agones/gameserver/predicates.ts";
 import type { Informer } from "#kube/runtime/informer.ts";
 import { countSeats, expiredSeats, seatHolds } from "#rules/match/seats.ts";
-import { metricFleetOf } from "./game-server-samples.ts";
-
-interface SeatSources {
-  readonly gameServers: Informer<GameServer>;
-  readonly fleets: Informer<Fleet>;
-}
+import { type FleetSeries, fleetLabelsOf } from "./fleet-series.ts";
 
 /** Metrics of held and expired seats. Only fleets that use seats have series. */
-export function seatMetrics(registry: Registry, { gameServers, fleets }: SeatSources): void {
+export function seatMetrics(registry: Registry, gameServers: Informer<GameServer>, series: FleetSeries): void {
   const common = { labelNames: ["fleet_name", "namespace"], registers: [registry] };
-  const labelsOf = (server: GameServer) => ({
-    fleet_name: metricFleetOf(server),
-    namespace: server.metadata.namespace ?? "",
-  });
   const expired = new Counter({
     ...common,
     name: "stadion_seats_expired_total",
@@ -28,18 +18,17 @@ export function seatMetrics(registry: Registry, { gameServers, fleets }: SeatSou
     name: "stadion_seats_held",
     help: "Seats that are held and not yet confirmed",
     collect() {
-      this.reset();
+      series.zero(this);
       for (const server of gameServers.lister.list()) {
         const held = isBeingDeleted(server) ? 0 : countSeats(seatHolds(server));
-        if (held > 0) this.inc(labelsOf(server), held);
+        if (held > 0) series.of(this, fleetLabelsOf(server)).inc(held);
       }
     },
   });
   gameServers.addHandler({
     update: (server, old) => {
       const count = expiredSeats(server) - expiredSeats(old);
-      if (count > 0) expired.inc(labelsOf(server), count);
+      if (count > 0) series.of(expired, fleetLabelsOf(server)).inc(count);
     },
   });
-  fleets.addHandler({ delete: ({ metadata: { name, namespace } }) => expired.remove({ fleet_name: name, namespace }) });
 }

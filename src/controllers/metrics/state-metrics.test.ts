@@ -5,10 +5,12 @@ import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
 import type { GameServer, GameServerState } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
-import { controllerOf, type KubeObject, objectKey } from "#api/meta/object.ts";
+import { controllerOf, controllerReference, type KubeObject, objectKey } from "#api/meta/object.ts";
 import type { Informer, InformerHandler } from "#kube/runtime/informer.ts";
+import { withWorld } from "#rules/match/testing/world-fixture.ts";
 import { FakeClock } from "#runtime/testing/fake-clock.ts";
 import { fleetOf } from "#tests/controller-harness/changes.ts";
+import { SPOT_TAINT } from "#tests/controller-harness/node-changes.ts";
 import { buildFleet, buildGameServer, buildSet } from "../testing/fixtures.ts";
 import { stateMetrics } from "./state-metrics.ts";
 
@@ -82,19 +84,62 @@ test("game servers are counted by state, fleet and namespace, with fleet_name no
   ]);
 });
 
-test("a state without servers stays at 0, and a fleet without servers is reported as 0 once and then dropped", async () => {
-  const { gameServers, scrape } = setUp();
+test("a fleet's counts are 0 before its first server and after its last", async () => {
+  const { fleets, gameServers, scrape, clock } = setUp();
+  const ready = (count: number) => `{type="Ready",fleet_name="arena",namespace="default"} ${count}`;
+  fleets.put(fleetOf("arena", 1));
+  expect(await scrape("gameservers_count")).toContain(ready(0));
   gameServers.put(inFleet("a", "Ready"));
-  await scrape("gameservers_count");
-  gameServers.put(inFleet("a", "Allocated"));
-  const zero = '{type="Ready",fleet_name="arena",namespace="default"} 0';
-  for (let scraped = 0; scraped < 3; scraped++) expect(await scrape("gameservers_count")).toContain(zero);
-  gameServers.remove(inFleet("a", "Allocated"));
-  expect((await scrape("gameservers_count")).toSorted()).toEqual([
-    '{type="Allocated",fleet_name="arena",namespace="default"} 0',
-    zero,
-  ]);
-  expect(await scrape("gameservers_count")).toEqual([]);
+  expect(await scrape("gameservers_count")).toContain(ready(1));
+  gameServers.remove(inFleet("a", "Ready"));
+  for (let hour = 0; hour < 3; hour++) {
+    expect(await scrape("gameservers_count")).toContain(ready(0));
+    await clock.advance(3_600_000);
+  }
+});
+
+/** Gives each of the fleets arena and castle, and a standalone server, one match. */
+async function afterMatches() {
+  const rig = setUp();
+  for (const fleet of ["arena", "castle", ""]) {
+    if (fleet) rig.fleets.put(fleetOf(fleet, 1));
+    for (const state of ["Creating", "Scheduled", "Ready", "Allocated", "Shutdown"] as const)
+      rig.gameServers.put(inFleet(`${fleet}1`, state, fleet));
+  }
+  const seriesOf = async (fleet: string) =>
+    (await rig.registry.metrics()).match(new RegExp(`^.*fleet_name="${fleet}".*}`, "gm"))?.length ?? 0;
+  const all = async () => [await seriesOf("arena"), await seriesOf("castle"), await seriesOf("none")];
+  return { ...rig, all, before: await all() };
+}
+
+test.each(["Fleet", "server"])(
+  "only a deleted fleet's series go, ten minutes after its %s, which went last",
+  async (last) => {
+    const { fleets, gameServers, clock, all, before, registry } = await afterMatches();
+    for (const fleet of ["castle", ""]) gameServers.remove(inFleet(`${fleet}1`, "Shutdown", fleet));
+    const steps = [() => fleets.remove(fleetOf("arena", 1)), () => gameServers.remove(inFleet("arena1", "Shutdown"))];
+    for (const step of last === "Fleet" ? steps.toReversed() : steps) {
+      await clock.advance(3_600_000);
+      expect(await all()).toEqual(before);
+      await clock.advance(3_600_000);
+      step();
+    }
+    await clock.advance(599_000);
+    expect(await all()).toEqual(before);
+    await clock.advance(1000);
+    expect(await registry.metrics()).not.toContain("arena");
+    expect(await all()).toEqual(before.with(0, 0));
+  },
+);
+
+test("a fleet that is created again within ten minutes keeps its counts", async () => {
+  const { fleets, gameServers, clock, scrape } = await afterMatches();
+  fleets.remove(fleetOf("arena", 1));
+  gameServers.remove(inFleet("arena1", "Shutdown"));
+  await clock.advance(300_000);
+  fleets.put(fleetOf("arena", 1));
+  await clock.advance(3_600_000);
+  expect(await scrape("gameservers_allocations_total")).toContain('{fleet_name="arena",namespace="default"} 1');
 });
 
 test("gameservers_total counts only state changes, by the new state", async () => {
@@ -300,6 +345,68 @@ test.each<[string, FleetAutoscaler["spec"]["policy"], string[]]>([
     expect(await values("buffer_size")).toEqual(sizes);
   },
 );
+
+const byRooms = { type: "Counter", counter: { key: "rooms", bufferSize: 2, maxCapacity: 99n } } as const;
+
+test.each<[string, FleetAutoscaler["spec"]["policy"], string | undefined]>([
+  ["Counter", byRooms, "7"],
+  ["List", { type: "List", list: { ...byRooms.counter, key: "players" } }, "3"],
+  ["Buffer", bufferOf(1), undefined],
+  ["Chain:hook:Webhook", { type: "Chain", chain: [chain[0], { id: "rooms", ...byRooms }] }, "7"],
+  ["Chain:base:Buffer", { type: "Chain", chain: [{ id: "rooms", ...byRooms }, chain[2]] }, undefined],
+])(
+  "with the policy %s, only slots that a new player can take are joinable",
+  async (lastAppliedPolicy, policy, slots) => {
+    const { autoscalers, fleets, gameServerSets, gameServers, nodes, registry } = setUp();
+    const fleet = buildFleet(1);
+    const set = buildSet("set", 1, {}, { metadata: { ownerReferences: [controllerReference(fleet)] } });
+    const room = {
+      counters: { rooms: { count: 3n, capacity: 10n } },
+      lists: { players: { capacity: 4n, values: ["ana"] } },
+    };
+    const server = (name: string, state: GameServerState, nodeName = "") =>
+      buildGameServer(name, state, {
+        metadata: { ownerReferences: [controllerReference(set)] },
+        status: { ...room, nodeName },
+      });
+    fleets.put(fleet);
+    gameServerSets.put(set);
+    nodes.put({
+      apiVersion: "v1",
+      kind: "Node",
+      metadata: { name: "spot" },
+      spec: { taints: [{ key: SPOT_TAINT, effect: "NoSchedule" }] },
+    });
+    gameServers.put(server("open", "Allocated"));
+    gameServers.put(server("starting", "Scheduled"));
+    gameServers.put(server("doomed", "Allocated", "spot"));
+    gameServers.put(withWorld(server("private", "Allocated"), "island"));
+    autoscalers.put({
+      ...fleet,
+      kind: "FleetAutoscaler",
+      spec: { fleetName: "arena", policy },
+      status: { lastAppliedPolicy },
+    });
+    expect(/^stadion_fleet_joinable_slots\S+ (.*)/m.exec(await registry.metrics())?.[1]).toBe(slots);
+  },
+);
+
+test.each([
+  ["AtMaximum", 1],
+  ["AtMinimum", 0],
+])("an autoscaler that is %s has at_maximum %i", async (reason, value) => {
+  const { autoscalers, registry } = setUp();
+  const conditions = [{ type: "ScalingLimited", status: "True", reason, message: "", lastTransitionTime: "" }] as const;
+  autoscalers.put({
+    ...buildFleet(1),
+    kind: "FleetAutoscaler",
+    spec: { fleetName: "arena", policy: byRooms },
+    status: { conditions },
+  });
+  expect(await registry.metrics()).toContain(
+    `stadion_autoscaler_at_maximum{name="arena",fleet_name="arena",namespace="default"} ${value}`,
+  );
+});
 
 test("an adaptive buffer's size and inputs are reported, without a start time that was not measured", async () => {
   const { autoscalers, registry } = setUp();

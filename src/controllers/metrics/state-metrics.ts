@@ -1,7 +1,7 @@
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 import type { FeatureGates } from "#api/agones/feature-gates.ts";
 import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
-import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { GAMESERVER_STATES, type GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
 import { storedEndReason } from "#api/endings/end-reason.ts";
@@ -13,17 +13,12 @@ import { decideRevision } from "../fleet/decide-revision.ts";
 import { BY_OWNER } from "../informers.ts";
 import { adaptiveBufferMetrics } from "./adaptive-buffer-metrics.ts";
 import { bufferLimitSamples, bufferSizeSamples, statusSamples } from "./autoscaler-samples.ts";
+import { capacityMetrics } from "./capacity-metrics.ts";
 import { drainMetrics } from "./drain-metrics.ts";
 import { type EndingMetricsSources, endingMetrics } from "./ending-metrics.ts";
 import { aggregateSamples, replicaSamples, rolloutSamples } from "./fleet-samples.ts";
-import {
-  GameServerCounts,
-  metricFleetOf,
-  nodeSamples,
-  playerSamples,
-  type Sample,
-  serversPerNode,
-} from "./game-server-samples.ts";
+import { type FleetLabels, FleetSeries, fleetLabelsOf } from "./fleet-series.ts";
+import { nodeSamples, playerSamples, type Sample, serversPerNode } from "./game-server-samples.ts";
 import { rolloutMetrics } from "./rollout-metrics.ts";
 import { seatMetrics } from "./seat-metrics.ts";
 import { StateDurations } from "./state-durations.ts";
@@ -59,6 +54,8 @@ const SERVERS_ON_NODE = [
  * scrape time. Counters are updated on events, by the leader only. The returned Runnable samples the nodes.
  */
 export function stateMetrics(registry: Registry, sources: StateMetricsSources): Runnable {
+  const series = new FleetSeries(sources);
+  countServers(registry, sources, series);
   for (const { name, help, labelNames, read } of gauges(sources)) {
     new Gauge({
       name: `agones_${name}`,
@@ -74,11 +71,12 @@ export function stateMetrics(registry: Registry, sources: StateMetricsSources): 
   rolloutMetrics(registry, () => sources.fleets.lister.list());
   adaptiveBufferMetrics(registry, () => sources.autoscalers.lister.list());
   drainMetrics(registry, sources);
-  countTransitions(registry, sources);
-  countAllocations(registry, sources);
-  seatMetrics(registry, sources);
-  endingMetrics(registry, sources);
-  return nodeSampler(registry, sources);
+  capacityMetrics(registry, sources);
+  countTransitions(registry, sources, series);
+  countAllocations(registry, sources, series);
+  seatMetrics(registry, sources.gameServers, series);
+  endingMetrics(registry, sources, series);
+  return nodeSampler(registry, sources, series);
 }
 
 interface GaugeReading {
@@ -92,7 +90,6 @@ function gauges(sources: StateMetricsSources): readonly GaugeReading[] {
   const fleets = () => sources.fleets.lister.list();
   const servers = () => sources.gameServers.lister.list();
   const autoscalers = () => sources.autoscalers.lister.list();
-  const counts = new GameServerCounts();
   const activeSetOf = (fleet: Fleet) => {
     const sets = sources.gameServerSets.lister.byIndex(BY_OWNER, fleet.metadata.uid ?? "");
     return decideRevision(fleet, sets, sources.clock.now()).current;
@@ -101,12 +98,6 @@ function gauges(sources: StateMetricsSources): readonly GaugeReading[] {
   const ofFleets = ["name", "namespace", "type"];
   const ofAutoscalers = ["name", "fleet_name", "namespace"];
   return [
-    {
-      name: "gameservers_count",
-      help: "Game servers by state",
-      labelNames: ["type", "fleet_name", "namespace"],
-      read: () => counts.read(servers()),
-    },
     ...(sources.gates.PlayerTracking
       ? [
           {
@@ -186,8 +177,38 @@ function gauges(sources: StateMetricsSources): readonly GaugeReading[] {
   ];
 }
 
+const stateLabelsOf = (server: GameServer) => ({ type: server.status?.state ?? "", ...fleetLabelsOf(server) });
+
+const allFleetLabels = (fleets: Informer<Fleet>): FleetLabels[] =>
+  fleets.lister.list().map(({ metadata: { name = "", namespace = "" } }) => ({ fleet_name: name, namespace }));
+
+/** A Fleet has a series for every state, so that an alert on 0 also matches after the controller has restarted. */
+function countServers(registry: Registry, { gameServers, fleets }: StateMetricsSources, series: FleetSeries): void {
+  new Gauge({
+    name: "agones_gameservers_count",
+    help: "Game servers by state",
+    labelNames: ["type", "fleet_name", "namespace"],
+    registers: [registry],
+    collect() {
+      // This metric is registered first, so the whole scrape agrees on which fleets have gone.
+      series.prune();
+      for (const fleet of allFleetLabels(fleets))
+        for (const type of GAMESERVER_STATES) series.of(this, { type, ...fleet });
+      series.zero(this);
+      const groups = Map.groupBy(gameServers.lister.list().map(stateLabelsOf), (labels) =>
+        Object.values(labels).join(),
+      );
+      for (const group of groups.values()) if (group[0]) series.of(this, group[0]).set(group.length);
+    },
+  });
+}
+
 /** Counts transitions between states, and how long the state that ended had lasted. */
-function countTransitions(registry: Registry, { gameServers, fleets, clock }: StateMetricsSources): void {
+function countTransitions(
+  registry: Registry,
+  { gameServers, fleets, clock }: StateMetricsSources,
+  series: FleetSeries,
+): void {
   const labelNames = ["type", "fleet_name", "namespace"] as const;
   const transitions = new Counter({
     name: "agones_gameservers_total",
@@ -196,9 +217,8 @@ function countTransitions(registry: Registry, { gameServers, fleets, clock }: St
     registers: [registry],
     // Prometheus counts no increase for a series' first sample, so an alert would miss a fleet's first burst of failures.
     collect() {
-      for (const { metadata } of fleets.lister.list())
-        for (const type of ["Unhealthy", "Error"])
-          this.inc({ type, fleet_name: metadata.name, namespace: metadata.namespace }, 0);
+      for (const fleet of allFleetLabels(fleets))
+        for (const type of ["Unhealthy", "Error"]) series.of(this, { type, ...fleet }).inc(0);
     },
   });
   const seconds = new Histogram({
@@ -209,24 +229,23 @@ function countTransitions(registry: Registry, { gameServers, fleets, clock }: St
     registers: [registry],
   });
   const durations = new StateDurations();
-  const labelsOf = (server: GameServer) => ({
-    type: server.status?.state ?? "",
-    fleet_name: metricFleetOf(server),
-    namespace: server.metadata.namespace ?? "",
-  });
   gameServers.addHandler({
     update: (server, old) => {
       if (server.status?.state === old.status?.state) return;
-      transitions.inc(labelsOf(server));
+      series.of(transitions, stateLabelsOf(server)).inc();
       const lasted = durations.left(old, server, clock.now());
-      if (lasted !== undefined) seconds.observe(labelsOf(old), lasted);
+      if (lasted !== undefined) series.of(seconds, stateLabelsOf(old)).observe(lasted);
     },
     delete: (server) => durations.forget(server),
   });
 }
 
 /** Periodically samples the number of servers on each node. */
-function nodeSampler(registry: Registry, { nodes, gameServers, clock }: StateMetricsSources): Runnable {
+function nodeSampler(
+  registry: Registry,
+  { nodes, gameServers, clock }: StateMetricsSources,
+  series: FleetSeries,
+): Runnable {
   const perNode = new Histogram({
     name: "agones_gameservers_node_count",
     help: "Game servers per node, sampled every 15 seconds",
@@ -239,14 +258,16 @@ function nodeSampler(registry: Registry, { nodes, gameServers, clock }: StateMet
       while (!signal.aborted) {
         for (const count of serversPerNode(nodes.lister.list(), gameServers.lister.list()).values())
           perNode.observe(count);
+        // Nothing may be scraping.
+        series.prune();
         await clock.sleep(NODE_SAMPLE_MS, signal).catch(() => {});
       }
     },
   };
 }
 
-/** Counts transitions into Allocated, and claim timeouts. A fleet's series are removed with the fleet. */
-function countAllocations(registry: Registry, { gameServers, fleets }: StateMetricsSources): void {
+/** Counts transitions into Allocated, and claim timeouts. */
+function countAllocations(registry: Registry, { gameServers }: StateMetricsSources, series: FleetSeries): void {
   const counter = (name: string, help: string) =>
     new Counter({ name, help, labelNames: ["fleet_name", "namespace"], registers: [registry] });
   const allocations = counter("agones_gameservers_allocations_total", "Transitions of game servers into Allocated");
@@ -257,14 +278,9 @@ function countAllocations(registry: Registry, { gameServers, fleets }: StateMetr
   const observe = (server: GameServer, old?: GameServer): void => {
     const state = server.status?.state;
     if (!gameServers.synced || state === old?.status?.state) return;
-    const labels = { fleet_name: metricFleetOf(server), namespace: server.metadata.namespace ?? "" };
-    if (state === "Allocated") allocations.inc(labels);
-    if (state === "Shutdown" && old && storedEndReason(server) === "ClaimTimeout") timeouts.inc(labels);
+    const labels = fleetLabelsOf(server);
+    if (state === "Allocated") series.of(allocations, labels).inc();
+    if (state === "Shutdown" && old && storedEndReason(server) === "ClaimTimeout") series.of(timeouts, labels).inc();
   };
   gameServers.addHandler({ add: observe, update: observe });
-  fleets.addHandler({
-    delete: ({ metadata: { name, namespace } }) => {
-      for (const metric of [allocations, timeouts]) metric.remove({ fleet_name: name, namespace });
-    },
-  });
 }

@@ -35,13 +35,15 @@ groups:
         annotations:
           summary: The health check {{ $labels.check }} is failing on {{ $labels.instance }}.
       - alert: StadionFleetExhausted
+        # With a Counter or List policy, a fleet needs no Ready server while its Allocated ones have room.
         expr: >-
           max by (namespace, name) (agones_fleets_replicas_count{type="ready"}) == 0
           and max by (namespace, name) (agones_fleets_replicas_count{type="desired"}) > 0
+          unless max by (namespace, name) (stadion_fleet_joinable_slots) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Fleet {{ $labels.namespace }}/{{ $labels.name }} has no Ready game servers.
+          summary: Fleet {{ $labels.namespace }}/{{ $labels.name }} has no game server for new players.
       - alert: StadionRolloutAborted
         expr: stadion_fleet_rollout_phase{phase="Aborted"} == 1
         labels: {severity: warning}
@@ -60,11 +62,13 @@ groups:
         annotations:
           summary: FleetAutoscaler {{ $labels.namespace }}/{{ $labels.name }} cannot evaluate its policy.
       - alert: StadionAutoscalerAtMaximum
-        expr: agones_fleet_autoscalers_desired_replicas_count >= ignoring (type) agones_fleet_autoscalers_buffer_limits{type="max"}
+        expr: >-
+          stadion_autoscaler_at_maximum == 1
+          or agones_fleet_autoscalers_desired_replicas_count >= ignoring (type) agones_fleet_autoscalers_buffer_limits{type="max"}
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: FleetAutoscaler {{ $labels.namespace }}/{{ $labels.name }} has reached maxReplicas.
+          summary: FleetAutoscaler {{ $labels.namespace }}/{{ $labels.name }} has reached maxReplicas or maxCapacity.
       - alert: StadionGameServersFailing
         expr: sum by (namespace, fleet_name) (increase(agones_gameservers_total{type=~"Unhealthy|Error"}[10m])) > 5
         for: 5m

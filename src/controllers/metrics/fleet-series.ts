@@ -1,0 +1,83 @@
+import { FLEET_LABEL } from "#api/agones/constants.ts";
+import type { Fleet } from "#api/agones/fleet/fleet.ts";
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { objectKey } from "#api/meta/object.ts";
+import type { Informer } from "#kube/runtime/informer.ts";
+import type { Clock } from "#runtime/clock.ts";
+
+/** The label value for a GameServer without a Fleet. */
+export const NO_FLEET = "none";
+
+/** How long the series of a deleted fleet outlast its last server, so that the final counts are scraped. */
+const KEEP_MS = 600_000;
+
+export type FleetLabels = Readonly<Record<"fleet_name" | "namespace", string>>;
+
+/** The Fleet that a GameServer is counted under. */
+export const fleetLabelsOf = ({ metadata: { labels, namespace = "" } }: GameServer): FleetLabels => ({
+  fleet_name: labels?.[FLEET_LABEL] || NO_FLEET,
+  namespace,
+});
+
+const keyOf = ({ namespace, fleet_name }: FleetLabels): string => `${namespace}/${fleet_name}`;
+
+interface Metric {
+  remove(labels: FleetLabels): void;
+}
+
+interface Sources {
+  readonly fleets: Informer<Fleet>;
+  readonly gameServers: Informer<GameServer>;
+  readonly clock: Clock;
+}
+
+interface Tracked {
+  /** When the Fleet or one of its servers was last known to exist, in monotonic milliseconds. */
+  seenAt: number;
+  /** Each metric's label sets, by their values. */
+  readonly series: Map<Metric, Map<string, FleetLabels>>;
+}
+
+/** Keeps a fleet's series until the Fleet and its servers have been gone for a while. Those of standalone servers stay. */
+export class FleetSeries {
+  readonly #sources: Sources;
+  /** By key of the fleet. */
+  readonly #fleets = new Map<string, Tracked>();
+
+  constructor(sources: Sources) {
+    this.#sources = sources;
+    sources.fleets.addHandler({ delete: (fleet) => this.#seen(objectKey(fleet)) });
+    sources.gameServers.addHandler({ delete: (server) => this.#seen(keyOf(fleetLabelsOf(server))) });
+  }
+
+  /** Returns the metric's series with these labels, and ties it to its fleet. */
+  of<L extends FleetLabels, Series>(metric: Metric & { labels(labels: NoInfer<L>): Series }, labels: L): Series {
+    const tracked = this.#fleets.getOrInsertComputed(keyOf(labels), () => ({ seenAt: 0, series: new Map() }));
+    tracked.seenAt = this.#sources.clock.monotonic();
+    tracked.series.getOrInsertComputed(metric, () => new Map()).set(Object.values(labels).join(), labels);
+    return metric.labels(labels);
+  }
+
+  /** Sets every series of a gauge to 0, before it is counted again. */
+  zero(gauge: Metric & { set(labels: FleetLabels, value: number): void }): void {
+    for (const { series } of this.#fleets.values())
+      for (const labels of series.get(gauge)?.values() ?? []) gauge.set(labels, 0);
+  }
+
+  prune(): void {
+    const { fleets, gameServers, clock } = this.#sources;
+    let withServers: ReadonlySet<string> | undefined;
+    for (const [key, { seenAt, series }] of this.#fleets) {
+      if (clock.monotonic() - seenAt < KEEP_MS || key.endsWith(`/${NO_FLEET}`) || fleets.lister.get(key)) continue;
+      withServers ??= new Set(gameServers.lister.list().map((server) => keyOf(fleetLabelsOf(server))));
+      if (withServers.has(key)) continue;
+      for (const [metric, all] of series) for (const labels of all.values()) metric.remove(labels);
+      this.#fleets.delete(key);
+    }
+  }
+
+  #seen(key: string): void {
+    const tracked = this.#fleets.get(key);
+    if (tracked) tracked.seenAt = this.#sources.clock.monotonic();
+  }
+}
