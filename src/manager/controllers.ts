@@ -13,6 +13,7 @@ import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
 import { autoscalingOf, createFleetAutoscalerController } from "#controllers/fleetautoscaler/controller.ts";
+import { FleetCapacities } from "#controllers/fleetautoscaler/fleet-capacities.ts";
 import type { ResolveService } from "#controllers/fleetautoscaler/policy-server.ts";
 import { openReviewers } from "#controllers/fleetautoscaler/policy-state.ts";
 import { createGameServerControllers } from "#controllers/gameserver/controller.ts";
@@ -90,6 +91,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
   const autoscalers = createInformer(client, FLEETAUTOSCALERS, cache);
   const nodeCounts = new NodeCounts(options.taints);
   nodeCounts.follow(informers);
+  const capacities = new FleetCapacities(informers);
 
   const ports = new PortAllocator(options.ranges, { namedRanges: gates.PortRanges, product });
   ports.follow(informers);
@@ -130,7 +132,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       ...(limits && { limits }),
       ...(metrics && { creationMetrics: metrics.creations }),
       keepsFiles: options.keepsFiles,
-      maxReplicasOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now())?.maxReplicas(),
+      maxReplicasOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now(), capacities)?.maxReplicas(),
       recorder: recorderFor("gameserverset-controller"),
     }),
     createFleetController({
@@ -139,7 +141,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       recorder: fleetRecorder,
       endings,
       keepsFiles: options.keepsFiles,
-      autoscalingOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now()),
+      autoscalingOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now(), capacities),
     }),
     createDrainController({ ...shared, taints, consolidator }),
     createHistoryController({ ...shared, recorder: fleetRecorder }),
@@ -151,6 +153,7 @@ export function wireControllers(options: ControllersOptions): WiredControllers {
       ...shared,
       autoscalers,
       nodeCounts,
+      capacities,
       reviewers: openReviewers({ clock, log, resolveService: options.resolveService }),
       recorder: recorderFor("fleetautoscaler-controller"),
     }),

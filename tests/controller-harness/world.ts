@@ -17,6 +17,7 @@ import { RecordKeeper } from "#controllers/endings/record-keeper.ts";
 import { createFleetController } from "#controllers/fleet/controller.ts";
 import { createHistoryController } from "#controllers/fleet/history.ts";
 import { autoscalingOf, createFleetAutoscalerController } from "#controllers/fleetautoscaler/controller.ts";
+import { FleetCapacities } from "#controllers/fleetautoscaler/fleet-capacities.ts";
 import { openReviewers, type ReviewerPorts } from "#controllers/fleetautoscaler/policy-state.ts";
 import { createGameServerControllers } from "#controllers/gameserver/controller.ts";
 import { createPodFollowers } from "#controllers/gameserver/pod-followers.ts";
@@ -94,6 +95,7 @@ export class World {
     const autoscalers = createInformer(client, FLEETAUTOSCALERS, cache);
     const nodeCounts = new NodeCounts();
     nodeCounts.follow(informers);
+    const capacities = new FleetCapacities(informers);
     const ports = new PortAllocator(portRanges(this.#options.ports ?? { min: 7000, max: 7099 }), {
       namedRanges: true,
       random,
@@ -130,19 +132,20 @@ export class World {
         ...shared,
         nodeCounts,
         ports,
-        maxReplicasOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now())?.maxReplicas(),
+        maxReplicasOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now(), capacities)?.maxReplicas(),
         ...(creationMetrics && { creationMetrics }),
       }),
       createFleetController({
         ...shared,
         endings,
-        autoscalingOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now()),
+        autoscalingOf: (fleet) => autoscalingOf(autoscalers, fleet, clock.now(), capacities),
       }),
       createHistoryController(shared),
       createFleetAutoscalerController({
         ...shared,
         autoscalers,
         nodeCounts,
+        capacities,
         reviewers: this.#options.reviewers ?? openReviewers({ clock, log: silentLogger }),
       }),
     ];
