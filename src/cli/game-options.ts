@@ -7,7 +7,7 @@ import { escapeDollars } from "#api/core/variables.ts";
 import { textProblem, valueProblem } from "#rules/gameserver/parameter-values.ts";
 import { launchWarnings } from "#rules/pod/validate-launch.ts";
 import { addWrapperOptions, type WrapperOptions } from "#wrapper/options.ts";
-import { labelName, readableBy, wholeNumber } from "./arguments.ts";
+import { labelName, notEmpty, readableBy, wholeNumber } from "./arguments.ts";
 import { addVariable, PER_SERVER, type Variable } from "./run-environment.ts";
 
 export type ParameterValues = Readonly<Record<string, string>>;
@@ -18,6 +18,7 @@ export interface GameOptions extends WrapperOptions {
   readonly minReadySeconds?: number;
   readonly strategy?: "RollingUpdate" | "Recreate";
   readonly env?: readonly Variable[];
+  readonly copy?: string;
   readonly reuse?: boolean;
   readonly parameter?: ParameterValues;
 }
@@ -44,6 +45,11 @@ export function addGameOptions(
         "--strategy <type>",
         `Recreate stops old servers before new ones start; by default ${defaults.strategy}`,
       ).choices(["RollingUpdate", "Recreate"]),
+    )
+    .option(
+      "--copy <folder>",
+      "keep this build for rollbacks, and start each server in its own copy, which is deleted with the server",
+      readableBy(notEmpty),
     )
     .option("--reuse", `after a match, start a new process on the same server, for up to ${MAX_MATCHES} matches`)
     .option(

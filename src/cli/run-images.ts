@@ -4,30 +4,28 @@ import { sep } from "node:path";
 import { FLEET_LABEL } from "#api/agones/constants.ts";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { isBeingDeleted, isDevelopment } from "#api/agones/gameserver/predicates.ts";
-import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
-import { CONTROLLER_REVISIONS } from "#api/core/resources.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
 import { deepEqual } from "#api/meta/equality.ts";
-import type { KubeObject, ResourceType } from "#api/meta/object.ts";
-import { isNotFound } from "#api/meta/status.ts";
 import {
   type Build,
   type ImageCommand,
   type ImageMap,
   RUN_IMAGE_PREFIX,
   recordedBuild,
+  sourceFolder,
   wrapperArguments,
 } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import { statOf } from "#operations/builds.ts";
 import { changeImages, imagesOf, loadImages } from "#operations/images.ts";
 import type { FolderMapping } from "#operations/local-folder.ts";
-import { revisionsOf } from "#rules/fleet/rollout.ts";
+import { serverImages, usedImages } from "#operations/used-images.ts";
 import { interpreterName } from "#runtime/program-path.ts";
 
 /** The tag is derived from the command and the build, so changing either triggers a rollout. */
-function runImage(fleet: string, { command, cwd = "", build }: ImageCommand): string {
+function runImage(fleet: string, { command, cwd = "", build, snapshot }: ImageCommand): string {
   const tag = createHash("sha256")
-    .update(JSON.stringify(build ? [command, cwd, build] : [command, cwd]))
+    .update(JSON.stringify(build ? [command, snapshot?.id ?? cwd, build] : [command, cwd]))
     .digest("hex")
     .slice(0, 8);
   return `${RUN_IMAGE_PREFIX}${fleet}:${tag}`;
@@ -78,7 +76,7 @@ export function mayBeAnotherGame(previous: ImageCommand, next: FolderMapping, pr
     Object.keys(recordedBuild(mapping)).filter((path) => path !== program && !interpreterName(path));
   if (!isShared) return false;
   const [before, now] = [new Set(scriptsOf(previous)), new Set(scriptsOf(next))];
-  if (before.size === 0 || now.size === 0) return previous.cwd !== next.cwd;
+  if (before.size === 0 || now.size === 0) return sourceFolder(previous) !== sourceFolder(next);
   return !before.isSubsetOf(now) && !now.isSubsetOf(before);
 }
 
@@ -99,8 +97,12 @@ export const isRunImage = (image: string, fleet: string): boolean => image.start
 /** Removes the mappings for fleets of this name, except those that a fleet, set or revision still uses. */
 export async function forgetRunImages(client: Client, fleet: string): Promise<void> {
   const isTheirs = (image: string): boolean => isRunImage(image, fleet);
-  if (!Object.keys(await loadImages(client)).some(isTheirs)) return;
+  const theirs = Object.entries(await loadImages(client)).filter(([image]) => isTheirs(image));
+  if (theirs.length === 0) return;
   const used = await usedImages(client);
+  // A snapshot is kept only as long as its mapping.
+  if (theirs.some(([image, { snapshot }]) => snapshot && !used.has(image)))
+    for (const image of await serverImages(client)) used.add(image);
   await changeImages(client, (map) =>
     Object.fromEntries(Object.entries(map).filter(([image]) => !isTheirs(image) || used.has(image))),
   );
@@ -122,28 +124,4 @@ function isMadeByRun([image, mapping]: readonly [string, ImageCommand]): boolean
   const [fleet = ""] = image.slice(RUN_IMAGE_PREFIX.length).split(/[/:]/);
   // A tag that was made before builds were recorded depends only on the command.
   return image === runImage(fleet, mapping) || image === runImage(fleet, { ...mapping, build: undefined });
-}
-
-/** The images used by fleets, their older sets and their revisions. */
-async function usedImages(client: Client): Promise<ReadonlySet<string>> {
-  // If the CRD was deleted, so were its objects.
-  const itemsOf = <T extends KubeObject>(type: ResourceType<T>): Promise<readonly T[]> =>
-    client.list(type).then(
-      ({ items }) => items,
-      (error: unknown) => {
-        if (isNotFound(error)) return [];
-        throw error;
-      },
-    );
-  const [living, sets, stored] = await Promise.all([
-    itemsOf(FLEETS),
-    itemsOf(GAMESERVERSETS),
-    itemsOf(CONTROLLER_REVISIONS),
-  ]);
-  const revisions = living.flatMap((fleet) => revisionsOf(fleet, stored)).map((spec) => ({ spec }));
-  const uids = new Set(living.map(({ metadata }) => metadata.uid));
-  const owned = sets.filter(({ metadata: { ownerReferences = [] } }) =>
-    ownerReferences.every(({ uid }) => uids.has(uid)),
-  );
-  return new Set([...living, ...owned, ...revisions].flatMap(imagesOf));
 }

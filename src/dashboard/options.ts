@@ -22,6 +22,8 @@ export interface DashboardOptions {
   readonly curl: (json: string) => Promise<string>;
   /** The cluster runs this machine's programs, so a rollback can check that they are unchanged. It also keeps ended servers' logs. */
   readonly isLocal?: boolean;
+  /** Of a local cluster, which keeps the snapshots of copied builds there. */
+  readonly dataDir?: string;
   /** The matches that a local cluster remembers, newest first. */
   readonly earlierMatches?: readonly LoggedMatch[];
   /** Yields the last lines of a match. Throws if they are gone, or mixed with those of other matches. */

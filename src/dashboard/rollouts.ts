@@ -123,9 +123,9 @@ function revisionNamed(revisions: readonly Revision[], field: string, body: Json
 }
 
 const lostBuildOn = async (
-  { client, isLocal }: Backend,
+  { client, isLocal, dataDir }: Backend,
   fleet: Fleet,
   revisions: readonly Revision[],
   target: Revision,
 ): Promise<LostBuild | undefined> =>
-  isLocal ? lostBuild(await loadImages(client), fleet, revisions, target) : undefined;
+  isLocal ? lostBuild(await loadImages(client), fleet, revisions, target, dataDir) : undefined;

@@ -26,6 +26,8 @@ export interface AgentIdentity {
   readonly ready: boolean;
   /** Set while it is stopping its game servers, after which it exits. */
   readonly stopping?: true;
+  /** Agents of 0.6.0 and earlier cannot start a copied build, and omit this. */
+  readonly copiesBuilds?: true;
 }
 
 /** A process of a pod. */

@@ -5,7 +5,13 @@ import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { FLEETS } from "#api/agones/resources.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { StatusError } from "#api/meta/status.ts";
-import { type ImageCommand, LOCAL_FOLDER_ANNOTATION, mappedCommand, recordedBuild } from "#api/stadion/image-map.ts";
+import {
+  type ImageCommand,
+  LOCAL_COPY_ANNOTATION,
+  LOCAL_FOLDER_ANNOTATION,
+  mappedCommand,
+  recordedBuild,
+} from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import type { Transport } from "#kube/transport/transport.ts";
 import { isProgramPath, programFile } from "#runtime/program-path.ts";
@@ -15,8 +21,9 @@ import { buildFiles, changedFiles, readBuild, statOf } from "./builds.ts";
 import { changeImages, gameOf, loadImages } from "./images.ts";
 import { SOURCES } from "./manifest-errors/source.ts";
 import { Resources } from "./resources.ts";
+import { asksForCopy, mapSnapshot, releasedSnapshot } from "./snapshots/manifest.ts";
 
-export type FolderMapping = Required<Pick<ImageCommand, "command" | "cwd" | "build">>;
+export type FolderMapping = Required<Pick<ImageCommand, "command" | "cwd" | "build">> & Pick<ImageCommand, "snapshot">;
 
 /** A mapping that runs `command` in a folder. It records the build that the game's own command line names. */
 export async function folderMapping(
@@ -38,33 +45,52 @@ export function rebuildNotes(running: ImageCommand | undefined, next: FolderMapp
   return files ? [`New build of ${files}. No copy of the previous build is kept to roll back to.`] : [];
 }
 
-/** For a fleet that has just got its first launch parameters, which a start script may write to a file. */
-export async function sharedFolderNotes(client: Client, { object, before }: Applied): Promise<string[]> {
-  const hasParameters = (fleet: Fleet | undefined): boolean => !!fleet?.spec.template.spec.launch?.parameters?.length;
-  const fleet = object as unknown as Fleet;
-  if (!hasParameters(fleet) || hasParameters(before as Fleet | undefined)) return [];
-  const { cwd } = mappedCommand(await loadImages(client), gameOf(fleet.spec.template).image ?? "") ?? {};
-  if (!cwd) return [];
+/** Says where a fleet's files go, if that has just changed or begun to matter. */
+export async function folderNotes(client: Client, applied: Applied): Promise<string[]> {
+  const [fleet, before] = [applied.object as unknown as Fleet, applied.before as Fleet | undefined];
+  const images = await loadImages(client);
+  const [now, earlier] = [fleet, before].map(
+    (each) => each && mappedCommand(images, gameOf(each.spec.template).image ?? ""),
+  );
+  const { name } = fleet.metadata;
+  if (now?.snapshot) return earlier?.snapshot ? [] : copyNotes(name ?? "", now.snapshot.source);
+  if (!now?.cwd) return [];
+  if (earlier?.snapshot)
+    return [`Fleet ${name} no longer copies its build. Its new servers share the folder ${now.cwd}.`];
+  // A start script may write launch parameters to a file.
+  const hasParameters = (each: Fleet | undefined): boolean => !!each?.spec.template.spec.launch?.parameters?.length;
+  if (!hasParameters(fleet) || hasParameters(before)) return [];
   return [
-    `The servers of fleet ${fleet.metadata.name} share the folder ${cwd}. If a match needs its own settings file, write it in $TMPDIR.`,
+    `The servers of fleet ${name} share the folder ${now.cwd}. If a match needs its own settings file, write it in $TMPDIR, or use --copy.`,
   ];
 }
+
+export const copyNotes = (fleet: string, folder: string): string[] => [
+  `Each server of fleet ${fleet} runs in its own copy of ${folder}. Whatever the game saves there is deleted with the server.`,
+  `To keep saves, give the game an absolute path outside that folder, such as ${resolve(folder, "..", `${fleet}-saves`)}.`,
+];
 
 interface MapOptions {
   readonly namespace: string;
   readonly dryRun?: boolean;
   readonly warned: (warning: string) => void;
   readonly noted?: (note: string) => void;
+  /** Rejects if the cluster cannot run a copied build. */
+  readonly beforeCopy?: () => Promise<void>;
+  readonly signal?: AbortSignal;
 }
 
 /** Call it before the manifest is applied. Returns the image that it maps, if any. The user's own mapping takes precedence. */
 export async function mapLocalFolder(
-  { client, transport }: { readonly client: Client; readonly transport: Transport },
+  { client, transport, dataDir }: { readonly client: Client; readonly transport: Transport; readonly dataDir: string },
   manifest: KubeObject,
-  { namespace, dryRun, warned, noted }: MapOptions,
+  options: MapOptions,
 ): Promise<string | undefined> {
+  const { namespace, dryRun, warned, noted } = options;
+  if (!isKind(manifest, FLEETS)) return undefined;
   const folder = manifest.metadata.annotations?.[LOCAL_FOLDER_ANNOTATION];
-  if (typeof folder !== "string" || !isKind(manifest, FLEETS)) return undefined;
+  const isCopied = asksForCopy(manifest);
+  if (typeof folder !== "string") return undefined;
   // A rejected fleet must change no mapping. The caller's own attempt reports the error.
   const preview = await applyManifest(transport, manifest, namespace, new Resources(transport), { dryRun: true }).catch(
     (error: unknown) => {
@@ -72,23 +98,36 @@ export async function mapLocalFolder(
     },
   );
   if (!preview) return undefined;
-  const { image = "", command = [], args = [] } = gameOf((preview.object as unknown as Fleet).spec.template);
+  const game = gameOf((preview.object as unknown as Fleet).spec.template);
+  const { image = "", command = [], args = [] } = game;
   const images = await loadImages(client);
   const mapped = mappedCommand(images, image);
   if (mapped && !mapped.fromManifest) {
+    if (isCopied)
+      warned(
+        `Fleet "${manifest.metadata.name}": ${LOCAL_COPY_ANNOTATION} is ignored, because ${image} has a mapping of its own`,
+      );
     if (overrides([...command, ...args], mapped) && command.length > 0)
       warned(
         `Fleet "${manifest.metadata.name}" runs its container's command, and not ${mapped.command.join(" ")}, which ${image} is mapped to`,
       );
     return undefined;
   }
-  const cwd = resolve(folderOf(manifest), folder);
+  const file = fileOf(manifest);
+  const cwd = resolve(dirname(file ?? "."), folder);
   const problem = problemOf(cwd, command[0]);
+  const released = await releasedSnapshot(client, image, mapped, isCopied);
+  if (isCopied) {
+    await options.beforeCopy?.();
+    await mapSnapshot(client, { game, folder: cwd, problem, released }, { ...options, dataDir, manifest: file });
+    return image;
+  }
   if (problem) {
     warned(`Fleet "${manifest.metadata.name}": ${LOCAL_FOLDER_ANNOTATION} is ignored, because ${problem}`);
     return undefined;
   }
-  if (mapped && mapped.cwd !== cwd) warned(`new servers of image ${image} start in ${cwd}, instead of ${mapped.cwd}`);
+  if (mapped && !mapped.snapshot && mapped.cwd !== cwd)
+    warned(`new servers of image ${image} start in ${cwd}, instead of ${mapped.cwd}`);
   const mapping = await folderMapping(cwd, [...command, ...args], command.slice(0, 1));
   const before = preview.before as Fleet | undefined;
   const running = before && mappedCommand(images, gameOf(before.spec.template).image ?? "");
@@ -109,10 +148,10 @@ function overrides(own: readonly string[], { command, cwd = "." }: ImageCommand)
   return differs && !problemOf(cwd, own[0]);
 }
 
-/** The current folder, unless the manifest was read from a regular file. */
-function folderOf(manifest: KubeObject): string {
+/** Undefined unless the manifest was read from a regular file. */
+function fileOf(manifest: KubeObject): string | undefined {
   const text = SOURCES.get(manifest)?.text;
-  return typeof text === "object" && statOf(text.name)?.isFile() ? dirname(realpathSync(text.name)) : ".";
+  return typeof text === "object" && statOf(text.name)?.isFile() ? realpathSync(text.name) : undefined;
 }
 
 function problemOf(cwd: string, program: string | undefined): string | undefined {

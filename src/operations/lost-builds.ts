@@ -1,4 +1,4 @@
-/** What a rollback cannot restore on the local cluster, which keeps no copy of a build. */
+/** What a rollback cannot restore on the local cluster, which keeps a build only if it is copied. */
 import { resolve } from "node:path";
 import type { Fleet } from "#api/agones/fleet/fleet.ts";
 import { expandVariables } from "#api/core/variables.ts";
@@ -7,6 +7,7 @@ import { type Build, type ImageMap, mappedCommand, recordedBuild, wrapperArgumen
 import type { Revision } from "#rules/fleet/rollout.ts";
 import { changedFiles, readBuild, statOf } from "./builds.ts";
 import { gameOf, imagesOf } from "./images.ts";
+import { hasSnapshot, snapshotsFolder } from "./snapshots/store.ts";
 
 /** For each revision, the files that have changed since `stadion run` released it. */
 export async function overwrittenFiles(map: ImageMap, revisions: readonly Revision[]): Promise<string[][]> {
@@ -22,7 +23,7 @@ export async function overwrittenFiles(map: ImageMap, revisions: readonly Revisi
 
 export interface LostBuild {
   readonly message: string;
-  /** True for an overwritten build of `run`. The rollback of a manifest is never refused, as on Kubernetes. */
+  /** True for a missing snapshot, or an overwritten build of `run`. That of a manifest is not refused, as on Kubernetes. */
   readonly needsForce: boolean;
 }
 
@@ -32,8 +33,21 @@ export async function lostBuild(
   fleet: Fleet,
   revisions: readonly Revision[],
   target: Revision,
+  dataDir: string | undefined,
 ): Promise<LostBuild | undefined> {
   const mapped = mappedCommand(map, gameOf(target.template).image ?? "");
+  if (mapped?.snapshot) {
+    if (dataDir && !hasSnapshot(dataDir, mapped.snapshot))
+      return {
+        message: `the snapshot of revision ${target.number} is missing from ${snapshotsFolder(dataDir)}, so its servers cannot start`,
+        needsForce: true,
+      };
+    if (mappedCommand(map, gameOf(fleet.spec.template).image ?? "")?.snapshot) return undefined;
+    return {
+      message: `revision ${target.number} runs in copies of its build, so what the game saves in its folder is deleted with each server`,
+      needsForce: false,
+    };
+  }
   const build = recordedBuild(mapped);
   const files = changedFiles(build, await readBuild(Object.keys(build)));
   if (files.length > 0)

@@ -9,17 +9,34 @@ export const IMAGE_MAP_NAMESPACE = "kube-system";
 export const IMAGE_MAP_NAME = "stadion-images";
 /** On a Fleet: the folder that stands for its game's image, relative to the manifest. */
 export const LOCAL_FOLDER_ANNOTATION = "stadion.dev/local-folder";
+/** On a Fleet, "true": the local cluster keeps a snapshot of that folder, and each server runs in its own copy. */
+export const LOCAL_COPY_ANNOTATION = "stadion.dev/local-copy";
 /** The member of the ConfigMap's data that holds the map. */
 const MEMBER = "images.json";
 
 /** The fingerprints of a command's program and scripts, by absolute path. */
 export type Build = Readonly<Record<string, string>>;
 
+/** A build that is kept in the data folder. */
+export interface Snapshot {
+  /** A hash of its files, which matches `SNAPSHOT_ID`. */
+  readonly id: string;
+  /** The folder that it was taken from. */
+  readonly source: string;
+}
+
+export const SNAPSHOT_ID: RegExp = /^[0-9a-f]{32}$/;
+
+/** The `cwd` of a mapping with a snapshot. No folder can have this path, so an agent of 0.6.0 or earlier reports it and starts nothing. */
+export const SNAPSHOT_CWD = "/dev/null/<a copied build needs a newer Stadion>";
+
 export interface ImageCommand {
   /** Program and arguments; `$(NAME)` is replaced from the container's environment. A pod's own `command` or `args` come after it. */
   readonly command: readonly string[];
   /** Working directory. */
   readonly cwd?: string;
+  /** Each container starts in its own copy of this, and `cwd` is ignored. */
+  readonly snapshot?: Snapshot;
   /** What `run` found at these paths. Servers run whatever is there when they start. */
   readonly build?: Build;
   /** The same for `apply`. It has its own key, because the CLI of 0.5.0 refuses a rollback if `build` has changed. */
@@ -33,6 +50,9 @@ export type ImageMap = Readonly<Record<string, ImageCommand>>;
 /** The files that were recorded for a mapping, by either command. */
 export const recordedBuild = (mapping: ImageCommand | undefined): Build =>
   mapping?.build ?? mapping?.appliedBuild ?? {};
+
+/** The user's folder that a mapping runs, or has copied. */
+export const sourceFolder = ({ snapshot, cwd }: ImageCommand): string | undefined => snapshot?.source ?? cwd;
 
 /** Reads the map; entries that are not commands are left out. */
 export function readImageMap(configMap: KubeObject | undefined): ImageMap {
@@ -54,7 +74,9 @@ function isImageCommand(value: unknown): value is ImageCommand {
   if (!isJsonObject(value) || !Array.isArray(value.command) || value.command.length === 0) return false;
   return (
     value.command.every((each) => typeof each === "string") &&
-    (value.cwd === undefined || typeof value.cwd === "string")
+    (value.cwd === undefined || typeof value.cwd === "string") &&
+    (value.snapshot === undefined ||
+      (isJsonObject(value.snapshot) && typeof value.snapshot.id === "string" && SNAPSHOT_ID.test(value.snapshot.id)))
   );
 }
 

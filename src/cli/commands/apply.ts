@@ -9,9 +9,10 @@ import type { Applied } from "#operations/apply.ts";
 import { ApplyBatch, isKind } from "#operations/apply-batch.ts";
 import { shellWord } from "#operations/hints.ts";
 import { imagesOf, loadImages } from "#operations/images.ts";
-import { mapLocalFolder, sharedFolderNotes } from "#operations/local-folder.ts";
+import { folderNotes, mapLocalFolder } from "#operations/local-folder.ts";
 import { readAllManifests } from "#operations/manifests.ts";
 import { isResource } from "#operations/resources.ts";
+import { requireCopyingAgent } from "../copied-build.ts";
 import { oneByOne } from "../one-by-one.ts";
 import { formatted, type OutputFormat } from "../output.ts";
 import type { Session } from "../session.ts";
@@ -63,18 +64,25 @@ async function apply(session: Session, options: ApplyOptions): Promise<void> {
     changeCause: `stadion apply ${filename.map((file) => `-f ${shellWord(file)}`).join(" ")}`,
     signal: session.interrupted,
   });
+  const mapOptions = {
+    namespace,
+    dryRun,
+    warned,
+    noted,
+    beforeCopy: () => requireCopyingAgent(session),
+    signal: session.interrupted,
+  };
   const images = new Set<string>();
   await oneByOne(terminal, manifests, {
     before: fileErrors,
     name: ({ kind, metadata }) => `${kind}/${metadata.name ?? ""}`,
     act: async (manifest) => {
-      const mapped =
-        !session.kubernetes && (await mapLocalFolder(connection, manifest, { namespace, dryRun, warned, noted }));
+      const mapped = !session.kubernetes && (await mapLocalFolder(connection, manifest, mapOptions));
       const applied = await batch.apply(manifest);
       const { object, resource } = applied;
       if (isResource(resource, FLEETS) && !session.kubernetes) {
         for (const image of imagesOf(object as unknown as Fleet)) images.add(image);
-        (await sharedFolderNotes(connection.client, applied)).forEach(noted);
+        (await folderNotes(connection.client, applied)).forEach(noted);
       }
       if (mapped) images.delete(mapped);
       // An allocation is a request, not a stored object.

@@ -1,6 +1,8 @@
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import { backUp, restore } from "#local/backup/backup.ts";
+import { snapshotsFolder } from "#operations/snapshots/store.ts";
 import { notEmpty, readableBy } from "../arguments.ts";
 import type { Session } from "../session.ts";
 
@@ -14,6 +16,8 @@ export function addBackup(program: Command, session: Session): void {
     .action(async (file: string) => {
       await backUp(resolve(session.dataDir), file);
       session.terminal.out(`Saved ${file}. It contains Secrets and private keys.`);
+      const snapshots = snapshotsFolder(session.dataDir);
+      if (existsSync(snapshots)) session.terminal.err(`Note: it has no copied builds. Back up ${snapshots} too.`);
     });
 }
 
@@ -25,7 +29,11 @@ export function addRestore(program: Command, session: Session): void {
     .argument("<file>", "archive created by backup", readableBy(notEmpty))
     .addHelpText("after", "\nExamples:\n  npx stadion restore stadion.tar.gz --data-dir restored")
     .action(async (file: string) => {
-      await restore(file, resolve(session.dataDir));
+      const { hasCopiedBuilds } = await restore(file, resolve(session.dataDir));
       session.terminal.out(`Restored ${file}. Start the cluster with: ${session.commandPrefix} start`);
+      if (hasCopiedBuilds)
+        session.terminal.err(
+          `Note: a backup has no copied builds, so their servers cannot start yet. Put ${snapshotsFolder(session.dataDir)} back, or repeat each fleet's run or apply.`,
+        );
     });
 }

@@ -42,7 +42,7 @@ Unlike run, it adds an autoscaler. For a game that saves or locks one world, giv
     .action(async () => {
       const flags = definition.opts<Flags>();
       const describesGame =
-        Boolean(flags.reuse ?? flags.parameter ?? flags.stopTarget) || wrapperFlags(flags).length > 0;
+        Boolean(flags.copy ?? flags.reuse ?? flags.parameter ?? flags.stopTarget) || wrapperFlags(flags).length > 0;
       const { args } = definition;
       // Commander removes the separator from the operands.
       const { rawArgs: words } = program as Command & { readonly rawArgs: readonly string[] };
@@ -54,7 +54,7 @@ Unlike run, it adds an autoscaler. For a game that saves or locks one world, giv
       if (describesGame)
         throw new StadionError(
           "Usage",
-          "--reuse, --parameter and --ready-on-* need the game's command: add it after --",
+          "--copy, --reuse, --parameter and --ready-on-* need the game's command: add it after --",
         );
       return initManifest(session, { ...flags, name });
     });

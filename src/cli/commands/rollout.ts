@@ -131,7 +131,7 @@ async function undo(session: Session, client: Client, fleet: Fleet, options: Und
   const revision = findRevision(fleet, revisions, options.toRevision ?? 0);
   const problem = session.kubernetes
     ? undefined
-    : await lostBuild(await loadImages(client), fleet, revisions, revision);
+    : await lostBuild(await loadImages(client), fleet, revisions, revision, session.dataDir);
   if (problem?.needsForce && !options.force)
     throw new StadionError(
       "Refused",
@@ -166,7 +166,7 @@ async function request(session: Session, client: Client, fleet: Fleet, kind: Rol
     throw new StadionError("Refused", `fleet ${fleet.metadata.name} moved on before the abort: ${oneLine(message)}`);
   const revisions = session.kubernetes ? [] : await listRevisions(client, changed);
   const stable = revisions.find(({ number }) => number === stableRevision);
-  const problem = stable && (await lostBuild(await loadImages(client), changed, revisions, stable));
+  const problem = stable && (await lostBuild(await loadImages(client), changed, revisions, stable, session.dataDir));
   if (problem) session.terminal.err(`Warning: ${problem.message}`);
   const matches = matchesOf(changed.status?.rollout ?? {}, stableRevision);
   if (matches?.failing) session.terminal.err(`Warning: revision ${stableRevision} ${describeMatches(matches)}`);

@@ -7,6 +7,7 @@ import { FLEETS } from "#api/agones/resources.ts";
 import { protocolsOf } from "#api/core/supervision.ts";
 import { escapeDollars } from "#api/core/variables.ts";
 import { unlessNotFound } from "#api/meta/status.ts";
+import { SNAPSHOT_CWD, sourceFolder } from "#api/stadion/image-map.ts";
 import type { Client } from "#kube/client.ts";
 import type { Installation } from "#local/installation.ts";
 import { resolveCommand } from "#local/resolve-command.ts";
@@ -15,13 +16,15 @@ import { StadionError } from "#operations/errors.ts";
 import { StartsFailError, waitForFleet } from "#operations/fleet-progress.ts";
 import { namespaceFlag, shellWord } from "#operations/hints.ts";
 import { changeImages, imagesOf } from "#operations/images.ts";
-import { folderMapping, rebuildNotes, rebuiltFiles, sharedFolderNotes } from "#operations/local-folder.ts";
+import { folderMapping, folderNotes, rebuildNotes, rebuiltFiles } from "#operations/local-folder.ts";
 import { Outage } from "#operations/outage.ts";
 import { Resources } from "#operations/resources.ts";
+import { scanBuild } from "#operations/snapshots/store.ts";
 import { rolloutState } from "#rules/fleet/rollout.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { wrapperFlags } from "#wrapper/options.ts";
 import { durationMs } from "../arguments.ts";
+import { copiedCommand, requireCopyingAgent, resolveInCopy } from "../copied-build.ts";
 import {
   addGameOptions,
   CONTAINER_PORT,
@@ -72,6 +75,7 @@ Put -- before the command, and quote $(PORT) so that the shell does not expand i
   npx stadion run -- ./MyServer --port '$(PORT)'
   npx stadion run --replicas 3 --name arena -- node server.js
   npx stadion run --reuse --parameter MAP=harbor -- ./MyServer --port '$(PORT)' --map '$(MAP)'
+  npx stadion run --copy build -- ./MyServer --port '$(PORT)' --saves /srv/saves
   npx stadion run --env REGION=eu --env API_TOKEN -- ./MyServer
   npx stadion run --ready-on-log 'Server started' -- ./MyServer --port '$(PORT)'
 
@@ -80,7 +84,7 @@ For a game without an SDK, give --ready-on-log or --ready-on-port. Apart from --
 
 Running it again with another command, --env or --parameter, or after a rebuild of the program or of a script in its arguments,
 starts a rolling update. Allocated servers finish their matches. For a game that saves or locks one world, add --replicas 1 --strategy Recreate.
-A program without a path is looked up in your current PATH. The game starts in this folder, with:
+A program without a path is looked up in your current PATH. The game starts in this folder, or in its copy of the --copy folder, with:
   PORT, STADION_PORT_DEFAULT                  its port (TCPUDP: STADION_PORT_DEFAULT_TCP and STADION_PORT_DEFAULT_UDP)
   AGONES_SDK_GRPC_PORT, AGONES_SDK_HTTP_PORT  the ports of its SDK server
   PATH, HOME, USER, LANG, TZ, TMPDIR          from the shell that started the cluster`,
@@ -94,17 +98,24 @@ async function run(
   options: RunOptions,
   installation: Installation,
 ): Promise<void> {
-  const gameCommand = resolveCommand(command, session.path);
+  const copied = options.copy === undefined ? undefined : copiedCommand(options.copy, command, options);
+  const gameCommand = copied ? resolveInCopy(copied, session.path) : resolveCommand(command, session.path);
   const fleet = options.name ?? programName(gameCommand[0] ?? "");
   const flags = wrapperFlags(options);
   const launch = launchFor(options, flags.length > 0);
   const resolved =
     flags.length > 0 ? [process.execPath, installation.wrapper, ...flags, "--", ...gameCommand] : gameCommand;
-  for (const warning of parameterWarnings(command, options)) session.terminal.err(`Warning: ${warning}`);
+  for (const warning of [...parameterWarnings(command, options), ...(copied?.warnings ?? [])])
+    session.terminal.err(`Warning: ${warning}`);
   await using connection = session.connect();
   const { client, transport } = connection;
 
-  const mapping = await folderMapping(process.cwd(), gameCommand, resolved.map(escapeDollars));
+  if (copied) await requireCopyingAgent(session);
+  const build = copied && (await scanBuild(copied.folder, { dataDir: session.dataDir, signal: session.signal }));
+  const escaped = resolved.map(escapeDollars);
+  const mapping = build
+    ? { command: escaped, cwd: SNAPSHOT_CWD, build: {}, snapshot: build.snapshot }
+    : await folderMapping(process.cwd(), gameCommand, escaped);
   /** Returns the image. Idempotent, so it can be retried after an outage. */
   const place = async (): Promise<string> => {
     const before = await existingFleet(client, options.namespace, fleet);
@@ -120,32 +131,24 @@ async function run(
     });
     const resources = new Resources(transport);
     const changed = rebuiltFiles(previous, mapping);
-    // Values may be secrets.
-    const variables = [
-      ...(options.env ?? []).map(({ name }) => `--env=${name}`),
-      ...Object.keys(options.parameter ?? {}).map((name) => `--parameter=${name}`),
-    ];
-    const target = options.stopTarget && flags.length === 0 ? [`--stop-target=${options.stopTarget}`] : [];
-    const typed = [
-      "stadion run",
-      ...[...variables, ...(options.reuse ? ["--reuse"] : []), ...target, ...flags, "--", ...command].map(shellWord),
-    ].join(" ");
+    const typed = typedCommand(command, options);
     const changeCause = changed ? `${typed} (new build of ${changed})` : typed;
     // Validate first, so that a rejected fleet leaves no image mapping. Map the image before any server needs it.
     await applyManifest(transport, wanted, options.namespace, resources, { dryRun: true });
+    await build?.keep();
     await changeImages(client, (map) => ({ ...map, ...mappings }));
     const applied = await applyManifest(transport, wanted, options.namespace, resources, { changeCause });
     const { outcome, replacesServers } = applied;
+    const notes = [...rebuildNotes(previous, mapping), ...(await folderNotes(client, applied))];
     await forgetRunImages(client, fleet);
     const rollout = replacesServers && !before?.spec.paused ? ", its servers are replaced" : "";
     terminal.err(`Fleet ${fleet} ${outcome}${rollout}; image ${image} runs ${gameCommand.join(" ")}`);
     if (!options.name && previous && mayBeAnotherGame(previous, mapping, gameCommand[0] ?? ""))
       terminal.err(
-        `Warning: this replaces the game that fleet ${fleet} ran in ${previous.cwd}. To keep both, run each with its own --name. For a new build of the same game, add --name ${fleet}.`,
+        `Warning: this replaces the game that fleet ${fleet} ran in ${sourceFolder(previous)}. To keep both, run each with its own --name. For a new build of the same game, add --name ${fleet}.`,
       );
-    for (const note of [...rebuildNotes(previous, mapping), ...(await sharedFolderNotes(client, applied))])
-      terminal.err(`  ${note}`);
-    if (outcome === "unchanged")
+    for (const note of notes) terminal.err(`  ${note}`);
+    if (outcome === "unchanged" && !build)
       terminal.err(
         `  If other files changed, run: ${session.commandPrefix} rollout restart ${fleet}${namespaceFlag(options.namespace)}`,
       );
@@ -224,6 +227,20 @@ async function run(
   terminal.err(
     `For the game's output, run: ${session.commandPrefix} logs -f fleet/${fleet}${namespaceFlag(options.namespace)}`,
   );
+}
+
+/** The command line for the fleet's history, without the values of variables, which may be secrets. */
+function typedCommand(command: readonly string[], options: RunOptions): string {
+  const { env = [], parameter = {}, copy, reuse, stopTarget } = options;
+  const flags = wrapperFlags(options);
+  const words = [
+    ...env.map(({ name }) => `--env=${name}`),
+    ...Object.keys(parameter).map((name) => `--parameter=${name}`),
+    ...(copy ? [`--copy=${copy}`] : []),
+    ...(reuse ? ["--reuse"] : []),
+    ...(stopTarget && flags.length === 0 ? [`--stop-target=${stopTarget}`] : []),
+  ];
+  return `stadion run ${[...words, ...flags, "--", ...command].map(shellWord).join(" ")}`;
 }
 
 /** Why the rollout is unfinished, whatever the servers' states. Throws `StadionError` if it needs a decision. */

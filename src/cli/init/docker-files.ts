@@ -1,7 +1,7 @@
 /** The Dockerfile that `init` writes, and its ignore file. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { inside } from "./game-image.ts";
+import { inside } from "#runtime/file-tree.ts";
 
 const IGNORE_FILES = [".dockerignore", ".containerignore", "Dockerfile.dockerignore"];
 /** A builder reads each of these by default. */
@@ -14,14 +14,14 @@ export function dockerFileNames(folder: string, fleet: string): readonly [docker
     : ["Dockerfile", ".dockerignore"];
 }
 
-/** It runs no command, so any machine can build it for any architecture. */
-export const dockerfile = (base: string): string => `FROM ${base}
+/** It runs no command, so any machine can build it for any architecture. `folder` has the game, as `./NAME`. */
+export const dockerfile = (base: string, folder: string): string => `FROM ${base}
 # Install what the game needs here, for example:
 # RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
 
 # The game runs as "nobody", and can write to its own folder. Its command is in the manifest.
 # --chmod needs Docker with Buildx (BuildKit), or Podman.
-COPY --chown=65534:0 --chmod=775 . /game
+COPY --chown=65534:0 --chmod=775 ${folder === "./" ? ". /game" : JSON.stringify([folder, "/game"])}
 WORKDIR /game
 ENV HOME=/game SHELL=/bin/sh
 USER 65534:65534

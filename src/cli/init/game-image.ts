@@ -1,10 +1,11 @@
 /** Plans an image that has the game's folder as its working directory, so that one command works inside and outside it. */
 import { lstatSync, readlinkSync, realpathSync } from "node:fs";
-import { basename, delimiter, dirname, isAbsolute, relative, resolve, sep } from "node:path";
+import { basename, delimiter, dirname, isAbsolute, resolve, sep } from "node:path";
 import { resolveCommand } from "#local/resolve-command.ts";
 import { statOf } from "#operations/builds.ts";
 import { StadionError } from "#operations/errors.ts";
 import { shellWord } from "#operations/hints.ts";
+import { inside } from "#runtime/file-tree.ts";
 import { interpreterName, isProgramPath, programFile } from "#runtime/program-path.ts";
 import { hasWindowsLines, type ProgramKind, programKind } from "./program-kind.ts";
 
@@ -36,13 +37,6 @@ const BASES: ReadonlyMap<string, string> = new Map([
 ]);
 /** Every one of those images has these. */
 const SHELLS = ["sh", "bash", "dash"];
-
-/** `./NAME` with forward slashes, or `undefined` if the path is outside the folder. */
-export function inside(folder: string, path: string): string | undefined {
-  const way = relative(folder, resolve(folder, path));
-  const parts = way.split(sep);
-  return parts[0] === ".." || isAbsolute(way) ? undefined : `./${parts.join("/")}`;
-}
 
 /** Throws `StadionError` if the program does not exist, or cannot be copied. */
 export async function planImage(source: GameSource): Promise<GameImage> {

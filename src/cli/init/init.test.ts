@@ -215,3 +215,14 @@ test("init names an active Python environment", async () => {
   writeFileSync("env/pyvenv.cfg", "");
   for (const program of ["python3", "env/bin/python3", "./game"]) expect(await notes(program)).toContain(path);
 });
+
+test("init warns of what loses the save of one world, and still writes its autoscaler", async () => {
+  const { run } = await inGameFolder();
+  const init = (flags: string) => run(`init a --image a:1 -f - ${flags} -- ./game $(PORT)`);
+  expect(await init("--strategy Recreate")).toMatchObject({
+    out: expect.stringContaining("kind: FleetAutoscaler"),
+    err: expect.stringMatching(/overwrite each other's save.*\n.*no volume/),
+  });
+  expect((await init("--strategy Recreate --replicas 1")).err).toMatch(/^Warning: the manifest has no volume.*$/);
+  expect((await init("--strategy Recreate --replicas 3")).err).toBe("");
+});

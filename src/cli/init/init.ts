@@ -8,13 +8,16 @@ import type { Installation } from "#local/installation.ts";
 import { offlineAdmission } from "#local/offline-admission.ts";
 import { StadionError } from "#operations/errors.ts";
 import { namespaceFlag, programName, shellWord, stadionAt } from "#operations/hints.ts";
+import { copyNotes } from "#operations/local-folder.ts";
 import { sdkPortConflict } from "#rules/pod/sdk-ports.ts";
 import { systemClock } from "#runtime/clock.ts";
 import { messageOf } from "#runtime/describe-error.ts";
+import { inside } from "#runtime/file-tree.ts";
+import { copiedCommand } from "../copied-build.ts";
 import { type GameOptions, parameterWarnings } from "../game-options.ts";
 import type { Session } from "../session.ts";
 import { dockerFileNames, dockerfile, existingIgnoreFiles, ignoreFile } from "./docker-files.ts";
-import { inside, planImage } from "./game-image.ts";
+import { planImage } from "./game-image.ts";
 import { fleetOf, manifestText, needsWrapper, WRAPPER_FILE } from "./manifest.ts";
 
 /** A public image, for which the local cluster has a built-in equivalent. */
@@ -50,31 +53,37 @@ export async function initManifest(session: Session, options: InitOptions): Prom
 export async function initGame(
   { terminal, path, dataDir, kubernetes }: Session,
   installation: Installation,
-  command: readonly string[],
+  typed: readonly string[],
   options: InitOptions,
 ): Promise<void> {
   const { name, filename, image = `registry.example.com/${name}:1` } = options;
   const folder = process.cwd();
+  const copy = options.copy === undefined ? undefined : copiedCommand(options.copy, typed, options);
+  const { command = typed, folder: build = folder, warnings = [] } = copy ?? {};
+  const packaged = inside(folder, build);
+  if (!packaged)
+    throw new StadionError("Usage", `--copy must be inside this folder, from which the image is built: got ${build}`);
   if (image.includes("@"))
     throw new StadionError("Usage", `--image must have a tag, because a new image has no digest yet: got ${image}`);
   const isWrapped = needsWrapper(command, options);
-  const planned = await planImage({ command, folder, path, needsWrapper: isWrapped });
-  const game = { ...planned, folder: relative(dirname(filename), folder).replaceAll(sep, "/") || "." };
+  const planned = await planImage({ command, folder: build, path, needsWrapper: isWrapped });
+  const game = { ...planned, folder: relative(dirname(filename), build).replaceAll(sep, "/") || "." };
   const plan = { ...options, image, game };
   const { spec } = offlineAdmission(installation.version, systemClock.now())(FLEETS, fleetOf(plan));
   const { readyOnPort, protocol } = options;
   const conflict = typeof readyOnPort === "number" && sdkPortConflict(spec.template, readyOnPort, protocol);
   const printNotes = (): void => {
     if (conflict) terminal.err(`Warning: --ready-on-port: ${conflict}.`);
-    for (const warning of saveWarnings(options)) terminal.err(`Warning: ${warning}`);
-    for (const note of [...planned.notes, ...optionNotes(command, options)]) terminal.err(`Note: ${note}`);
+    for (const warning of [...warnings, ...saveWarnings(options)]) terminal.err(`Warning: ${warning}`);
+    for (const note of [...(copy ? copyNotes(name, build) : []), ...planned.notes, ...optionNotes(command, options)])
+      terminal.err(`Note: ${note}`);
   };
   if (filename === "-") {
     terminal.out(manifestText(plan).trimEnd());
     return printNotes();
   }
 
-  if (inside(folder, homedir()) || inside(folder, dataDir) === "./")
+  if (inside(build, homedir()) || inside(build, dataDir) === "./")
     throw new StadionError(
       "Usage",
       `all of ${folder} would go into the image, with any keys in it: run init in a folder that has only the game`,
@@ -83,13 +92,16 @@ export async function initGame(
   const copied = existingIgnoreFiles(folder).join(" and ");
   const files: File[] = [
     [filename, manifestText(plan)],
-    [recipe, dockerfile(planned.base)],
+    [recipe, dockerfile(planned.base, packaged)],
     [ignore, ignoreFile(folder, [dataDir, filename, recipe, ignore])],
   ];
   if (isWrapped) {
     const wrapper = await bundledWrapper(installation);
+    const file = join(packaged, WRAPPER_FILE);
+    if (build !== folder)
+      terminal.err(`Note: every build needs ${file}. If yours empties its folder, copy the file back.`);
     // Another fleet in this folder may have the same copy.
-    if (wrapper !== (await readFile(WRAPPER_FILE, "utf8").catch(() => ""))) files.push([WRAPPER_FILE, wrapper]);
+    if (wrapper !== (await readFile(file, "utf8").catch(() => ""))) files.push([file, wrapper]);
   }
   await createAll(files);
   const remote = kubernetes?.commandPrefix ?? `${programName()} --context "$(kubectl config current-context)"`;
@@ -104,7 +116,7 @@ On Kubernetes:
 ${firstMatch(remote, options)}`);
   printNotes();
   if (copied) terminal.err(`Note: ${ignore} repeats the rules of ${copied}. Remove any that exclude the game's files.`);
-  for (const file of await readdir(folder))
+  for (const file of await readdir(build))
     if (/^\.env(?:\.|$)/.test(file))
       terminal.err(`Note: ${file} stays out of the image. Put its values in the manifest's env, or in a Secret.`);
 }

@@ -5,7 +5,7 @@ import { ARCH_LABEL } from "#api/core/node-affinity.ts";
 import { STOP_SIGNALS, type StopSignal } from "#api/core/supervision.ts";
 import { escapeDollars } from "#api/core/variables.ts";
 import type { KubeObject } from "#api/meta/object.ts";
-import { LOCAL_FOLDER_ANNOTATION } from "#api/stadion/image-map.ts";
+import { LOCAL_COPY_ANNOTATION, LOCAL_FOLDER_ANNOTATION } from "#api/stadion/image-map.ts";
 import { wrapperFlags } from "#wrapper/options.ts";
 import { CONTAINER_PORT, type GameOptions, launchFor, MAX_MATCHES } from "../game-options.ts";
 
@@ -61,7 +61,11 @@ export function fleetOf(plan: FleetPlan): KubeObject {
   const fleet = {
     apiVersion: "agones.dev/v1",
     kind: "Fleet",
-    metadata: { name, namespace, annotations: game && { [LOCAL_FOLDER_ANNOTATION]: game.folder } },
+    metadata: {
+      name,
+      namespace,
+      annotations: game && { [LOCAL_FOLDER_ANNOTATION]: game.folder, [LOCAL_COPY_ANNOTATION]: plan.copy && "true" },
+    },
     spec: { replicas, minReadySeconds, strategy: strategy && { type: strategy }, template: { spec: server } },
   };
   // This drops the undefined members.
@@ -86,6 +90,8 @@ const FLEET_COMMENTS: Comments = {
   apiVersion:
     "A Fleet keeps game servers warm, so that a match gets one at once.\nThis file works on the local cluster and on Kubernetes.",
   [LOCAL_FOLDER_ANNOTATION]: "The local cluster uses this folder in place of the image. It is relative to this file.",
+  [LOCAL_COPY_ANNOTATION]:
+    "It keeps a snapshot of the folder for each image tag, and starts each server in its own copy.\nAs on Kubernetes, what the game saves in its folder is deleted with the server.",
   template: "A change to the template replaces idle servers gradually. Running matches finish on the old version.",
   protocol: "UDP, TCP or TCPUDP.",
   containerPort:

@@ -165,6 +165,7 @@ class ProcessNodeAgent implements NodeAgent {
         ...(build !== undefined && { build }),
         settings,
         startedAt,
+        copiesBuilds: true,
         ready: this.#isReady && this.#hears,
         ...(this.#isStoppingPods && { stopping: true }),
       }),

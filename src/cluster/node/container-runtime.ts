@@ -74,10 +74,17 @@ export interface StartRequest {
   readonly run: number;
   /** From the pod's handler containers. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Aborts if the pod or the agent stops. A slow start then ends as `waiting`. */
+  readonly signal?: AbortSignal;
 }
 
 export type StartResult =
-  | { readonly kind: "running"; readonly container: LiveContainer | IdleContainer }
+  /** `startedAt` is in milliseconds since the epoch. By default, it is the time of the request. */
+  | {
+      readonly kind: "running";
+      readonly container: LiveContainer | IdleContainer;
+      readonly startedAt?: number | undefined;
+    }
   /** A prerequisite is missing, so nothing ran. The start is retried later. */
   | { readonly kind: "waiting"; readonly reason: string; readonly message: string }
   /** The container failed to start, which counts as a failed run. */

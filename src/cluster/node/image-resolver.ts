@@ -7,6 +7,8 @@ export interface ImageCommand {
   readonly command: readonly string[];
   /** The working directory. Default: an empty folder per container. */
   readonly cwd?: string;
+  /** A folder that never changes. Each container starts in its own copy of it, and `cwd` is ignored. */
+  readonly snapshotFolder?: string;
   /** Like an image's ENV: the pod's entries override it. */
   readonly env?: Readonly<Record<string, string>>;
 }

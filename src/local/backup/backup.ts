@@ -3,13 +3,16 @@
 import { existsSync, globSync, statSync } from "node:fs";
 import { access, chmod, cp, mkdir, mkdtempDisposable, readdir, rename, rmdir, writeFile } from "node:fs/promises";
 import { join, resolve, sep } from "node:path";
+import { CONFIG_MAPS } from "#api/core/resources.ts";
+import { IMAGE_MAP_NAME, IMAGE_MAP_NAMESPACE, readImageMap } from "#api/stadion/image-map.ts";
+import { SqliteDatabase } from "#cluster/store/sqlite-database.ts";
 import { snapshotStore } from "#cluster/store/sqlite-snapshot.ts";
 import { StoreError } from "#cluster/store/store.ts";
 import { StadionError } from "#operations/errors.ts";
 import { messageOf } from "#runtime/describe-error.ts";
 import { NODE_NAME_FILE, readNodeName, saveNodeName } from "../node-name.ts";
 import { readArchive, writeArchive } from "./archive.ts";
-import { endRestoredServers } from "./end-servers.ts";
+import { endRestoredServers, objectsOf } from "./end-servers.ts";
 
 const CREDENTIALS = ["token", "tls.{crt,key}", "allocator/*", "allocator/client-ca/*"];
 const STORE_FILES = ["store/objects.db", "store/objects.marker", "store/served"];
@@ -39,7 +42,7 @@ export async function backUp(dataDir: string, archive: string): Promise<void> {
 }
 
 /** `dataDir` must be empty or absent, and stays so if the archive is refused. Rejects with `StadionError`. */
-export async function restore(archive: string, dataDir: string): Promise<void> {
+export async function restore(archive: string, dataDir: string): Promise<{ readonly hasCopiedBuilds: boolean }> {
   await access(archive).catch(usageError(`cannot read ${archive}`));
   const existed = existsSync(dataDir);
   const unwritable = usageError(`cannot restore into ${dataDir}`);
@@ -52,15 +55,27 @@ export async function restore(archive: string, dataDir: string): Promise<void> {
     await readArchive(archive, staging.path);
     // Opening the store also checks every row.
     endRestoredServers(join(staging.path, "store"));
+    const hasCopiedBuilds = mapsSnapshots(join(staging.path, "store"));
     await chmod(dataDir, 0o700);
     // The token sorts last. Until it is in place, `stadion start` refuses the folder.
     for (const name of (await readdir(staging.path)).sort())
       await rename(join(staging.path, name), join(dataDir, name));
+    return { hasCopiedBuilds };
   } catch (cause) {
     if (!existed) await rmdir(dataDir).catch(() => {});
     const isSystemError = (cause as NodeJS.ErrnoException).syscall !== undefined;
     const problem = isSystemError ? `cannot restore ${archive}` : `${archive} is not a usable backup`;
     throw new StadionError("Refused", `${problem}: ${describe(cause)}`, { cause });
+  }
+}
+
+function mapsSnapshots(storeFolder: string): boolean {
+  const database = new SqliteDatabase(storeFolder);
+  try {
+    const map = readImageMap(objectsOf(database, CONFIG_MAPS).get(`${IMAGE_MAP_NAMESPACE}/${IMAGE_MAP_NAME}`));
+    return Object.values(map).some(({ snapshot }) => snapshot);
+  } finally {
+    database.close();
   }
 }
 

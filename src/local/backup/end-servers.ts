@@ -43,7 +43,7 @@ const wasRunning = ({ status: { initContainerStatuses = [], containerStatuses = 
 const prefixOf = ({ group, plural }: ResourceType<KubeObject>): string => `${group}/${plural}/`;
 
 /** By `namespace/name`. */
-function objectsOf<T extends KubeObject>(database: SqliteDatabase, type: ResourceType<T>): Map<string, T> {
+export function objectsOf<T extends KubeObject>(database: SqliteDatabase, type: ResourceType<T>): Map<string, T> {
   const objects = new Map<string, T>();
   for (let page = database.slice(0, ROWS_AT_ONCE); page.rows.length > 0; page = database.slice(page.last, ROWS_AT_ONCE))
     for (const { key, revision, value } of page.rows) {

@@ -38,6 +38,7 @@ import { type EmbeddedApi, openEmbeddedApi, openStore } from "./embedded-api.ts"
 import { followLiveServers } from "./live-servers.ts";
 import { type ServiceSettings, serviceListeners } from "./service-listeners.ts";
 import { localServiceResolver } from "./service-resolver.ts";
+import { snapshotCollector } from "./snapshot-collector.ts";
 
 export interface ControlPlaneOptions extends ServiceSettings {
   readonly apiPort: number;
@@ -181,7 +182,10 @@ export async function runControlPlane(config: ControlPlaneOptions, stop: AbortSi
         tokenStore ? [...runnables, tokenStore] : runnables,
         [endpoints],
         [report],
-        ...merged(services, [...controllers.groups, [living, state, warnings]]),
+        ...merged(services, [
+          ...controllers.groups,
+          [living, state, warnings, snapshotCollector(dataDir, client, clock, log)],
+        ]),
       ],
       stop,
       log,

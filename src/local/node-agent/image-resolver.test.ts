@@ -20,6 +20,7 @@ async function open(map: ImageMap, isPublic = false) {
   const client = createClient(inProcessTransport(server.handler, { username: "a", groups: ["system:masters"] }));
   await client.create(CONFIG_MAPS, mapOf(map));
   const images = clusterImages({
+    dataDir: "/data",
     client,
     simpleGameServer: "/stadion/server.ts",
     wrapper: "/stadion/dist/wrap.mjs",

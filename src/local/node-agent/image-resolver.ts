@@ -13,6 +13,7 @@ import {
 import type { ImageCommand, ImageResolver } from "#cluster/node/image-resolver.ts";
 import type { Client } from "#kube/client.ts";
 import { createInformer } from "#kube/runtime/shared-informer.ts";
+import { snapshotFolder } from "#operations/snapshots/store.ts";
 import type { Clock } from "#runtime/clock.ts";
 import type { Logger } from "#runtime/logger.ts";
 import type { Runnable } from "#runtime/runnable.ts";
@@ -23,6 +24,7 @@ import type { Runnable } from "#runtime/runnable.ts";
  */
 export function clusterImages(options: {
   client: Client;
+  dataDir: string;
   /** Entry file of the simple game server that comes with Stadion. */
   simpleGameServer: string;
   /** Entry file of the wrapper. */
@@ -32,7 +34,7 @@ export function clusterImages(options: {
   clock: Clock;
   log: Logger;
 }): ImageResolver & { readonly runnable: Required<Runnable> } {
-  const { client, simpleGameServer, wrapper, isPublic, clock, log } = options;
+  const { client, dataDir, simpleGameServer, wrapper, isPublic, clock, log } = options;
   const listeners = new Set<() => void>();
   let map: ImageMap = {};
   const informer = createInformer(client, CONFIG_MAPS, {
@@ -58,7 +60,8 @@ export function clusterImages(options: {
     const mapped = mappedCommand(map, image);
     if (!mapped) return isBuiltInImage(image) ? builtIn : undefined;
     const args = image.startsWith(RUN_IMAGE_PREFIX) && wrapperArguments(mapped);
-    return args ? { ...mapped, command: [...[process.execPath, wrapper].map(escapeDollars), ...args] } : mapped;
+    const command = args ? [...[process.execPath, wrapper].map(escapeDollars), ...args] : mapped.command;
+    return { ...mapped, command, ...(mapped.snapshot && { snapshotFolder: snapshotFolder(dataDir, mapped.snapshot) }) };
   };
 
   return {

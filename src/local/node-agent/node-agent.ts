@@ -94,6 +94,7 @@ export async function runNodeAgent(config: LocalAgentOptions, signal: AbortSigna
   const developmentServers = followDevelopmentServers({ gameServers, client, dataDir, clock, log });
   const images = clusterImages({
     client,
+    dataDir,
     simpleGameServer: installation.simpleGameServer,
     wrapper: installation.wrapper,
     isPublic: Boolean(config.nodeAddress),

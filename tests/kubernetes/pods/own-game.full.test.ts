@@ -63,6 +63,18 @@ const GAMES: readonly Game[] = [
     allocateFlags: "",
     play: playTeeworlds,
   },
+  ...(["Podman", "BuildKit"] as const).map((builder) => ({
+    // Only the copied folder goes into the image.
+    name: `copied-${builder.toLowerCase()}`,
+    builder,
+    files: {
+      "my build/start.sh": `#!/bin/sh -e\n. ./asset\necho "sv_port $PORT" > match.cfg\nexec ${TEEWORLDS} 'sv_register 0' -f match.cfg\n`,
+      "my build/asset": "",
+    },
+    arguments: `--copy 'my build' ${builder === "Podman" ? "--ready-on-log 'server name is'" : "--ready-on-port"} -- ./start.sh`,
+    allocateFlags: "",
+    play: playTeeworlds,
+  })),
 ];
 
 /** The cluster cannot reach Docker Hub, so the base image has this machine's games. */
@@ -103,7 +115,10 @@ describe.runIf([OPENTTD, TEEWORLDS].every(existsSync))("a game's own image", () 
       const { name, builder } = game;
       const cwd = join(user.folder, `my ${name}`);
       mkdirSync(cwd);
-      for (const [file, text] of Object.entries(game.files)) writeFileSync(join(cwd, file), text, { mode: 0o700 });
+      for (const [file, text] of Object.entries(game.files)) {
+        mkdirSync(dirname(join(cwd, file)), { recursive: true });
+        writeFileSync(join(cwd, file), text, { mode: 0o700 });
+      }
       const sh = (script: string): Promise<string> =>
         user.sh(
           `npx() { shift; node ${STADION} "$@"; }; cd "${cwd}"\n${script}`,

@@ -63,6 +63,7 @@ export class PodContainers {
   readonly #warned = new Set<string>();
   readonly handlerNames: ReadonlySet<string>;
   readonly #detaching = new AbortController();
+  readonly #starts = new AbortController();
 
   constructor(options: PodContainersOptions) {
     const pod = options.pod();
@@ -135,14 +136,17 @@ export class PodContainers {
         container,
         run,
         environment: this.#handlerEnvironment(),
+        signal: this.#starts.signal,
       });
     } catch (error) {
       result = { kind: "waiting", reason: "CreateContainerError", message: (error as Error).message };
     }
     if (result.kind === "running") {
-      this.#started(container, result.container, since);
+      this.#started(container, result.container, this.#views.get(name)?.resumesFrom ?? result.startedAt ?? since);
     } else if (result.kind === "ended") {
       this.#ended(name, result.end, undefined);
+    } else if (this.#starts.signal.aborted) {
+      this.#set(name, { state: NOT_STARTED });
     } else if (awaitsLaunch(pod(), name) && isShownRunning(pod(), name)) {
       // Its server may be Ready, and would take players without being able to start a game.
       const end = { exitCode: 128, reason: "StartError", message: result.message, finishedAt: clock.now() };
@@ -153,6 +157,11 @@ export class PodContainers {
       if (attempts === 1) events.backOff(pod(), `Back-off starting container ${name}: ${result.message}`);
     }
     this.#options.changed();
+  }
+
+  /** Ends the starts that are still copying their files. Call it only once no container will be started again. */
+  cancelStarts(): void {
+    this.#starts.abort();
   }
 
   #refused(name: string, reason: string, message: string, attempts: number): void {
@@ -374,6 +383,7 @@ export class PodContainers {
    */
   async detach(): Promise<void> {
     this.#detaching.abort();
+    this.cancelStarts();
     for (const end of this.#endProbes.values()) end();
     // The next agent repeats a preStop hook but not a postStart hook, so a postStart command is left to finish.
     for (const [name, { state }] of this.#views) {

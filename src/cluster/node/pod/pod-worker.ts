@@ -152,6 +152,7 @@ export class PodWorker {
 
   #step(): void {
     this.#mode = this.#nextMode();
+    if (this.#mode !== "run") this.#containers.cancelStarts();
     const snapshot = this.#snapshot();
     const { actions, wakeAt } = decidePod(snapshot);
     for (const action of actions) this.#act(action);

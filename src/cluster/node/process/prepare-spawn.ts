@@ -14,6 +14,7 @@ import { provideVolumes } from "../environment/volumes.ts";
 import type { ImageCommand } from "../image-resolver.ts";
 import type { PodEvents } from "../pod/pod-events.ts";
 import type { StateFolder } from "../state/state-folder.ts";
+import type { BuildCopies } from "./build-copies.ts";
 import { type ContainerUser, containerUser } from "./container-user.ts";
 import { CommandError, findExecutable } from "./find-executable.ts";
 import type { ProcessHost, SpawnRequest } from "./process-host.ts";
@@ -39,6 +40,7 @@ export async function prepareSpawn(
   request: StartRequest,
   image: ImageCommand,
   options: PrepareOptions,
+  copies: BuildCopies,
 ): Promise<SpawnRequest> {
   const { pod, container, run } = request;
   const { host, folder, reader, node, events } = options;
@@ -51,7 +53,10 @@ export async function prepareSpawn(
     return scratch;
   };
   const warn: Warn = (message) => events.missingPath(pod, `Container ${container.name}: ${message}`);
-  const workingDirectory = await workingDirectoryOf(container, image.cwd ?? (await makeScratch()), warn);
+  const files = image.snapshotFolder
+    ? await copies.provide(image.snapshotFolder, await makeScratch(), { owner: user, signal: request.signal })
+    : (image.cwd ?? (await makeScratch()));
+  const workingDirectory = await workingDirectoryOf(container, files, warn);
   const temporary =
     isSupervised(pod, container.name) &&
     (await folder.makeTemporaryFolder(uid, container.name, workingDirectory, podGroup));

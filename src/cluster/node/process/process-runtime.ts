@@ -18,6 +18,7 @@ import {
 import { ContainerConfigError } from "../environment/downward-api.ts";
 import { type ImageCommand, type ImageResolver, unmappedImage } from "../image-resolver.ts";
 import { logTail } from "../logs/container-log.ts";
+import { BuildCopies } from "./build-copies.ts";
 import { containerExec, saveExecContext } from "./container-exec.ts";
 import { CommandError } from "./find-executable.ts";
 import { checkParameters, launched, readLaunch, saveLaunch } from "./launch.ts";
@@ -50,6 +51,7 @@ export function createProcessRuntime(options: ProcessRuntimeOptions): ContainerR
 
 class ProcessRuntime implements ContainerRuntime {
   readonly #options: ProcessRuntimeOptions;
+  readonly #copies = new BuildCopies();
 
   constructor(options: ProcessRuntimeOptions) {
     this.#options = options;
@@ -74,17 +76,21 @@ class ProcessRuntime implements ContainerRuntime {
     const { host, folder } = this.#options;
     const { pod, container, run } = request;
     const { uid = "" } = pod.metadata;
-    const spawn = await prepareSpawn(request, image, this.#options);
+    const spawn = await prepareSpawn(request, image, this.#options, this.#copies);
+    // A copy can take long. Its time must not count against the game's probes, and the pod may be stopping by now.
+    const startedAt = image.snapshotFolder ? this.#options.clock.now() : undefined;
+    if (image.snapshotFolder) request.signal?.throwIfAborted();
     await folder.prune(uid, container.name, run);
     await saveExecContext(container, spawn, isSupervised(pod, container.name));
     const id = idOf(uid, container.name, run);
-    if (!awaitsLaunch(pod, container.name)) return { kind: "running", container: await this.#spawn(spawn, id) };
+    if (!awaitsLaunch(pod, container.name))
+      return { kind: "running", container: await this.#spawn(spawn, id), startedAt };
     checkParameters(spawn);
     const start = (order: Launch): Promise<LiveContainer | ContainerEnd> =>
       saveLaunch(spawn.runFile, order)
         .then((launch) => this.#spawn(launched(spawn, order), id, launch))
         .catch((error: Error) => this.#startError(error.message));
-    return { kind: "running", container: { id, exec: containerExec(host, spawn.runFile), start } };
+    return { kind: "running", container: { id, exec: containerExec(host, spawn.runFile), start }, startedAt };
   }
 
   async #spawn(spawn: SpawnRequest, id: string, launch?: LaunchSettings): Promise<LiveContainer> {

@@ -16,6 +16,7 @@ import {
 } from "node:fs";
 import { rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { removeTree } from "#runtime/file-tree.ts";
 
 export function canShareFolders(): boolean {
   try {
@@ -45,7 +46,7 @@ export function makeSharedFolder(link: string, group: number | undefined, parent
 
 export async function removeSharedFolder(link: string): Promise<void> {
   const folder = targetOf(link);
-  if (folder) await rm(folder, { recursive: true, force: true });
+  if (folder) await removeTree(folder);
   // A dangling link would fail tools that copy the data folder.
   await rm(link, { force: true });
 }

@@ -6,6 +6,7 @@
  *     <folder>/pods/<uid>@<container>.<run>.log    output of a run; the one before is kept
  *     <folder>/pods/<uid>@<container>.<run>.exit   how it ended, written by the process host
  *     <folder>/pods/<uid>@<container>.work/        where its processes start, unless its image says otherwise
+ *     <folder>/pods/<uid>@<container>.work/build/  its copy of a copied build (`BuildCopies`)
  *     <folder>/pods/<uid>@<container>.<run>.stdin  named pipe, for `stdin: true`
  *     <folder>/pods/<uid>@<container>.<run>.context  environment for exec probes and hooks
  *     <folder>/pods/<uid>@<container>.<run>.launch  the order that started it, without the parameters
@@ -23,6 +24,7 @@
 import { chmod, mkdir, readdir, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { JsonObject } from "#api/meta/json.ts";
+import { removeTree } from "#runtime/file-tree.ts";
 import type { Termination } from "../pod/decide-restart.ts";
 import {
   contextFileOf,
@@ -222,7 +224,7 @@ export class StateFolder implements PodStore {
     for (const name of await readdir(this.#pods)) {
       if (!uids.has(uidOf(name))) continue;
       if (name.endsWith(SHARED_LINK)) await removeSharedFolder(join(this.#pods, name));
-      else await rm(join(this.#pods, name), { recursive: true, force: true });
+      else await removeTree(join(this.#pods, name));
     }
   }
 

@@ -1,0 +1,58 @@
+/** Gives each container of a copied build its own files, as a container runtime does with an image. */
+import { existsSync } from "node:fs";
+import { rename, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { messageOf } from "#runtime/describe-error.ts";
+import { type CopyOptions, copyTree, listTree, NoRoomError, removeTree, type TreeEntry } from "#runtime/file-tree.ts";
+import { Semaphore } from "#runtime/semaphore.ts";
+import { ContainerConfigError } from "../environment/downward-api.ts";
+
+/** The containers that are waiting for one snapshot. They take turns, so that the first server is Ready early. */
+interface Queue {
+  readonly turns: Semaphore;
+  length: number;
+  entries?: readonly TreeEntry[];
+}
+
+export class BuildCopies {
+  readonly #queues = new Map<string, Queue>();
+
+  /**
+   * Returns the copy in a container's scratch folder, which it makes only once. Rejects with `ContainerConfigError` if the
+   * snapshot or the space is missing, so that the start is retried without back-off.
+   */
+  async provide(snapshot: string, scratch: string, options: CopyOptions): Promise<string> {
+    const copy = join(scratch, "build");
+    if (existsSync(copy)) return copy;
+    if (!existsSync(snapshot))
+      throw new ContainerConfigError(
+        `the snapshot of its build is missing, as after a restore. Repeat the fleet's run or apply, or put back ${snapshot}`,
+      );
+    const queue = this.#queues.getOrInsertComputed(snapshot, () => ({ turns: new Semaphore(1), length: 0 }));
+    queue.length++;
+    try {
+      // An agent that was killed may have left one.
+      const partial = `${copy}.partial`;
+      await removeTree(partial);
+      await queue.turns.run(async () => {
+        queue.entries ??= await listTree(snapshot);
+        await copyTree(snapshot, queue.entries, partial, options);
+      }, options.signal);
+      await hideOuterPackage(scratch);
+      await rename(partial, copy);
+      return copy;
+    } catch (cause) {
+      const message = `cannot copy its build: ${messageOf(cause)}`;
+      throw cause instanceof NoRoomError ? new ContainerConfigError(message) : new Error(message, { cause });
+    } finally {
+      if (--queue.length === 0) this.#queues.delete(snapshot);
+    }
+  }
+}
+
+/** Otherwise Node.js would take a game's module type from whichever project contains the data folder. */
+async function hideOuterPackage(scratch: string): Promise<void> {
+  const file = join(scratch, "package.json");
+  await removeTree(file);
+  await writeFile(file, "{}\n", { flag: "wx" });
+}

@@ -1,0 +1,79 @@
+/** Copied builds for `apply`. While a fleet or revision uses an image, its tag stands for one snapshot. */
+import type { Container } from "#api/core/pod.ts";
+import type { KubeObject } from "#api/meta/object.ts";
+import {
+  type ImageCommand,
+  LOCAL_COPY_ANNOTATION,
+  LOCAL_FOLDER_ANNOTATION,
+  SNAPSHOT_CWD,
+  type Snapshot,
+} from "#api/stadion/image-map.ts";
+import type { Client } from "#kube/client.ts";
+import { StadionError } from "../errors.ts";
+import { changeImages } from "../images.ts";
+import { usedImages } from "../used-images.ts";
+import { pathProblem, variableWarnings } from "./paths.ts";
+import { hasSnapshot, type ScanOptions, scanBuild } from "./store.ts";
+
+const refused = (message: string): StadionError => new StadionError("Refused", message);
+
+/** Throws `StadionError` if the annotation is invalid. */
+export function asksForCopy({ metadata: { annotations } }: KubeObject): boolean {
+  const value = annotations?.[LOCAL_COPY_ANNOTATION] ?? "false";
+  if (value !== "true" && value !== "false")
+    throw refused(
+      `${LOCAL_COPY_ANNOTATION} must be "true" or "false", in quotes, but is ${typeof value === "string" ? JSON.stringify(value) : value}`,
+    );
+  if (value === "true" && typeof annotations?.[LOCAL_FOLDER_ANNOTATION] !== "string")
+    throw refused(`${LOCAL_COPY_ANNOTATION} needs ${LOCAL_FOLDER_ANNOTATION}, which names the folder to copy`);
+  return value === "true";
+}
+
+/**
+ * The image's snapshot, if it has one and is in use. Throws `StadionError` if the manifest would turn copying on or off for
+ * an image in use. That would start no rollout, and move the saves of every fleet with the image.
+ */
+export async function releasedSnapshot(
+  client: Client,
+  image: string,
+  mapped: ImageCommand | undefined,
+  isCopied: boolean,
+): Promise<Snapshot | undefined> {
+  if (!mapped || !(isCopied || mapped.snapshot) || !(await usedImages(client)).has(image)) return undefined;
+  if (isCopied && mapped.snapshot) return mapped.snapshot;
+  throw refused(
+    `image ${image} is in use ${isCopied ? "without" : "with"} ${LOCAL_COPY_ANNOTATION}. To change that, give the image a new tag`,
+  );
+}
+
+interface CopiedGame {
+  readonly game: Partial<Container>;
+  readonly folder: string;
+  /** Why the folder has no build that can run. */
+  readonly problem: string | undefined;
+  readonly released: Snapshot | undefined;
+}
+
+/** Maps the game's image to a snapshot of the folder, unless it has one. Throws `StadionError` if no server could start. */
+export async function mapSnapshot(
+  client: Client,
+  { game: { image = "", command = [], args = [], workingDir, env }, folder, problem, released }: CopiedGame,
+  options: ScanOptions & { readonly dryRun?: boolean; readonly warned: (warning: string) => void },
+): Promise<void> {
+  const badPath = pathProblem(folder, [...command, ...args], workingDir);
+  if (badPath) throw refused(badPath);
+  for (const warning of variableWarnings(folder, env)) options.warned(warning);
+  const isKept = released && hasSnapshot(options.dataDir, released);
+  if (problem && isKept) return options.warned(`image ${image} keeps its snapshot, although ${problem}`);
+  if (problem) throw refused(`cannot copy the build of image ${image}, because ${problem}`);
+  const { snapshot, keep } = await scanBuild(folder, options);
+  if (released && released.id !== snapshot.id) {
+    const change = `the files in ${folder} differ from it. To release them, give the image a new tag`;
+    if (!isKept) throw refused(`the snapshot of image ${image} is missing, and ${change}`);
+    return options.warned(`image ${image} keeps its snapshot, although ${change}`);
+  }
+  if (options.dryRun) return;
+  await keep();
+  const mapping = { command: command.slice(0, 1), cwd: SNAPSHOT_CWD, snapshot, fromManifest: true };
+  await changeImages(client, (map) => ({ ...map, [image]: mapping }));
+}

@@ -1,0 +1,175 @@
+/**
+ * Keeps the snapshots of copied builds in the data folder, as a registry keeps images:
+ *
+ *     build-snapshots/<id>/                 a complete snapshot, which never changes
+ *     build-snapshots/partial-<pid>-<uuid>/ one that this process is writing
+ *     build-snapshots/removed-<uuid>/       one that is being deleted
+ */
+import { createHash, randomUUID } from "node:crypto";
+import { createReadStream, existsSync, lstatSync, realpathSync, renameSync } from "node:fs";
+import { chown, mkdir, open, readdir, rename, stat, utimes } from "node:fs/promises";
+import { basename, dirname, join, relative, resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { SNAPSHOT_ID, type Snapshot } from "#api/stadion/image-map.ts";
+import { systemClock } from "#runtime/clock.ts";
+import { messageOf } from "#runtime/describe-error.ts";
+import { copyTree, inside, listTree, removeTree, type TreeEntry } from "#runtime/file-tree.ts";
+import { StadionError } from "../errors.ts";
+import { realPath } from "./paths.ts";
+
+/** As in the image that `init` describes. */
+const SKIPPED_NAMES = [".git", ".stadion"];
+/** A command has this long to apply the fleet that uses its snapshot. */
+const GRACE_MS = 30_000;
+
+export const snapshotsFolder = (dataDir: string): string => resolve(dataDir, "build-snapshots");
+export const snapshotFolder = (dataDir: string, { id }: Snapshot): string => join(snapshotsFolder(dataDir), id);
+export const hasSnapshot = (dataDir: string, snapshot: Snapshot): boolean =>
+  existsSync(snapshotFolder(dataDir, snapshot));
+
+export interface ScanOptions {
+  readonly dataDir: string;
+  /** The path of a manifest, which is no part of the build that it describes. */
+  readonly manifest?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface ScannedBuild {
+  readonly snapshot: Snapshot;
+  /** Stores the snapshot, unless it exists. Apply its fleet right afterwards. Rejects with `StadionError`. */
+  keep(): Promise<void>;
+}
+
+/** Identifies the build in a folder by its contents, and writes nothing. Rejects with `StadionError`. */
+export async function scanBuild(source: string, options: ScanOptions): Promise<ScannedBuild> {
+  const { dataDir, manifest, signal } = options;
+  const refuse = (cause: unknown): never => {
+    signal?.throwIfAborted();
+    const message = `cannot copy ${source} to ${snapshotsFolder(dataDir)}: ${messageOf(cause)}. The fleet is unchanged`;
+    throw new StadionError("Refused", message, { cause });
+  };
+  const [root, data] = [realpathSync(source), realpathSync(dataDir)];
+  if (root === data) refuse("it is the data folder");
+  const skipped = [data, realPath(snapshotsFolder(dataDir)), manifest];
+  const list = async (): Promise<TreeEntry[]> => {
+    const found = await listTree(root, (path) => skipped.includes(path) || SKIPPED_NAMES.includes(basename(path)));
+    return found.map((entry) => (entry.kind === "link" ? { ...entry, target: targetInCopy(root, entry) } : entry));
+  };
+  const entries = await list().catch(refuse);
+  const snapshot = { id: await hashOf(root, entries, signal).catch(refuse), source };
+  const keep = () => store({ root, entries, list }, snapshotFolder(dataDir, snapshot), options).catch(refuse);
+  return { snapshot, keep };
+}
+
+/** A link within the build stays within each copy. One that leaves it, as to the saves, still leads to the same place. */
+function targetInCopy(root: string, { path, target = "" }: TreeEntry): string {
+  const folder = dirname(join(root, path));
+  const written = resolve(folder, target);
+  const own = [written, realPath(written)].find((each) => inside(root, each));
+  return own ? relative(folder, own) || "." : written;
+}
+
+/** Times and owners are left out, so that the same build gets the same ID on a new machine. */
+async function hashOf(root: string, entries: readonly TreeEntry[], signal: AbortSignal | undefined): Promise<string> {
+  const hash = createHash("sha256");
+  for (const { path, kind, mode, size, target } of entries) {
+    hash.update(JSON.stringify([path, kind, mode & 0o700, size, target]));
+    if (size === 0) continue;
+    for await (const chunk of createReadStream(join(root, path), { end: size - 1, highWaterMark: 1024 * 1024, signal }))
+      hash.update(chunk);
+  }
+  return hash.digest("hex").slice(0, 32);
+}
+
+interface Listing {
+  readonly root: string;
+  readonly entries: readonly TreeEntry[];
+  /** Lists the folder again. */
+  readonly list: () => Promise<readonly TreeEntry[]>;
+}
+
+/** Starts a snapshot's grace period. Returns false if it does not exist. */
+function touch(folder: string): Promise<boolean> {
+  const now = new Date(systemClock.now());
+  return utimes(folder, now, now).then(
+    () => true,
+    () => false,
+  );
+}
+
+async function store(
+  { root, entries, list }: Listing,
+  folder: string,
+  { dataDir, signal }: ScanOptions,
+): Promise<void> {
+  if (await touch(folder)) return;
+  // Root may be releasing to a cluster that runs as another user.
+  const owner = process.getuid?.() === 0 ? await stat(dataDir) : undefined;
+  const parent = dirname(folder);
+  if ((await mkdir(parent, { recursive: true })) && owner) await chown(parent, owner.uid, owner.gid);
+  const partial = join(parent, `partial-${process.pid}-${randomUUID()}`);
+  try {
+    // A snapshot is of no use without room for a server.
+    await copyTree(root, entries, partial, { owner, copies: 2, signal });
+    const after = await list();
+    const changed = after.find((entry, at) => !isDeepStrictEqual(entry, entries[at])) ?? entries[after.length];
+    if (changed)
+      throw new Error(
+        `${changed.path} changed meanwhile. Let the build finish, and keep logs and saves in another folder`,
+      );
+    for (const { path, kind } of entries) {
+      signal?.throwIfAborted();
+      if (kind !== "link") await flush(join(partial, path));
+    }
+    await touch(partial);
+    await flush(partial);
+    await rename(partial, folder).catch(async (error: unknown) => {
+      // Another command may have stored the same build.
+      if (!(await touch(folder))) throw error;
+    });
+    await flush(parent);
+  } finally {
+    await removeTree(partial);
+  }
+}
+
+/** After a power failure, a snapshot must be complete or absent. Windows can flush only what is open for writing. */
+async function flush(path: string): Promise<void> {
+  if (process.platform === "win32") return;
+  await using file = await open(path);
+  await file.sync();
+}
+
+/**
+ * Deletes unused snapshots, and what killed processes have left. Other entries are not Stadion's.
+ *
+ * @param unusedOf returns those of the IDs that nothing uses
+ * @param now in milliseconds since the epoch
+ */
+export async function pruneSnapshots(
+  dataDir: string,
+  unusedOf: (ids: readonly string[]) => Promise<readonly string[]>,
+  now: number,
+): Promise<void> {
+  const parent = snapshotsFolder(dataDir);
+  if (!existsSync(parent)) return;
+  const names = await readdir(parent);
+  const ids = names.filter((name) => SNAPSHOT_ID.test(name));
+  const unused = ids.length > 0 ? await unusedOf(ids) : [];
+  // Synchronous, so that a command either renews a snapshot in time or finds it gone.
+  const expired = unused.filter((id) => now - lstatSync(join(parent, id)).mtimeMs > GRACE_MS);
+  for (const name of [...expired, ...names.filter(isAbandoned)])
+    renameSync(join(parent, name), join(parent, `removed-${randomUUID()}`));
+  for (const name of await readdir(parent))
+    if (/^removed-[0-9a-f-]{36}$/.test(name)) await removeTree(join(parent, name));
+}
+
+function isAbandoned(name: string): boolean {
+  const [, pid] = /^partial-(\d+)-[0-9a-f-]{36}$/.exec(name) ?? [];
+  try {
+    if (pid) process.kill(Number(pid), 0);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "ESRCH";
+  }
+}

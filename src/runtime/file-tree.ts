@@ -1,0 +1,162 @@
+/**
+ * Lists, copies and deletes a tree of files without following its links. Unlike `fs.cp` and `fs.rm`, these functions never
+ * occupy all four of Node.js' I/O threads. A game's SDK call needs one to write the agent's journal.
+ */
+import { constants, type Stats } from "node:fs";
+import {
+  chmod,
+  copyFile,
+  lchown,
+  lstat,
+  mkdir,
+  readdir,
+  readlink,
+  rm,
+  rmdir,
+  statfs,
+  symlink,
+  unlink,
+  utimes,
+} from "node:fs/promises";
+import { isAbsolute, join, relative, resolve, sep } from "node:path";
+import { Semaphore } from "./semaphore.ts";
+
+export interface TreeEntry extends Pick<Stats, "mode" | "size" | "mtimeMs" | "ctimeMs"> {
+  /** Relative to the root. */
+  readonly path: string;
+  readonly kind: "folder" | "file" | "link";
+  /** Of a link. */
+  readonly target?: string;
+}
+
+export interface CopyOptions {
+  /** Only root can set it. */
+  readonly owner?: Pick<Stats, "uid" | "gid"> | undefined;
+  /** For how many copies the disk must have room. Default 1. */
+  readonly copies?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export class NoRoomError extends Error {
+  override readonly name = "NoRoomError";
+  readonly code = "NoRoom";
+}
+
+const MIB = 1024 * 1024;
+/** No copy takes this space, so that running games can save, and the cluster can write its database. */
+const RESERVE_BYTES = 256 * MIB;
+const THREADS = 2;
+const threads = new Semaphore(THREADS);
+/** What the running copies of this process have yet to write. */
+const unwritten = new Set<{ bytes: number }>();
+
+/** `./NAME` with forward slashes, or `undefined` if the path is outside the folder. */
+export function inside(folder: string, path: string): string | undefined {
+  const way = relative(folder, resolve(folder, path));
+  const parts = way.split(sep);
+  return parts[0] === ".." || isAbsolute(way) ? undefined : `./${parts.join("/")}`;
+}
+
+/** Sorted, with each folder before its entries. Sockets, pipes and devices are left out. `skips` gets an absolute path. */
+export async function listTree(root: string, skips?: (path: string) => boolean): Promise<TreeEntry[]> {
+  const entries: TreeEntry[] = [];
+  const visit = async (folder: string): Promise<void> => {
+    for (const name of (await readdir(join(root, folder))).sort()) {
+      const file = join(root, folder, name);
+      if (skips?.(file)) continue;
+      const stats = await lstat(file);
+      const entry = { path: join(folder, name), mode: stats.mode & 0o777, size: 0, mtimeMs: 0, ctimeMs: 0 };
+      if (stats.isFile())
+        entries.push({ ...entry, kind: "file", size: stats.size, mtimeMs: stats.mtimeMs, ctimeMs: stats.ctimeMs });
+      else if (stats.isSymbolicLink()) entries.push({ ...entry, kind: "link", target: await readlink(file) });
+      else if (stats.isDirectory()) {
+        entries.push({ ...entry, kind: "folder" });
+        await visit(entry.path);
+      }
+    }
+  };
+  await visit("");
+  return entries;
+}
+
+/**
+ * Copies the entries of `from` into the new folder `to`, with reflinks where the file system has them. Files keep their modes and
+ * modification times. Rejects with `NoRoomError` or a system error, and then leaves nothing at `to`.
+ */
+export async function copyTree(
+  from: string,
+  entries: readonly TreeEntry[],
+  to: string,
+  { owner, copies = 1, signal }: CopyOptions = {},
+): Promise<void> {
+  const left = { bytes: 0 };
+  const create = async ({ path, kind, mode, size, mtimeMs, target = "" }: TreeEntry): Promise<void> => {
+    signal?.throwIfAborted();
+    const file = join(to, path);
+    if (kind === "folder") await mkdir(file, { mode: mode | 0o700 });
+    else if (kind === "link") await symlink(target, file);
+    // Without COPYFILE_EXCL the new file is truncated first, and ext4 then writes it to disk as soon as it is closed.
+    else await copyFile(join(from, path), file, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE);
+    if (kind === "file") await utimes(file, new Date(mtimeMs), new Date(mtimeMs));
+    if (owner) await lchown(file, owner.uid, owner.gid);
+    left.bytes -= size;
+  };
+  await mkdir(to);
+  try {
+    const { folder = [], file = [], link = [] } = Object.groupBy(entries, ({ kind }) => kind);
+    const { bavail, bsize } = await statfs(to);
+    const free = unwritten.values().reduce((rest, { bytes }) => rest - bytes, bavail * bsize);
+    left.bytes = file.reduce((sum, { size }) => sum + Math.ceil(size / bsize) * bsize, 0);
+    const needed = copies * left.bytes + RESERVE_BYTES;
+    if (needed <= free) unwritten.add(left);
+    else if (!(await hasReflinks(from, file, to)))
+      throw new NoRoomError(`the disk is too full, because this needs ${Math.ceil(needed / MIB)} MiB of free space`);
+    for (const entry of folder) await create(entry);
+    await inThreads(file, create);
+    // Windows looks at a link's target to choose its type.
+    for (const entry of link) await create(entry);
+    if (owner) await lchown(to, owner.uid, owner.gid);
+  } catch (error) {
+    await removeTree(to);
+    throw error;
+  } finally {
+    unwritten.delete(left);
+  }
+}
+
+async function hasReflinks(from: string, files: readonly TreeEntry[], to: string): Promise<boolean> {
+  const [sample, probe] = [files.find(({ size }) => size > 0), join(to, "probe")];
+  try {
+    if (sample) await copyFile(join(from, sample.path), probe, constants.COPYFILE_FICLONE_FORCE);
+    return sample !== undefined;
+  } catch {
+    return false;
+  } finally {
+    await rm(probe, { force: true });
+  }
+}
+
+/** Rejects with the first error, once no task is running. */
+async function inThreads<T>(items: readonly T[], task: (item: T) => Promise<void>): Promise<void> {
+  const [queue, failed] = [items.values(), new AbortController()];
+  const work = async (): Promise<void> => {
+    for (const item of queue) await threads.run(() => task(item), failed.signal);
+  };
+  await Promise.all(Array.from({ length: THREADS }, () => work().catch((error: unknown) => failed.abort(error))));
+  failed.signal.throwIfAborted();
+}
+
+/** Deletes a file, a link or a folder, even a read-only one. The path need not exist. */
+export async function removeTree(path: string | Buffer): Promise<void> {
+  try {
+    const stats = await lstat(path);
+    if (!stats.isDirectory()) return await unlink(path);
+    if ((stats.mode & 0o700) !== 0o700) await chmod(path, 0o700);
+    // As bytes, because a game may have used a name that is not UTF-8.
+    for (const name of await readdir(path, "buffer"))
+      await removeTree(Buffer.concat([Buffer.from(path), Buffer.from(sep), name]));
+    await rmdir(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+  }
+}
