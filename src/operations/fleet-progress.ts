@@ -5,13 +5,14 @@ import { isDevelopment } from "#api/agones/gameserver/predicates.ts";
 import { FLEETS, GAMESERVERS, GAMESERVERSETS } from "#api/agones/resources.ts";
 import type { Event } from "#api/core/event.ts";
 import { failureLine } from "#api/core/pod-failure.ts";
-import { EVENTS } from "#api/core/resources.ts";
+import { EVENTS, PODS } from "#api/core/resources.ts";
 import { semanticEqual } from "#api/meta/equality.ts";
 import type { KubeObject } from "#api/meta/object.ts";
 import { byName } from "#api/meta/object-order.ts";
 import type { Client } from "#kube/client.ts";
 import { startProblemWith } from "#rules/fleet/diagnose.ts";
 import { describeCause } from "#rules/fleet/start-messages.ts";
+import { whyNotReady } from "#rules/gameserver/why-not-ready.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { StadionError } from "./errors.ts";
 import { namespaceFlag, stadionAt } from "./hints.ts";
@@ -149,7 +150,9 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
     const standing = `fleet ${fleet} has ${idleOf(ready, wanted)} of ${wanted} servers Ready${busy > 0 ? ` and ${busy} in use` : ""}${surplus > 0 ? `, and ${surplus} too many,` : ""} after ${Math.round(waited / 1000)} s`;
     if (options.failFast && sets && failure && keepsFailing(failure, earlier?.failure))
       throw new StartsFailError("TimedOut", `${standing}, and its game keeps failing: ${failure.cause}`);
-    const silent = living.find((server) => server.status?.state === SILENT && target.isCurrent?.(server) !== false);
+    const scheduled = living.find((server) => server.status?.state === SILENT && target.isCurrent?.(server) !== false);
+    const notStarted = scheduled && (await whyNotStarted(client, scheduled));
+    const silent = notStarted ? undefined : scheduled;
     // Each server of a game that keeps crashing is silent too, but not for long.
     if (silent?.metadata.name !== silence?.name) silence = { name: silent?.metadata.name, since: waited };
     const isLong = waited - (silence?.since ?? waited) >= SILENT_MS;
@@ -161,7 +164,7 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
     if (waited >= timeoutMs)
       throw new StadionError(
         "TimedOut",
-        [standing, failure?.cause ?? (silent ? "its game is running but has not become Ready" : pending)]
+        [standing, failure?.cause ?? notStarted ?? (silent ? "its game is running but has not become Ready" : pending)]
           .filter(Boolean)
           .join("; "),
       );
@@ -175,6 +178,12 @@ export async function waitForFleet(options: WaitOptions): Promise<readonly GameS
     await changed;
     signal.throwIfAborted();
   }
+}
+
+/** A server is Scheduled before its game starts, as while its build is being copied. */
+async function whyNotStarted(client: Client, server: GameServer): Promise<string | undefined> {
+  const pod = await client.get(PODS, server.metadata.namespace, nameOf(server)).catch(() => undefined);
+  return pod?.status?.containerStatuses?.some(({ state }) => state?.waiting) ? whyNotReady(server, pod) : undefined;
 }
 
 interface StartFailure {

@@ -61,7 +61,7 @@ export async function folderNotes(client: Client, applied: Applied): Promise<str
   const hasParameters = (each: Fleet | undefined): boolean => !!each?.spec.template.spec.launch?.parameters?.length;
   if (!hasParameters(fleet) || hasParameters(before)) return [];
   return [
-    `The servers of fleet ${name} share the folder ${now.cwd}. If a match needs its own settings file, write it in $TMPDIR, or use --copy.`,
+    `The servers of fleet ${name} share the folder ${now.cwd}. If a match needs its own settings file, write it in $TMPDIR.`,
   ];
 }
 

@@ -1,7 +1,7 @@
 /** Why a fleet has no server for a request. */
 
 import { FLEET_LABEL } from "#api/agones/constants.ts";
-import type { Fleet, GameServerSet } from "#api/agones/fleet/fleet.ts";
+import type { Fleet, GameServerSet, StartProblem } from "#api/agones/fleet/fleet.ts";
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
 import type { FleetAutoscaler } from "#api/autoscaling/fleetautoscaler.ts";
 import type { Node } from "#api/core/node.ts";
@@ -176,11 +176,16 @@ function failedStarts({ fleet, sets, inUse, nodeVerdict }: FleetFacts, { nodes, 
     reason: "BrokenBuild",
     subject,
     message: `The servers of fleet ${name}${revision ? `, revision ${revision},` : ""} ${fails}: ${gist}.`,
-    advice: isUndoable
-      ? "To go back to the last revision that worked"
-      : "Release a build that works. To see how it fails",
+    advice: brokenBuildAdvice(problem, isUndoable),
     command: `${isUndoable ? "rollout undo" : "why"} ${argumentsOf(fleet)}`,
   };
+}
+
+/** A container may be waiting for something other than a new build, such as a Secret or disk space. */
+function brokenBuildAdvice({ reason }: StartProblem, isUndoable: boolean): string {
+  if (reason === "ContainersWaiting")
+    return `Provide what the container is waiting for. ${isUndoable ? "If the last release caused this, undo it" : "For details"}`;
+  return isUndoable ? "To go back to the last revision that worked" : "Release a build that works. To see how it fails";
 }
 
 /** True if the fleet never runs two games at once, which is how a game with one saved world is hosted. */
