@@ -28,6 +28,7 @@ import type { SessionOptions } from "./session-options.ts";
 import { ChangeWriter } from "./writes/change-writer.ts";
 import { freesServer, isClosedToPlayers } from "./writes/decide-state.ts";
 import type { Change, StateChange } from "./writes/decide-types.ts";
+import { ReadFirst } from "./writes/read-first.ts";
 
 type CountsDecision = { readonly change?: CountsChange } | { readonly refused: string };
 
@@ -45,6 +46,7 @@ const MAX_SECONDS = 9_223_372_036n;
 const SEATS_KEPT =
   "Keeping all held seats: the SDK server restarted without a record of which ones the game had confirmed";
 
+/** The forwarder repeats a call that fails with this text. */
 const stopped = () => new RpcError("Unavailable", "the SDK server is stopping");
 
 export class GameServerSession {
@@ -53,6 +55,7 @@ export class GameServerSession {
   readonly #removal = new IdleRemoval(this.#newest);
   readonly #initial: InitialValues;
   readonly #changes: ChangeWriter;
+  readonly #calls: ReadFirst;
   readonly #health: HealthCheck;
   readonly #reserve: ReserveTimer;
   readonly #seats: SeatTimers;
@@ -89,6 +92,7 @@ export class GameServerSession {
         else if (reservedUntil !== undefined) this.#reserve.arm(reservedUntil);
       },
     });
+    this.#calls = new ReadFirst(options, this.#newest, this.#changes);
     this.#unhealthy = this.#changes.waitingState?.state === "Unhealthy";
     this.#reserve = new ReserveTimer(clock, () =>
       this.#submitInBackground({ ...this.#stateNow("RequestReady"), onlyFrom: "Reserved" }),
@@ -138,6 +142,7 @@ export class GameServerSession {
 
   /** Rejects new changes with `Unavailable`, flushes pending ones for up to `budgetMs`, then ends all streams. */
   async stop(budgetMs: number): Promise<void> {
+    this.#calls.flush();
     this.#stopping = true;
     this.#health.stop();
     this.#reserve.cancel();
@@ -173,7 +178,11 @@ export class GameServerSession {
    * Makes a call of `allocate` or `reserve`, and rejects with `FailedPrecondition` if the server was removed while idle.
    * Only the write can show that the call came in time, so it waits briefly for that.
    */
-  async take(call: () => Promise<void>): Promise<void> {
+  take(call: () => Promise<void>): Promise<void> {
+    return this.#calls.inOrder(() => this.#take(call));
+  }
+
+  async #take(call: () => Promise<void>): Promise<void> {
     const { clock, endless } = this.#options;
     if (endless) return call();
     const state = this.#newest.current?.status?.state;
@@ -194,11 +203,12 @@ export class GameServerSession {
   }
 
   async setLabel(key: string, value: string): Promise<void> {
-    await this.#note(this.#ordered(labelChange(key, value)));
+    const change = labelChange(key, value);
+    await this.#calls.setLabel(change, () => this.#note(this.#ordered(change)));
   }
 
   async setAnnotation(key: string, value: string): Promise<void> {
-    await this.#note(this.#ordered(annotationChange(key, value)));
+    await this.#calls.inOrder(() => this.#note(this.#ordered(annotationChange(key, value))));
   }
 
   /** Keeps the server from being reused after this run. */
@@ -218,6 +228,10 @@ export class GameServerSession {
    */
   async count(signal: AbortSignal, decide: (seen: GameServer) => CountsDecision): Promise<Counted> {
     await this.read(signal);
+    return this.#calls.inOrder(() => this.#count(decide));
+  }
+
+  async #count(decide: (seen: GameServer) => CountsDecision): Promise<Counted> {
     // Do not await between here and queuing the change: the read and update must be atomic.
     const seen = this.#counted();
     const decision = decide(seen);
@@ -232,13 +246,13 @@ export class GameServerSession {
   /** Adds a list value, or confirms its seat, and returns the resulting object. Rejects like `count`. */
   async append(signal: AbortSignal, list: string, value: string): Promise<GameServer> {
     await this.read(signal);
-    return this.#appender.append(list, value);
+    return this.#calls.inOrder(() => this.#appender.append(list, value));
   }
 
   /** Returns the stored object with pending counter, list and player changes applied, so a game reads its own writes. */
   async readCounts(signal: AbortSignal): Promise<GameServer> {
     await this.read(signal);
-    return this.#counted();
+    return this.#calls.inOrder(async () => this.#counted());
   }
 
   /** Notes that the game is being shown this version, and returns it. */
@@ -258,7 +272,7 @@ export class GameServerSession {
 
   /** Waits up to `ms` for the changes so far to be written, and resolves with true if none is pending. */
   async settle(ms: number): Promise<boolean> {
-    await this.#changes.whenSettled(ms);
+    await this.#calls.inOrder(() => this.#changes.whenSettled(ms));
     return this.#changes.pending.length === 0;
   }
 
@@ -315,7 +329,11 @@ export class GameServerSession {
   }
 
   /** Submits a state change requested by the game. */
-  async #ask(change: StateChange): Promise<void> {
+  #ask(change: StateChange): Promise<void> {
+    return this.#calls.inOrder(() => this.#askNow(change));
+  }
+
+  async #askNow(change: StateChange): Promise<void> {
     this.#changes.checkState(change);
     const waiting = this.#changes.waitingState;
     // Shutdown is final, even before it is stored.
@@ -334,14 +352,15 @@ export class GameServerSession {
   }
 
   #ordered(change: Change): Change | undefined {
-    return this.#initial.applies ? this.#initial.order(change, this.#counted()) : change;
+    // A call that will be refused must leave no record, because it may be repeated.
+    return this.#initial.applies && !this.#stopping ? this.#initial.order(change, this.#counted()) : change;
   }
 
   async #note(change: Change | undefined): Promise<void> {
     if (this.#stopping) throw stopped();
     const meant = change && this.#options.translate ? this.#options.translate(change) : change;
     if (meant?.type === "annotation" && meant.key === LOADED_ANNOTATION && meant.value === "true") this.#initial.end();
-    if (meant) await this.#changes.submit(meant);
+    if (meant) await this.#changes.submit(meant, this.#calls.seenAtCall);
   }
 
   /** Submits a change that no call is waiting for. */

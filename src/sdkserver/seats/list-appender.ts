@@ -3,7 +3,6 @@
  * so on a server with seats the API server is asked wherever the cached list could give a wrong response.
  */
 import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
-import { GAMESERVERS } from "#api/agones/resources.ts";
 import type { Writer } from "#kube/client.ts";
 import { RpcError } from "#net/grpc/rpc-error.ts";
 import { isBetweenMatches, isInMatch } from "#rules/match/read.ts";
@@ -14,6 +13,7 @@ import { decideAddition, listOf, noRoom } from "../counts/decide-list.ts";
 import { NO_VALUES } from "../counts/decide-values.ts";
 import type { NewestGameServer } from "../newest-game-server.ts";
 import type { Change } from "../writes/decide-types.ts";
+import { readGameServer } from "../writes/read-first.ts";
 import type { Departures } from "./departures.ts";
 
 export interface ListAppenderOptions {
@@ -84,7 +84,7 @@ export class ListAppender {
 
   /** Reads the object, at most as often as it may be written. Never rejects. */
   refresh(): Promise<void> {
-    const { writer, namespace, name, newest, clock, intervalMs } = this.#options;
+    const { newest, clock, intervalMs } = this.#options;
     if (this.#nextRead) return this.#nextRead;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#nextRead = promise;
@@ -92,10 +92,7 @@ export class ListAppender {
       this.#nextRead = undefined;
       this.#lastRead = clock.monotonic();
       const cancel = clock.after(PATIENCE_MS, resolve);
-      // An SDK server may patch its GameServer but not get it. This patch changes nothing, so nothing is stored.
-      const operations = [{ op: "test", path: "/kind", value: GAMESERVERS.kind }] as const;
-      void writer
-        .patch(GAMESERVERS, namespace, name, { type: "json", operations })
+      void readGameServer(this.#options)
         .then((current) => newest.offer(current))
         .catch(() => {})
         .finally(() => {

@@ -64,6 +64,8 @@ export interface ChangeWriterOptions {
   readonly onDropped: (event: WriteEvent) => void;
 }
 
+export type SeenAllocation = Pick<StoredChanges, "seenAllocation">;
+
 /** An immediate write usually completes within this time, which avoids a journal save. */
 const JOURNAL_AFTER_MS = 50;
 /** How long a failing disk can delay a write that should be journaled first. */
@@ -123,7 +125,7 @@ export class ChangeWriter {
         id: restored.id,
         serial: this.#lastSerial,
         changes: this.#pending.all,
-        ...this.#seen(),
+        ...this.seen,
         seenVersion: this.#seenVersion,
       }),
     });
@@ -157,11 +159,11 @@ export class ChangeWriter {
    * Queues a change and resolves once it is settled or journaled. The newest value of the state and of each label and
    * annotation wins. Rejects with `ResourceExhausted`, without queuing, if the GameServer would become too large.
    */
-  async submit(change: Change): Promise<void> {
+  async submit(change: Change, seenAtCall = this.seen): Promise<void> {
     if (this.#options.newest.gone) return;
     if (hasVariableSize(change)) this.#reserveBytes(change);
     if (this.#pending.isEmpty) this.#waitingSince = this.#options.clock.monotonic();
-    const seen = change.type === "state" && this.#seen();
+    const seen = change.type === "state" && seenAtCall;
     this.#pending.put(this.#pending.merged({ ...change, ...seen, serial: ++this.#lastSerial }));
     const startsNow = this.#queue.request();
     // After a crash, an expiry that is still in flight would remove a seat that the next process lets the game confirm.
@@ -222,7 +224,7 @@ export class ChangeWriter {
     this.#freeBytes = fit.left;
   }
 
-  #seen(): { readonly seenAllocation?: string } {
+  get seen(): SeenAllocation {
     return this.#seenAllocation === undefined ? {} : { seenAllocation: this.#seenAllocation };
   }
 

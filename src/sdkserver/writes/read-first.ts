@@ -1,0 +1,126 @@
+/**
+ * Keeps an early unlock from being lost. A game can hear of an allocation from its backend before the watch delivers it. Its unlock
+ * then equals the cached label, and would count as a repeat from before the allocation. So such a call first reads the GameServer,
+ * and later calls wait behind it. A timer's repeat looks the same, so the reads are limited.
+ */
+import type { GameServer } from "#api/agones/gameserver/gameserver.ts";
+import { GAMESERVERS } from "#api/agones/resources.ts";
+import { currentAllocation } from "#rules/match/write-ids.ts";
+import type { NewestGameServer } from "../newest-game-server.ts";
+import type { SessionOptions } from "../session-options.ts";
+import type { ChangeWriter, SeenAllocation } from "./change-writer.ts";
+import type { EntryChange } from "./decide-types.ts";
+import { entries } from "./decide-write.ts";
+
+/** The longest that a call waits, for its own read and for earlier ones together. */
+const MAX_WAIT_MS = 250;
+/** For each label, between two allocations. */
+const MAX_READS = 3;
+
+type Target = Pick<SessionOptions, "namespace" | "name" | "writer">;
+type Options = Target & Pick<SessionOptions, "clock" | "endless">;
+
+/** An SDK server may patch its GameServer but not get it. This patch changes nothing, so nothing is stored. */
+export function readGameServer({ writer, namespace, name }: Target): Promise<GameServer> {
+  const operations = [{ op: "test", path: "/kind", value: GAMESERVERS.kind }] as const;
+  return writer.patch(GAMESERVERS, namespace, name, { type: "json", operations });
+}
+
+interface WaitingCall {
+  /** Set until a read has begun after the call. */
+  needsRead: boolean;
+  readonly deadline: number;
+  readonly seen: SeenAllocation;
+  readonly run: () => void;
+}
+
+export class ReadFirst {
+  readonly #options: Options;
+  readonly #newest: NewestGameServer;
+  readonly #changes: ChangeWriter;
+  readonly #waiting: WaitingCall[] = [];
+  readonly #reads = new Map<string, number>();
+  #allocation: string | undefined;
+  #running: WaitingCall | undefined;
+  /** Set during a read. */
+  #stopWaiting: (() => void) | undefined;
+
+  constructor(options: Options, newest: NewestGameServer, changes: ChangeWriter) {
+    this.#options = options;
+    this.#newest = newest;
+    this.#changes = changes;
+    newest.subscribe((server) => {
+      const allocation = server && currentAllocation(server);
+      if (allocation !== this.#allocation) this.#reads.clear();
+      this.#allocation = allocation;
+    });
+  }
+
+  /** What had been seen when the running call arrived. A `Ready()` that has waited must not undo an allocation found since. */
+  get seenAtCall(): SeenAllocation {
+    return this.#running?.seen ?? this.#changes.seen;
+  }
+
+  /** Makes a call at once, or after the calls that are waiting. It must submit its change before its first `await`. */
+  inOrder<T>(call: () => Promise<T>): Promise<T> {
+    return this.#stopWaiting ? this.#enqueue(call, false) : call();
+  }
+
+  /** Like `inOrder`, after a read if the label seems unchanged. */
+  setLabel({ key, value }: EntryChange, submit: () => Promise<void>): Promise<void> {
+    const seemsUnchanged =
+      this.#newest.current?.metadata.labels?.[key] === value || entries(this.#changes.pending, "label")[key] === value;
+    const reads = this.#reads.get(key) ?? 0;
+    if (!seemsUnchanged || reads === MAX_READS || !this.#mayBeAllocated) return this.inOrder(submit);
+    this.#reads.set(key, reads + 1);
+    return this.#enqueue(submit, true);
+  }
+
+  /** Makes the waiting calls now. */
+  flush(): void {
+    for (const call of this.#waiting) call.needsRead = false;
+    this.#stopWaiting?.();
+  }
+
+  get #mayBeAllocated(): boolean {
+    const state = this.#newest.current?.status?.state;
+    const isOffered = state === "RequestReady" || state === "Ready" || state === "Allocated";
+    const asked = this.#changes.waitingState?.state;
+    return isOffered && (!asked || asked === "Allocated") && !this.#options.endless;
+  }
+
+  #enqueue<T>(call: () => Promise<T>, needsRead: boolean): Promise<T> {
+    return new Promise((resolve) => {
+      const deadline = this.#options.clock.monotonic() + MAX_WAIT_MS;
+      const run = (): void => resolve(Promise.try(call));
+      this.#waiting.push({ needsRead, deadline, seen: this.#changes.seen, run });
+      if (!this.#stopWaiting) this.#advance();
+    });
+  }
+
+  /** Makes the waiting calls, up to the next that needs a read. */
+  #advance(): void {
+    while (this.#waiting[0]?.needsRead === false) {
+      this.#running = this.#waiting.shift();
+      this.#running?.run();
+      this.#running = undefined;
+    }
+    if (this.#waiting[0]) this.#read(this.#waiting[0].deadline);
+  }
+
+  /** One read serves all the calls that are waiting. */
+  #read(deadline: number): void {
+    const { clock } = this.#options;
+    for (const call of this.#waiting) call.needsRead = false;
+    const done = (read?: GameServer): void => {
+      if (read) this.#newest.offer(read);
+      if (this.#stopWaiting !== done) return;
+      this.#stopWaiting = undefined;
+      cancel();
+      this.#advance();
+    };
+    const cancel = clock.after(Math.max(0, deadline - clock.monotonic()), () => done());
+    this.#stopWaiting = done;
+    readGameServer(this.#options).then(done, () => done());
+  }
+}
