@@ -1,6 +1,7 @@
 /** The SDK server for one game server: a sidecar on Kubernetes, or standalone with `--local`. */
 import { parseFeatureGates } from "#api/agones/feature-gates.ts";
 import { createClient } from "#kube/api-client.ts";
+import { isInCluster } from "#kube/config/in-cluster.ts";
 import { httpsTransport } from "#kube/transport/transport-https.ts";
 import { PortInUseError } from "#net/grpc/listener.ts";
 import { systemClock as clock } from "#runtime/clock.ts";
@@ -72,6 +73,8 @@ async function sidecar(config: Settings, terminating: AbortSignal, forced: Abort
     config.logLevel,
   );
   logStartup(log, "Starting sdk sidecar", config, gates);
+  // OpenSSL parses the root certificates at the first connection, even if that trusts only the Pod's CA.
+  if (!config.kubeconfig && isInCluster({ env: process.env, clock })) process.env.SSL_CERT_FILE = "/dev/null";
   const access = await clusterAccess(config.kubeconfig, clock);
   const transport = httpsTransport(access, { connections: SIDECAR_CONNECTIONS });
   try {

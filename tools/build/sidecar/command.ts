@@ -18,7 +18,7 @@ export const SIDECAR_FLAGS: readonly string[] = [
   `--max-old-space-size=${SIDECAR_HEAP_MIB}`,
   "--single-threaded-gc",
   "--v8-pool-size=1",
-  // Reads the root certificates only for a connection that has no CA of its own. Node.js parses its bundled ones at every start.
+  // Reads the root certificates from SSL_CERT_FILE, which the sidecar overrides in a Pod. Node.js parses its bundled ones at every start.
   "--use-openssl-ca",
 ];
 
