@@ -17,9 +17,9 @@ const streamingFleet = (name: string, mode: string, replicas = 1) =>
     game: { args: [mode], env: [{ name: "LISTEN_ADDRESS", value: "0.0.0.0" }] },
   });
 
-test("after an upgrade from the last release, and after a restart, every match reaches its game", async () => {
+test("after an upgrade from 0.5.0, and after a restart, every match reaches its game", async () => {
   const cluster = await PodCluster.connect();
-  const from = PREVIOUS_RELEASES[0]!;
+  const from = PREVIOUS_RELEASES.find(({ version }) => version === "0.5.0")!;
   buildPreviousRelease(from);
   cluster.sandbox.ctr("images", "import", from.images);
   await loadAgonesGame(cluster.sandbox, join(import.meta.dirname, "../../system/host/streaming-game.mjs"));
