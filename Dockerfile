@@ -52,12 +52,12 @@ FROM --platform=$BUILDPLATFORM ${GO_IMAGE} AS build-runner
 ARG TARGETARCH
 WORKDIR /src
 COPY runner .
-RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -buildvcs=false -ldflags="-s -w" -o /runner .
+RUN CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -buildvcs=false -ldflags="-s -w" -o /programs/ ./...
 
 FROM scratch AS static
 COPY --from=build-runner /usr/local/go/LICENSE /usr/share/doc/go/
 COPY LICENSE /usr/share/doc/stadion/
-COPY --from=build-runner /runner /
+COPY --from=build-runner /programs/ /
 USER 1000:1000
 
 FROM static AS runner

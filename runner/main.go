@@ -53,7 +53,7 @@ func main() {
 	case len(arguments) > 2 && (arguments[0] == "run" || arguments[0] == "launch"):
 		err = run(arguments[1], arguments[2:], arguments[0] == "launch")
 	case len(arguments) > 2 && arguments[0] == "forward":
-		err = forward(arguments[1], arguments[2:])
+		err = forward(arguments[1:])
 	default:
 		err = errors.New("usage: runner install FOLDER | run|launch GRACE_SECONDS COMMAND [ARGUMENT...] | forward HOST [PORT...]")
 	}
@@ -84,6 +84,16 @@ func (game *game) endOutput(code int) {
 			say("%s", line)
 		}
 	}
+}
+
+// forward replaces this process with the forwarder, which lies beside the runner in its image.
+func forward(arguments []string) error {
+	runner, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	program := filepath.Join(filepath.Dir(runner), "forwarder")
+	return fmt.Errorf("cannot run %s: %w", program, syscall.Exec(program, append([]string{program}, arguments...), os.Environ()))
 }
 
 // install copies the runner into the folder, for any user to run. An init container can run more than once.

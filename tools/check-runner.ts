@@ -1,4 +1,4 @@
-/** `npm run check -- runner`: runs gofmt, go vet, Staticcheck and go test on the runner. */
+/** `npm run check -- runner`: runs gofmt, go vet, Staticcheck and go test on the runner and the forwarder. */
 import { spawnSync } from "node:child_process";
 import { GO, goVersion, RUNNER_SOURCE } from "./images/runner.ts";
 
@@ -10,9 +10,9 @@ if (goVersion() === undefined) {
 }
 for (const [file = "", ...args] of [
   ["gofmt", "-s", "-d", "."],
-  ["go", "vet", "."],
-  ["go", "run", STATICCHECK, "."],
-  ["go", "test", "."],
+  ["go", "vet", "./..."],
+  ["go", "run", STATICCHECK, "./..."],
+  ["go", "test", "./..."],
 ]) {
   const { status, stdout } = spawnSync(file, args, { cwd: RUNNER_SOURCE, stdio: ["ignore", "pipe", "inherit"] });
   process.stdout.write(stdout ?? "");

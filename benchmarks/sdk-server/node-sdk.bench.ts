@@ -67,7 +67,7 @@ const forwarder: Phase = async (sandbox, report) => {
   await retry(() => timeToReady(sandbox, fleetOf, "node-localhost", 1));
   report(`starting ${PODS} games with forwarders`);
   const ms = await timeToReady(sandbox, fleetOf, "node-localhost", PODS);
-  const mb = (totalMb(sandbox, "^/runner forward", PODS) + nodeServerMb(sandbox)) / PODS;
+  const mb = (totalMb(sandbox, "^/forwarder ", PODS) + nodeServerMb(sandbox)) / PODS;
   report(`starting ${PODS} games with sidecars`);
   const sidecarMs = await timeToReady(sandbox, fleetOf, "sidecar", PODS);
   const sidecarMb = sidecarsMb(sandbox) / PODS;

@@ -15,6 +15,7 @@ import {
   killDaemon,
   kubectl,
   NODE_SDK_VALUES,
+  type SdkServerMode,
 } from "#tests/kubernetes/pod-cluster/node-sdk.ts";
 import { Sandbox } from "#tests/kubernetes/pod-cluster/sandbox.ts";
 import { run as runProgram } from "#tests/process-harness/program.ts";
@@ -27,9 +28,8 @@ import { SEQUENCES } from "./sequences.ts";
 import { BUILD_TIMEOUT_MS, type Command, Workspace } from "./workspace.ts";
 
 const { STADION_CLUSTER } = process.env;
-const RUST_CLIENT = "agones-rust";
 
-describe.runIf(STADION_CLUSTER)("node SDK server", async () => {
+describe.runIf(STADION_CLUSTER).each(["node", "node-localhost"] as const)("node SDK server (%s)", async (mode) => {
   const sandbox = new Sandbox(STADION_CLUSTER || "none");
   beforeAll(async () => {
     await run(
@@ -44,23 +44,31 @@ describe.runIf(STADION_CLUSTER)("node SDK server", async () => {
   for (const id of SDK_IDS.filter(isSelected)) {
     const { sdk, workspace } = await loadSdk(id);
     const build = sdk.build?.bind(sdk, workspace);
-    if (build) describe(id, () => testSdk(sandbox, build));
+    if (build) describe(id, () => testSdk(sandbox, mode, build));
   }
 
-  const rust = CLIENTS[RUST_CLIENT];
-  if (rust && isSelected(RUST_CLIENT))
-    test.each(rust.sequences)(`${RUST_CLIENT}: %s`, { timeout: BUILD_TIMEOUT_MS }, async (name) => {
-      const command = await rust.build(new Workspace(RUST_CLIENT));
-      await using server = await gamePod(sandbox);
+  // The other clients connect only to localhost.
+  const clients = Object.entries(CLIENTS).filter(
+    ([id, { modes }]) => isSelected(id) && !modes && (mode !== "node" || id === "agones-rust"),
+  );
+  describe.each(clients)("%s", (id, client) => {
+    let command: Command;
+    beforeAll(async () => {
+      command = await client.build(new Workspace(id));
+    }, BUILD_TIMEOUT_MS);
+
+    test.concurrent.each(client.sequences)("%s", async (name) => {
+      await using server = await gamePod(sandbox, mode);
       const { steps, outcome } = SEQUENCES[name](await server.start());
       const [file, ...args] = [...server.prefix, ...command, ...steps.map(([call]) => call)];
       const out = steps.map(([, result]) => `${result}\n`).join("");
       expect(await runProgram(file, args, { env: server.env })).toEqual({ code: 0, out, err: "" });
       await server.verify(outcome);
     });
+  });
 });
 
-function testSdk(sandbox: Sandbox, build: () => Promise<Consumer>): void {
+function testSdk(sandbox: Sandbox, mode: SdkServerMode, build: () => Promise<Consumer>): void {
   let consumer: Consumer;
   beforeAll(async () => {
     consumer = await build();
@@ -68,7 +76,7 @@ function testSdk(sandbox: Sandbox, build: () => Promise<Consumer>): void {
 
   for (const scenario of SCENARIOS)
     test(scenario.name, { concurrent: !scenario.isExclusive }, async () => {
-      await using server = await gamePod(sandbox);
+      await using server = await gamePod(sandbox, mode);
       await using driver = new Driver({ ...consumer, driver: [...server.prefix, ...consumer.driver] }, server.env);
       const [, subject] = await Promise.all([driver.connect(), server.start()]);
       await scenario.run(driver, server, subject);
@@ -77,7 +85,7 @@ function testSdk(sandbox: Sandbox, build: () => Promise<Consumer>): void {
 
   // Connection attempts to the old Pod get no reply. A new Pod also resets the kubelet's restart back-off for the next SDK.
   test("watches and calls recover after the server's Pod is replaced", async () => {
-    await using server = await gamePod(sandbox);
+    await using server = await gamePod(sandbox, mode);
     await using driver = new Driver({ ...consumer, driver: [...server.prefix, ...consumer.driver] }, server.env);
     await driver.connect({ callMs: 5000 });
     const events = await driver.watch();
@@ -88,14 +96,14 @@ function testSdk(sandbox: Sandbox, build: () => Promise<Consumer>): void {
   });
 }
 
-async function gamePod(sandbox: Sandbox): Promise<SdkServer & { readonly prefix: Command }> {
+async function gamePod(sandbox: Sandbox, mode: SdkServerMode): Promise<SdkServer & { readonly prefix: Command }> {
   const name = `game-${crypto.randomUUID().slice(0, 8)}`;
   const get = async (kind: string) =>
     JSON.parse((await kubectl(sandbox, ["get", kind, name, "--ignore-not-found", "--output=json"])) || "{}");
   const manifest = {
     apiVersion: "agones.dev/v1",
     kind: "GameServer",
-    metadata: { name, annotations: { [SDK_SERVER_KEY]: "node" } },
+    metadata: { name, annotations: { [SDK_SERVER_KEY]: mode } },
     spec: {
       ...SPEC,
       template: { spec: { terminationGracePeriodSeconds: 2, containers: [{ name: "game", image: PAUSE_IMAGE }] } },

@@ -1,4 +1,4 @@
-/** Compiles the runner, the Go program in `runner/`. */
+/** Compiles the runner and the forwarder, the Go programs in `runner/`. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -22,8 +22,13 @@ export function goVersion(): string | undefined {
 }
 
 /** Writes a static program for Linux, by default for this machine's architecture. */
-export function compileRunner(file: string, arch: string = process.arch === "x64" ? "amd64" : process.arch): void {
-  execFileSync("go", ["build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", file, "."], {
+export const compileRunner = (file: string, arch?: string): void => compile(".", file, arch);
+
+/** `runner forward` expects it in the runner's folder. */
+export const compileForwarder = (folder: string): void => compile("./forwarder", join(folder, "forwarder"));
+
+function compile(source: string, file: string, arch: string = process.arch === "x64" ? "amd64" : process.arch): void {
+  execFileSync("go", ["build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", file, source], {
     cwd: RUNNER_SOURCE,
     env: { ...process.env, CGO_ENABLED: "0", GOOS: "linux", GOARCH: arch },
     stdio: ["ignore", 2, 2],
@@ -33,10 +38,12 @@ export function compileRunner(file: string, arch: string = process.arch === "x64
 export function runnerFiles(): Files {
   using folder = mkdtempDisposableSync(join(tmpdir(), "stadion-runner-"));
   compileRunner(join(folder.path, "runner"));
+  compileForwarder(folder.path);
   // Where Go's own distributions keep it.
   const license = join(goSetting("GOROOT"), "LICENSE");
   return new Map([
     ["/runner", readFileSync(join(folder.path, "runner"))],
+    ["/forwarder", readFileSync(join(folder.path, "forwarder"))],
     ["/usr/share/doc/stadion/LICENSE", readFileSync(join(ROOT, "LICENSE"))],
     ...(existsSync(license) ? [["/usr/share/doc/go/LICENSE", readFileSync(license)] as const] : []),
   ]);

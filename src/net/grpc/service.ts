@@ -24,6 +24,9 @@ const maxSessionMemory = Number.MAX_SAFE_INTEGER;
 /** Accepts any codec suffix, since there is only one codec, but not similar types such as gRPC-Web. */
 const CONTENT_TYPE = /^application\/grpc(?:[+;]|$)/i;
 
+/** Sees a request before routing. Returns the headers of an empty response, or undefined to pass it on. */
+export type Intercept = (headers: IncomingHttpHeaders) => OutgoingHttpHeaders | undefined;
+
 /** A connection and its number of active calls. */
 interface ConnectionState {
   readonly session: ServerHttp2Session;
@@ -50,7 +53,7 @@ export class GrpcListeners {
     return { port: await openServer(server, at, closeIdle), close };
   }
 
-  endpoint(methods: BoundMethods, settings = SESSION_OPTIONS.settings): Endpoint {
+  endpoint(methods: BoundMethods, settings = SESSION_OPTIONS.settings, intercept?: Intercept): Endpoint {
     const sockets = new OpenSockets<ConnectionState>(this.#clock);
     const needs = { clock: this.#clock, memory: new MessageMemory() };
     const timeouts = new PeerTimeouts(this.#limits, this.#clock);
@@ -63,7 +66,7 @@ export class GrpcListeners {
       session.on("stream", (stream, headers) => {
         protocolState.calls++;
         stream.once("close", () => protocolState.calls--);
-        this.#serve(methods, needs, stream, headers);
+        this.#serve(methods, needs, stream, headers, intercept);
       });
       sockets.add(socket, protocolState);
     });
@@ -85,6 +88,7 @@ export class GrpcListeners {
     needs: CallDependencies,
     stream: ServerHttp2Stream,
     headers: IncomingHttpHeaders,
+    intercept: Intercept | undefined,
   ): void {
     stream.on("error", ignore);
     if (stream.destroyed || stream.closed) return;
@@ -93,7 +97,9 @@ export class GrpcListeners {
     if (method?.methodKind === "client_streaming") allowOpenBody(stream);
     // Node.js closes the readable side of an unread stream automatically.
     const refuse = (answer: OutgoingHttpHeaders): void => stream.respond(answer, { endStream: true });
-    if (headers[":method"] !== "POST") refuse({ ":status": 405, allow: "POST" });
+    const intercepted = intercept?.(headers);
+    if (intercepted) stream.respond(intercepted, { endStream: true });
+    else if (headers[":method"] !== "POST") refuse({ ":status": 405, allow: "POST" });
     else if (!CONTENT_TYPE.test(headers["content-type"] ?? "")) refuse({ ":status": 415 });
     else if (!method)
       refuse(errorHeaders(new RpcError("Unimplemented", `The server does not implement the method ${path}`)));

@@ -70,12 +70,13 @@ export function buildPod(gameServer: GameServer, options: PodOptions): Pod {
   const installer = needsRunner(spec) && runner;
   const withPorts = addPorts(podSpecOf(spec), spec.ports ?? []);
   const nodeSdkHost = usesNodeSdk(gameServer) ? options.nodeSdkHost?.() : undefined;
+  const forwarder = usesForwarder(gameServer) && runner;
   const vacated = options.vacatedNode?.();
   const steps: readonly Step[] = [
-    ...(nodeSdkHost ? nodeSdkSteps(nodeSdkHost, options) : sidecarSteps(gameServer, options)),
+    ...(nodeSdkHost ? nodeSdkSteps(forwarder ? "127.0.0.1" : nodeSdkHost, options) : sidecarSteps(gameServer, options)),
     (pod) =>
-      nodeSdkHost && runner && usesForwarder(gameServer)
-        ? withForwarder(pod, spec.container, nodeSdkHost, runner, nonZero(options.sidecar.resources))
+      nodeSdkHost && forwarder
+        ? withForwarder(pod, spec.container, nodeSdkHost, forwarder, nonZero(options.sidecar.resources))
         : pod,
     (pod) => addParameters(pod, gameServer),
     (pod) => (installer ? withRunner(pod, spec, installer) : pod),

@@ -107,3 +107,7 @@ test.each([
 ])("the forwarder %s", (_, resources, sidecar, expected) => {
   expect(podWith({ resources }, [], sidecar).initContainers?.[0]?.resources).toEqual(expected);
 });
+
+test("with a forwarder, the SDKs that read the host variable connect to it too", () => {
+  expect(podWith({}).containers[0]?.env).toContainEqual({ name: "AGONES_SDK_GRPC_HOST", value: "127.0.0.1" });
+});

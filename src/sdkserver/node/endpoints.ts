@@ -2,10 +2,11 @@ import type { Socket } from "node:net";
 import type { BoundMethods } from "#net/grpc/handlers.ts";
 import type { Endpoint } from "#net/grpc/listener.ts";
 import { type Page, RestListeners } from "#net/grpc/rest.ts";
-import { GrpcListeners } from "#net/grpc/service.ts";
+import { GrpcListeners, type Intercept } from "#net/grpc/service.ts";
 import { SDK_LIMITS } from "#net/http/peer-limits.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { SDK_SERVICES } from "../sdk-handlers.ts";
+import { replyToForwarder, type ServedRun } from "./forwarder-protocol.ts";
 
 export type Protocol = "grpc" | "http";
 
@@ -16,7 +17,11 @@ export interface Endpoints {
   close(): Promise<void>;
 }
 
-export type EndpointsFactory = (methods: Readonly<Record<Protocol, BoundMethods>>, page?: Page) => Endpoints;
+export type EndpointsFactory = (
+  methods: Readonly<Record<Protocol, BoundMethods>>,
+  page?: Page,
+  run?: ServedRun,
+) => Endpoints;
 
 /** Per gRPC connection. Clients queue further calls. */
 export const MAX_CONCURRENT_CALLS = 100;
@@ -28,10 +33,21 @@ export function endpointsFactory(clock: Clock, maxConnections: number): Endpoint
   const limits = { ...SDK_LIMITS, exemptConnections };
   const grpc = new GrpcListeners(SDK_SERVICES, clock, limits);
   const rest = new RestListeners(SDK_SERVICES, clock, limits);
-  return (methods, page) => {
+  return (methods, page, run) => {
+    const intercept: Intercept = (headers) => {
+      const reply = replyToForwarder(run, headers[":path"], headers);
+      if (reply) run?.onForwarder();
+      return reply;
+    };
+    const pages: Page = (request, response) => {
+      const reply = replyToForwarder(run, request.url, request.headers);
+      if (!reply) return page?.(request, response) ?? false;
+      response.writeHead(204, reply).end();
+      return true;
+    };
     const endpoints: Readonly<Record<Protocol, Endpoint>> = {
-      grpc: grpc.endpoint(methods.grpc, { maxConcurrentStreams: MAX_CONCURRENT_CALLS }),
-      http: rest.endpoint(methods.http, { page }),
+      grpc: grpc.endpoint(methods.grpc, { maxConcurrentStreams: MAX_CONCURRENT_CALLS }, intercept),
+      http: rest.endpoint(methods.http, { page: pages }),
     };
     return {
       serve: (protocol, socket) => {

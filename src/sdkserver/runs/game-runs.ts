@@ -108,6 +108,11 @@ export class GameRuns {
     return this.#session;
   }
 
+  /** The number of the run that `session` serves. A server that has not been seen yet is new. */
+  get run(): number {
+    return this.#view.run ?? 1;
+  }
+
   /** Answers a liveness probe. It passes if the session is healthy, or if health checks are paused. */
   probe(): boolean {
     return this.#session.probe() || !this.#checksHealth(true);

@@ -4,9 +4,7 @@
  * @module-tag slow
  */
 import { once } from "node:events";
-import { connect, createServer } from "node:net";
-import { join } from "node:path";
-import { text } from "node:stream/consumers";
+import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { Launch } from "#api/agones/gameserver/launch.ts";
@@ -16,8 +14,7 @@ import { PARAMETERS_ANNOTATION, TEST_RUN_ANNOTATION } from "#rules/match/keys.ts
 import { isLoaded } from "#rules/match/read.ts";
 import { eventually } from "#tests/process-harness/eventually.ts";
 import { freePort } from "#tests/process-harness/free-port.ts";
-import { Program } from "#tests/process-harness/program.ts";
-import { canRun, client, isAlive, proxy, RunnerPod, root, useRunner } from "./runner-pod.ts";
+import { canRun, client, isAlive, proxy, RunnerPod, useRunner } from "./runner-pod.ts";
 
 const parameters = [{ name: "MAP", default: "harbor" }, { name: "MOTD" }];
 const PRINTS = `printf 'given [%s] [%s] [%s] %s\\n' "$1" "$2" "$MOTD" $#`;
@@ -255,34 +252,5 @@ describe.runIf(canRun)("a server with spec.launch", { timeout: 90_000 }, () => {
         expect(pod.runner.out).toContain(line);
       },
     );
-  });
-
-  test("the forwarder holds a call until the SDK server is back, unless its caller has gone", async () => {
-    const port = await freePort();
-    const forwarder = new Program(join(root, "runner"), ["forward", "127.0.0.2", `${port}`]);
-    onTestFinished(() => forwarder[Symbol.asyncDispose]());
-    const game = await eventually(async () => {
-      const socket = connect(port, "127.0.0.1");
-      await once(socket, "connect");
-      return socket;
-    });
-    const dead = connect(port, "127.0.0.1");
-    dead.write("shutdown", () => dead.destroy());
-    game.write("ping");
-    const calls: string[] = [];
-    await sleep(200);
-    const server = createServer({ allowHalfOpen: true }, (socket) => {
-      let received = "";
-      socket.on("data", (chunk) => {
-        received += chunk;
-        if (received === "ping") game.end();
-      });
-      socket.on("end", () => calls.push(received) && socket.end(`${received} pong`));
-    }).listen(port, "127.0.0.2");
-    onTestFinished(() => void server.close());
-    expect(await text(game)).toBe("ping pong");
-    await eventually(() => expect(calls.toSorted()).toEqual(["", "ping"]));
-    forwarder.signal("SIGTERM");
-    expect((await forwarder.ended).code).toBe(0);
   });
 });

@@ -1,0 +1,95 @@
+// The forwarder offers the node SDK server's ports on localhost, and keeps a game's health and watch streams open while that
+// server restarts. It knows paths and message boundaries, and decodes no message.
+//
+//	forwarder HOST PORT...
+//
+// It is a program of its own because net/http would double the size of the runner, which is copied into Pods.
+package main
+
+import (
+	"context"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"runtime"
+	"runtime/debug"
+	"syscall"
+)
+
+// The node SDK server's own limits.
+const (
+	maxHeaderBytes       = 16 << 10
+	maxConcurrentStreams = 100
+)
+
+func main() {
+	// The default lets the heap grow to 4 MB before the first collection.
+	debug.SetGCPercent(25)
+	// With one thread, the handlers of a connection also start in the order of its calls.
+	runtime.GOMAXPROCS(1)
+	log.SetFlags(0)
+	log.SetPrefix("stadion-forwarder: ")
+	if len(os.Args) < 3 {
+		log.Fatal("usage: forwarder HOST PORT...")
+	}
+	running, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	defer cancel()
+	var shared forwarder
+	for _, port := range os.Args[2:] {
+		for _, host := range []string{"127.0.0.1", "::1"} {
+			listener, err := net.Listen("tcp", net.JoinHostPort(host, port))
+			if err == nil {
+				go func() { log.Fatal(shared.serve(listener, net.JoinHostPort(os.Args[1], port))) }()
+			} else if host != "::1" { // Not every Pod has IPv6.
+				log.Print(err)
+				os.Exit(127)
+			}
+		}
+	}
+	<-running.Done()
+}
+
+type linkKey struct{}
+
+// serve passes the listener's calls to the address, in the protocol that they arrive in.
+func (f *forwarder) serve(listener net.Listener, address string) error {
+	var protocols http.Protocols
+	protocols.SetHTTP1(true)
+	protocols.SetUnencryptedHTTP2(true)
+	server := http.Server{
+		Handler:        http.HandlerFunc(route),
+		Protocols:      &protocols,
+		MaxHeaderBytes: maxHeaderBytes,
+		HTTP2: &http.HTTP2Config{
+			MaxConcurrentStreams:          maxConcurrentStreams,
+			MaxReadFrameSize:              16 << 10,
+			MaxReceiveBufferPerConnection: 64 << 10,
+			MaxReceiveBufferPerStream:     64 << 10,
+		},
+		ConnContext: func(ctx context.Context, game net.Conn) context.Context {
+			return context.WithValue(ctx, linkKey{}, game)
+		},
+	}
+	return server.Serve(linkListener{listener, f, address})
+}
+
+func route(w http.ResponseWriter, r *http.Request) {
+	c := r.Context().Value(linkKey{}).(*link).begin(w, r)
+	defer c.end()
+	var err error
+	switch path := r.URL.Path; {
+	case !c.isAdmitted:
+		err = errTooManyCalls
+	case path == "/agones.dev.sdk.SDK/Health", path == "/health" && r.ContentLength < 0:
+		err = c.health()
+	case path == "/agones.dev.sdk.SDK/WatchGameServer", path == "/watch/gameserver" && !c.isWebSocket():
+		err = c.watch()
+	default:
+		err = c.unary()
+	}
+	if err != nil {
+		c.fail(err)
+	}
+}
