@@ -67,6 +67,7 @@ const RULES: readonly (readonly [RegExp, JsonObject])[] = [
   ],
   [/\.(cpu|memory)(Request|Limit)$/, QUANTITY],
   [/\.resources$/, closed({ requests: mapOf(QUANTITY), limits: mapOf(QUANTITY), claims: { type: "array" } })],
+  [/\.nodeSdkServer\.updateStrategy$/, closed({ type: { enum: ["RollingUpdate", "OnDelete"] } })],
   [
     /\.updateStrategy$/,
     closed({ type: { enum: ["Recreate", "RollingUpdate"] }, rollingUpdate: { type: ["object", "null"] } }),

@@ -43,6 +43,8 @@ stadion:
     maxConnections: 64
     callsPerSecond: 100
     logLevel: info
+    # With OnDelete, an upgrade leaves the running instances alone.
+    updateStrategy: {type: RollingUpdate}
     maxUnavailable: 1
     resources: {requests: {cpu: 100m, memory: 64Mi}}
     # Empty: agones.priorityClassName, if the chart creates it.

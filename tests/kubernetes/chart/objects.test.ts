@@ -111,6 +111,14 @@ test("the node SDK server can pull with the controller's Secret, since the sidec
   expect(await secretsWith("system")).toEqual([{ name: "system" }]);
 });
 
+test.each([
+  ["updateStrategy.type=OnDelete", { type: "OnDelete" }],
+  ["updateStrategy=null", { type: "RollingUpdate", rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } }],
+])("the node SDK server with %s", async (setting, strategy) => {
+  const objects = await render(["stadion.nodeSdkServer.enabled=true", `stadion.nodeSdkServer.${setting}`]);
+  expect(objects["DaemonSet/stadion-node-sdk-server"]).toHaveProperty("spec.updateStrategy", strategy);
+});
+
 test("a value of one component does not leak into another", async () => {
   const objects = await render([
     "agones.controller.nodeSelector.pool=system",

@@ -43,6 +43,7 @@ const INVALID = [
   "stadion.flowControl.waitingAllocations=many",
   "stadion.flowControl.allocationShares=0",
   "stadion.nodeSdkServer.enable=true",
+  "stadion.nodeSdkServer.updateStrategy.type=Recreate",
   "stadion.nodeSdkServer.maxConnections=null",
   "gameservers.selectableFields={.status.state},stadion.nodeSdkServer.enabled=true",
   "gameservers.additionalPortRanges.default={9000,9100}",

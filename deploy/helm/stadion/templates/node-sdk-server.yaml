@@ -19,9 +19,14 @@ spec:
   selector:
     matchLabels:
       {{ $selector }}
-  # Only one instance per node can hold the state, so there is no surge.
   updateStrategy:
+    {{- if eq (dig "type" "" ($values.updateStrategy | default dict)) "OnDelete" }}
+    type: OnDelete
+    {{- else }}
+    type: RollingUpdate
+    # Only one instance per node can hold the state, so there is no surge.
     rollingUpdate: {maxSurge: 0, maxUnavailable: {{ $values.maxUnavailable | default 1 | toJson }}}
+    {{- end }}
   template:
     metadata:
       labels:
