@@ -29,6 +29,14 @@ export interface BenchmarkOptions {
   readonly profile?: string | undefined;
   /** `--kubeconfig FILE`: an existing cluster to use. */
   readonly kubeconfig?: string | undefined;
+  /** `--seeds 1-20`: the random cases to run. */
+  readonly seeds?: readonly number[] | undefined;
+  /** `--batch 4`: how many cases run at once. */
+  readonly batch?: number | undefined;
+  /** `--no-safeguards`: turns the fleets' safeguards off. */
+  readonly withoutSafeguards?: boolean | undefined;
+  /** `--save FILE`: adds the results to this file. */
+  readonly save?: string | undefined;
 }
 
 /** What a file `NAME.bench.ts` exports. `report` prints progress and details to standard error. */

@@ -8,6 +8,7 @@ import { parseArgs } from "node:util";
 import { bundle } from "../tools/build/bundle.ts";
 import { type Benchmark, type BenchmarkOptions, BenchmarkSkipped, figureLine } from "./figure.ts";
 
+const MAX_SEEDS = 1000;
 const SUFFIX = ".bench.ts";
 const files = new Map(
   globSync(`*/*${SUFFIX}`, { cwd: import.meta.dirname }).map((file) => [basename(file, SUFFIX), file]),
@@ -22,8 +23,25 @@ const { values, positionals: wanted } = parseArgs({
     runs: { type: "string", default: "1" },
     profile: { type: "string" },
     kubeconfig: { type: "string" },
+    seeds: { type: "string" },
+    batch: { type: "string" },
+    "no-safeguards": { type: "boolean" },
+    save: { type: "string" },
   },
 });
+
+function refuse(message: string): never {
+  console.error(message);
+  process.exit(2);
+}
+
+function seedsIn(range: string): readonly number[] {
+  const [, first, last = first] = /^(\d{1,9})(?:-(\d{1,9}))?$/.exec(range) ?? [];
+  const length = Number(last) - Number(first) + 1;
+  if (length >= 1 && length <= MAX_SEEDS) return Array.from({ length }, (_, index) => Number(first) + index);
+  return refuse(`--seeds must be a number, or a range FIRST-LAST of at most ${MAX_SEEDS} numbers, not "${range}"`);
+}
+
 const absolute = (path: string | undefined): string | undefined => path && resolve(process.env.INIT_CWD ?? "", path);
 const options: BenchmarkOptions = {
   servers: values.servers?.split(",").map(Number),
@@ -32,24 +50,19 @@ const options: BenchmarkOptions = {
   runs: Number(values.runs),
   profile: absolute(values.profile),
   kubeconfig: absolute(values.kubeconfig),
+  seeds: values.seeds === undefined ? undefined : [...new Set(values.seeds.split(",").flatMap(seedsIn))],
+  batch: values.batch === undefined ? undefined : Number(values.batch),
+  withoutSafeguards: values["no-safeguards"],
+  save: absolute(values.save),
 };
-if (options.servers?.some((count) => !Number.isInteger(count) || count < 1)) {
-  console.error(`--servers must be positive integers separated by commas, not "${values.servers}"`);
-  process.exit(2);
-}
-if (!/^[1-9]\d*$/.test(values.runs)) {
-  console.error(`--runs must be a positive integer, not "${values.runs}"`);
-  process.exit(2);
-}
-if (values.kubeconfig === "") {
-  console.error('--kubeconfig must name a file, not ""');
-  process.exit(2);
-}
+if (options.servers?.some((count) => !Number.isInteger(count) || count < 1))
+  refuse(`--servers must be positive integers separated by commas, not "${values.servers}"`);
+for (const flag of ["runs", "batch"] as const)
+  if (!/^[1-9]\d*$/.test(values[flag] ?? "1")) refuse(`--${flag} must be a positive integer, not "${values[flag]}"`);
+for (const flag of ["kubeconfig", "save"] as const)
+  if (values[flag] === "") refuse(`--${flag} must name a file, not ""`);
 const unknown = wanted.filter((name) => !known.includes(name));
-if (unknown.length > 0) {
-  console.error(`no benchmark is called ${unknown.join(", ")}; there are ${known.join(", ")}`);
-  process.exit(2);
-}
+if (unknown.length > 0) refuse(`no benchmark is called ${unknown.join(", ")}; there are ${known.join(", ")}`);
 
 // Runs the exit handlers, which end child processes.
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));

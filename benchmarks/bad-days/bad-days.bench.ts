@@ -1,42 +1,76 @@
 /**
- * Plain fleets go through the days in `days.ts`, side by side. The API server, scheduler and node controller are real, and the kubelets,
- * games and players are simulated. A table of the results goes to standard error. `--phases` selects days.
+ * Plain fleets go through the days in `days.ts`. The API server, scheduler and node controller are real, and the kubelets, games and
+ * players are simulated. A table of the results goes to standard error. `--phases` selects days, and `--seeds` plays random ones.
+ * `--no-safeguards` turns the fleets' safeguards off.
  *
- * The matches played and the Pods started are set against those recorded on Agones, which are not from the same run.
+ * `--batch` days run side by side, with a calm day as their control. If that loses matches, the machine was too busy, and the batch
+ * is invalid. `--save` stores the valid results. The baseline is `agones.json` in this folder, if a run on Agones was saved there.
  *
  * `--kubeconfig FILE` uses a throwaway cluster that has Agones or Stadion, instead of starting one. With `--baseline`, that checkout
  * runs afterwards on a cluster of its own.
  */
 import { setMaxListeners } from "node:events";
-import Table from "cli-table3";
+import { join } from "node:path";
 import { inFolder, ROOT } from "../cluster.ts";
-import { type Benchmark, type Figure, selectPhases, withBaseline } from "../figure.ts";
+import { type Benchmark, type BenchmarkOptions, selectPhases, withBaseline } from "../figure.ts";
 import { Installation } from "../kubernetes/installation.ts";
-import { DAYS, type Day } from "./days.ts";
+import { CALM, DAYS, type Day } from "./days.ts";
 import { openCluster } from "./kubernetes-cluster.ts";
-import { playDay, type Score } from "./play.ts";
+import { playDay } from "./play.ts";
+import { describeDay, randomDay } from "./random-days.ts";
+import { figuresOf, judgeBatch, tableOf } from "./results.ts";
+import { type Result, SavedScores } from "./saved-scores.ts";
 
 const CONTROLLERS = "garbagecollector,nodelifecycle,podgc,taint-eviction-controller";
 /** The days start this far apart, so that their events do not compete for the machine. */
 const STAGGER_MS = 1300;
+/** Agones keeps up with this many days and their control on two cores. */
+const DEFAULT_BATCH = 4;
 
 type Report = (progress: string) => void;
-type Result = Score & { readonly day: Day };
+type Play = (kubeconfig: string, interrupt?: AbortSignal) => Promise<readonly Result[]>;
 
 export const benchmark: Benchmark = async (report, options) => {
-  const { kubeconfig, baseline } = options;
-  const names = selectPhases(
-    DAYS.map(({ name }) => name),
-    options,
-  );
-  const days = DAYS.filter(({ name }) => names.includes(name));
-  const own = await (kubeconfig
-    ? interruptibly((signal) => playAll(kubeconfig, days, report, signal))
-    : onNewCluster(ROOT, days, report));
-  return withBaseline(own, baseline ? await onNewCluster(baseline, days, (text) => report(`baseline: ${text}`)) : []);
+  const { kubeconfig, baseline, save, seeds = [] } = options;
+  const batches = batchesOf(options);
+  const agones = new SavedScores(join(import.meta.dirname, "agones.json"));
+  const saved = save ? new SavedScores(save) : undefined;
+  // A file that cannot be written must not cost a run.
+  saved?.add([]);
+  for (const seed of seeds) report(describeDay(randomDay(seed)));
+  const player =
+    (say: Report, store?: SavedScores): Play =>
+    async (cluster, interrupt) => {
+      const results: Result[] = [];
+      for (const [index, days] of batches.entries()) {
+        say(`playing batch ${index + 1} of ${batches.length}, for up to eight minutes`);
+        const batch = await playBatch(cluster, days, say, interrupt);
+        for (const { day, score } of batch) say(`${day.name.padEnd(18)} ${score.history}`);
+        store?.add(batch);
+        results.push(...batch);
+      }
+      say(`results\n${tableOf(results, agones)}`);
+      return results;
+    };
+  const play = player(report, saved);
+  const own = await (kubeconfig ? interruptibly((signal) => play(kubeconfig, signal)) : onNewCluster(ROOT, play));
+  const playBaseline = player((text) => report(`baseline: ${text}`));
+  const other = baseline ? await onNewCluster(baseline, playBaseline) : [];
+  return withBaseline(figuresOf(own, agones), figuresOf(other, agones));
 };
 
-const onNewCluster = (checkout: string, days: readonly Day[], report: Report): Promise<readonly Figure[]> =>
+/** Each batch begins with its control. */
+function batchesOf(options: BenchmarkOptions): readonly (readonly Day[])[] {
+  const { seeds, phases = seeds && [], batch = DEFAULT_BATCH, withoutSafeguards = false } = options;
+  const known = DAYS.map(({ name }) => name);
+  const names = selectPhases(known, { phases });
+  const days = [...DAYS.filter((day) => day !== CALM && names.includes(day.name)), ...(seeds ?? []).map(randomDay)];
+  return Array.from({ length: Math.ceil(days.length / batch) || 1 }, (_, index) =>
+    [CALM, ...days.slice(index * batch, (index + 1) * batch)].map((day) => ({ ...day, withoutSafeguards })),
+  );
+}
+
+const onNewCluster = (checkout: string, play: Play): Promise<readonly Result[]> =>
   inFolder(async (folder) => {
     // The node controller needs the default admission plugins.
     await using installation = await Installation.open(checkout, folder, [], []);
@@ -47,7 +81,7 @@ const onNewCluster = (checkout: string, days: readonly Day[], report: Report): P
       installation.startKubernetes("kube-controller-manager", `--controllers=${CONTROLLERS}`),
       ...installation.replicas.map(({ process }) => process),
     ];
-    return await playAll(installation.controlPlane.kubeconfig, days, report).finally(() => {
+    return await play(installation.controlPlane.kubeconfig).finally(() => {
       const ended = programs.find(({ hasEnded }) => hasEnded);
       if (ended) throw new Error(`${ended.name} exited during the run: ${ended.output.slice(-1000)}`);
     });
@@ -71,59 +105,28 @@ async function interruptibly<T>(work: (signal: AbortSignal) => Promise<T>): Prom
   });
 }
 
-async function playAll(
+async function playBatch(
   kubeconfig: string,
   days: readonly Day[],
   report: Report,
   interrupt?: AbortSignal,
-): Promise<readonly Figure[]> {
+): Promise<readonly Result[]> {
   await using cluster = await openCluster(kubeconfig);
   const stop = new AbortController();
   const signal = AbortSignal.any([stop.signal, ...(interrupt ? [interrupt] : [])]);
   setMaxListeners(0, signal);
-  report("playing, for up to seven minutes");
-  const playing = days.map(async (day, index): Promise<Result> => {
+  const playing = days.map(async (day, index) => {
     await cluster.clock.sleep(index * STAGGER_MS, signal);
-    return { day, ...(await playDay(day, cluster, signal)) };
+    return { day, score: await playDay(day, cluster, signal) };
   });
   try {
     const results = await Promise.all(playing);
-    report(`results\n${tableOf(results)}`);
     for (const [message, { length }] of Map.groupBy(cluster.errors, String))
       report(`${length} of the allocations failed: ${message}`);
-    return results.flatMap(figuresOf);
+    return judgeBatch(results);
   } finally {
     stop.abort();
     await Promise.allSettled(playing);
     report("cleaning up");
   }
-}
-
-function tableOf(results: readonly Result[]): string {
-  const table = new Table({
-    head: ["Day", "Asked", "Played", "Refused", "Cut", "Wrong build", "Pods", "Agones played", "Target"],
-    style: { head: [], border: [], compact: true },
-  });
-  for (const { day, asked, played, refused, cut, wrongBuild, pods } of results) {
-    const target = played >= day.target && wrongBuild === 0 ? day.target : `${day.target}, missed`;
-    table.push([day.name, asked, played, refused, cut, wrongBuild, pods, day.agones?.played ?? "", target]);
-  }
-  return table.toString();
-}
-
-function figuresOf({ day, played, refused, cut, wrongBuild, pods }: Result): readonly Figure[] {
-  const figure = (name: string, value: number, unit: Figure["unit"], against = 0): Figure => ({
-    name: `${day.name}-${name}`,
-    value,
-    unit,
-    against,
-    target: null,
-  });
-  return [
-    figure("played", played, "matches", day.agones?.played),
-    figure("refused", refused, "requests"),
-    figure("cut", cut, "matches"),
-    figure("wrong-build", wrongBuild, "matches"),
-    figure("pods", pods, "servers", day.agones?.pods),
-  ];
 }

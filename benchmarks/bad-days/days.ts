@@ -3,25 +3,33 @@ import type { JsonObject } from "#api/meta/json.ts";
 
 export type Build = "old" | "new";
 
-/** A game crashes if it meets every condition at the moment when it would call Ready. */
-export interface Crashes {
+/** A game fails if it meets every condition at the moment when it would call Ready. */
+export interface Failure {
   readonly from?: number;
   readonly until?: number;
   readonly build?: Build;
-  /** The index of its node. */
-  readonly node?: number;
+  /** The indexes of the nodes on which it fails. */
+  readonly nodes?: readonly number[];
   readonly probability?: number;
   /** The game does call Ready, and crashes this much later. */
   readonly afterReady?: number;
+  /** The game keeps running, but never calls Ready. By default it crashes. */
+  readonly hangs?: boolean;
 }
+
+/** The actions of one incident share a node. It is the undisturbed one with the most matches at the time of the first action. */
+export type NodeAction = { readonly incident?: number } & (
+  | { readonly type: "cordon" | "powerOff" | "deleteNode" }
+  | { readonly type: "taint"; readonly key: string }
+  /** The node cannot reach the API server, but players still reach its games. */
+  | { readonly type: "partition"; readonly seconds: number }
+);
 
 export type Action =
   /** One update of the Fleet. */
   | { readonly type: "update"; readonly build?: Build; readonly replicas?: number }
   | { readonly type: "addNode" }
-  /** These act on the node that has the most matches at the time of the first one. */
-  | { readonly type: "cordon" | "powerOff" | "deleteNode" }
-  | { readonly type: "taint"; readonly key: string }
+  | NodeAction
   /** Asks for a Ready server. */
   | { readonly type: "match"; readonly build?: Build; readonly endless?: boolean }
   /** Asks for a lobby that has room, or for the one that lists the player. Both fall back on a Ready server. */
@@ -31,14 +39,21 @@ export type Step = Action & { readonly at: number };
 
 export interface Day {
   readonly name: string;
-  /** The number of Pods that fit on each node. */
+  /** The number of Pods that fit on each node. An added node is like the first. */
   readonly nodes: readonly number[];
-  /** Fields of the Fleet's spec. Without `replicas`, it gets a Buffer autoscaler. */
+  /** Fields of the Fleet's spec. Without `replicas`, it gets an autoscaler. */
   readonly fleet: JsonObject & { readonly replicas?: number };
+  /** With `Counter` and `List`, a server has one room, which its match takes. */
+  readonly policy: "Buffer" | "BufferPercent" | "Counter" | "List";
+  /** The Ready servers that the autoscaler keeps under steady demand. */
+  readonly buffer: number;
   readonly maxReplicas: number;
+  /** Gives the Fleet the annotation that turns Stadion's safeguards off. */
+  readonly withoutSafeguards?: boolean;
+  readonly matchSeconds: number;
   readonly startSeconds: number;
   readonly stopSeconds: number;
-  readonly crashes?: Crashes;
+  readonly failures?: readonly Failure[];
   /** A game calls Ready only once all earlier Pods are gone. */
   readonly hasLock?: boolean;
   readonly events: readonly Step[];
@@ -47,30 +62,32 @@ export interface Day {
   readonly countFrom: number;
   /** A counted match on any other build has the wrong one. */
   readonly requiredBuild?: Build;
-  /** Recorded on Agones 1.61-dev; see docs/performance.md. */
-  readonly agones?: { readonly played: number; readonly pods?: number };
-  /** The fewest matches that Stadion should play. */
-  readonly target: number;
+  /** The fewest matches that Stadion should play with its safeguards. It allows for the timing of a run. */
+  readonly target?: number;
+  /** The most Pods that it should start. */
+  readonly maxPods?: number;
 }
 
-export const BUFFER = 4;
-export const MATCH_SECONDS = 20;
-export const NODE_PODS = 12;
+export const REQUEST_SECONDS = 5;
+export const SPOT_TAINT = "aws-node-termination-handler/spot-itn";
 /** A game leaves 10 s after it gets this label. */
 export const OVERFLOW_LABEL = "outdated";
 
-/** One request every 5 s. */
-const steady = (from: number, until: number, more: { build?: Build; endless?: boolean } = {}): readonly Step[] =>
-  Array.from({ length: Math.ceil((until - from) / 5) }, (_, index) => ({
-    at: from + 5 * index,
+/** One request every `REQUEST_SECONDS`. */
+export const steady = (from: number, until: number, more: { build?: Build; endless?: boolean } = {}): readonly Step[] =>
+  Array.from({ length: Math.ceil((until - from) / REQUEST_SECONDS) }, (_, index) => ({
+    at: from + REQUEST_SECONDS * index,
     type: "match",
     ...more,
   }));
 
 const USUAL = {
-  nodes: [NODE_PODS, NODE_PODS],
+  nodes: [12, 12],
   fleet: {},
+  policy: "Buffer",
+  buffer: 4,
   maxReplicas: 20,
+  matchSeconds: 20,
   startSeconds: 6,
   stopSeconds: 0,
   events: [],
@@ -78,74 +95,96 @@ const USUAL = {
   countFrom: 0,
 } satisfies Partial<Day>;
 
-/** How many matches the timing of a run can cost under steady demand. */
-const NOISE = 3;
-const levelWith = (played: number, noise = NOISE) => ({ agones: { played }, target: played - noise });
-/** Stadion keeps the lead that 0.5.0 had. A lead of up to four is a tie. */
-const aheadOf = (played: number, stadion: number) => ({
-  agones: { played },
-  target: Math.max(played + 5, stadion - NOISE),
-});
-
 const RELEASE: readonly Step[] = [{ at: 60, type: "update", build: "new" }];
 const SLOW_STOP = { ...USUAL, nodes: [40, 40], stopSeconds: 120, events: RELEASE };
-const LOBBY = { ...USUAL, fleet: { replicas: 4 }, countFrom: 100, ...levelWith(1, 0) };
+/** Matches outlast the day, so the fleet must grow during the release. */
+const RISING = {
+  ...USUAL,
+  nodes: [30, 30],
+  maxReplicas: 50,
+  events: RELEASE,
+  requests: steady(0, 300, { endless: true }).filter(({ at }) => at % 10 === 0),
+  target: 27,
+};
+const LOBBY = { ...USUAL, fleet: { replicas: 4 }, countFrom: 100, target: 1 };
 const THREE_PLAYERS = ["a", "b", "c"].map((player, index): Step => ({ at: 10 * index, type: "join", player }));
 
 /** The games' backend is down, so they crash before Ready. Agones has no back-off, so every length has the same target. */
 export const outage = (seconds: number): Day => ({
   ...USUAL,
   name: `outage-${seconds}s`,
-  crashes: { from: 10, until: 10 + seconds },
+  failures: [{ from: 10, until: 10 + seconds }],
   requests: [...steady(0, 10 + seconds), ...steady(10 + seconds, 110 + seconds)],
   countFrom: 10 + seconds,
-  target: 19 - NOISE,
+  target: 16,
 });
 
+/** Long matches load the good nodes, so the bad ones that then join are always the emptiest. */
+const loaded = (name: string, badNodes: readonly number[]): Day => ({
+  ...USUAL,
+  name,
+  nodes: [20, 20],
+  fleet: { scheduling: "Distributed" },
+  maxReplicas: 40,
+  events: badNodes.map(() => ({ at: 90, type: "addNode" })),
+  failures: [{ nodes: badNodes }],
+  requests: [...steady(0, 80, { endless: true }), ...steady(90, 390)],
+  countFrom: 90,
+  target: 55,
+});
+
+/** The control of each batch. */
+export const CALM: Day = { ...USUAL, name: "calm", target: 59 };
+
 export const DAYS: readonly Day[] = [
-  { ...USUAL, name: "calm", ...levelWith(58) },
-  { ...USUAL, name: "broken-build", events: RELEASE, crashes: { build: "new" }, ...aheadOf(52, 60) },
+  CALM,
+  { ...USUAL, name: "broken-build", events: RELEASE, failures: [{ build: "new" }], target: 57 },
+  { ...RISING, name: "broken-rising", failures: [{ build: "new" }] },
+  { ...RISING, name: "hung-rising", failures: [{ build: "new", hangs: true }] },
+  { ...USUAL, name: "dies-after-ready", events: RELEASE, failures: [{ build: "new", afterReady: 8 }], target: 54 },
   {
     ...USUAL,
     name: "new-build-only",
     events: RELEASE,
     requests: [...steady(0, 60), ...steady(60, 300, { build: "new" })],
-    ...aheadOf(52, 58),
+    target: 57,
   },
-  { ...USUAL, name: "power-loss", events: [{ at: 60, type: "powerOff" }], ...aheadOf(23, 44) },
-  { ...USUAL, name: "flaky-starts", crashes: { from: 0, probability: 1 / 3 }, ...levelWith(56) },
+  { ...USUAL, name: "power-loss", events: [{ at: 60, type: "powerOff" }], target: 41 },
+  { ...USUAL, name: "flaky-starts", failures: [{ from: 0, probability: 1 / 3 }], target: 53 },
   {
     ...USUAL,
     name: "spot-notice",
     events: [
-      { at: 60, type: "taint", key: "aws-node-termination-handler/spot-itn" },
+      { at: 60, type: "taint", key: SPOT_TAINT },
       { at: 90, type: "deleteNode" },
     ],
-    ...levelWith(58),
+    target: 55,
   },
-  { ...SLOW_STOP, name: "slow-stop", ...levelWith(58) },
+  { ...SLOW_STOP, name: "slow-stop", target: 55 },
   {
     ...USUAL,
     name: "bad-node",
     fleet: { scheduling: "Distributed" },
     events: [{ at: 30, type: "addNode" }],
-    crashes: { node: 2 },
-    ...levelWith(45, 2 * NOISE),
+    failures: [{ nodes: [2] }],
+    target: 55,
   },
+  loaded("bad-node-loaded", [2]),
+  loaded("two-bad-nodes", [2, 3]),
   {
     ...USUAL,
     name: "crash-after-ready",
-    crashes: { from: 10, until: 215, afterReady: 2 },
+    failures: [{ from: 10, until: 215, afterReady: 2 }],
     countFrom: 215,
-    ...levelWith(16),
+    target: 13,
   },
   // With a single length, a retry that comes just after the repair would hide a long back-off.
   outage(47),
   outage(118),
-  { ...outage(190), agones: { played: 19, pods: 110 } },
+  { ...outage(190), maxPods: 110 },
   outage(254),
   // Stopping servers would fill the usual maximum.
-  { ...SLOW_STOP, name: "recreate", fleet: { strategy: { type: "Recreate" } }, maxReplicas: 60, ...levelWith(57) },
+  { ...SLOW_STOP, name: "recreate", fleet: { strategy: { type: "Recreate" } }, maxReplicas: 60, target: 54 },
   {
     ...USUAL,
     name: "maintenance",
@@ -157,7 +196,7 @@ export const DAYS: readonly Day[] = [
     ],
     countFrom: 100,
     requiredBuild: "new",
-    ...levelWith(35),
+    target: 32,
   },
   {
     ...LOBBY,
@@ -179,7 +218,7 @@ export const DAYS: readonly Day[] = [
     events: RELEASE,
     requests: [...steady(0, 20, { endless: true }), ...steady(280, 300, { build: "new" })],
     countFrom: 280,
-    ...levelWith(4, 0),
+    target: 4,
   },
   {
     ...USUAL,
@@ -188,7 +227,6 @@ export const DAYS: readonly Day[] = [
     hasLock: true,
     events: RELEASE,
     requests: [{ at: 295, type: "match", build: "new" }],
-    agones: { played: 1 },
     // Stadion cannot tell the successor from a build that hangs. Such a fleet needs `Recreate`.
     target: 0,
   },

@@ -11,7 +11,7 @@ import { createInformer } from "#kube/runtime/shared-informer.ts";
 import { silentLogger as log } from "#runtime/logger.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
 import { runningStatus } from "../kubernetes/objects.ts";
-import { type Day, OVERFLOW_LABEL } from "./days.ts";
+import { type Day, type Failure, OVERFLOW_LABEL } from "./days.ts";
 import { DAY_LABEL, NAMESPACE, nodeName } from "./objects.ts";
 import type { Timeline } from "./timeline.ts";
 
@@ -27,6 +27,8 @@ interface Game {
 export class Games {
   /** Nodes without power. Nothing on them runs or reports. */
   readonly deadNodes = new Set<string>();
+  /** Nodes that cannot reach the API server. What they would report waits until they can. */
+  readonly partitionedNodes = new Set<string>();
   readonly #day: Day;
   readonly #client: Client;
   readonly #time: Timeline;
@@ -87,23 +89,32 @@ export class Games {
     const known = this.#games.get(name);
     const game = known ?? { name, node, build: labels?.build, state: "running" };
     this.#games.set(name, game);
-    if (deletionTimestamp) this.#time.spawn(this.#stop(game));
-    else if (!known) this.#time.spawn(this.#start(game, pod));
+    if (deletionTimestamp) this.#time.spawn(this.#connected(name).then(() => this.#stop(game)));
+    else if (!known) this.#time.spawn(this.#connected(name).then(() => this.#start(game, pod)));
+  }
+
+  #connected(name: string): Promise<void> {
+    return this.#time.until(() => !this.partitionedNodes.has(this.#games.get(name)?.node ?? ""));
+  }
+
+  async #report(name: string, request: () => Promise<unknown>): Promise<void> {
+    await this.#connected(name);
+    await this.#time.write(request);
   }
 
   async #start(game: Game, pod: Pod): Promise<void> {
     const { name } = game;
-    const { startSeconds, hasLock, crashes } = this.#day;
+    const { startSeconds, hasLock, failures } = this.#day;
     const time = this.#time;
     const startedAt = timeText(time.clock.now());
     const running = runningStatus(pod, 0, 0, startedAt);
     await Promise.all([this.#setStatus(name, running), time.sleep(startSeconds)]);
     const holdsLock = (): boolean => this.#games.values().find(({ state }) => state !== "gone") === game;
     if (hasLock) await time.until(() => holdsLock() || !this.isRunning(name));
-    const willCrash = this.#willCrash(game);
-    if (!willCrash || crashes?.afterReady) await this.#setState(name, "RequestReady");
-    if (!willCrash) return;
-    await time.sleep(crashes?.afterReady ?? 0);
+    const failure = failures?.find((each) => this.#applies(each, game));
+    if (!failure || failure.afterReady) await this.#setState(name, "RequestReady");
+    if (!failure || failure.hangs) return;
+    await time.sleep(failure.afterReady ?? 0);
     if (!this.isRunning(name)) return;
     game.state = "crashed";
     const terminated = { exitCode: 1, reason: "Error", startedAt, finishedAt: timeText(time.clock.now()) };
@@ -112,31 +123,30 @@ export class Games {
     await this.#setStatus(name, { phase: "Failed", containerStatuses });
   }
 
-  #willCrash(game: Game): boolean {
-    if (!this.#day.crashes) return false;
-    const { from = 0, until = Number.POSITIVE_INFINITY, build = game.build, node, probability = 1 } = this.#day.crashes;
+  #applies(failure: Failure, game: Game): boolean {
+    const { from = 0, until = Number.POSITIVE_INFINITY, build = game.build, nodes, probability = 1 } = failure;
     const { seconds } = this.#time;
-    const isOnNode = node === undefined || game.node === nodeName(this.#day, node);
+    const isOnNode = nodes?.some((index) => game.node === nodeName(this.#day, index)) ?? true;
     return seconds >= from && seconds < until && build === game.build && isOnNode && this.#random() < probability;
   }
 
   async #stop(game: Game): Promise<void> {
-    if (game.state === "stopping") return;
+    if (game.state === "stopping" || game.state === "gone") return;
     const seconds = game.state === "running" ? this.#day.stopSeconds : 0;
     game.state = "stopping";
     await this.#time.sleep(seconds);
     if (!this.deadNodes.has(game.node))
-      await this.#time.write(() => this.#client.delete(PODS, NAMESPACE, game.name, { gracePeriodSeconds: 0 }));
+      await this.#report(game.name, () => this.#client.delete(PODS, NAMESPACE, game.name, { gracePeriodSeconds: 0 }));
   }
 
   #setStatus(name: string, status: JsonObject): Promise<void> {
     const patch = { status };
-    return this.#time.write(() => this.#client.patch(PODS, NAMESPACE, name, { type: "merge", patch }, "status"));
+    return this.#report(name, () => this.#client.patch(PODS, NAMESPACE, name, { type: "merge", patch }, "status"));
   }
 
   /** Like an SDK server, it leaves a server that is ending alone. */
   #setState(name: string, state: GameServerState): Promise<void> {
-    return this.#time.write(async () => {
+    return this.#report(name, async () => {
       if (!this.isRunning(name)) return;
       const { metadata, status } =
         this.#servers.lister.get(`${NAMESPACE}/${name}`) ?? (await this.#client.get(GAMESERVERS, NAMESPACE, name));

@@ -1,14 +1,23 @@
 /** Plays one day on a cluster, as its operator and its players. */
 import { FLEETS } from "#api/agones/resources.ts";
 import { NODES } from "#api/core/resources.ts";
-import type { JsonObject } from "#api/meta/json.ts";
-import type { JsonPatchOperation } from "#api/meta/patch/json-patch.ts";
+import type { JsonObject, JsonValue } from "#api/meta/json.ts";
 import type { Client } from "#kube/client.ts";
 import type { Clock } from "#runtime/clock.ts";
 import { objectPath } from "#tests/kubernetes/agreement/api-server.ts";
-import { BUFFER, type Day, MATCH_SECONDS, NODE_PODS, type Step } from "./days.ts";
+import type { Day, NodeAction, Step } from "./days.ts";
 import { Games } from "./games.ts";
-import { allocationOf, autoscalerOf, fleetName, fleetOf, NAMESPACE, nodeName, nodeOf, templateOf } from "./objects.ts";
+import {
+  allocationOf,
+  autoscalerOf,
+  fleetName,
+  fleetOf,
+  NAMESPACE,
+  NODE_READY,
+  nodeName,
+  nodeOf,
+  templateOf,
+} from "./objects.ts";
 import { Timeline } from "./timeline.ts";
 
 export interface Cluster {
@@ -24,8 +33,17 @@ export interface Cluster {
 /** A player who is sent to another lobby is refused. A match on a server that was already dead is cut. */
 type Outcome = "played" | "refused" | "cut" | "wrongBuild";
 
-/** The outcomes of the counted requests, and the Pods that started during the whole day. */
-export type Score = Record<Outcome | "asked" | "pods", number>;
+const SYMBOLS: Readonly<Record<Outcome, string>> = { played: "#", refused: ".", cut: "x", wrongBuild: "w" };
+
+/** The outcomes of the counted requests. */
+export interface Score extends Record<Outcome | "asked", number> {
+  /** One of `SYMBOLS` for each request. */
+  readonly history: string;
+  /** Started during the whole day. */
+  readonly pods: number;
+  /** The matches that were on a node when it lost its power or its connection. This is mostly the luck of placement. */
+  readonly onFailedNodes: number;
+}
 
 const HEARTBEAT_SECONDS = 10;
 const FILL_TIMEOUT_SECONDS = 120;
@@ -43,9 +61,11 @@ class Play {
   readonly #cluster: Cluster;
   readonly #time: Timeline;
   readonly #games: Games;
-  readonly #score: Score = { asked: 0, played: 0, refused: 0, cut: 0, wrongBuild: 0, pods: 0 };
-  #nodes = 0;
-  #affectedNode: string | undefined;
+  readonly #outcomes = new Map<Step, Outcome>();
+  readonly #nodes: string[] = [];
+  /** By incident. Undefined if no node was left for it. */
+  readonly #disturbed = new Map<number, string | undefined>();
+  #onFailedNodes = 0;
   #lobby: string | undefined;
 
   constructor(day: Day, cluster: Cluster, time: Timeline) {
@@ -62,7 +82,11 @@ class Play {
     time.start();
     const steps = [...this.#day.events, ...this.#day.requests];
     await Promise.all(steps.map((step) => time.sleep(step.at).then(() => this.#take(step))));
-    return { ...this.#score, pods: this.#games.started };
+    const outcomes = steps.flatMap((step) => (step.at >= this.#day.countFrom && this.#outcomes.get(step)) || []);
+    const counts = { asked: outcomes.length, played: 0, refused: 0, cut: 0, wrongBuild: 0 };
+    for (const outcome of outcomes) counts[outcome]++;
+    const history = outcomes.map((outcome) => SYMBOLS[outcome]).join("");
+    return { ...counts, history, pods: this.#games.started, onFailedNodes: this.#onFailedNodes };
   }
 
   async #fill(): Promise<void> {
@@ -72,7 +96,7 @@ class Play {
     for (const object of [fleetOf(day), ...(day.fleet.replicas ? [] : [autoscalerOf(day)])])
       await client.raw("POST", objectPath(object, NAMESPACE), object);
     const deadline = clock.monotonic() + 1000 * FILL_TIMEOUT_SECONDS;
-    const isFull = (): boolean => this.#games.servers("Ready").length >= (day.fleet.replicas ?? BUFFER);
+    const isFull = (): boolean => this.#games.servers("Ready").length >= (day.fleet.replicas ?? day.buffer);
     await this.#time.until(() => isFull() || clock.monotonic() > deadline);
     if (!isFull()) throw new Error(`the fleet ${fleetName(day)} was not Ready within ${FILL_TIMEOUT_SECONDS} s`);
   }
@@ -86,34 +110,55 @@ class Play {
         return client.patch(FLEETS, NAMESPACE, fleetName(day), { type: "merge", patch: { spec } });
       }
       case "addNode":
-        return this.#addNode(NODE_PODS);
-      case "cordon":
-        return this.#patchNode({ op: "add", path: "/spec/unschedulable", value: true });
-      case "taint":
-        return this.#patchNode({ op: "add", path: "/spec/taints/-", value: { key: step.key, effect: "NoSchedule" } });
-      case "powerOff":
-        return this.#games.deadNodes.add(this.#node());
-      case "deleteNode":
-        this.#games.deadNodes.add(this.#node());
-        return client.delete(NODES, "", this.#node());
+        return this.#addNode(day.nodes[0] ?? 0);
       case "match":
-        return this.#count(step, await this.#match(step));
+        return this.#outcomes.set(step, await this.#match(step));
       case "join":
       case "rejoin":
-        return this.#count(step, await this.#join(step));
+        return this.#outcomes.set(step, await this.#join(step));
+      default: {
+        const node = this.#disturbed.getOrInsertComputed(step.incident ?? 0, () => this.#busiestNode());
+        return node && this.#disturb(node, step);
+      }
     }
   }
 
-  #count({ at }: Step, outcome: Outcome): void {
-    if (at < this.#day.countFrom) return;
-    this.#score.asked++;
-    this.#score[outcome]++;
+  async #disturb(node: string, action: NodeAction): Promise<unknown> {
+    const { client } = this.#cluster;
+    const { deadNodes, partitionedNodes } = this.#games;
+    const add = (path: string, value: JsonValue): Promise<unknown> =>
+      client.patch(NODES, "", node, { type: "json", operations: [{ op: "add", path, value }] });
+    switch (action.type) {
+      case "cordon":
+        return add("/spec/unschedulable", true);
+      case "taint":
+        return add("/spec/taints/-", { key: action.key, effect: "NoSchedule" });
+      case "deleteNode":
+        deadNodes.add(node);
+        return client.delete(NODES, "", node);
+      case "powerOff":
+        this.#onFailedNodes += this.#matchesOn(node);
+        return deadNodes.add(node);
+      case "partition":
+        this.#onFailedNodes += this.#matchesOn(node);
+        partitionedNodes.add(node);
+        await this.#time.sleep(action.seconds);
+        partitionedNodes.delete(node);
+        await this.#cluster.heartbeat(node);
+        return client.patch(
+          NODES,
+          "",
+          node,
+          { type: "merge", patch: { status: { conditions: [NODE_READY] } } },
+          "status",
+        );
+    }
   }
 
   async #match(step: Extract<Step, { type: "match" }>): Promise<Outcome> {
     const server = await this.#cluster.allocate(allocationOf(this.#day, step));
     if (!server) return "refused";
-    await this.#time.sleep(MATCH_SECONDS);
+    await this.#time.sleep(this.#day.matchSeconds);
     const outcome = this.#games.isRunning(server) ? "played" : "cut";
     if (!step.endless) await this.#games.shutDown(server);
     const build = step.build ?? this.#day.requiredBuild;
@@ -124,30 +169,30 @@ class Play {
     const server = await this.#cluster.allocate(allocationOf(this.#day, step));
     this.#lobby ??= server;
     if (!server || server !== this.#lobby) return "refused";
-    await this.#time.sleep(MATCH_SECONDS);
+    await this.#time.sleep(this.#day.matchSeconds);
     return this.#games.isRunning(server) ? "played" : "cut";
   }
 
   async #addNode(pods: number): Promise<void> {
-    const index = this.#nodes++;
+    const index = this.#nodes.length;
     const name = nodeName(this.#day, index);
+    this.#nodes.push(name);
     await this.#cluster.client.create(NODES, nodeOf(this.#day, index, pods));
     const beat = async (): Promise<void> => {
       for (; !this.#games.deadNodes.has(name); await this.#time.sleep(HEARTBEAT_SECONDS))
-        await this.#cluster.heartbeat(name);
+        if (!this.#games.partitionedNodes.has(name)) await this.#cluster.heartbeat(name);
     };
     this.#time.spawn(beat());
   }
 
-  #patchNode(operation: JsonPatchOperation): Promise<unknown> {
-    return this.#cluster.client.patch(NODES, "", this.#node(), { type: "json", operations: [operation] });
+  #matchesOn(node: string): number {
+    return this.#games.servers("Allocated").filter(({ status }) => status?.nodeName === node).length;
   }
 
-  /** The node that had the most matches at the first call. */
-  #node(): string {
-    const byNode = Map.groupBy(this.#games.servers("Allocated"), ({ status }) => status?.nodeName);
-    this.#affectedNode ??= [...byNode].sort(([, a], [, b]) => b.length - a.length)[0]?.[0];
-    if (!this.#affectedNode) throw new Error(`the fleet ${fleetName(this.#day)} has no match to disturb`);
-    return this.#affectedNode;
+  #busiestNode(): string | undefined {
+    const disturbed = new Set(this.#disturbed.values());
+    return this.#nodes
+      .filter((node) => !disturbed.has(node))
+      .sort((a, b) => this.#matchesOn(b) - this.#matchesOn(a))[0];
   }
 }

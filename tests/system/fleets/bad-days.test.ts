@@ -55,9 +55,9 @@ const days = [...DAYS.filter(({ hasLock }) => !hasLock), outage(1323)];
 test.for(days)("$name: at least $target matches are played, and none on the wrong build", async (day) => {
   const score = await play(day);
   const details = JSON.stringify(score);
-  expect(score.played, details).toBeGreaterThanOrEqual(day.target);
+  expect(score.played, details).toBeGreaterThanOrEqual(day.target ?? score.asked);
   expect(score.wrongBuild, details).toBe(0);
-  if (day.agones?.pods) expect(score.pods, details).toBeLessThanOrEqual(day.agones.pods);
+  if (day.maxPods) expect(score.pods, details).toBeLessThanOrEqual(day.maxPods);
 });
 
 const lock = DAYS.find(({ hasLock }) => hasLock) as Day;

@@ -1,0 +1,77 @@
+/** Judges the batches of a run, and sets its days against those saved on Agones. */
+import Table from "cli-table3";
+import type { Figure } from "../figure.ts";
+import { CALM } from "./days.ts";
+import type { Score } from "./play.ts";
+import type { Result, SavedScores } from "./saved-scores.ts";
+
+const MAX_CONTROL_LOSSES = 1;
+/** How many matches the timing of a run can cost. */
+const NOISE = 3;
+
+const lost = ({ asked, played }: Score): number => asked - played;
+const isControl = ({ day }: Pick<Result, "day">): boolean => day.name === CALM.name;
+const namesOf = (results: readonly Result[]): string => results.map(({ day }) => day.name).join(", ") || "none";
+
+export function judgeBatch(batch: readonly Omit<Result, "isValid">[]): readonly Result[] {
+  const isValid = batch.some((each) => isControl(each) && lost(each.score) <= MAX_CONTROL_LOSSES);
+  return batch.map((each) => ({ ...each, isValid }));
+}
+
+export function tableOf(results: readonly Result[], agones: SavedScores): string {
+  const table = new Table({
+    head: ["Day", "Asked", "Played", "Refused", "Cut", "Wrong build", "Pods", "On failed nodes", "Target"],
+    style: { head: [], border: [], compact: true },
+  });
+  const columns = ["played", "refused", "cut", "wrongBuild", "pods", "onFailedNodes"] as const;
+  for (const result of results) {
+    const { day, score } = result;
+    const saved = agones.of(day);
+    const cells = columns.map((name) => (saved ? `${score[name]} (${saved[name]})` : score[name]));
+    table.push([day.name, score.asked, ...cells, verdictOf(result)]);
+  }
+  return [table.toString(), ...summaryOf(results, agones)].join("\n");
+}
+
+function verdictOf({ day: { target, withoutSafeguards }, score, isValid }: Result): string {
+  if (!isValid) return "invalid";
+  if (target === undefined || withoutSafeguards) return "";
+  return score.played >= target && score.wrongBuild === 0 ? `${target}` : `${target}, missed`;
+}
+
+function* summaryOf(results: readonly Result[], agones: SavedScores): Generator<string> {
+  const days = results.filter((each) => !isControl(each));
+  const invalid = days.filter(({ isValid }) => !isValid);
+  if (invalid.length > 0)
+    yield `Invalid, because their calm day lost matches: ${namesOf(invalid)}. Repeat them on an idle machine, or with a smaller --batch.`;
+  const compared = days.flatMap((each) => {
+    const saved = each.isValid && agones.of(each.day);
+    return saved ? { ...each, saved } : [];
+  });
+  if (compared.length === 0) return yield "No valid day has a saved result from Agones.";
+  const total = (of: "score" | "saved"): number => compared.reduce((sum, each) => sum + lost(each[of]), 0);
+  yield `Agones' saved results are in parentheses. Days compared: ${compared.length}. Matches lost: ${total("score")} (${total("saved")}).`;
+  yield `More than ${NOISE} behind: ${namesOf(compared.filter(({ score, saved }) => saved.played - score.played > NOISE))}.`;
+  yield `More than ${NOISE} ahead: ${namesOf(compared.filter(({ score, saved }) => score.played - saved.played > NOISE))}.`;
+}
+
+/** Only valid days have figures. Of the controls, the last one counts. */
+export function figuresOf(results: readonly Result[], agones: SavedScores): readonly Figure[] {
+  const byName = new Map(results.filter(({ isValid }) => isValid).map((each) => [each.day.name, each]));
+  return [...byName.values()].flatMap(({ day, score }) => {
+    const figure = (name: string, field: Exclude<keyof Score, "history">, unit: Figure["unit"]): Figure => ({
+      name: `${day.name}-${name}`,
+      value: score[field],
+      unit,
+      against: agones.of(day)?.[field] ?? 0,
+      target: null,
+    });
+    return [
+      figure("played", "played", "matches"),
+      figure("refused", "refused", "requests"),
+      figure("cut", "cut", "matches"),
+      figure("wrong-build", "wrongBuild", "matches"),
+      figure("pods", "pods", "servers"),
+    ];
+  });
+}
