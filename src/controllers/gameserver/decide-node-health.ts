@@ -1,4 +1,4 @@
-import { isDeletable, isInSet } from "#api/agones/gameserver/predicates.ts";
+import { isBeforeReady, isDeletable, isInSet } from "#api/agones/gameserver/predicates.ts";
 import { endedBy } from "#api/endings/end-reason.ts";
 import { allowsMoves } from "#rules/fleet/moving-servers.ts";
 import { isUnreachable } from "#rules/gameserver/leaving-node.ts";
@@ -10,7 +10,7 @@ import { isSettled, ownPod, type PodSnapshot, type PodVerdict, unhealthy } from 
  *
  * An idle server of a set is given up at once, since the set replaces it. Any other may still have players, because the
  * node may only be cut off from the API server. It is kept until its Pod has been deleted and the grace period is over.
- * A fleet that has opted out of moves may have players on its idle servers, so those are kept too while the Node exists.
+ * A fleet that has opted out of moves may have players on its Ready servers, so those are kept too while the Node exists.
  */
 export function decideNodeLoss(snapshot: PodSnapshot): PodVerdict {
   const { gameServer, node, owner } = snapshot;
@@ -22,7 +22,7 @@ export function decideNodeLoss(snapshot: PodSnapshot): PodVerdict {
   if (!node && gameServer.status?.nodeName !== nodeName) return undefined;
   const lost = endedBy(gameServer, "Unhealthy", "NodeLost");
   const verdict = unhealthy(lost, `Node ${nodeName} ${node ? "is unreachable" : "was deleted"}`);
-  const isKept = node && owner && !allowsMoves(owner);
+  const isKept = node && owner && !allowsMoves(owner) && !isBeforeReady(gameServer);
   if (isDeletable(gameServer) && isInSet(gameServer) && !isKept) return verdict;
   // The deletion timestamp is the end of the grace period.
   const { deletionTimestamp } = pod.metadata;

@@ -135,7 +135,7 @@ test.for(LOSSES)(
 
 describe("a fleet that has opted out of moves", () => {
   /** The fleet's two servers are on node-1, which has been unreachable for a minute. */
-  async function partitioned() {
+  async function partitioned(starting = 0) {
     const world = await withFleet(fleetOf("arena", 2));
     const { client } = world.api;
     const setMoves = (value: string) =>
@@ -144,16 +144,26 @@ describe("a fleet that has opted out of moves", () => {
         patch: { metadata: { annotations: { "stadion.dev/move-idle-servers": value } } },
       });
     await setMoves("false");
+    world.nodes.gamesBecomeReady = false;
+    await world.scale("arena", 2 + starting);
+    await world.pass(1000);
     await world.nodes.add("node-2");
     const names = (await world.servers()).map(({ metadata }) => metadata.name ?? "");
     // The node's kubelet neither reports on its Pods nor removes them.
     const pods = world.nodes.pods.bind(world.nodes);
     world.nodes.pods = async () => (await pods()).filter(({ spec }) => spec.nodeName !== "node-1");
     await taint(client, "node-1", UNREACHABLE.key, { effect: "NoExecute" });
+    await world.pass(1000);
+    world.nodes.gamesBecomeReady = true;
     await world.pass(60_000, 10_000);
     const ready = async () => inState(await world.servers(), "Ready");
     return { world, client, names, setMoves, ready };
   }
+
+  test("replaces the servers that had not started", async () => {
+    const { ready } = await partitioned(1);
+    expect((await ready()).map(({ status }) => status?.nodeName).sort()).toEqual(["node-1", "node-1", "node-2"]);
+  });
 
   test("keeps its idle servers through a partition and a restart of the controller", async () => {
     const { world, client, names, ready } = await partitioned();
