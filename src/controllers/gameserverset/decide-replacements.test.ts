@@ -57,6 +57,12 @@ describe("servers marked with stadion.dev/replace", () => {
     },
   );
 
+  test("lose their replacements above the surge before a missing replica is created", () => {
+    const servers = ["a", "b", "c"].flatMap((name) => [marked(name), replacing(name, "Scheduled")]);
+    expect(decide(4, servers)).toEqual({ ...nothing, remove: ["new-c"] });
+    expect(decide(4, servers.slice(0, -1))).toEqual({ ...nothing, create: 1 });
+  });
+
   test("on a lost node are removed before their places are filled", () => {
     const lost = (name: string, state: GameServerState) => ({ ...marked(name), status: { state, nodeName: "lost" } });
     const servers = [lost("a", "Ready"), lost("b", "Scheduled"), lost("c", "Unhealthy")];

@@ -104,8 +104,13 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   const { pairs, waiting, replaced } = replacements;
   const surplus = up.length - pairs.length - target;
   const mayGrow = !set.metadata.deletionTimestamp && surplus <= 0;
+  // A rollout may have claimed the surge since these were created, or a marked server may have returned from a match.
+  const excess = pairs
+    .map(({ replacement }) => replacement)
+    .filter((server) => !isActive(server))
+    .slice(surge);
   // These keep their places until their removal is stored, because it can fail or lose to an allocation.
-  const leaving = [...first].filter((server) => !isTerminal(server)).length;
+  const leaving = [...first, ...excess].filter((server) => !isTerminal(server)).length;
   const missing = mayGrow ? Math.max(0, -surplus - leaving) : 0;
   const spare = Math.min(surge - pairs.length - leaving, replacementBudget);
   const toReplace = mayGrow ? waiting.slice(0, Math.max(0, spare)) : [];
@@ -113,11 +118,6 @@ export function decideScale(snapshot: ScaleSnapshot): ScaleDecision {
   const creations = Math.max(0, Math.min(allowed, limits.maxPending - pending, creationBudget));
   const create = Math.min(missing, creations);
 
-  // A rollout may have claimed the surge since these were created.
-  const excess = pairs
-    .map(({ replacement }) => replacement)
-    .filter((server) => !isActive(server))
-    .slice(surge);
   const unneeded = surplus > 0 ? surplusServers(snapshot, up, replacements, surplus) : replaced;
   const wanted = [...new Set([...unusable, ...unneeded, ...excess])];
   const remove = wanted.slice(0, limits.maxDeletions);
