@@ -1,5 +1,6 @@
 /** The bad days, for the benchmark and for its tests on a fake clock. Times are in seconds from the start of a day. */
 import type { JsonObject } from "#api/meta/json.ts";
+import { SPOT_TAINT } from "#tests/controller-harness/node-changes.ts";
 
 export type Build = "old" | "new";
 
@@ -69,7 +70,6 @@ export interface Day {
 }
 
 export const REQUEST_SECONDS = 5;
-export const SPOT_TAINT = "aws-node-termination-handler/spot-itn";
 /** A game leaves 10 s after it gets this label. */
 export const OVERFLOW_LABEL = "outdated";
 

@@ -1,6 +1,8 @@
 /** Days that nobody chose: a seed draws the game, the fleet, its policy, its nodes and up to three incidents. */
+
+import { SPOT_TAINT } from "#tests/controller-harness/node-changes.ts";
 import { seededRandom } from "#tests/controller-harness/random.ts";
-import { type Day, type Failure, REQUEST_SECONDS, SPOT_TAINT, type Step, steady } from "./days.ts";
+import { type Day, type Failure, REQUEST_SECONDS, type Step, steady } from "./days.ts";
 
 const DAY_SECONDS = 300;
 
